@@ -17,9 +17,9 @@ import (
 	"dongne/internal/session"
 )
 
-// A privilege is a group of routes that a credential is allowed to call. The privileges and their
-// holders restate docs/auth-credentials.md, and deliberately do not depend on the table in package
-// api.
+// A privilege is a group of routes that a credential is allowed to call. The privileges, and the
+// credentials that have them, restate docs/auth-credentials.md. They deliberately do not depend on
+// the table in package api.
 type privilege int
 
 const (
@@ -46,7 +46,8 @@ var routePrivileges = map[privilege][]string{
 		"GET /revocations", "GET /revocations/sessions/{session}",
 		"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy",
 		"/authz/groups/{groups}/{endpoint...}",
-		// TestOnlyLoginAuthorizesApps checks whom these pages treat as logged in.
+		// These pages accept any credential. TestOnlyLoginAuthorizesApps checks which credentials
+		// they treat as logged in.
 		"GET /authorize", "POST /authorize", "POST /consent", "GET /logout",
 	},
 	loginOrNobody: {"POST /login/code"},
@@ -100,8 +101,8 @@ func (b *browser) appTokens(client, scope string) tokenResponse {
 	return decodeTokens(b.server.redeem(client, to.Query().Get("code"), ""))
 }
 
-// refreshAs sends a refresh request on behalf of a client. An empty client sends no client ID, and
-// an empty scope requests the session's full scope.
+// refreshAs sends a refresh request on behalf of a client. If the client is "", the request names
+// no client. If the scope is "", the request asks for the session's full scope.
 func (a *testServer) refreshAs(client, token, scope string) reply {
 	return a.refresh(token, "client_id", client, "client_secret", clientSecret, "scope", scope)
 }
@@ -130,8 +131,9 @@ func testCredentials() []testCredential {
 	upstream := func(subject create) create {
 		return func(a *testServer) string { return a.upstreamToken(subject(a)) }
 	}
-	// formerAdmin returns a function that makes ana an administrator and creates a credential for
-	// her. Root then takes away her rights by sending the body to PUT /users/ana/PATH.
+	// formerAdmin returns a function that makes ana an administrator, creates a credential for her,
+	// and then takes away her rights. Root does the last step by sending the given body with PUT to
+	// "/users/ana/" followed by the given path.
 	formerAdmin := func(createCredential func(a *testServer, ana tokenResponse) string, path string, body any) create {
 		return func(a *testServer) string {
 			root := a.clientOf("root")
@@ -198,8 +200,8 @@ func callRoute(c servetest.Client, pattern string, headers ...string) reply {
 	return c.Do(method, path, nil, headers...)
 }
 
-// cookies returns the Cookie header of a browser that holds the given tokens. If domain is "", they
-// are host-only cookies.
+// cookies returns the Cookie header of a browser that holds the given tokens. If domain is "", the
+// cookies are host-only. If secure is true, they are the cookies of an HTTPS site.
 func (a *testServer) cookies(cookieTokens session.Tokens, domain string, secure bool) string {
 	w := httptest.NewRecorder()
 	browser := session.Manager{Issuer: func() string { return a.URL }, Domain: domain}
@@ -211,7 +213,8 @@ func (a *testServer) cookies(cookieTokens session.Tokens, domain string, secure 
 	return strings.Join(pairs, "; ")
 }
 
-// denied reports whether a response rejects the credential, as opposed to the rest of the request.
+// denied reports whether a response rejects the request's credential. It returns false for a
+// success, and for an error about any other part of the request.
 func denied(r reply) bool {
 	codes := []string{"unauthenticated", "token-invalid", "not-a-session", "scope-missing", "invalid_client"}
 	return slices.Contains(codes, errorCode(r))
@@ -241,7 +244,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 			}
 			for _, pattern := range slices.Sorted(maps.Keys(needs)) {
 				if strings.HasPrefix(pattern, "/authz/") {
-					continue // their response is about the proxy's client; see forward_test.go
+					continue // forward auth checks the proxy's client instead; see forward_test.go
 				}
 				allowed := needs[pattern] == anyone || slices.Contains(credential.privileges, needs[pattern])
 				got := callRoute(a.Bearer(token), pattern)
@@ -264,7 +267,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 	}
 }
 
-// A route that is missing from the table rejects even an administrator's login.
+// A route that is missing from the table in api/access.go rejects even an administrator's login.
 func TestRouteWithoutRuleRejectsEveryone(t *testing.T) {
 	a := startAuth(t)
 	handler := api.Handlers{Node: a.node}.Protect("GET /new",
@@ -275,8 +278,8 @@ func TestRouteWithoutRuleRejectsEveryone(t *testing.T) {
 	servetest.Serve(t, server).Bearer(a.logIn("root").Access).Get("/new").Want(403)
 }
 
-// The pages for browsers treat any credential but a login session as not logged in. No other
-// credential can become a browser's session.
+// The pages for browsers treat a caller as logged in only if the credential is a login session. No
+// other credential can be turned into a browser's session cookies.
 func TestOnlyLoginAuthorizesApps(t *testing.T) {
 	a := startWithAllScopes(t)
 	for _, credential := range testCredentials() {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A service that follows /departures is notified of the deletion.
+// The test also checks that a service that follows /departures is notified of the deletion.
 func TestChangeProfileAndDeleteAccount(t *testing.T) {
 	a := startAuth(t, "CLIENTS", "shop:"+clientSecret+":auth:departures introspect")
 	a.signUp("minji").Want(202)

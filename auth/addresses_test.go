@@ -38,8 +38,9 @@ func (b mailbox) nextCode(to string) string {
 	return m.Code
 }
 
-// wantNotices checks that the next notices have the given subject and go to the given addresses,
-// which must be sorted. The notices can arrive in any order.
+// wantNotices checks that the next notices have the given text in their subject, and go to the
+// given addresses. The caller must list the addresses in sorted order, but the notices can arrive
+// in any order.
 func (b mailbox) wantNotices(subject string, to ...string) {
 	b.T.Helper()
 	var got []string
@@ -56,6 +57,7 @@ func (b mailbox) wantNotices(subject string, to ...string) {
 	}
 }
 
+// addAddress adds a verified address to the account of the client's user.
 func (b mailbox) addAddress(c servetest.Client, address string) {
 	b.T.Helper()
 	b.advance(time.Second)
@@ -77,8 +79,9 @@ func (b mailbox) userByCode(address string) string {
 
 func identityID(address string) string { return must(realm.ParseAddress(address, "82")).Key() }
 
-// wantAddresses checks the user's e-mail address, whether that is verified, their pending e-mail
-// address, and their phone number.
+// wantAddresses checks what /userinfo reports. The arguments after the client are the expected
+// e-mail address, whether that address is verified, the pending e-mail address, and the phone
+// number. An empty string means that the user has none.
 func wantAddresses(c servetest.Client, email string, verified bool, pending, phone string) {
 	c.T.Helper()
 	u := decode[api.User](c.Get("/userinfo"))
@@ -148,9 +151,12 @@ func TestSignUpAddress(t *testing.T) {
 	juno := b.clientOf("juno")
 	wantAddresses(juno, "juno@example.com", false, "", "")
 
-	// The unverified address gives no access, and a login with it creates no second account by accident.
+	// The unverified address gives no access to the account. A login by code with that address does
+	// not accidentally create a second account either.
 	b.tryLogIn("juno@example.com", testPassword).WantProblem(401, "credentials-wrong")
 	b.Post("/password/forgotten", object{"login": "juno"}).Want(202)
+	// The second challenge is the one that auth uses internally for the verification code; see
+	// enteredChallenge in package node.
 	for _, challenge := range []string{"", "\xffjuno mailto:juno@example.com"} {
 		if r := b.Post("/login/by-code", object{"challenge": challenge, "code": code}); r.Status == 200 {
 			t.Errorf("logging in with the verification code = %v, want an error", r)
@@ -164,15 +170,16 @@ func TestSignUpAddress(t *testing.T) {
 		t.Errorf("the verified address logs in as %s, want juno", user)
 	}
 
-	// A sign-up with a private login that is taken sends a code too, so the message reveals
-	// nothing. That code is useless.
+	// A sign-up sends a code even if its private login is taken, so the message does not reveal
+	// that the login exists. That code verifies nothing.
 	signUp("kim@example.com", "one@example.com")
 	b.nextCode("one@example.com")
 	signUp("kim@example.com", "two@example.com")
 	b.clientOf("kim@example.com").Post("/identities", object{"code": b.nextCode("two@example.com")}).Want(401)
 }
 
-// Another user has entered the owner's address, both as their address and as their login.
+// A squatter has signed up with ana's address, both as their e-mail address and as their login. Ana
+// can still verify the address, and use it to reset her password and to log in.
 func TestSquatterDoesNotBlockOwner(t *testing.T) {
 	b := startWithMailbox(t)
 	const address = "owner@example.com"
@@ -246,8 +253,9 @@ func TestResetKeepsOnlyTheOwnersEnteredAddress(t *testing.T) {
 	b.wantNotices("username was changed", "juno@example.com")
 }
 
-// A service sends the reset code to the address in auth's response, so the reset must not remove
-// that address. A reset with an administrator's code does remove it.
+// A service sends the reset code to the address in auth's response, so a reset with that code must
+// not remove the address. A reset with an administrator's code does remove a recently added
+// address.
 func TestResetByServiceOrAdministrator(t *testing.T) {
 	b := startWithMailbox(t, "CLIENTS", "mailer:"+clientSecret+":auth:reset")
 	b.addAddress(b.clientOf("ana"), "ana@example.com")
@@ -283,7 +291,7 @@ func TestNoticesAreLimited(t *testing.T) {
 		bo.Post("/password", object{"password": testPassword, "new_password": testPassword}).Want(204)
 	}
 	b.wantNotices("password was changed", slices.Repeat([]string{"bo@example.com"}, 10)...)
-	b.stop() // it waits for queued messages
+	b.stop() // stop waits until the queued messages are delivered
 	if n := len(b.notices); n != 0 {
 		t.Errorf("%d notices beyond the limit were sent", n)
 	}

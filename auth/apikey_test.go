@@ -71,7 +71,8 @@ func TestAPIKeyLifecycle(t *testing.T) {
 	ana.Post("/api-keys", object{"name": strings.Repeat("가", 40)}).Want(201)
 }
 
-// Verifiers that do not support limited keys reject them, and so does forward auth.
+// A verifier that does not support limited keys rejects them. Forward auth rejects them too, unless
+// the endpoint requires a group.
 func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")

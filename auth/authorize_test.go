@@ -79,7 +79,9 @@ func (b *browser) authorize(client string, overrides ...string) *url.URL {
 	return b.open("/authorize?" + authQuery(client, overrides...))
 }
 
-// submitDialog posts a dialog's form to path, and returns the URL to which it redirects.
+// submitDialog posts a dialog's form to the given path, and returns the URL to which the response
+// redirects. The request is the query string of the app's original request, and the answer is "yes"
+// or "no".
 func (b *browser) submitDialog(path, request, answer string) *url.URL {
 	return redirectTarget(b.Post(path, form("request", request, "answer", answer)))
 }
@@ -106,7 +108,8 @@ func authQuery(client string, overrides ...string) string {
 	return q.Encode()
 }
 
-// redeem requests the tokens for a code.
+// redeem requests the tokens for an authorization code. The redirect URI is "" if the authorization
+// request had none. The overrides are pairs of form field and value.
 func (a *testServer) redeem(client, code, redirect string, overrides ...string) reply {
 	fields := []string{"code", code, "code_verifier", pkceVerifier, "redirect_uri", redirect,
 		"client_id", client, "client_secret", clientSecret}

@@ -13,8 +13,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A relyingParty is the app "shop", at which ana has logged in. Its endpoint passes the logout
-// tokens that it receives to logoutTokens.
+// A relyingParty is the app "shop", to which ana has logged in. Its back-channel logout endpoint
+// sends each token that it receives to the channel logoutTokens.
 type relyingParty struct {
 	*testServer
 	ana          *browser
@@ -104,6 +104,7 @@ func TestLogoutToken(t *testing.T) {
 
 			rp.wantRejected(token)
 			rp.startVerifier().wantValid("a logout token", token, false)
+			// As a hint, the logout token does not log ana out, but her real ID token does.
 			rp.ana.Get("/logout?" + form("id_token_hint", token).Encode())
 			rp.ana.Get("/userinfo").Want(200)
 			rp.ana.Get("/logout?" + form("id_token_hint", rp.tokens.ID).Encode())

@@ -52,8 +52,8 @@ type codeChallenge struct {
 	Expires   int `json:"expires_in"`
 }
 
-// requestCode requests a code for an address. It returns the request body that uses the code, and
-// the message that was sent.
+// requestCode requests a code for an address. It returns a body for POST /login/by-code or POST
+// /identities, which holds the code and its challenge. It also returns the message that was sent.
 func (a *testServer) requestCode(
 	c servetest.Client, to string, messages <-chan mail.Message,
 ) (object, mail.Message) {
@@ -144,8 +144,9 @@ func TestLoginCodeLimits(t *testing.T) {
 	a.advance(5 * time.Minute)
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 
-	// Use up the five free requests. Two codes were sent above, and at most one has expired from the
-	// throttle's count.
+	// An address can request five codes before it is throttled. Two codes were sent to this address
+	// above, and the throttle has forgotten at most one of them, so four more requests reach the
+	// limit.
 	for range 4 {
 		a.Post("/login/code", object{"to": "a@example.com"})
 	}
@@ -156,8 +157,8 @@ func TestLoginCodeLimits(t *testing.T) {
 	a.Post("/login/code", object{"to": "somebody"}).WantProblem(400, "address-invalid")
 }
 
-// A code for an address does not log in to an account that merely has the address as its login,
-// until that account has verified it.
+// A code for an address does not log in to an account that merely has the address as its login. It
+// does so only after the account's owner has verified the address.
 func TestUnverifiedAddressAsLoginGivesNoAccess(t *testing.T) {
 	a, messages := startWithMessages(t)
 	a.signUp("minji@example.com").Want(202)
@@ -209,8 +210,8 @@ func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 		WantBody(`{"email":true,"phone":true,"codes_logged":false,"sign_up":"off","password_min":10,"providers":[]}`)
 }
 
-// With SIGNUP=invited, an invitation lets one person sign up with a login code, and gives them its
-// groups.
+// With SIGNUP=invited, an invitation lets one person sign up with a login code. The new user gets
+// the invitation's groups.
 func TestInvitationWorksWithLoginCode(t *testing.T) {
 	a, messages := startWithMessages(t, "SIGNUP", "invited")
 	invitation := created[struct{ Code string }](a.clientOf("root").Post("/invitations",

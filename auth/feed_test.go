@@ -53,7 +53,8 @@ func (a *testServer) startVerifier() *remoteVerifier {
 	return v
 }
 
-// wantValid checks whether a token is valid, and returns its claims.
+// wantValid fails the test unless the verifier's verdict on a token equals valid. It returns the
+// token's claims. The label identifies the case in the failure message.
 func (v *remoteVerifier) wantValid(label, raw string, valid bool) *token.Claims {
 	v.t.Helper()
 	claims, err := v.Verify(raw)
@@ -120,8 +121,9 @@ func TestRevocationAfterRestart(t *testing.T) {
 	newVerifier.wantValid("an active session", root.Access, true)
 }
 
-// The list and the stream return the same revocations in order, from any sequence number. An
-// unknown number causes a reset. Revocations are dropped once their tokens have expired.
+// The list and the stream return the same revocations in order, starting after any sequence number.
+// An unknown number causes a reset, in which the client gets the complete list. Revocations are
+// dropped once their tokens have expired.
 func TestRevocationListAndStream(t *testing.T) {
 	a := startAuth(t)
 	type revocation struct {

@@ -52,7 +52,8 @@ func TestForwardBrowser(t *testing.T) {
 	subrequest("GET", "shop.example.com", "Cookie", domainCookie).Want(401)
 }
 
-// A browser is redirected only if the login will be valid on the app's host.
+// A browser is redirected to the login page only if the session that it gets there will be valid on
+// the app's host. Otherwise, the error names the setting to fix.
 func TestForwardLoginPage(t *testing.T) {
 	const back = "?next=https%3A%2F%2Fshop.example.com%2F"
 	for _, c := range []struct{ issuer, domain, loginURL, scheme, location, problem string }{
@@ -140,6 +141,9 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 		t.Fatalf("the app gets %+v, %v, want an upstream token", claims, err)
 	}
 	cookie := a.cookies(session.Tokens{Access: p.Access}, "", true)
+	// Each case has the client's headers, as pairs of name and value, and the Authorization header
+	// that the app should receive. Auth's own tokens are replaced by an upstream token, and any
+	// other credential is passed on unchanged.
 	for _, c := range []struct{ header, want []string }{
 		{[]string{"Authorization", "Bearer " + p.Access}, []string{upstream}},
 		{[]string{"Authorization", upstream}, []string{upstream}},
@@ -157,8 +161,8 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 	a.Get("/authz/ext-authz/rooms", "Cookie", a.cookies(session.Tokens{Access: raw}, "", true)).Want(401)
 }
 
-// A token that was passed to the app on one host is rejected for other hosts. A token that the
-// gateway passed to an app is rejected for all hosts.
+// An upstream token that forward auth passed to the app on one host is rejected for other hosts. An
+// upstream token that the gateway passed to an app is rejected for all hosts.
 func TestForwardBindsTokenToHost(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("bo").Access
@@ -166,7 +170,8 @@ func TestForwardBindsTokenToHost(t *testing.T) {
 		return a.Get("/authz/auth-request", "X-Original-Method", "GET",
 			"X-Original-URL", "https://"+host+"/", "Authorization", authorization)
 	}
-	subrequest("hr", "Bearer "+login).Want(200) // caches a token for hr, which the blog must not get
+	// Caches a token for the host "hr", which "blog" must not get.
+	subrequest("hr", "Bearer "+login).Want(200)
 	blog := subrequest("blog", "Bearer "+login).Want(200).Header.Get("Authorization")
 	subrequest("BLOG", blog).Want(200).WantHeader("Authorization", blog)
 	subrequest("hr", blog).WantProblem(403, "scope-missing")

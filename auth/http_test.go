@@ -180,6 +180,8 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	if remaining != float64(len(codes)-1) {
 		t.Errorf("recovery_codes_left = %v, want one less than %d", remaining, len(codes))
 	}
+	// A short password is allowed only with a second factor, so it prevents the removal of the
+	// factor.
 	ana.Post("/password", object{"password": otherPassword, "new_password": "ten birds"}).Want(204)
 	ana.Do("DELETE", "/second-factor", object{"password": "ten birds"}).WantProblem(400, "password-short")
 	ana.Post("/password", object{"password": "ten birds", "new_password": testPassword}).Want(204)
@@ -285,10 +287,12 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	if events := decode[pageOf[object]](root.Get("/events?until=1970-01-01T00:00:00Z")).Items; len(events) != 0 {
 		t.Errorf("got %d events before 1970, want 0", len(events))
 	}
+	// Import two tokens. The first names its user by login. The second names an unknown user.
 	row := `{"token":"%s","user":"%s","expires_at":"2099-01-01T00:00:00Z"}` + "\n"
 	rows := fmt.Sprintf(row+row, "old", login, "odd", strings.Repeat("x", 65)+"@example.com")
 	root.Post("/migrate", rows, "Content-Type", "application/x-ndjson").
 		Want(200).WantText(`"added":1,"kept":0,"refused":1`)
+	// Append an invalid third line. The keys are texts that the error must contain.
 	for wantText, line := range map[string]string{
 		"set exactly one of token": `{"user":"ana"}`,
 		"bytes":                    strings.Repeat("x", 20_000),
@@ -460,7 +464,8 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 	bo.Get("/authz/ext-authz/rooms").Want(401)
 }
 
-// This covers the import, the stages, legacy cookies and the token exchange.
+// The test covers the import of legacy tokens, the migration stages, legacy cookies and the token
+// exchange.
 func TestLegacyMigrationOverHTTP(t *testing.T) {
 	a := startAuth(t, "LEGACY_COOKIE", "SESSID")
 	root := a.clientOf("root")

@@ -73,8 +73,9 @@ type testServer struct {
 	handler http.Handler // nil while the service is down; guarded by mu
 }
 
-// startAuth starts a service that stops when the test ends. env has pairs of setting name and
-// value. The service has the users ana and bo, the administrator root, and the client mailer.
+// startAuth starts a service that stops when the test ends. The arguments after t are pairs of
+// setting name and value. The service has the users ana and bo, the administrator root, and the
+// client mailer.
 func startAuth(t *testing.T, env ...string) *testServer {
 	t.Helper()
 	seed := fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},
@@ -152,7 +153,7 @@ func getenv(values map[string]string) func(string) string {
 	return serve.Env(vars, func(name string) string { return values[name] })
 }
 
-// configure reads the settings as run does.
+// configure reads the settings in the same way as the function run in main.go.
 func configure(values map[string]string) (node.Config, api.Proxies, error) {
 	env := serve.NewSettings(getenv(values))
 	config := readConfig(env, io.Discard)
@@ -190,7 +191,7 @@ type pageOf[T any] struct {
 type reply = *servetest.Reply
 
 // checkError checks that an error response has a problem code or an OAuth error code, and that a
-// 401 has a challenge.
+// 401 response has a WWW-Authenticate header.
 func checkError(r reply) {
 	if r.Status == 401 && r.Header.Get("WWW-Authenticate") == "" {
 		r.T.Errorf("%v: no WWW-Authenticate", r)
@@ -209,7 +210,8 @@ func errorCode(r reply) string {
 	return r.Code()
 }
 
-// wantOAuthError checks an error of RFC 6749, section 5.2, whose status follows from its code.
+// wantOAuthError checks that a response is the OAuth error with the given code (RFC 6749, section
+// 5.2), and that it has the HTTP status for that code.
 func wantOAuthError(r reply, code string) {
 	r.T.Helper()
 	status := 400
@@ -246,7 +248,7 @@ func (a *testServer) clientOf(login string) servetest.Client { return a.Bearer(a
 
 func (a *testServer) logIn(login string) tokenResponse {
 	a.T.Helper()
-	a.advance(time.Millisecond) // give each session a distinct creation time, by which they are listed
+	a.advance(time.Millisecond) // sessions are listed by creation time, so give each a distinct one
 	return decodeTokens(a.tryLogIn(login, testPassword))
 }
 
@@ -307,7 +309,8 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 	seed := func(extraField string) string {
 		return `[{"login":"k","password":"` + testPassword + `",` + extraField + `}]`
 	}
-	// Every secret in this table is clientSecret or starts with "secret,".
+	// The table maps a setting to invalid values. Every secret in those values is clientSecret or
+	// starts with "secret,", so the check below can search the error for both.
 	for name, values := range map[string][]string{
 		"PORT":          {"x"},
 		"STORE":         {"paper"},

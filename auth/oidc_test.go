@@ -32,8 +32,11 @@ func (b *browser) boardTokens(overrides ...string) tokenResponse {
 	return decodeTokens(b.server.redeem("board", b.authorize("board", overrides...).Query().Get("code"), ""))
 }
 
-// wantOutcome checks where a redirect leads. want is "login" for the login page, "code" for the app
-// with an authorization code, or the OAuth error code that the app should receive.
+// wantOutcome checks where a redirect leads. The last argument is one of:
+//
+//   - "login", for the login page
+//   - "code", for the app with an authorization code
+//   - an OAuth error code, for the app with that error
 func wantOutcome(t *testing.T, to *url.URL, want string) {
 	t.Helper()
 	got := to.Query().Get("error")
@@ -160,6 +163,8 @@ func TestLoginPromptCannotBeSkipped(t *testing.T) {
 		bo := a.browserOf("bo")
 		a.advance(time.Second)
 		afterLogin := promptFor("1")
+		// A prompt has the form TIME.SESSION.MAC. Below, "0." + withoutTime is a prompt with a
+		// forged time.
 		_, withoutTime, _ := strings.Cut(afterLogin, ".")
 		resume := func(prompt string) *url.URL {
 			return bo.authorize("board", param[0], param[1], "state", "1", "after_log_in", prompt)
@@ -191,7 +196,9 @@ func TestHintAfterKeyRotation(t *testing.T) {
 	wantOutcome(t, bo.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "code")
 	wantOutcome(t, ana.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "login_required")
 
-	// Anyone could have forged the hint, so only its user's confirmation revokes the app's session.
+	// Anyone could have forged the hint. The app's session therefore survives a logout by an
+	// anonymous browser or by ana. It is revoked only when bo, whom the hint names, confirms the
+	// logout.
 	const home = "https://shop.example/"
 	request := form("id_token_hint", old.ID, "post_logout_redirect_uri", home).Encode()
 	a.browser().Get("/logout?"+request).Want(303).WantHeader("Location", home)
@@ -220,6 +227,8 @@ func TestRevocationChecksClient(t *testing.T) {
 	revoke("unknown", "board", clientSecret).Want(200)
 	a.Bearer(got.Access).Get("/userinfo").Want(200)
 
+	// Each of these revocations succeeds. A request without a secret is anonymous, and can revoke
+	// any token. A login session has no client, so any client can revoke its token.
 	for _, c := range []struct {
 		tokens         tokenResponse
 		client, secret string

@@ -24,6 +24,8 @@ func startWithShop(t *testing.T) (a *testServer, shop servetest.Client) {
 	return a, a.Bearer(a.serviceToken("shop", people.Scope))
 }
 
+// wantPeople checks that GET /people with the given query returns exactly the given profiles. If
+// none are given, the lookup must find nothing.
 func wantPeople(c servetest.Client, query string, want ...people.Person) {
 	c.T.Helper()
 	got := decode[pageOf[people.Person]](c.Get("/people?" + query)).Items
@@ -71,7 +73,8 @@ func TestPeopleClient(t *testing.T) {
 
 	client := people.NewClient(must(url.Parse(a.URL)), a.HTTP)
 	authorization := "Bearer " + a.logIn("bo").Access
-	// The table maps a reference to the ID that it resolves to, or to "" for ErrUnknown.
+	// The table maps a reference to the user ID that it resolves to, or to "" if Resolve should
+	// return ErrUnknown. A reference with the prefix "@" is looked up only as a login.
 	for reference, want := range map[string]string{
 		"sujin": id, "@Sujin": id, id: id, "ana": "ana",
 		"@ana": "", "@" + id: "", "nobody": "", "bo,root": "", "@": "", "수진": "",
@@ -135,10 +138,11 @@ func TestGuessingIsThrottled(t *testing.T) {
 	a.clientOf("bo").Get("/people?login=ana").WantProblem(429, "throttled")
 	a.advance(time.Second)
 	bo.Get(guesses).Want(200)
+	// Each wrong guess costs one second of the budget, and the previous request had 100 of them.
 	bo.Get(guesses).WantProblem(429, "throttled").WantHeader("Retry-After", "100")
 
 	ana, otherService := a.clientOf("ana"), a.Bearer(a.serviceToken("shop", "introspect"))
-	for range 250 { // 750 lookups, which would be throttled if hits cost as much as misses
+	for range 250 { // these 750 lookups would be throttled if known IDs cost as much as unknown ones
 		ana.Get("/people?ids=ana,bo,root").Want(200)
 	}
 	for range 10 {

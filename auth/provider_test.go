@@ -59,7 +59,8 @@ func TestSocialLogin(t *testing.T) {
 		t.Errorf("the second login sent %d requests, want only the token request", got)
 	}
 
-	// Another user with the same address can create an account, but does not get the first one.
+	// Another person with the same address can create a separate account, but does not get the
+	// first user's account.
 	upstream.Claims = object{"sub": "666"}
 	upstream.UserInfo = object{"sub": "666", "email": "minji@example.com", "email_verified": true}
 	proof = a.visitProvider("/")
@@ -71,7 +72,8 @@ func TestSocialLogin(t *testing.T) {
 		t.Error("the second user got the first user's account")
 	}
 
-	// Unusable userinfo does not prevent a login.
+	// The provider's userinfo still describes the previous subject, so auth cannot use it. That
+	// does not prevent a login.
 	upstream.Claims = object{"sub": "7", "name": "Junho"}
 	third := decodeTokens(a.Post("/login/by-code", a.visitProvider("/")))
 	a.Bearer(third.Access).Get("/userinfo").WantText(`"name":"Junho"`)
@@ -92,6 +94,8 @@ func TestSocialLoginUsername(t *testing.T) {
 	if got := logIn("1", "renamed"); got != "kim.lee" {
 		t.Errorf("after a rename at the provider: got the user %q, want kim.lee", got)
 	}
+	// Each of these usernames is unavailable or invalid, for the reason in its key. The reason also
+	// serves as a unique subject at the provider.
 	for reason, username := range map[string]string{
 		"the first user's":         "kim.lee",
 		"an administrator":         "ROOT",
@@ -134,6 +138,7 @@ func TestLinkProvider(t *testing.T) {
 	ana := a.clientOf("ana")
 	upstream.Claims = object{"sub": "666"}
 	forged := a.visitProvider("/")
+	// The victim's browser combines the attacker's code with the challenge of her own social login.
 	forged["challenge"] = created[node.SocialLogin](ana.Post("/login/providers/work", object{})).Secret
 	ana.Post("/identities", forged).WantProblem(401, "login-code-wrong")
 
@@ -164,10 +169,12 @@ func TestSocialLoginFailures(t *testing.T) {
 	a.Post("/login/providers/work", object{}).WantProblem(502, "provider-away")
 }
 
-// Another auth can be the provider, with a client that has no secret.
+// A second instance of auth can serve as the social login provider, with a client that has no
+// secret.
 func TestAuthAsProvider(t *testing.T) {
 	upstream := startAuth(t)
-	// Use the default size, because the downstream auth rejects smaller keys.
+	// The value 0 selects the default key size. The auth under test rejects the smaller keys that
+	// the tests normally use.
 	upstream.adjustConfig = func(c *node.Config) { c.RSAKeyBits = 0 }
 	upstream.restart()
 	a := startAuth(t, "PROVIDERS", `[{"id":"work","issuer":"`+upstream.URL+`","client_id":"app"}]`)
@@ -184,7 +191,7 @@ func TestAuthAsProvider(t *testing.T) {
 	}
 	page := a.browser().open(callback.RequestURI())
 	proof := object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
-	// This auth has its own user bo, so the new user gets a generated ID.
+	// The auth under test has its own user bo, so the provider's user bo gets a generated ID there.
 	a.Bearer(decodeTokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").
 		WantText(`"sub":"u_`, `"email":"bo@example.com"`, `"email_verified":false`)
 }

@@ -112,8 +112,9 @@ func TestResetCodeEndsWithDisablingOrNewGroups(t *testing.T) {
 	wantInvalidatedBy("bo", func() { root.Put("/users/bo/groups", object{"groups": []string{"admin"}}).Want(204) })
 }
 
-// A thief who has the password can change it, which invalidates reset codes. Disabling the user
-// stops that, and the user can still set a new password.
+// A thief who has the password can invalidate each new reset code by changing the password.
+// Disabling the user locks the thief out, and the disabled user can still set a new password with a
+// code.
 func TestDisabledUserRecoversStolenAccount(t *testing.T) {
 	a := startAuth(t)
 	root, thief := a.clientOf("root"), a.clientOf("ana")

@@ -59,7 +59,8 @@ func TestCodesEndWithTheirCreatorsRight(t *testing.T) {
 	}
 }
 
-// An intruder in an administrator's account has created a reset code for another administrator.
+// An intruder in ana's administrator account has created a reset code for root. Resetting ana's
+// password invalidates that code.
 func TestResetCodeEndsWithItsCreatorsPassword(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")
@@ -81,8 +82,8 @@ func TestServiceLosesScope(t *testing.T) {
 	a.reset("ana", reset, otherPassword).WantProblem(401, "reset-code-wrong")
 }
 
-// holdRequest sends a request's headers, and waits until the handler reads the body. The returned
-// function sends the body, and returns the response's status.
+// holdRequest sends a request's headers, and waits until the handler starts to read the body. The
+// returned function sends the body, and returns the response's status.
 func (a *testServer) holdRequest(token, method, path, body string) func() int {
 	reading, statuses := make(chan bool), make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got100Continue: func() { close(reading) }}

@@ -36,7 +36,8 @@ func TestRefreshScope(t *testing.T) {
 	wantOAuthError(a.refreshAs("board", b.appTokens("board", "openid").Refresh, "admin"), "invalid_scope")
 }
 
-// A client that repeats its scope keeps its login session, even after the user has lost a group.
+// A client that repeats its original scope in a refresh still gets a full login token, which can
+// call /sessions, even after the user has lost one of those groups.
 func TestRefreshRepeatsScope(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("root")

@@ -7,7 +7,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// TestSessionStatus queries the route as a service does.
+// TestSessionStatus calls GET /revocations/sessions/{session} through the client that other
+// services use.
 func TestSessionStatus(t *testing.T) {
 	a := startAuth(t)
 	env := map[string]string{"AUTH_URL": a.URL}
@@ -45,7 +46,8 @@ func TestSessionInGroup(t *testing.T) {
 	appSession := func(client, scope string) string {
 		return claimsOf(b.appTokens(client, scope).Access)["sid"].(string)
 	}
-	// The table says for each session whether its next token would have the group pay:write.
+	// The table says for each session whether its next token would have the group pay:write, as
+	// long as root is in that group.
 	sessions := map[string]bool{
 		a.logIn("root").Session: true,
 		a.logIn("ana").Session:  false,

@@ -23,8 +23,8 @@ type storedRecord struct {
 	Answers []struct{ Token, Path, Answer string }
 }
 
-// openStored starts a service on the data of an earlier version, which is named by its commit. The
-// clock starts a second after that version stopped. If fromLog is set, openStored deletes the
+// openStored starts a service on the data of an earlier version, which is named by its commit hash.
+// The clock starts a second after that version stopped. If fromLog is set, openStored deletes the
 // snapshot, so that the state is rebuilt from the log.
 func openStored(t *testing.T, version string, fromLog bool) (*testServer, storedRecord) {
 	t.Helper()
@@ -67,6 +67,8 @@ func TestStored(t *testing.T) {
 				t.Errorf("from the log %v: GET %s mismatch (-want +got):\n%s", fromLog, answer.Path, diff)
 			}
 		}
+		// The secret "lost" is a refresh token whose response, with the token "successor", never
+		// arrived.
 		secrets := record.Secrets
 		a.wantRejected(secrets["revoked"])
 		if again := decodeTokens(a.refresh(secrets["lost"])); again.Refresh != secrets["successor"] {
@@ -77,6 +79,7 @@ func TestStored(t *testing.T) {
 		if again := decodeTokens(a.refresh(secrets["current"])); again.Refresh != next.Refresh {
 			t.Error("a late retry got a different successor, want the same")
 		}
+		// Reusing the token "older" revokes the session, so the newest refresh token fails too.
 		wantOAuthError(a.refresh(secrets["older"]), "invalid_grant")
 		wantOAuthError(a.refresh(next.Refresh), "invalid_grant")
 		wantOAuthError(a.refresh(secrets["revoked_refresh"]), "invalid_grant")
@@ -89,10 +92,11 @@ func TestStored(t *testing.T) {
 // TestStoredKeysAndApps opens the data of commit 69627d4, once from its snapshot and once from only
 // its log. The data has this history:
 //
-//   - SEED created root, ana and bo with e-mail addresses. Bo changed theirs, and eve signed up.
+//   - SEED created root, ana and bo with e-mail addresses.
+//   - Bo changed his e-mail address, and eve signed up.
 //   - Ana created an API key.
-//   - Root logged in to the apps "wiki" and "gone". Wiki created an admin key, and "gone" was
-//     removed.
+//   - Root logged in to the apps "wiki" and "gone".
+//   - The app "wiki" created an admin key, and the app "gone" was removed.
 func TestStoredKeysAndApps(t *testing.T) {
 	for _, fromLog := range []bool{false, true} {
 		a, record := openStored(t, "69627d4", fromLog)

@@ -32,7 +32,7 @@ func connect(t *testing.T, p *servetest.Process) *testServer {
 	return &testServer{Client: p.Client(t)}
 }
 
-// A sessionChain is a client's view of its session.
+// A sessionChain records what one client has sent and received in its session.
 type sessionChain struct {
 	received       []tokenResponse // all token responses, oldest first
 	logoutSent     bool            // the client has started to log out
@@ -75,17 +75,17 @@ func (c *sessionChain) checkLatestToken(a *testServer) {
 	}
 }
 
-// TestKilled kills a process under load, DONGNE_KILLS times. After each restart, it repeats the
-// requests that got no response, and checks that no acknowledged token, logout or user is lost. At
-// the end, reusing an old token must revoke its session, which shows that the chain of successors
-// never forked.
+// TestKilled kills a process under load, as many times as the variable DONGNE_KILLS says. After
+// each restart, it repeats the requests that got no response, and checks that no acknowledged
+// token, logout or user is lost. At the end, reusing an old refresh token must revoke its session.
+// That shows that no refresh token ever got two different successors.
 func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	p := startProcess(t)
 	a := connect(t, p)
 	var all []*sessionChain
 	live := make([]*sessionChain, 6)
-	for n := range min(testsize.Kills(t), 50) { // each costs a second, mostly for passwords
+	for n := range min(testsize.Kills(t), 50) { // each kill takes a second, mostly for password hashing
 		var load sync.WaitGroup
 		var steps atomic.Int64
 		var signUp reply
@@ -132,6 +132,7 @@ func TestKilled(t *testing.T) {
 	}
 	for _, c := range live {
 		if n := len(c.received); n > 2 && !c.loggedOut {
+			// Reuse the token from two refreshes ago. The previous token would count as a retry.
 			wantOAuthError(a.refresh(c.received[n-3].Refresh), "invalid_grant")
 			a.wantRejected(c.last().Access)
 		}

@@ -49,8 +49,8 @@ func (a *testServer) lastSlot() (slot uint64) {
 	return slot
 }
 
-// An upstream token has its subject token's claims plus the act claim. Issuing it writes no log
-// entry.
+// An upstream token has the claims of the token that was exchanged for it, plus the "act" claim.
+// Issuing it writes no log entry.
 func TestUpstreamToken(t *testing.T) {
 	a := startAuth(t)
 	v, login := a.startVerifier(), a.logIn("root")
@@ -83,7 +83,8 @@ func TestUpstreamToken(t *testing.T) {
 	}
 }
 
-// An audience binds the token to one app, and never makes it valid in more places.
+// An audience binds the token to one app, and never makes it valid in more places. Each case has
+// the token to exchange, the requested audience, and the expected "aud" claim.
 func TestUpstreamTokenAudience(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("root").Access
