@@ -335,8 +335,11 @@ func TestAdminCredentialCannotChangeItsOwner(t *testing.T) {
 				method, path, _ := strings.Cut(route, " ")
 				script.Do(method, "/users/"+owner+path, object{}).WantProblem(403, "not-a-session")
 			}
-			const line = `{"token":"%[1]s-%[2]s-%[3]d","user":%[1]q,"expires_at":"2100-01-01T00:00:00Z"}` + "\n"
-			lines := fmt.Sprintf(line, owner, owner, i) + fmt.Sprintf(line, "ana", owner, i)
+			line := func(user string) string {
+				token := fmt.Sprintf("%s-%s-%d", user, owner, i) // unique in this test
+				return fmt.Sprintf(`{"token":%q,"user":%q,"expires_at":"2100-01-01T00:00:00Z"}`+"\n", token, user)
+			}
+			lines := line(owner) + line("ana")
 			response := script.Post("/migrate", lines, "Content-Type", "application/x-ndjson")
 			counts := decode[map[string]int](response)
 			if counts["added"] != 1 || counts["refused"] != 1 {

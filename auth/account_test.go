@@ -66,11 +66,13 @@ func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 		t.Errorf("GET /users?query=JUN = %v, want only junho", found)
 	}
 	pages := 0
-	for page := (pageOf[object]{Next: "?limit=1"}); page.Next != ""; pages++ {
-		page = decode[pageOf[object]](root.Get("/users" + page.Next))
-		if page.Next != "" {
-			page.Next = "?limit=1&cursor=" + page.Next
+	for path := "/users?limit=1"; ; {
+		page := decode[pageOf[object]](root.Get(path))
+		pages++
+		if page.Next == "" {
+			break
 		}
+		path = "/users?limit=1&cursor=" + page.Next
 	}
 	if pages < 2 {
 		t.Errorf("GET /users?limit=1 gave %d pages, want at least 2", pages)

@@ -218,7 +218,11 @@ func TestResetLocksOutIntruder(t *testing.T) {
 	b.wantNotices("password was reset", all...)
 	b.Bearer(key).Get("/userinfo").Want(401)
 	wantAddresses(b.clientOf("ana"), "ana@example.com", true, "", "+821011112222")
-	for address, belongsToOwner := range map[string]bool{all[0]: true, all[1]: true, all[2]: false} {
+	for address, belongsToOwner := range map[string]bool{
+		"+821011112222":        true,
+		"ana@example.com":      true,
+		"intruder@example.com": false,
+	} {
 		if user := b.userByCode(address); (user == "ana") != belongsToOwner {
 			t.Errorf("after the reset, %s logs in as %s; want ana only for her own addresses", address, user)
 		}

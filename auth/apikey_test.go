@@ -27,7 +27,7 @@ func TestAPIKeyLifecycle(t *testing.T) {
 	unscoped := created[createdKey](root.Post("/api-keys", object{"name": "bare"}))
 	keyClient := a.Bearer(key.Key)
 	for _, days := range []time.Duration{0, 200, 364} {
-		a.advance(days*24*time.Hour - a.now().Sub(a.clockStart))
+		a.advance(days*24*time.Hour - a.now().Sub(a.clockStart)) // to this many days after the start
 		keyClient.Get("/userinfo").Want(200)
 		claims := v.wantValid("an API key", key.Key, true)
 		if !slices.Equal(claims.Scope, []string{"admin"}) || claims.Subject != "root" {
@@ -85,7 +85,7 @@ func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
 	access := decodeTokens(a.refresh(limited)).Access
 	for _, credential := range []string{limited, access, a.upstreamToken(limited)} {
 		if _, err := plainVerifier.Verify(credential); !errors.Is(err, token.ErrAudience) {
-			t.Errorf("an older verifier returns %v, want ErrAudience", err)
+			t.Errorf("Verify by a verifier without support for limited keys = %v, want ErrAudience", err)
 		}
 		a.Bearer(credential).Get("/authz/ext-authz/wiki").WantProblem(403, "scope-missing")
 	}

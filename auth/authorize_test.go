@@ -127,8 +127,8 @@ func TestAuthorize(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	bo, request := a.browser(), "/authorize?"+authQuery("shop", "redirect_uri", shopRedirectURI)
 	to := bo.open(request)
-	if to.Path != "/login" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") ||
-		to.Query().Get("app") != "Shop" {
+	isLoginPage := to.Path == "/login" && to.Query().Get("app") == "Shop"
+	if !isLoginPage || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") {
 		t.Fatalf("without a session, redirected to %v, want the login page", to)
 	}
 	bo.logIn("bo")
@@ -139,12 +139,14 @@ func TestAuthorize(t *testing.T) {
 	}
 	_, query, _ := strings.Cut(next, "?")
 	to = bo.submitDialog("/consent", query, "no")
-	if to.Query().Get("error") != "access_denied" || to.Query().Get("state") != "x y" || to.Host != "shop.example" {
+	isDenied := to.Query().Get("error") == "access_denied"
+	if !isDenied || to.Query().Get("state") != "x y" || to.Host != "shop.example" {
 		t.Errorf("after Deny, redirected to %v, want the shop with access_denied and the state", to)
 	}
 	to = bo.submitDialog("/consent", query, "yes")
 	code := to.Query().Get("code")
-	if diff := cmp.Diff(form("code", code, "state", "x y", "iss", a.URL), to.Query()); diff != "" || code == "" {
+	wantQuery := form("code", code, "state", "x y", "iss", a.URL)
+	if diff := cmp.Diff(wantQuery, to.Query()); diff != "" || code == "" {
 		t.Errorf("response mismatch (-want +got):\n%s", diff)
 	}
 	got := decodeTokens(a.redeem("shop", code, shopRedirectURI))
@@ -199,17 +201,17 @@ func TestAuthorizeErrors(t *testing.T) {
 		{authQuery("shop", "code_challenge", ""), "invalid_request"},
 		{authQuery("shop", "code_challenge_method", "plain"), "invalid_request"},
 		{authQuery("shop", "code_challenge_method", ""), "invalid_request"},
-		{authQuery("shop", "code_challenge", "c2hvcnQ"), "invalid_request"},
+		{authQuery("shop", "code_challenge", "c2hvcnQ"), "invalid_request"}, // too short for a hash
 		{authQuery("shop", "response_type", "token"), "unsupported_response_type"},
 		{authQuery("shop", "response_type", ""), "invalid_request"},
 		{authQuery("shop", "response_mode", "fragment"), "invalid_request"},
-		{authQuery("shop", "request", "e30"), "request_not_supported"},
+		{authQuery("shop", "request", "e30"), "request_not_supported"}, // "{}" in base64url
 		{authQuery("shop", "request_uri", "https://a.example"), "request_uri_not_supported"},
 		{authQuery("shop", "max_age", "-1"), "invalid_request"},
 		{authQuery("shop", "prompt", "none login"), "invalid_request"},
 		{authQuery("shop", "prompt", "none"), "consent_required"},
 		{authQuery("shop", "nonce", strings.Repeat("n", 513)), "invalid_request"},
-		{authQuery("shop") + "&scope=openid", "invalid_request"},
+		{authQuery("shop") + "&scope=openid", "invalid_request"}, // a repeated parameter
 	} {
 		to := bo.open("/authorize?" + q.query)
 		if to == nil || to.Query().Get("error") != q.code || to.Query().Get("iss") != a.URL ||
@@ -341,7 +343,7 @@ func TestLogoutFromApp(t *testing.T) {
 	}
 	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").
 		WantProblem(400, "redirect-unknown")
-	forged := got.ID[:len(got.ID)-9] + "AAAAAAAAA"
+	forged := got.ID[:len(got.ID)-9] + "AAAAAAAAA" // overwrites the end of the signature
 	if to := bo.open("/logout?id_token_hint=" + forged); to != nil {
 		t.Errorf("with a forged hint, redirected to %v, want no redirect", to)
 	}
@@ -401,7 +403,7 @@ func TestRegisterChangeAndRemoveApp(t *testing.T) {
 	wantOAuthError(refresh(first.Secret), "invalid_client")
 	got = decodeTokens(refresh(second.Secret))
 	if n := len(decode[pageOf[client]](root.Get("/clients")).Items); n != 4 {
-		t.Errorf("%d clients, want 4", n)
+		t.Errorf("GET /clients has %d items, want 4: the three in CLIENTS and the new one", n)
 	}
 	root.Delete("/clients/new").Want(204)
 	root.Delete("/clients/new").WantProblem(404, "client-unknown")

@@ -205,7 +205,7 @@ func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 	if m := <-messages; m.To != "ana@example.com" {
 		t.Errorf("the next message went to %s, want ana@example.com", m.To)
 	}
-	ana.Post("/password", object{"password": testPassword, "new_password": "ten grey h"}).Want(204)
+	ana.Post("/password", object{"password": testPassword, "new_password": "ten grey h"}).Want(204) // 10 characters
 	a.Get("/login/ways").Want(200).
 		WantBody(`{"email":true,"phone":true,"codes_logged":false,"sign_up":"off","password_min":10,"providers":[]}`)
 }
@@ -228,7 +228,7 @@ func TestInvitationWorksWithLoginCode(t *testing.T) {
 	a.Post("/login/code", object{"to": "junho@example.com", "invitation": invitation.Code}).Want(202)
 	a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
 	if m := <-messages; m.To != "minji@example.com" {
-		t.Errorf("the next code went to %s, want none for a used invitation", m.To)
+		t.Errorf("the next code went to %s, want minji@example.com, and no code for the used invitation", m.To)
 	}
 }
 

@@ -139,7 +139,7 @@ func TestRevocationListAndStream(t *testing.T) {
 	for i := range 5 {
 		p := a.logIn("ana")
 		a.Bearer(p.Access).Post("/logout", nil).Want(204)
-		want = append(want, revocation{uint64(i + 1), "session", p.Session})
+		want = append(want, revocation{Seq: uint64(i + 1), Kind: "session", ID: p.Session})
 	}
 	for after := range 6 {
 		got := list(fmt.Sprint("?after=", after))
@@ -152,7 +152,8 @@ func TestRevocationListAndStream(t *testing.T) {
 		t.Errorf("after=6 gave %+v, want a reset with all 5 items", got)
 	}
 	for _, r := range want {
-		if e := nextNamedEvent(events, "revocation"); e.ID != fmt.Sprint(r.Seq) || !strings.Contains(e.Data, r.ID) {
+		e := nextNamedEvent(events, "revocation")
+		if e.ID != fmt.Sprint(r.Seq) || !strings.Contains(e.Data, r.ID) {
 			t.Errorf("the stream has %+v, want %+v", e, r)
 		}
 	}
@@ -168,8 +169,8 @@ func TestRevocationListAndStream(t *testing.T) {
 			t.Errorf("the alive event has %s, want seq 5", e.Data)
 		}
 	}
-	a.advance(6*time.Minute + time.Second)
-	a.logIn("bo") // a write advances the realm's time
+	a.advance(6*time.Minute + time.Second) // revocations are retained for six minutes
+	a.logIn("bo")                          // a write advances the realm's time
 	if got := list("?after=2"); !got.Reset || len(got.Items) != 0 || got.Seq != 5 {
 		t.Errorf("after=2 gave %+v once the revocations expired, want a reset without items", got)
 	}

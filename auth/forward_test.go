@@ -22,7 +22,9 @@ func TestForwardBrowser(t *testing.T) {
 			append(header, "X-Original-URL", "https://"+host+"/rooms?a=b", "X-Original-Method", method)...)
 	}
 	cookieTokens := session.Tokens{Access: p.Access, Refresh: p.Refresh}
-	domainCookie, hostCookie := a.cookies(cookieTokens, "example.com", true), a.cookies(cookieTokens, "", true)
+	const secure = true
+	domainCookie := a.cookies(cookieTokens, "example.com", secure)
+	hostCookie := a.cookies(cookieTokens, "", secure)
 	a.advance(time.Hour) // the access token expires
 	for _, c := range []struct {
 		host, cookie string
@@ -137,7 +139,8 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 	p := a.logIn("bo")
 	upstream := forwardAuth(a.Bearer(p.Access))[0].Get("Authorization")
 	raw := strings.TrimPrefix(upstream, "Bearer ")
-	if claims, err := a.node.Verify(t.Context(), raw); err != nil || claims.Actor == "" || claims.Subject != "bo" {
+	claims, err := a.node.Verify(t.Context(), raw)
+	if err != nil || claims.Actor == "" || claims.Subject != "bo" {
 		t.Fatalf("the app gets %+v, %v, want an upstream token", claims, err)
 	}
 	cookie := a.cookies(session.Tokens{Access: p.Access}, "", true)

@@ -161,8 +161,8 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 		object{"password": otherPassword}))
 	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(enrollment.Secret)
 	uri, parseErr := url.Parse(enrollment.URI)
-	if err != nil || parseErr != nil ||
-		uri.Scheme != "otpauth" || uri.Query().Get("secret") != enrollment.Secret {
+	isValidURI := parseErr == nil && uri.Scheme == "otpauth"
+	if err != nil || !isValidURI || uri.Query().Get("secret") != enrollment.Secret {
 		t.Fatalf("POST /second-factor = %+v (%v), want a base32 secret and its otpauth URI", enrollment, err)
 	}
 	code := func() string { return password.TOTPCode(key, password.TOTPStep(a.now())) }
@@ -249,8 +249,8 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 			t.Errorf("event %d follows event %d, want consecutive numbers", e.Seq, all[i-1].Seq)
 		}
 	}
-	anaEvents := decode[pageOf[entry]](
-		root.Get("/events?user=ana&kind=user-disabled&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z")).Items
+	const filter = "user=ana&kind=user-disabled&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z"
+	anaEvents := decode[pageOf[entry]](root.Get("/events?" + filter)).Items
 	if len(anaEvents) != 1 || anaEvents[0].By != "root" || anaEvents[0].Address != "192.0.2.1" {
 		t.Errorf("ana's user-disabled events = %+v, want one by root from 192.0.2.1", anaEvents)
 	}
@@ -284,7 +284,8 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	if len(events) != 4 || events[0]["user"] != id {
 		t.Errorf("events of %s = %v, want 4 with the user's ID", login, events)
 	}
-	if events := decode[pageOf[object]](root.Get("/events?until=1970-01-01T00:00:00Z")).Items; len(events) != 0 {
+	events = decode[pageOf[object]](root.Get("/events?until=1970-01-01T00:00:00Z")).Items
+	if len(events) != 0 {
 		t.Errorf("got %d events before 1970, want 0", len(events))
 	}
 	// Import two tokens. The first names its user by login. The second names an unknown user.
@@ -346,11 +347,22 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 		}
 		return decode[object](byBasic)
 	}
-	if got := introspect(p.Access); got["active"] != true || got["sub"] != "root" ||
-		got["username"] != "root" || got["scope"] != "admin pay:write" || got["iss"] != a.URL ||
-		got["exp"].(float64)-got["iat"].(float64) != 300 || got["sid"] != p.Session ||
-		got["token_type"] != "Bearer" {
-		t.Errorf("introspection of an access token = %v, want root's active token", got)
+	got := introspect(p.Access)
+	for name, want := range (object{
+		"active":     true,
+		"sub":        "root",
+		"username":   "root",
+		"scope":      "admin pay:write",
+		"iss":        a.URL,
+		"sid":        p.Session,
+		"token_type": "Bearer",
+	}) {
+		if got[name] != want {
+			t.Errorf("introspection of an access token: %s = %v, want %v", name, got[name], want)
+		}
+	}
+	if life := got["exp"].(float64) - got["iat"].(float64); life != 300 {
+		t.Errorf("introspection of an access token: exp - iat = %v, want 300", life)
 	}
 	if got := introspect(p.Refresh); got["active"] != true || got["token_type"] != "refresh_token" {
 		t.Errorf("introspection of a refresh token = %v, want an active refresh_token", got)
@@ -399,7 +411,7 @@ func TestDiscoveryDocumentsAndKeySet(t *testing.T) {
 		keys := a.Get(strings.TrimPrefix(doc["jwks_uri"].(string), a.URL)).Want(200)
 		keys.WantHeader("Cache-Control", "public, max-age=60")
 		set := decode[struct{ Keys []map[string]string }](keys).Keys
-		if len(set) != 1 || set[0]["alg"] != alg || set[0]["d"] != "" {
+		if len(set) != 1 || set[0]["alg"] != alg || set[0]["d"] != "" { // "d" would be the private key
 			t.Errorf("JWKS = %v, want one public key with the configured algorithm", set)
 		}
 		kid := created[map[string]string](a.clientOf("root").Post("/keys/rotate", nil))["kid"]
@@ -446,8 +458,8 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 			}
 			anonymous := a.Do(method, dialect.path, nil, dialect.headers...).Want(401)
 			invalid := a.Bearer(p.Access+"x").Do(method, dialect.path, nil, dialect.headers...).Want(401)
-			if anonymous.Header.Get("X-Auth-Request-User")+invalid.Header.Get("X-Auth-Request-User") != "" ||
-				!strings.Contains(invalid.Header.Get("WWW-Authenticate"), "invalid_token") {
+			users := anonymous.Header.Get("X-Auth-Request-User") + invalid.Header.Get("X-Auth-Request-User")
+			if users != "" || !strings.Contains(invalid.Header.Get("WWW-Authenticate"), "invalid_token") {
 				t.Errorf("%s %s: the denials have the headers %v and %v, "+
 					"want no user, and invalid_token in the second",
 					method, dialect.path, anonymous.Header, invalid.Header)
@@ -492,7 +504,7 @@ func TestLegacyMigrationOverHTTP(t *testing.T) {
 		if s == "new" {
 			want = "" // the legacy cookie no longer counts
 		}
-		a.Get("/authz/ext-authz/rooms", "Cookie", "SESSID=old-1").WantHeader("X-Auth-Request-User", want)
+		a.Get("/authz/ext-authz/rooms", "Cookie", "SESSID=old-1").WantHeader("X-Auth-Request-User", want) // bo's token
 	}
 	a.Bearer("old-1").Get("/authz/ext-authz/rooms").WantHeader("Authorization", "Bearer old-1")
 	got := decode[struct {

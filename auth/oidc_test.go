@@ -138,7 +138,8 @@ func TestIDTokenHint(t *testing.T) {
 	got := bo.boardTokens()
 	wantOutcome(t, bo.authorize("board", "id_token_hint", got.ID, "prompt", "none"), "code")
 	wantOutcome(t, ana.authorize("board", "id_token_hint", got.ID, "prompt", "none"), "login_required")
-	for _, invalid := range []string{"x", got.Access, got.ID[:len(got.ID)-9] + "AAAAAAAAA"} {
+	wrongSignature := got.ID[:len(got.ID)-9] + "AAAAAAAAA"
+	for _, invalid := range []string{"x", got.Access, wrongSignature} {
 		wantOutcome(t, bo.authorize("board", "id_token_hint", invalid), "invalid_request")
 	}
 

@@ -52,7 +52,8 @@ func TestSocialLogin(t *testing.T) {
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 
 	upstream.Requests.Store(0)
-	if again := decodeTokens(a.Post("/login/by-code", a.visitProvider("/somewhere/"))); again.User != first.User {
+	again := decodeTokens(a.Post("/login/by-code", a.visitProvider("/somewhere/")))
+	if again.User != first.User {
 		t.Errorf("the second login is for %s, want %s", again.User, first.User)
 	}
 	if got := upstream.Requests.Load(); got != 1 {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/rand"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -42,15 +43,19 @@ func TestForgottenPassword(t *testing.T) {
 	a.tryLogIn("bo", otherPassword).Want(200)
 
 	root.Post("/users/nobody/reset-code", object{}).WantProblem(404, "user-unknown")
-	kinds := ""
-	for _, e := range decode[pageOf[struct{ Kind, By string }]](root.Get("/events?user=bo")).Items {
-		kinds += e.Kind + " " + e.By + ","
+	type event struct{ Kind, By string }
+	got := decode[pageOf[event]](root.Get("/events?user=bo")).Items
+	want := []event{ // newest first
+		{Kind: "log-in"},
+		{Kind: "password-reset-refused"},
+		{Kind: "session-ended"},
+		{Kind: "password-reset"},
+		{Kind: "password-reset-refused"},
+		{Kind: "reset-code-made", By: "root"},
+		{Kind: "log-in"},
 	}
-	// Each event is written as "KIND ACTOR,", newest first. The actor is empty except for root.
-	want := "log-in ,password-reset-refused ,session-ended ,password-reset ," +
-		"password-reset-refused ,reset-code-made root,log-in ,"
-	if kinds != want {
-		t.Errorf("events of bo: %s, want %s", kinds, want)
+	if !slices.Equal(got, want) {
+		t.Errorf("GET /events?user=bo = %+v, want %+v", got, want)
 	}
 }
 
@@ -144,8 +149,8 @@ func TestResetCodeIsWithheldAfterConcurrentPromotion(t *testing.T) {
 	var armed atomic.Bool
 	random := hookedRand(func() { // the code is generated after the first permission check
 		if armed.Load() {
-			if _, err := a.node.Do(t.Context(),
-				&realm.SetGroups{User: "bo", Groups: []string{"admin"}}); err != nil {
+			promote := &realm.SetGroups{User: "bo", Groups: []string{"admin"}}
+			if _, err := a.node.Do(t.Context(), promote); err != nil {
 				t.Error(err)
 			}
 		}

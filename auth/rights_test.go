@@ -115,7 +115,7 @@ func TestDelayedBodyDoesNotOutlastRevocation(t *testing.T) {
 	rename := a.holdRequest(token, "PATCH", "/account", `{"name":"Ann"}`)
 	createKey := a.holdRequest(token, "POST", "/api-keys", `{"name":"backdoor"}`)
 
-	setGroups(root, "ana")
+	setGroups(root, "ana") // removes all her groups
 	if status := promote(); status != 403 {
 		t.Errorf("the demoted administrator's delayed request got %d, want 403", status)
 	}

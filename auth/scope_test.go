@@ -24,8 +24,8 @@ func TestRefreshScope(t *testing.T) {
 		}
 		narrow := decodeTokens(a.refreshAs(test.client, test.token, "pay:write logs:read"))
 		claims := claimsOf(narrow.Access)
-		if narrow.Scope != "pay:write" || claims["scope"] != "pay:write" ||
-			!cmp.Equal(claims["groups"], []any{"pay:write"}) {
+		hasOnlyPayGroup := cmp.Equal(claims["groups"], []any{"pay:write"})
+		if narrow.Scope != "pay:write" || claims["scope"] != "pay:write" || !hasOnlyPayGroup {
 			t.Errorf("%s: scope %q, claims %v; want only pay:write", test.name, narrow.Scope, claims)
 		}
 		a.Bearer(narrow.Access).Get("/users").WantProblem(403, "scope-missing")

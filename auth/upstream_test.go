@@ -57,7 +57,8 @@ func TestUpstreamToken(t *testing.T) {
 	a.advance(2 * time.Minute)
 	slot := a.lastSlot()
 	got := decodeTokens(a.exchange(login.Access))
-	if got.Refresh != "" || got.Expires < 179 || got.Expires > 180 || a.lastSlot() != slot {
+	hasRemainingLife := 179 <= got.Expires && got.Expires <= 180
+	if got.Refresh != "" || !hasRemainingLife || a.lastSlot() != slot {
 		t.Errorf("exchange = %+v and wrote %d slots, want the remaining 180 s, no refresh token and no slot",
 			got, a.lastSlot()-slot)
 	}
@@ -131,7 +132,7 @@ func TestUpstreamTokenEndsWithSubject(t *testing.T) {
 	key := createKey(a.clientOf("ana"), object{"days": 1}).Key
 	a.advance(24*time.Hour - time.Minute)
 	if got := decodeTokens(a.exchange(key)); got.Expires > 60 {
-		t.Errorf("the key expires in 60 s, its upstream token in %d s", got.Expires)
+		t.Errorf("the upstream token expires in %d s, want at most the 60 s that the key has left", got.Expires)
 	}
 	a.advance(time.Minute)
 	wantOAuthError(a.exchange(key), "invalid_grant")
