@@ -124,12 +124,12 @@ func (s *testNode) endSessions() { s.apply(&realm.EndSessions{User: ana}) }
 
 // wantLogoutMetric checks that the metrics have the given line, which omits the prefix
 // auth_backchannel_logouts_.
-func (s *testNode) wantLogoutMetric(line string) {
+func (s *testNode) wantLogoutMetric(suffix string) {
 	s.t.Helper()
-	var text strings.Builder
-	s.logouts.writeMetrics(&text)
-	if !strings.Contains(text.String(), "auth_backchannel_logouts_"+line+"\n") {
-		s.t.Errorf("the metrics lack %s:\n%s", line, &text)
+	var output strings.Builder
+	s.logouts.writeMetrics(&output)
+	if !strings.Contains(output.String(), "auth_backchannel_logouts_"+suffix+"\n") {
+		s.t.Errorf("the metrics lack %s:\n%s", suffix, &output)
 	}
 }
 

@@ -167,8 +167,8 @@ func TestSecondFactorCodesWorkOnce(t *testing.T) {
 func TestPasswordGuessingIsThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.logIn(ana) // from address 1
-	guess := func(login string, from int) (throttled bool) {
-		err := s.tryLogIn(login, otherPassword, from)
+	guess := func(login string, addressIndex int) (throttled bool) {
+		err := s.tryLogIn(login, otherPassword, addressIndex)
 		var throttledErr *ThrottledError
 		if errors.As(err, &throttledErr) {
 			if throttledErr.Wait <= 0 || throttledErr.Wait > 15*time.Minute {

@@ -139,8 +139,8 @@ func (s *testNode) logIn(login string) Pair {
 }
 
 // tryLogIn logs in from the address fromIP(address).
-func (s *testNode) tryLogIn(login, password string, address int) error {
-	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, fromIP(address))
+func (s *testNode) tryLogIn(login, password string, addressIndex int) error {
+	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, fromIP(addressIndex))
 	return err
 }
 

@@ -232,13 +232,13 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	}
 	// exchange concurrently exchanges the legacy tokens with the indexes from, from+stride, and so
 	// on.
-	exchange := func(from, stride int) {
+	exchange := func(first, stride int) {
 		t.Helper()
 
 		var group sync.WaitGroup
 		for w := range 64 {
 			group.Go(func() {
-				for i := from + w*stride; i < count; i += 64 * stride {
+				for i := first + w*stride; i < count; i += 64 * stride {
 					pairs[i] = must(s.Exchange(t.Context(), legacyToken(i), fromIP(1)))
 				}
 			})
