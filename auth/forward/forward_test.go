@@ -38,8 +38,8 @@ func encode(d Dialect, req Request) *http.Request {
 	return r
 }
 
-// parse returns the parsed request, and the HTTP status that auth would respond with if parsing
-// failed, or else 200.
+// parse returns the parsed request and the HTTP status that auth would respond with. The status is
+// 200 if parsing succeeds.
 func parse(r *http.Request) (Request, int) {
 	endpoint, ok := FindEndpoint(r)
 	if !ok {
@@ -80,6 +80,7 @@ func TestParse(t *testing.T) {
 		if diff := cmp.Diff(want, wantStatus(t, r, 200)); diff != "" {
 			t.Errorf("%s: mismatch (-want +got):\n%s", d, diff)
 		}
+		// Each of the dialect's own headers must not be missing, empty or repeated.
 		for name, values := range own {
 			for _, invalid := range [][]string{nil, {""}, {values[0], values[0]}} {
 				r := encode(d, sampleRequest)
@@ -91,8 +92,9 @@ func TestParse(t *testing.T) {
 }
 
 func TestEndpointAndGroupParsing(t *testing.T) {
-	// In every case, the client's own request is for /?groups=client. A Caddy subrequest with that
-	// query has inherited it from the client. Any other query was configured by the operator.
+	// In every case, the client's own request is for /?groups=client. If a Caddy subrequest has
+	// that same query, Caddy has copied it from the client's request. Envoy's query is always the
+	// client's. Any other query was configured by the operator, and is rejected if it names groups.
 	for _, c := range []struct {
 		uri    string
 		status int
@@ -189,7 +191,7 @@ func TestSchemeAndTarget(t *testing.T) {
 		{Traefik, "wss", "/", 200, "https/"},
 		{Traefik, "HTTP", "/", 400, ""},
 		{AuthRequest, "ftp", "/", 400, ""},
-		{AuthRequest, "http", "?/admin", 400, ""}, // the client has ended its Host with "?"
+		{AuthRequest, "http", "?/admin", 400, ""}, // the client's Host header ended with "?"
 		{ExtAuthz, "", "?a=b", 200, "/?a=b"},
 		{Traefik, "http", "?a=b", 400, ""},
 		{Caddy, "http", "http://x/a", 400, ""},
@@ -225,7 +227,8 @@ func TestIdentityHeaders(t *testing.T) {
 	}
 }
 
-// FuzzParse checks that an accepted request is safe to use in a URL, and has no dot segment.
+// FuzzParse checks that an accepted request is safe to use in a URL, and that its path has no ".."
+// segment.
 func FuzzParse(f *testing.F) {
 	f.Add("GET", "https", "a.example", "/a/b?c")
 	f.Add("PUT", "wss", "[::1]:80", "/%ED%95%9C?%00")

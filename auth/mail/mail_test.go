@@ -38,7 +38,8 @@ func newTestSender(c Config) *Sender {
 	return New(c)
 }
 
-// wantCounts waits for all deliveries to finish, and then checks the counters.
+// wantCounts waits for all deliveries to finish. It then checks the numbers of sent messages,
+// failed attempts and dropped messages.
 func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped uint64) {
 	t.Helper()
 	s.deliveries.Wait()
@@ -79,7 +80,8 @@ func TestSendBySMTP(t *testing.T) {
 	}
 }
 
-// A permanent error is not retried. The log never contains the password, the code or the recipient.
+// A rejected recipient is a permanent error, and is not retried. A rejected password is retried.
+// The log never contains the password, the code or the recipient.
 func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 	for name, c := range map[string]struct {
 		server mailServer

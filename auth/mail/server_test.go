@@ -17,7 +17,8 @@ import (
 	"testing"
 )
 
-// mailServer is a small SMTP server (RFC 5321, 3207, 4954) for one mail.
+// mailServer is a small SMTP server (RFC 5321) with STARTTLS (RFC 3207) and AUTH (RFC 4954). It can
+// receive one mail.
 type mailServer struct {
 	implicitTLS     bool
 	plaintext       bool   // offer no TLS at all
@@ -129,6 +130,8 @@ func (s *mailServer) serve(conn net.Conn, connIndex int) {
 func (s *mailServer) authenticate(authArgs string, in *textproto.Reader, reply func(string)) bool {
 	decode := func(text string) string { b, _ := base64.StdEncoding.DecodeString(text); return string(b) }
 	if plain, ok := strings.CutPrefix(authArgs, "PLAIN "); ok {
+		// PLAIN sends an empty authorization identity, the user and the password, separated by NUL
+		// bytes.
 		return strings.Contains(s.mechanisms, "PLAIN") && decode(plain) == "\x00me@example.com\x00"+s.password
 	}
 	credentials := ""

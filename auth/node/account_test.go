@@ -29,7 +29,7 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	if bytes.Contains(readAllFiles(t, s.config.Dir), []byte(ana+"@example.com")) {
 		t.Error("the address of a deleted user is on the disk")
 	}
-	s.reopen() // SEED still lists the deleted users
+	s.reopen() // SEED still lists the deleted users, but must not recreate them
 	s.clock.advance(time.Hour)
 	s.logIn("root")
 	wantError(t, "a new user signs up with the login",
@@ -55,8 +55,8 @@ func TestAppSessionIsNotARecentLogin(t *testing.T) {
 	wantError(t, "with the password", s.DeleteAccount(t.Context(), ana, testPassword, from), nil)
 }
 
-// The login behind a legacy token can be as old as the token, so an exchanged session must not
-// count as a recent login.
+// A legacy token may come from a login long ago, so a session that was created in exchange for it
+// must not count as a recent login.
 func TestLegacySessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.importLegacy("old", ana, testStart.Add(time.Hour))

@@ -21,8 +21,8 @@ import (
 // noResponse is a pseudo status for an app that accepts a request and never responds.
 const noResponse = 0
 
-// fakeApps is an HTTP transport that simulates the apps "shop" and "wiki", whose host names are
-// their client IDs. It also collects the node's log.
+// fakeApps is an HTTP transport that simulates the apps "shop" and "wiki". Each app's host name
+// equals its client ID. fakeApps is also an io.Writer, which collects the node's log lines.
 type fakeApps struct {
 	mu       sync.Mutex
 	status   map[string]int // the status to send, by session ID or else by host; the default is 204
@@ -112,7 +112,7 @@ func testDelivery(t *testing.T, test func(t *testing.T, s *testNode, apps *fakeA
 	})
 }
 
-// logInToApp opens a session of ana with an app, and returns its ID.
+// logInToApp logs ana in to an app, and returns the ID of the app's session.
 func (s *testNode) logInToApp(client string) string {
 	grant := realm.Grant{User: ana, LogIn: fromSession(s.logIn(ana)).Session, Client: client}
 	code := must(s.Grant(s.t.Context(), grant, false, fromIP(1)))
@@ -122,8 +122,8 @@ func (s *testNode) logInToApp(client string) string {
 
 func (s *testNode) endSessions() { s.apply(&realm.EndSessions{User: ana}) }
 
-// wantLogoutMetric checks that the metrics have the given line, which omits the prefix
-// auth_backchannel_logouts_.
+// wantLogoutMetric checks that the metrics have a line that consists of "auth_backchannel_logouts_"
+// followed by the given suffix.
 func (s *testNode) wantLogoutMetric(suffix string) {
 	s.t.Helper()
 	var output strings.Builder
@@ -211,7 +211,8 @@ func TestFailingLogoutBlocksNoOther(t *testing.T) {
 	})
 }
 
-// Even an overdue logout gets an attempt after a restart, and a finished one is not sent again.
+// After a restart, even an overdue logout is attempted once more. A finished logout is not sent
+// again.
 func TestLogoutSurvivesRestart(t *testing.T) {
 	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		apps.setStatus("shop", noResponse)

@@ -8,7 +8,8 @@ import (
 )
 
 // All processes agree about an app and its codes. If several requests redeem one code concurrently,
-// one gets tokens, and the reuse revokes them.
+// one of them gets tokens. The other requests count as reuse of the code, which revokes those
+// tokens.
 func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
 	n := openThreeNodes(t, nil)
 	secret := must(n[0].Register(t.Context(),

@@ -8,10 +8,11 @@ import (
 	"dongne/internal/session"
 )
 
-// A proxy cannot refresh a browser's tokens, so its cookies identify the user for as long as the
-// session is active. Checking them does not change the session.
+// A proxy cannot refresh a browser's tokens, so the browser's cookies identify the user for as long
+// as the session is active. Checking the cookies does not change the session.
 func TestIdentifyBrowser(t *testing.T) {
 	s := openTestNode(t, nil)
+	// wantUser checks which user the cookies identify. A user of "" means that Identify must fail.
 	wantUser := func(label string, cookies session.Tokens, user string) {
 		t.Helper()
 		caller, err := s.Identify(t.Context(), "shop", Credentials{Cookie: cookies})
@@ -29,7 +30,7 @@ func TestIdentifyBrowser(t *testing.T) {
 	s.clock.advance(29 * 24 * time.Hour)
 	wantUser("weeks later", session.Tokens{Access: first.Access, Refresh: first.Refresh}, ana)
 	wantUser("weeks later, without the refresh token", session.Tokens{Access: first.Access}, "")
-	second := s.rotate(first.Refresh) // the checks have not rotated it
+	second := s.rotate(first.Refresh) // works, because Identify has not rotated the token
 	wantUser("the previous token", session.Tokens{Refresh: first.Refresh}, ana)
 	third := s.rotate(second.Refresh)
 	wantUser("an older token", session.Tokens{Refresh: first.Refresh}, "")

@@ -13,8 +13,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// A taken login gives the same result and the same number of log entries as a free one. Invalid
-// fields are reported, and write nothing.
+// A sign-up with a taken login gives the same result, and writes as many log entries, as one with a
+// free login. A sign-up with an invalid field returns an error and writes nothing.
 func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	for i, test := range []struct {
@@ -57,6 +57,7 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	if id := s.logIn("new").User; id != "new" {
 		t.Errorf("the user new has the ID %q, want the login", id)
 	}
+	// An e-mail address is private, and "mailer" is a client's ID, so neither can be a user's ID.
 	for _, login := range []string{"mail@example.com", " Mailer "} {
 		if id := s.logIn(login).User; !strings.HasPrefix(id, "u_") {
 			t.Errorf("%s has the ID %q, want a generated one", login, id)
@@ -66,7 +67,8 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 }
 
 // A wrong password, an unknown login, a disabled user and a malformed login all give the same
-// error, and write one log entry. The audit log does not contain the input.
+// error, and each writes one log entry. The audit log does not contain the typed password or an
+// unknown login.
 func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
@@ -129,8 +131,8 @@ func TestPasswordChange(t *testing.T) {
 	wantError(t, "the old password", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
 	wantOneSuccess(t, "changes from one password", 8, ErrCredentials, func(i int) error {
 		err := change(otherPassword, fmt.Sprintf("%d more birds by the lake", i))
-		// Stale means that another change won after this one had checked the password. Count that
-		// as a wrong password too.
+		// The rejection realm.Stale means that another change succeeded after this one had checked
+		// the password. Count that as a wrong password too.
 		if err != nil && IgnoreRejection(err, realm.Stale) == nil {
 			return ErrCredentials
 		}
@@ -138,7 +140,8 @@ func TestPasswordChange(t *testing.T) {
 	})
 }
 
-// A second factor is required once it is confirmed, and each TOTP or recovery code works once.
+// A second factor is required as soon as it is confirmed. Each TOTP code and each recovery code
+// works only once.
 func TestSecondFactorCodesWorkOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	logIn := func(code string) error {

@@ -115,8 +115,8 @@ func (s *testNode) restart() {
 }
 
 // wantOpenError closes the node, and checks that opening it with the current configuration fails
-// with an error that contains the given text. The error must not reveal a secret. The tests'
-// secrets contain "long enough" for that check.
+// with an error that contains the given text. The error must not reveal a secret. The secrets in
+// these tests contain the words "long enough", so wantOpenError searches the error for those words.
 func (s *testNode) wantOpenError(text string) {
 	s.t.Helper()
 	s.close()
@@ -129,7 +129,7 @@ func (s *testNode) wantOpenError(text string) {
 	}
 }
 
-// fromIP returns a Requester with the nth address in 10.0.0.0/8.
+// fromIP returns a Requester whose IP address is number n in the network 10.0.0.0/8.
 func fromIP(n int) Requester {
 	return Requester{Address: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), Agent: "test"}
 }
@@ -138,13 +138,13 @@ func (s *testNode) logIn(login string) Pair {
 	return must(s.LogIn(s.t.Context(), LogIn{Login: login, Password: testPassword}, fromIP(1)))
 }
 
-// tryLogIn logs in from the address fromIP(address).
+// tryLogIn tries to log in from the IP address that fromIP returns for the given index.
 func (s *testNode) tryLogIn(login, password string, addressIndex int) error {
 	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, fromIP(addressIndex))
 	return err
 }
 
-// rotate refreshes, and checks that the new access token is valid.
+// rotate exchanges a refresh token for new tokens, and checks that the new access token is valid.
 func (s *testNode) rotate(token string) Pair {
 	s.t.Helper()
 	p := must(s.Refresh(s.t.Context(), token, fromIP(1)))
@@ -185,14 +185,15 @@ func attemptsUntilThrottled(t *testing.T, attempt func(i int) error) int {
 	return 0
 }
 
-// fromSession returns a Requester with the session of p.
+// fromSession returns a Requester who is logged in with the session of the given tokens.
 func fromSession(p Pair) Requester {
 	from := fromIP(1)
 	from.Session, _ = realm.ParseSession(p.Session)
 	return from
 }
 
-// wantValid checks whether this node accepts an access token.
+// wantValid checks that this node accepts an access token if valid is true, and rejects it
+// otherwise.
 func (s *testNode) wantValid(label string, access string, valid bool) {
 	s.t.Helper()
 	if _, err := s.Verify(s.t.Context(), access); (err == nil) != valid {
@@ -207,8 +208,8 @@ func wantError(t testing.TB, label string, got, want error) {
 	}
 }
 
-// wantOneSuccess runs call the given number of times concurrently. Exactly one call must succeed,
-// and the others must fail with loserErr.
+// wantOneSuccess makes the given number of concurrent calls to a function, and passes each call its
+// index. Exactly one call must succeed, and the others must fail with loserErr.
 func wantOneSuccess(t *testing.T, label string, times int, loserErr error, call func(i int) error) {
 	t.Helper()
 	results := make(chan error, times)

@@ -33,6 +33,7 @@ func TestStoredSocialLogin(t *testing.T) {
 
 func TestLogSocialLogin(t *testing.T) {
 	const info, warning = "level=INFO", "set ISSUER"
+	// Each case has ISSUER, the return page's origin, and a text that the log line must contain.
 	for _, test := range []struct{ issuer, origin, want string }{
 		{"https://id.example/auth", "", info},
 		{"https://id.example/auth", "https://shop.example", info},

@@ -13,8 +13,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// A retry gets the same successor. Once the successor has been used, a replay revokes the session
-// and all of its tokens. A forged token revokes nothing.
+// A retried refresh gets the same new refresh token, called the successor. Once the successor has
+// been used, a replay of the old token revokes the session and all of its tokens. A forged token
+// revokes nothing.
 func TestRefreshReplay(t *testing.T) {
 	s := openTestNode(t, nil)
 	first := s.logIn(ana)
@@ -75,10 +76,11 @@ func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 	s.wantValid("after a reuse", second.Access, false)
 }
 
-const racers = 32 // concurrent goroutines, whose requests share the log's slots
+const racers = 32 // the number of concurrent goroutines in runRaces
 
-// runRaces calls round repeatedly in many goroutines, each with its own random source. The total
-// number of rounds is about four times DONGNE_SEEDS, which defaults to 25.
+// runRaces calls the given function repeatedly in many goroutines, each with its own random source.
+// Their requests are concurrent, so they share the log's slots. The total number of calls is about
+// four times the variable DONGNE_SEEDS, which defaults to 25.
 func runRaces(t *testing.T, round func(ctx context.Context, rng *rand.Rand) error) {
 	t.Helper()
 	seed := testsize.Seed(t)

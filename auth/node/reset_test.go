@@ -24,7 +24,8 @@ func (s *testNode) resetCode(user string, removeFactor bool) string {
 	return code
 }
 
-// A code survives a restart, and is not stored in plain text. Using it revokes all sessions.
+// A reset code survives a restart, and is not stored in plain text. Using it revokes all of the
+// user's sessions.
 func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	before := s.logIn(ana)
@@ -59,8 +60,8 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	s.checkInvariants()
 }
 
-// Every failure gives the same error and writes one log entry. The audit log does not contain the
-// input.
+// Every failed reset gives the same error and writes one log entry. The audit log does not contain
+// the typed code or an unknown login.
 func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode("bo", false)
@@ -101,8 +102,8 @@ func TestConcurrentResetsWithOneCode(t *testing.T) {
 	})
 }
 
-// A reset keeps the second factor unless the code was created to remove it. An administrator with a
-// second factor needs an unused TOTP code to create a reset code.
+// A reset keeps the user's second factor unless the reset code was created to remove that factor.
+// An administrator who has a second factor must send an unused TOTP code to create a reset code.
 func TestResetAndSecondFactors(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.enrollSecondFactor(ana)
@@ -138,7 +139,8 @@ func TestWrongResetCodesAreThrottled(t *testing.T) {
 	})
 }
 
-// Password guesses do not lock out a user who has a reset code, even at a new address.
+// An attacker's password guesses do not lock out a user who has a reset code, even if the user is
+// at a new IP address.
 func TestResetWorksWhileLoginIsThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode(ana, false)
@@ -170,8 +172,8 @@ func TestDisconnectCountsAsFailedReset(t *testing.T) {
 	})
 }
 
-// An administrator can create a code from an address at which many other users have failed to log
-// in.
+// An administrator can create a reset code from an IP address at which many other users have failed
+// to log in.
 func TestAddResetWorksFromThrottledAddress(t *testing.T) {
 	s := openTestNode(t, nil)
 	secret, _ := s.enrollSecondFactor("root")

@@ -43,7 +43,8 @@ func (s *testNode) privateKeys() (secrets [][]byte) {
 	return secrets
 }
 
-// enrollSecondFactor gives a user a second factor.
+// enrollSecondFactor gives a user a second factor, and returns its TOTP secret and the recovery
+// codes.
 func (s *testNode) enrollSecondFactor(user string) (secret []byte, codes []string) {
 	e := must(s.EnrollTOTP(s.t.Context(), user, testPassword, fromIP(1)))
 	secret = must(base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(e.Secret))
@@ -61,8 +62,9 @@ func joseHeader(raw string) string {
 	return string(must(base64.RawURLEncoding.DecodeString(head)))
 }
 
-// Passwords and tokens are never stored. Private keys and TOTP secrets are stored in plain text
-// only if AUTH_KEY is unset. That case also shows that the test's search can find them.
+// Passwords and tokens are never stored in plain text. Private keys and TOTP secrets are stored in
+// plain text only if AUTH_KEY is unset. The run without AUTH_KEY also shows that searching the
+// files can find a secret that is there.
 func TestSecretsAtRest(t *testing.T) {
 	for _, key := range []string{"", "a key of thirty-two bytes or more"} {
 		s := openTestNode(t, func(c *Config) {
@@ -135,8 +137,8 @@ func TestAuthKeyCanBeSetLater(t *testing.T) {
 	s.wantOpenError("AUTH_KEY")
 }
 
-// A login moves a hash to the current pepper. If a hash's pepper is no longer configured, the login
-// fails with ErrPepper.
+// A login rehashes the password with the current pepper. If the pepper of the stored hash is no
+// longer configured, the login fails with ErrPepper.
 func TestLoginRehashesWithCurrentPepper(t *testing.T) {
 	s := openTestNode(t, nil)
 	first := map[string][]byte{"p1": []byte("a pepper of enough bytes")}
@@ -164,8 +166,8 @@ func TestLoginRehashesWithCurrentPepper(t *testing.T) {
 	s.wantOpenError("PEPPERS")
 }
 
-// A new key is published before it signs. The old key stays published until its last token has
-// expired.
+// A new key is published before it is used for signing. The old key stays published until the last
+// token that it signed has expired.
 func TestKeyRotation(t *testing.T) {
 	for _, alg := range []token.Alg{token.ES256, token.EdDSA} {
 		s := openTestNode(t, func(c *Config) { c.Alg = alg })

@@ -84,7 +84,7 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 		}
 		var pairs [3]Pair
 		var errs [3]error
-		revoker := rng.IntN(4) // this node revokes instead of refreshing; 3 means none
+		revoker := rng.IntN(4) // the node that revokes instead of refreshing, or 3 for none
 		var group sync.WaitGroup
 		for i := range n {
 			group.Go(func() {
@@ -137,8 +137,8 @@ func TestRevocationReachesOtherVerifier(t *testing.T) {
 	})
 }
 
-// A position from one process is valid at the others, and a change at one process wakes the
-// subscribers of another.
+// An audit log position from one process is valid at the other processes. A change at one process
+// wakes the subscribers of another.
 func TestStatusChangesAreShared(t *testing.T) {
 	n := openThreeNodes(t, nil)
 	n[0].logIn(ana)

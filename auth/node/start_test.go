@@ -13,8 +13,8 @@ import (
 	"dongne/internal/token"
 )
 
-// A client in CLIENTS cannot have the ID of an existing user, because its tokens would act as that
-// user.
+// A client in CLIENTS cannot have the ID of an existing user, because services would mistake the
+// client's tokens for that user's.
 func TestClientCannotHaveUserID(t *testing.T) {
 	s := openTestNode(t, nil)
 	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: testPassword}, fromIP(1)), nil)
@@ -22,7 +22,8 @@ func TestClientCannotHaveUserID(t *testing.T) {
 	s.wantOpenError(`CLIENTS: "mailer"`)
 }
 
-// A new TOKEN_ALG also applies to an existing store, once verifiers have the new key.
+// A changed TOKEN_ALG also applies to an existing store. The new algorithm is used once verifiers
+// have had time to fetch the new key.
 func TestChangingAlgorithmRotatesKey(t *testing.T) {
 	s := openTestNode(t, nil)
 	old := s.logIn(ana)

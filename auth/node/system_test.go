@@ -13,7 +13,8 @@ import (
 )
 
 // A login takes about as much CPU time for an unknown user as for a known one. The bounds are wide,
-// but detect a skipped hash. Wall time would depend on the machine's load.
+// but detect a skipped password hash. The test measures CPU time because wall time would depend on
+// the machine's load.
 func TestLoginCostHidesUnknownUser(t *testing.T) {
 	s := openTestNode(t, func(c *Config) { c.Hasher.Rounds = 10_000 })
 	var known, unknown time.Duration
@@ -56,7 +57,8 @@ func TestFeedWithoutLog(t *testing.T) {
 	wantError(t, "pause", cluster.Pause(0), nil)
 	t.Cleanup(func() { cluster.Resume(0) })
 	testwait.Eventually(t, "the feed is incomplete", func() bool { return !s.RevocationsAfter(0).Complete })
-	// A verifier reconnects after 5 seconds of silence, and must not get a confirmation then.
+	// A verifier reconnects after 5 seconds of silence, and must not get a confirmation then. Its
+	// Age, the time since the last confirmation, must therefore keep growing beyond that.
 	testwait.Eventually(t, "the verifier notices", func() bool { return v.Age() > 7*time.Second })
 	wantError(t, "resume", cluster.Resume(0), nil)
 	testwait.Eventually(t, "the feed is complete again", func() bool { return v.Age() < 2*time.Second })

@@ -15,8 +15,8 @@ var mailer = Client{ID: "mailer", Secret: strings.Repeat("m", 32), Scope: []stri
 
 func withMailer(c *Config) { c.Clients = []Client{mailer} }
 
-// A service token has the requested scope, which must be within the client's, and no session.
-// Failed client authentications do not fill the log.
+// A service token has the requested scope, and belongs to no session. A client cannot request more
+// than its own scope. Failed client authentications do not fill the log.
 func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := must(s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail", fromIP(1)))
@@ -140,7 +140,8 @@ func (s *testNode) importLegacy(text, user string, expires time.Time) {
 	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{row}, By: "root"})
 }
 
-// A retry gets the same refresh token. A revoked legacy token can never be exchanged.
+// A retried exchange gets the same refresh token, until that refresh token has been used. A revoked
+// legacy token can never be exchanged.
 func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	s := openTestNode(t, nil)
 	const old = "0123456789abcdef"
@@ -181,7 +182,7 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 }
 
 // The test moves legacy sessions through all migration stages and back. The number of sessions is
-// ten times DONGNE_SEEDS, which defaults to 40.
+// ten times the variable DONGNE_SEEDS, which defaults to 40.
 func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	count := min(10*testsize.Number(t, "DONGNE_SEEDS", 40), 100_000)
 	s := openTestNode(t, nil)
@@ -230,8 +231,8 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	if c := s.Shadow(); c != (ShadowCounts{OnlyLegacy: uint64(count)}) {
 		t.Errorf("Shadow() = %+v before any exchange, want only OnlyLegacy", c)
 	}
-	// exchange concurrently exchanges the legacy tokens with the indexes from, from+stride, and so
-	// on.
+	// exchange concurrently exchanges a subset of the legacy tokens: the one at the index first,
+	// and then those at intervals of stride.
 	exchange := func(first, stride int) {
 		t.Helper()
 
