@@ -98,7 +98,7 @@ func TestEndpointAndGroupParsing(t *testing.T) {
 	for _, c := range []struct {
 		uri    string
 		status int
-		groups string
+		groups string // the required groups, separated by spaces
 	}{
 		{"/authz/ext-authz", 200, ""},
 		{"/authz/ext-authz?groups=a", 200, ""},
@@ -137,18 +137,28 @@ func TestMethodHostAndTargetValidation(t *testing.T) {
 		accepted map[string]string    // maps an input to its parsed value
 		rejected []string
 	}{
-		{&req.Method, func(req Request) string { return req.Method },
-			map[string]string{"VERSION-CONTROL": "VERSION-CONTROL"},
-			[]string{"get", "GET /", "GET\n", strings.Repeat("A", 33)}},
-		{&req.Host, func(req Request) string { return req.Host },
-			map[string]string{
+		{
+			field:    &req.Method,
+			result:   func(req Request) string { return req.Method },
+			accepted: map[string]string{"VERSION-CONTROL": "VERSION-CONTROL"},
+			rejected: []string{"get", "GET /", "GET\n", strings.Repeat("A", 33)},
+		},
+		{
+			field:  &req.Host,
+			result: func(req Request) string { return req.Host },
+			accepted: map[string]string{
 				"SHOP.Example": "shop.example", "[2001:db8::1]:80": "[2001:db8::1]:80", "[::1]": "[::1]",
 			},
-			[]string{"[fe80::1%eth0]", "[::1", "::1", "[192.0.2.1]", "", ":80", "shop.example:", "shop.example:8a",
+			rejected: []string{
+				"[fe80::1%eth0]", "[::1", "::1", "[192.0.2.1]", "", ":80", "shop.example:", "shop.example:8a",
 				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example",
-				strings.Repeat("a", 256)}},
-		{&req.Target, func(req Request) string { return req.Path },
-			map[string]string{
+				strings.Repeat("a", 256),
+			},
+		},
+		{
+			field:  &req.Target,
+			result: func(req Request) string { return req.Path },
+			accepted: map[string]string{
 				"/":                 "/",
 				"/?":                "/",
 				"/a?b=c?d":          "/a",
@@ -159,10 +169,11 @@ func TestMethodHostAndTargetValidation(t *testing.T) {
 				"//a":               "/a",
 				"/a%5Cb":            "/a/b",
 			},
-			[]string{
+			rejected: []string{
 				`/a\b`, "/a/../b", "/a/%2e%2E/b", "/a%2f..%2fb", "/a/%252e%252e", "/./a", "/a/..;x=1/b",
 				"/a%00", "/a%0d%0ab", "/a%7f", "/a#b", "/a?b#c", "/a b", "/a?b c", "/a\x01", "/a?\x7f",
-			}},
+			},
+		},
 	} {
 		req = sampleRequest
 		for _, d := range dialects {
@@ -236,10 +247,10 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, scheme, host, target string) {
 		for _, d := range dialects {
 			req, status := parse(encode(d, Request{Method: method, Scheme: scheme, Host: host, Target: target}))
-			safe := req.Host != "" && !strings.ContainsAny(req.Host, "/?#@\\ ,") &&
-				strings.HasPrefix(req.Target, "/") &&
-				!strings.ContainsAny(req.Target, "# \x00\r\n") && !strings.Contains(req.Path+"/", "/../")
-			if status == http.StatusOK && !safe {
+			safeHost := req.Host != "" && !strings.ContainsAny(req.Host, "/?#@\\ ,")
+			safeTarget := strings.HasPrefix(req.Target, "/") && !strings.ContainsAny(req.Target, "# \x00\r\n")
+			safePath := !strings.Contains(req.Path+"/", "/../")
+			if status == http.StatusOK && !(safeHost && safeTarget && safePath) {
 				t.Errorf("%s accepted the unsafe request %+v", d, req)
 			}
 		}

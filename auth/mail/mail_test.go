@@ -43,8 +43,10 @@ func newTestSender(c Config) *Sender {
 func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped uint64) {
 	t.Helper()
 	s.deliveries.Wait()
-	if a, b, c := s.sent.Load(), s.failed.Load(), s.dropped.Load(); a != sent || b != failed || c != dropped {
-		t.Errorf("%s: %d sent, %d failed, %d dropped, want %d, %d, %d", label, a, b, c, sent, failed, dropped)
+	gotSent, gotFailed, gotDropped := s.sent.Load(), s.failed.Load(), s.dropped.Load()
+	if gotSent != sent || gotFailed != failed || gotDropped != dropped {
+		t.Errorf("%s: %d sent, %d failed, %d dropped, want %d, %d, %d",
+			label, gotSent, gotFailed, gotDropped, sent, failed, dropped)
 	}
 }
 
@@ -58,8 +60,8 @@ func TestSendBySMTP(t *testing.T) {
 		"loopback without TLS": {plaintext: true, mechanisms: "PLAIN"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			smtpServer := must(ParseServer(server.start(t) +
-				"?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
+			const sender = "%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E" // 동네 <no-reply@…>
+			smtpServer := must(ParseServer(server.start(t) + "?from=" + sender))
 			s := newTestSender(Config{SMTP: smtpServer, Roots: server.roots})
 			defer s.Close()
 			s.Send(message)
@@ -116,8 +118,9 @@ func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 			t.Error(err)
 		}
 		var event webhook.CloudEvent[Message]
-		if err := json.Unmarshal(body, &event); err != nil || event.Data.Code != message.Code ||
-			event.Data.To != "+821012345678" || event.Type != "dongne.auth.message" {
+		err := json.Unmarshal(body, &event)
+		isMessage := event.Data.Code == message.Code && event.Data.To == "+821012345678"
+		if err != nil || !isMessage || event.Type != "dongne.auth.message" {
 			t.Errorf("the webhook received %s (%v), want an event with the message's code and recipient", body, err)
 		}
 		ids <- r.Header.Get(webhook.HeaderID)

@@ -24,8 +24,10 @@ const noResponse = 0
 // fakeApps is an HTTP transport that simulates the apps "shop" and "wiki". Each app's host name
 // equals its client ID. fakeApps is also an io.Writer, which collects the node's log lines.
 type fakeApps struct {
-	mu       sync.Mutex
-	status   map[string]int // the status to send, by session ID or else by host; the default is 204
+	mu sync.Mutex
+	// status holds the HTTP status to respond with. A key is a session ID or an app's host, and the
+	// session ID takes precedence. The default is 204.
+	status   map[string]int
 	requests []logoutRequest
 	logs     bytes.Buffer // the node's log lines
 }
@@ -115,7 +117,8 @@ func testDelivery(t *testing.T, test func(t *testing.T, s *testNode, apps *fakeA
 // logInToApp logs ana in to an app, and returns the ID of the app's session.
 func (s *testNode) logInToApp(client string) string {
 	grant := realm.Grant{User: ana, LogIn: fromSession(s.logIn(ana)).Session, Client: client}
-	code := must(s.Grant(s.t.Context(), grant, false, fromIP(1)))
+	const consented = false
+	code := must(s.Grant(s.t.Context(), grant, consented, fromIP(1)))
 	must(s.Redeem(s.t.Context(), s.clients[client].App, Redemption{Code: code}, fromIP(1)))
 	return realm.GrantSession(code).String()
 }
@@ -146,9 +149,10 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 					status, len(attempts))
 			}
 			for i, next := range attempts[1:] {
-				delay, longest := next.at.Sub(attempts[i].at), min(time.Second<<i, time.Minute)
+				delay := next.at.Sub(attempts[i].at)
+				longest := min(time.Second<<i, time.Minute) // the backoff doubles, up to a minute
 				if delay < longest/2 || delay > longest || next.ID == attempts[i].ID {
-					t.Errorf("retry %d came after %v, want up to %v and a new jti", i, delay, longest)
+					t.Errorf("retry %d came after %v, want between half and all of %v, and a new token ID", i, delay, longest)
 				}
 			}
 			apps.wantLog(t, `msg="back-channel logout failed" client=shop error="responded with status`)
@@ -235,13 +239,14 @@ func TestLogoutSurvivesRestart(t *testing.T) {
 func TestLogoutEndpointsFollowClients(t *testing.T) {
 	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		blog := Registration{ID: "blog", Redirects: []string{"https://blog/"}, LogoutURI: "https://blog/out"}
-		must(s.Register(t.Context(), blog, false, "root", fromIP(1)))
+		const replaceSecret = false
+		must(s.Register(t.Context(), blog, replaceSecret, "root", fromIP(1)))
 		slots := s.slotCount()
 		s.restart()
 		if s.slotCount() != slots {
 			t.Error("a restart with the same CLIENTS wrote to the log")
 		}
-		s.config.Clients = s.config.Clients[:1]
+		s.config.Clients = s.config.Clients[:1] // keeps the shop, and removes the wiki
 		s.config.Clients[0].Logout.URI = "https://shop/new"
 		s.restart()
 		uris := map[string]string{"shop": "https://shop/new", "wiki": "", "blog": blog.LogoutURI}

@@ -28,7 +28,8 @@ func TestLoginCodeWorksOnceAtAnyProcess(t *testing.T) {
 	firstUser := ""
 	for i := range testsize.Fewer(6) {
 		a, b, c := n[i%3], n[(i+1)%3], n[(i+2)%3]
-		challenge := must(a.SendCode(t.Context(), "minji@example.com", "", "", fromIP(1)))
+		const noUser, noInvitation = "", ""
+		challenge := must(a.SendCode(t.Context(), "minji@example.com", noUser, noInvitation, fromIP(1)))
 		proof := CodeLogin{Challenge: challenge.Secret, Code: <-codes}
 		p := must(b.LogInByCode(t.Context(), proof, fromIP(1)))
 		if firstUser == "" {

@@ -14,7 +14,7 @@ func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {
 		openTestNode(t, func(c *Config) { c.Store = etcd.Store })
-		etcd.WantIdleRate(t, 5.2)
+		etcd.WantIdleRate(t, 5.2) // per second: four polls, one catch-up, and some slack
 	})
 }
 

@@ -19,11 +19,11 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	for i, test := range []struct {
 		req  SignUp
-		code string
+		code string // the expected error code, or "" for success
 	}{
 		{SignUp{Login: "New", Password: testPassword, Name: "새 이웃", Email: "new+x@example.co.kr"}, ""},
-		{SignUp{Login: "new", Password: otherPassword}, ""},
-		{SignUp{Login: ana, Password: otherPassword}, ""},
+		{SignUp{Login: "new", Password: otherPassword}, ""}, // taken by the first case
+		{SignUp{Login: ana, Password: otherPassword}, ""},   // taken by a seeded user
 		{SignUp{Login: "mail@example.com", Password: testPassword}, ""},
 		{SignUp{Login: "mailer", Password: testPassword}, ""},
 		{SignUp{Login: "a b", Password: testPassword}, "login-invalid"},
@@ -46,16 +46,18 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 		err := s.SignUp(t.Context(), test.req, fromIP(i))
 		var fieldErr *password.FieldError
 		errors.As(err, &fieldErr)
-		if (err == nil) != (test.code == "") || fieldErr != nil && fieldErr.Code != test.code {
+		wantSuccess := test.code == ""
+		hasWrongCode := fieldErr != nil && fieldErr.Code != test.code
+		if (err == nil) != wantSuccess || hasWrongCode {
 			t.Errorf("case %d: SignUp = %v, want the error code %q", i, err, test.code)
 		}
 		wrote := s.slotCount() - before
-		if test.code == "" && wrote != 1 || test.code != "" && wrote != 0 {
+		if (wantSuccess && wrote != 1) || (!wantSuccess && wrote != 0) {
 			t.Errorf("case %d: SignUp wrote %d slots, want 1 for a valid request and 0 otherwise", i, wrote)
 		}
 	}
 	if id := s.logIn("new").User; id != "new" {
-		t.Errorf("the user new has the ID %q, want the login", id)
+		t.Errorf(`the login "new" has the ID %q, want "new"`, id)
 	}
 	// An e-mail address is private, and "mailer" is a client's ID, so neither can be a user's ID.
 	for _, login := range []string{"mail@example.com", " Mailer "} {
@@ -200,7 +202,7 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 	if admitted < 5 || admitted > 20 {
 		t.Errorf("%d guesses for one user were admitted, want 5 to 20", admitted)
 	}
-	s.logIn(ana)
+	s.logIn(ana) // the owner's known address is not throttled
 	err := s.tryLogIn(ana, testPassword, 3)
 	var throttledErr *ThrottledError
 	if !errors.As(err, &throttledErr) {

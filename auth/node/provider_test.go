@@ -18,9 +18,13 @@ func TestStoredSocialLogin(t *testing.T) {
 		value any
 		want  string
 	}{
-		{pendingLogin{"work", ReturnPage{Path: "/x"}, flow},
+		{pendingLogin{Provider: "work", ReturnPage: ReturnPage{Path: "/x"}, Flow: flow},
 			`{"Provider":"work","Return":"/x",` + flowJSON + `}`},
-		{pendingLogin{"work", ReturnPage{"https://shop.example", "/x"}, flow},
+		{pendingLogin{
+			Provider:   "work",
+			ReturnPage: ReturnPage{Origin: "https://shop.example", Path: "/x"},
+			Flow:       flow,
+		},
 			`{"Provider":"work","Origin":"https://shop.example","Return":"/x",` + flowJSON + `}`},
 		{provider.Profile{Name: "Kim", Username: "kim", Email: "k@example.com", EmailVerified: true},
 			`{"Name":"Kim","Username":"kim","Email":"k@example.com","Proven":true}`},

@@ -67,10 +67,15 @@ func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 		second = next
 	}
 	late := s.events("refresh-late")
-	const want = 2 + 1 + 3 // the two late retries of the first refresh, the second refresh, and the tabs
-	if len(late) != want || late[want-1].User != ana ||
-		late[want-1].Address != fromIP(1).IP() || late[want-1].Detail != "generation 1" {
-		t.Errorf("refresh-late events = %+v, want %d", late, want)
+	// Two retries of the first refresh were late, as were the retry of the second refresh and the
+	// three requests of the second tab.
+	const want = 2 + 1 + 3
+	if len(late) != want {
+		t.Fatalf("refresh-late events = %+v, want %d", late, want)
+	}
+	oldest := late[want-1]
+	if oldest.User != ana || oldest.Address != fromIP(1).IP() || oldest.Detail != "generation 1" {
+		t.Errorf("the oldest refresh-late event is %+v, want ana, her address and generation 1", oldest)
 	}
 	wantRejected(t, "a token whose successor was used", s.tryRefresh(lost.Refresh), realm.Reuse)
 	s.wantValid("after a reuse", second.Access, false)
@@ -170,7 +175,8 @@ func TestRevocationWinsOverConcurrentRefresh(t *testing.T) {
 		}
 		group.Go(calls[1])
 		group.Wait()
-		if revokeErr != nil || refreshErr != nil && !errors.Is(refreshErr, ErrGrant) {
+		refreshOK := refreshErr == nil || errors.Is(refreshErr, ErrGrant)
+		if revokeErr != nil || !refreshOK {
 			return fmt.Errorf("Revoke = %w, Refresh = %w; want nil, and nil or ErrGrant", revokeErr, refreshErr)
 		}
 

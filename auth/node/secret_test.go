@@ -196,7 +196,7 @@ func TestKeyRotation(t *testing.T) {
 		s.clock.advance(s.config.KeyCache - time.Millisecond)
 		last := s.logIn(ana)
 		if signingKeyID(last) != first {
-			t.Error("a key signs before every verifier has it")
+			t.Error("the new key was used for signing before KeyCache had passed, want the old key")
 		}
 		s.clock.advance(time.Millisecond)
 		if signingKeyID(s.logIn(ana)) != second {
@@ -206,11 +206,11 @@ func TestKeyRotation(t *testing.T) {
 		s.wantValid("the old key's last token", last.Access, true)
 		s.clock.advance(realm.Skew + 2*time.Second)
 		if got := kids(); len(got) != 1 || got[0] != second {
-			t.Errorf("keys %v after the last token of the old one, want %s", got, second)
+			t.Errorf("after the old key's last token has expired, the keys are %v, want only %s", got, second)
 		}
 		s.wantValid("the old key's last token, after its expiry", last.Access, false)
 		if signingKeyID(s.logIn(ana)) != second {
-			t.Error("the new key does not sign any more")
+			t.Error("after the old key has expired, a token was not signed with the new key")
 		}
 	}
 }

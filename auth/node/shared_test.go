@@ -47,7 +47,8 @@ func TestWritesAreVisibleAtOtherProcesses(t *testing.T) {
 			t.Errorf("Identify at another process = %+v, %v; want ana", caller, err)
 		}
 		next := b.rotate(p.Refresh)
-		if retry, err := c.Refresh(t.Context(), p.Refresh, fromIP(1)); err != nil || retry.Refresh != next.Refresh {
+		retry, err := c.Refresh(t.Context(), p.Refresh, fromIP(1))
+		if err != nil || retry.Refresh != next.Refresh {
 			t.Errorf("a retry at another process returned %v, want nil and the same successor", err)
 		}
 		for _, other := range n {
@@ -98,12 +99,16 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 		group.Wait()
 		successor := ""
 		for i := range n {
+			isRefresh := i != revoker
+			sameSuccessor := successor == "" || successor == pairs[i].Refresh
 			switch {
-			case errs[i] == nil && i != revoker && (successor == "" || successor == pairs[i].Refresh):
+			case !isRefresh && errs[i] == nil:
+				// The revocation succeeded.
+			case isRefresh && errs[i] == nil && sameSuccessor:
 				successor = pairs[i].Refresh
-			case i != revoker && errors.Is(errs[i], ErrGrant) && revoker < len(n):
+			case isRefresh && errors.Is(errs[i], ErrGrant) && revoker < len(n):
 				// The refresh came after the revocation.
-			case i != revoker || errs[i] != nil:
+			default:
 				return fmt.Errorf(
 					"process %d, with process %d revoking: got %q and an unexpected successor or error: %w",
 					i, revoker, pairs[i].Refresh, errs[i])

@@ -75,7 +75,7 @@ func TestTokenRevocationsLeaveSpaceForLogouts(t *testing.T) {
 	}
 	requests.Wait()
 	wantRejected(t, "revoking one more access token", s.Revoke(t.Context(), p.Access, fromIP(1)), realm.Full)
-	s.revoke(last.Access)
+	s.revoke(last.Access) // revoking an already revoked token still succeeds
 	s.revoke(p.Refresh)
 	s.wantValid("logged out", p.Access, false)
 }
@@ -86,7 +86,8 @@ func TestFileLogIsTrimmed(t *testing.T) {
 	p := s.logIn(ana)
 	for range 2 {
 		s.restart()
-		if first, slot := s.engine.(*filelog.Log).First(), s.state.Position().Slot; first < 2 || first > slot {
+		first, slot := s.engine.(*filelog.Log).First(), s.state.Position().Slot
+		if first < 2 || first > slot {
 			t.Errorf("the log has slots %d to %d, want it to start after slot 1", first, slot)
 		}
 		p = s.rotate(p.Refresh)

@@ -21,8 +21,8 @@ func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := must(s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail", fromIP(1)))
 	claims, err := s.Verify(t.Context(), p.Access)
-	if err != nil || claims.Subject != "mailer" || claims.Client != "mailer" || claims.Session != "" ||
-		p.Refresh != "" || len(claims.Scope) != 1 || !claims.Has("mail") {
+	isMailer := err == nil && claims.Subject == "mailer" && claims.Client == "mailer"
+	if !isMailer || claims.Session != "" || p.Refresh != "" || len(claims.Scope) != 1 || !claims.Has("mail") {
 		t.Errorf("Verify(service token) = %+v, %v; want client mailer, scope mail and no session", claims, err)
 	}
 	p, err = s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, strings.Repeat("mail ", 1000), fromIP(1))
@@ -31,8 +31,10 @@ func TestServiceTokenScopeAndClientFailures(t *testing.T) {
 	}
 	_, err = s.IssueServiceToken(t.Context(), "mailer", mailer.Secret, "mail admin", fromIP(1))
 	wantError(t, "more than its scope", err, ErrScope)
-	for _, wrong := range [][2]string{{"mailer", "x"}, {"mailer", ""}, {"", ""}, {"nobody", mailer.Secret}} {
-		_, err = s.IssueServiceToken(t.Context(), wrong[0], wrong[1], "", fromIP(1))
+	for _, wrong := range []struct{ id, secret string }{
+		{"mailer", "x"}, {"mailer", ""}, {"", ""}, {"nobody", mailer.Secret},
+	} {
+		_, err = s.IssueServiceToken(t.Context(), wrong.id, wrong.secret, "", fromIP(1))
 		wantError(t, fmt.Sprint(wrong), err, ErrClient)
 	}
 	before := s.slotCount()
@@ -54,6 +56,7 @@ func TestInvalidTokensWriteNothing(t *testing.T) {
 	before := s.slotCount()
 	for _, text := range []string{
 		"", "x", p.Refresh, p.Access,
+		// This token is well-formed, but its session does not exist.
 		realm.MakeToken(realm.FamilyKey{1}, realm.SessionID{2}, 1, [16]byte{3}).String(),
 	} {
 		wantError(t, "refresh "+text, s.tryRefresh(text), ErrGrant)
@@ -74,14 +77,17 @@ func TestIntrospection(t *testing.T) {
 	s := openTestNode(t, withMailer)
 	p := s.logIn("root")
 	introspect := func(text string) Introspection { return must(s.Introspect(t.Context(), text)) }
-	if i := introspect(p.Access); !i.Active || i.Username != "root" || i.Subject != "root" ||
-		i.Type != "Bearer" || i.Scope != "admin" || i.Session != p.Session ||
-		i.Expires-i.Issued != 300 || i.Issuer != s.config.Issuer || i.ID == "" {
-		t.Errorf("Introspect(access token) = %+v, want root's active token with a life of 300 s", i)
+	got := introspect(p.Access)
+	isRoot := got.Username == "root" && got.Subject == "root" && got.Session == p.Session
+	hasClaims := got.Scope == "admin" && got.Issuer == s.config.Issuer && got.ID != ""
+	if !got.Active || got.Type != "Bearer" || !isRoot || !hasClaims || got.Expires-got.Issued != 300 {
+		t.Errorf("Introspect(access token) = %+v, want root's active token with a life of 300 s", got)
 	}
-	if i := introspect(p.Refresh); !i.Active || i.Username != "root" || i.Type != "refresh_token" ||
-		i.Session != p.Session || i.Expires-i.Issued != 30*24*3600 {
-		t.Errorf("Introspect(refresh token) = %+v, want root's active token with a life of 30 days", i)
+	got = introspect(p.Refresh)
+	isRoot = got.Username == "root" && got.Session == p.Session
+	const thirtyDays = 30 * 24 * 3600 // in seconds
+	if !got.Active || got.Type != "refresh_token" || !isRoot || got.Expires-got.Issued != thirtyDays {
+		t.Errorf("Introspect(refresh token) = %+v, want root's active token with a life of 30 days", got)
 	}
 	next := s.rotate(p.Refresh)
 	if introspect(p.Refresh).Active || !introspect(next.Refresh).Active || !introspect(p.Access).Active {
@@ -246,13 +252,13 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 		}
 		group.Wait()
 	}
-	exchange(0, 2)
+	exchange(0, 2) // the tokens with even indexes
 	checkStage(realm.StageShadow, 1, both)
 	if c := s.Shadow(); c.OtherUser != 0 || c.OnlyNew != 0 || c.Same != uint64(count+1)/2 {
 		t.Errorf("Shadow() = %+v, want Same = %d and no mismatches", c, (count+1)/2)
 	}
 	checkStage(realm.StageDual, 1, half)
-	exchange(1, 2)
+	exchange(1, 2) // the tokens with odd indexes
 	checkStage(realm.StageNew, 1, both)
 	checkStage(realm.StageDual, 1, legacy) // roll back
 	checkStage(realm.StageLegacy, 1, legacy)
