@@ -134,7 +134,9 @@ func testCredentials() []testCredential {
 	// formerAdmin returns a function that makes ana an administrator, creates a credential for her,
 	// and then takes away her rights. Root does the last step by sending the given body with PUT to
 	// "/users/ana/" followed by the given path.
-	formerAdmin := func(createCredential func(a *testServer, ana tokenResponse) string, path string, body any) create {
+	formerAdmin := func(
+		createCredential func(a *testServer, ana tokenResponse) string, path string, body any,
+	) create {
 		return func(a *testServer) string {
 			root := a.clientOf("root")
 			root.Delete("/users/ana/disabled").Want(204)

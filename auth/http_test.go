@@ -504,7 +504,8 @@ func TestLegacyMigrationOverHTTP(t *testing.T) {
 		if s == "new" {
 			want = "" // the legacy cookie no longer counts
 		}
-		a.Get("/authz/ext-authz/rooms", "Cookie", "SESSID=old-1").WantHeader("X-Auth-Request-User", want) // bo's token
+		// The legacy token old-1 belongs to bo.
+		a.Get("/authz/ext-authz/rooms", "Cookie", "SESSID=old-1").WantHeader("X-Auth-Request-User", want)
 	}
 	a.Bearer("old-1").Get("/authz/ext-authz/rooms").WantHeader("Authorization", "Bearer old-1")
 	got := decode[struct {

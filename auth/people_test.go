@@ -167,7 +167,8 @@ func wantStatus(t *testing.T, stream *servetest.Stream, user, status string) str
 	t.Helper()
 	got := nextEvent(stream)
 	if got.Name != "" || got.ID == "" || got.Data != fmt.Sprintf(`{"user":%q,"status":%q}`, user, status) {
-		t.Fatalf("the next event is %+v, want an unnamed event with an ID, the user %s and the status %s", got, user, status)
+		t.Fatalf("the next event is %+v, want an unnamed event with an ID, the user %s and the status %s",
+			got, user, status)
 	}
 	return got.ID
 }

@@ -223,11 +223,8 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 		case rejected && rule.isPage:
 			c = caller{kind: noCredential}
 		case rejected && rule.oauth:
-			return writeOAuthError(w, &oauthError{
-				status:      http.StatusUnauthorized,
-				Code:        "invalid_client",
-				Description: "the token is invalid or lacks the scope " + rule.scopes[0],
-			})
+			return writeOAuthError(w, &oauthError{http.StatusUnauthorized, "invalid_client",
+				"the token is invalid or lacks the scope " + rule.scopes[0]})
 		case errors.Is(err, errRevoked):
 			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`) // RFC 6750, section 3.1
 			return err

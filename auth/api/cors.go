@@ -21,11 +21,10 @@ const PreflightPattern = "preflight"
 func (h Handlers) applyCORS(w http.ResponseWriter, r *http.Request) (allowed bool, err error) {
 	origin := r.Header.Get("Origin")
 	isPreflight := r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != ""
-	isCrossOrigin := origin != "" && !strings.HasSuffix(origin, "://"+r.Host)
 	switch {
 	case strings.HasPrefix(r.URL.Path, "/.well-known/"):
 		origin = "*"
-	case !isAppEndpoint(r.URL.Path) || !isCrossOrigin:
+	case !isAppEndpoint(r.URL.Path) || origin == "" || strings.HasSuffix(origin, "://"+r.Host):
 		return false, nil
 	default:
 		registered, err := h.Node.IsAppOrigin(r.Context(), origin)

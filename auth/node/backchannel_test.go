@@ -152,7 +152,8 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 				delay := next.at.Sub(attempts[i].at)
 				longest := min(time.Second<<i, time.Minute) // the backoff doubles, up to a minute
 				if delay < longest/2 || delay > longest || next.ID == attempts[i].ID {
-					t.Errorf("retry %d came after %v, want between half and all of %v, and a new token ID", i, delay, longest)
+					t.Errorf("retry %d came after %v, want between half and all of %v, and a new token ID",
+						i, delay, longest)
 				}
 			}
 			apps.wantLog(t, `msg="back-channel logout failed" client=shop error="responded with status`)

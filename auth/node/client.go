@@ -163,11 +163,9 @@ func checkRedirect(uri string, public bool) error {
 		return errors.New("the URI is malformed or too long")
 	case strings.Contains(uri, "#"):
 		return errors.New("the URI must not have a fragment")
-	case u.Scheme == "https" && u.Host != "":
-		return nil
-	case u.Scheme == "http" && (isLoopback(u) || !public && u.Host != ""):
-		return nil
-	case strings.Contains(u.Scheme, "."): // a private-use scheme
+	case u.Scheme == "https" && u.Host != "",
+		u.Scheme == "http" && (isLoopback(u) || !public && u.Host != ""),
+		strings.Contains(u.Scheme, "."): // a private-use scheme
 		return nil
 	}
 	return errors.New(

@@ -14,7 +14,7 @@ type Counter struct {
 // NewCounter returns a Counter for an empty realm.
 func NewCounter() *Counter {
 	state := realm.New()
-	return &Counter{state: state, replay: backup.Replay(realm.Machine{State: state})}
+	return &Counter{state, backup.Replay(realm.Machine{State: state})}
 }
 
 // Add implements backup.Counter.

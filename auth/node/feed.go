@@ -82,8 +82,7 @@ type RevocationDelta struct {
 func (n *Node) RevocationsAfter(after uint64) (delta RevocationDelta) {
 	n.feed.mu.Lock()
 	age := n.config.Now().Sub(n.feed.confirmedAt)
-	isRecent := 0 <= age && age <= maxConfirmationAge
-	delta.Complete = !n.store.Shared() || isRecent
+	delta.Complete = !n.store.Shared() || 0 <= age && age <= maxConfirmationAge
 	// Get the channels before reading the state, so that no change in between is missed.
 	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextRevocation
 	n.feed.mu.Unlock()

@@ -46,7 +46,9 @@ func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {
 // there is none. The request realm.AddRecovery needs storage format 3. If the store does not allow
 // that format yet, addRecovery falls back to the older realm.AddReset. A code that is stored in the
 // older way removes no login methods, and stays valid if its creator loses their rights.
-func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, recipient realm.Identity) (realm.Result, error) {
+func (n *Node) addRecovery(
+	ctx context.Context, req realm.AddReset, recipient realm.Identity,
+) (realm.Result, error) {
 	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: req, To: recipient})
 	if errors.Is(err, ErrUnconfirmed) {
 		return n.propose(ctx, &req)

@@ -122,9 +122,9 @@ func (n *Node) identifyRefreshToken(ctx context.Context, text string) (Caller, e
 	valid := false
 	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
 		sess, _ = s.Session(t.Session())
-		isCurrentOrPrevious := t.Hash() == sess.Current || t.Hash() == sess.Previous
-		isLiveLogin := sess.Client == "" && sess.Alive(n.Now().UnixMilli())
-		valid = isCurrentOrPrevious && t.Genuine(sess.Key) && isLiveLogin
+		recent := t.Hash() == sess.Current || t.Hash() == sess.Previous
+		// Only a login session has no client.
+		valid = recent && t.Genuine(sess.Key) && sess.Alive(n.Now().UnixMilli()) && sess.Client == ""
 		return valid
 	})
 	if err != nil {
@@ -154,12 +154,8 @@ func (n *Node) identifyUser(id string) (Caller, error) {
 	if user.ID == "" || user.Disabled {
 		return Caller{}, ErrUnidentified
 	}
-	caller := identity.Caller{
-		User:         id,
-		Groups:       user.Groups,
-		Login:        user.Login,
-		TrustedEmail: user.Methods.Contact().TrustedEmail,
-	}
+	caller := identity.Caller{User: id, Groups: user.Groups, Login: user.Login,
+		TrustedEmail: user.Methods.Contact().TrustedEmail}
 	return Caller{Caller: caller}, nil
 }
 

@@ -37,8 +37,7 @@ func hasOrigin(app *realm.Client, origin string) bool {
 		if registered == "" {
 			return false
 		}
-		matchesOnOtherPort := loopback != "" && loopbackWithoutPort(registered) == loopback
-		return registered == origin || matchesOnOtherPort
+		return registered == origin || loopback != "" && loopbackWithoutPort(registered) == loopback
 	})
 }
 
