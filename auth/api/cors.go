@@ -25,6 +25,8 @@ func (h Handlers) applyCORS(w http.ResponseWriter, r *http.Request) (allowed boo
 	case strings.HasPrefix(r.URL.Path, "/.well-known/"):
 		origin = "*"
 	case !isAppEndpoint(r.URL.Path) || origin == "" || strings.HasSuffix(origin, "://"+r.Host):
+		// CORS does not apply to other endpoints, or to a request that has no origin or comes from
+		// auth's own host.
 		return false, nil
 	default:
 		registered, err := h.Node.IsAppOrigin(r.Context(), origin)

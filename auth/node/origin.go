@@ -37,6 +37,7 @@ func hasOrigin(app *realm.Client, origin string) bool {
 		if registered == "" {
 			return false
 		}
+		// The origins must be equal, or be loopback origins that differ only in their ports.
 		return registered == origin || loopback != "" && loopbackWithoutPort(registered) == loopback
 	})
 }
