@@ -37,12 +37,12 @@ const floorGCPercent = 800
 
 // startHandler returns a starter that runs the given kind of handler in a child process.
 func startHandler(kind string) starter {
-	return func(ctx context.Context, _ string, to backends) (*proc.Server, error) {
+	return func(ctx context.Context, _ string, addrs backends) (*proc.Server, error) {
 		addr, err := proc.FreeAddr()
 		if err != nil {
 			return nil, err
 		}
-		setting := fmt.Sprintf("%s=%s %s %s", childVariable, kind, addr, to.upstream)
+		setting := fmt.Sprintf("%s=%s %s %s", childVariable, kind, addr, addrs.upstream)
 		return proc.Serve(ctx, addr, []string{setting}, load.SelfExecutable)
 	}
 }

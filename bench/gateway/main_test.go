@@ -85,8 +85,8 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 	for _, sys := range systems {
 		starters[sys.name] = sys.start
 	}
-	wrongUpstream := func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
-		return starters[dongne](ctx, dir, backends{upstream: to.auth, auth: to.auth})
+	wrongUpstream := func(ctx context.Context, dir string, addrs backends) (*proc.Server, error) {
+		return starters[dongne](ctx, dir, backends{upstream: addrs.auth, auth: addrs.auth})
 	}
 
 	o := options{Options: report.Options{Seconds: 1}, connections: 1}

@@ -28,7 +28,7 @@ type system struct {
 }
 
 // A starter starts a system, which writes its configuration and its access log to dir.
-type starter func(ctx context.Context, dir string, to backends) (*proc.Server, error)
+type starter func(ctx context.Context, dir string, addrs backends) (*proc.Server, error)
 
 // The names of the systems.
 const (
@@ -57,19 +57,19 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 	if err != nil {
 		return nil, "", err
 	}
-	noNginx, noCaddy := proc.SkipReason("nginx", "nginx"), proc.SkipReason("caddy", "caddy")
+	nginxSkipReason, caddySkipReason := proc.SkipReason("nginx", "nginx"), proc.SkipReason("caddy", "caddy")
 	// The gateway and nginx with auth_request are the most important pair. They are measured one
 	// right after the other, so that a change in the machine's speed is likely to affect both.
 	return []system{
 		{name: dongne, authenticates: true, start: startGateway(gateway, "required")},
-		{name: nginxAuth, skipReason: noNginx, authenticates: true, start: startNginx(nginxAuthRequest)},
+		{name: nginxAuth, skipReason: nginxSkipReason, authenticates: true, start: startNginx(nginxAuthRequest)},
 		{name: floorMinimal, start: startHandler(kindMinimal)},
 		{name: floorBare, start: startHandler(kindBare)},
 		{name: dongneAnonymous, start: startGateway(gateway, "optional")},
 		{name: reverseProxy, start: startHandler(kindReverse)},
-		{name: nginxBare, skipReason: noNginx, start: startNginx("")},
-		{name: caddyBare, skipReason: noCaddy, start: startCaddy(false)},
-		{name: caddyAuth, skipReason: noCaddy, authenticates: true, start: startCaddy(true)},
+		{name: nginxBare, skipReason: nginxSkipReason, start: startNginx("")},
+		{name: caddyBare, skipReason: caddySkipReason, start: startCaddy(false)},
+		{name: caddyAuth, skipReason: caddySkipReason, authenticates: true, start: startCaddy(true)},
 	}, auth, nil
 }
 
@@ -83,16 +83,16 @@ const routesConfig = `{"defaults": {"auth": %q, "rates": [
 // startGateway returns a starter for the gateway, which uses routesConfig and otherwise its default
 // settings. authMode is "required" or "optional".
 func startGateway(program, authMode string) starter {
-	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
+	return func(ctx context.Context, dir string, addrs backends) (*proc.Server, error) {
 		config := fmt.Appendf(nil, routesConfig, authMode)
 		routes := filepath.Join(dir, "routes.json")
 		if err := os.WriteFile(routes, config, 0o600); err != nil {
 			return nil, err
 		}
 		env := []string{"ADMIN_ADDR=off", "LOG_LEVEL=info", "TLS_CERT=", "TLS_KEY=",
-			"ROUTES=" + routes, "AUTH_URL=http://" + to.auth}
+			"ROUTES=" + routes, "AUTH_URL=http://" + addrs.auth}
 		for _, name := range []string{"CHAT", "GEO", "SEARCH", "PAY", "LOGS"} {
-			env = append(env, name+"_URL=http://"+to.upstream)
+			env = append(env, name+"_URL=http://"+addrs.upstream)
 		}
 		// The gateway's standard output is its access log.
 		return proc.StartService(ctx, dir, env, "sh", "-c", `exec "$0" >>"$1"`, program,
@@ -152,8 +152,8 @@ const nginxAuthRequest = `auth_request /_auth;
 			proxy_set_header X-Auth-Request-User $auth_user;`
 
 func startNginx(directives string) starter {
-	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
-		return proc.StartNginx(ctx, dir, nginxConfig, to.upstream, to.auth, directives)
+	return func(ctx context.Context, dir string, addrs backends) (*proc.Server, error) {
+		return proc.StartNginx(ctx, dir, nginxConfig, addrs.upstream, addrs.auth, directives)
 	}
 }
 
@@ -193,7 +193,7 @@ const caddyForwardAuth = `		request_header -X-Auth-Request-*
 `
 
 func startCaddy(authenticates bool) starter {
-	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
+	return func(ctx context.Context, dir string, addrs backends) (*proc.Server, error) {
 		addr, err := proc.FreeAddr()
 		if err != nil {
 			return nil, err
@@ -201,10 +201,10 @@ func startCaddy(authenticates bool) starter {
 
 		directives := ""
 		if authenticates {
-			directives = fmt.Sprintf(caddyForwardAuth, to.auth)
+			directives = fmt.Sprintf(caddyForwardAuth, addrs.auth)
 		}
 		file := filepath.Join(dir, "Caddyfile")
-		config := fmt.Appendf(nil, caddyConfig, addr, dir, directives, to.upstream)
+		config := fmt.Appendf(nil, caddyConfig, addr, dir, directives, addrs.upstream)
 		if err := os.WriteFile(file, config, 0o600); err != nil {
 			return nil, err
 		}

@@ -93,20 +93,20 @@ type orbPolygon orb.Polygon
 func (o orbPolygon) contains(p orb.Point) bool { return planar.PolygonContains(orb.Polygon(o), p) }
 
 func openRTree(c *country, convert func(orb.Polygon) polygon) (engine, error) {
-	b := &rtreeEngine{}
+	r := &rtreeEngine{}
 	shapes, err := c.readShapes()
 	for i, s := range shapes {
 		for _, p := range s.polygons {
 			box := p.Bound()
-			b.tree.Insert(box.Min, box.Max, rtreeEntry{int32(i), convert(p)})
+			r.tree.Insert(box.Min, box.Max, rtreeEntry{int32(i), convert(p)})
 		}
 	}
-	return b, err
+	return r, err
 }
 
-func (b *rtreeEngine) locate(p orb.Point) int32 {
+func (r *rtreeEngine) locate(p orb.Point) int32 {
 	found := int32(region.None)
-	b.tree.Search(p, p, func(_, _ [2]float64, e rtreeEntry) bool {
+	r.tree.Search(p, p, func(_, _ [2]float64, e rtreeEntry) bool {
 		if e.contains(p) {
 			found = e.number
 		}
@@ -115,8 +115,8 @@ func (b *rtreeEngine) locate(p orb.Point) int32 {
 	return found
 }
 
-func (b *rtreeEngine) count(p orb.Point) (n int) {
-	b.tree.Search(p, p, func(_, _ [2]float64, e rtreeEntry) bool {
+func (r *rtreeEngine) count(p orb.Point) (n int) {
+	r.tree.Search(p, p, func(_, _ [2]float64, e rtreeEntry) bool {
 		if e.contains(p) {
 			n++
 		}
