@@ -141,7 +141,7 @@ func (c *upstreamConn) forward(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// newReverseProxy returns the standard library's proxy, on http.Transport.
+// newReverseProxy returns an httputil.ReverseProxy that forwards requests with http.Transport.
 func newReverseProxy(upstream string) http.Handler {
 	target := &url.URL{Scheme: "http", Host: upstream}
 	return &httputil.ReverseProxy{

@@ -14,7 +14,7 @@
 // the next request, so the request rates and percentiles describe a saturated proxy. The upstream
 // is a minimal server in this process. All proxies reuse their connections to the upstream and to
 // auth. The gateway, nginx and Caddy write an access log to a file, and auth does not. The gateway
-// also sends its log to the upstream, in place of the logs service.
+// also sends its log lines to the upstream, which stands in for the logs service.
 //
 // The CPU time per request is the user and system time of all processes of the proxy and of auth,
 // divided by the number of requests. Before and after each measurement, the benchmark checks that
@@ -63,6 +63,7 @@ type options struct {
 func main() {
 	proc.RunIfChild(childVariable, serveHandler)
 	var o options
+	// By default, each measurement takes 5 seconds.
 	o.Register(5)
 	flag.IntVar(&o.connections, "connections", 64, "number of connections that wrk opens")
 	flag.StringVar(&o.systems, "only", "",
@@ -75,7 +76,7 @@ func main() {
 }
 
 // run measures the selected systems and prints the results. If a system fails, its row shows the
-// error, and run returns it after measuring the other systems.
+// error, and run returns that error after measuring the other systems.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	if o.profileDir != "" {
 		if err := os.MkdirAll(o.profileDir, 0o755); err != nil {

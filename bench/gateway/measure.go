@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	routePrefix = "/chat" // every proxy removes it from the path
+	routePrefix = "/chat" // every proxy removes this prefix from the path
 	requestPath = routePrefix + "/rooms"
 	warmupTime  = time.Second
 )
@@ -72,6 +72,7 @@ func cpuSecondsByClock(clocks []proc.Clock, f func() error) (seconds []float64, 
 	if len(clocks) == 0 {
 		return nil, f()
 	}
+	// Measure with the first clock around a recursive call, which measures with the other clocks.
 	first, err := proc.CPUSecondsDuring(clocks[0], func() (err error) {
 		seconds, err = cpuSecondsByClock(clocks[1:], f)
 		return err
@@ -94,10 +95,12 @@ func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens au
 	if status != http.StatusOK || !bytes.Equal(body, responseBody) {
 		return fmt.Errorf("a request with a token got status %d and the body %q", status, body)
 	}
+	// The bare handler has no upstream, so there is no forwarding to check.
 	if sys.name == floorBare {
 		return nil
 	}
 
+	// The upstream responds to echoPath with the request line and the headers that it received.
 	status, head, err := conn.Do("GET", routePrefix+echoPath, tokens.Bearer(), nil)
 	if err != nil {
 		return err
@@ -113,8 +116,8 @@ func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens au
 		return fmt.Errorf("the upstream did not receive the caller's identity: %q", head)
 	}
 
-	// Requests without a token, with only an identity header, or with a wrong signature must all be
-	// rejected.
+	// The system must reject a request without a token, a request with only an identity header, and
+	// a request whose token has a wrong signature.
 	forged := authserver.Tokens{Access: tokens.Access[:len(tokens.Access)-4] + "AAAA"}
 	for _, headers := range []string{"", "X-Auth-Request-User: user1\r\n", forged.Bearer()} {
 		status, body, err := conn.Do("GET", routePrefix+echoPath, headers, nil)

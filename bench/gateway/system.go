@@ -23,7 +23,7 @@ type backends struct {
 type system struct {
 	name          string
 	authenticates bool
-	skipReason    string // how to install it; empty if it is installed
+	skipReason    string // how to install the system; empty if it is installed
 	start         starter
 }
 
@@ -43,8 +43,8 @@ const (
 	floorBare       = "floor: bare net/http handler"
 )
 
-// findSystems builds the gateway and auth, and returns the systems and auth's executable. It fails
-// if wrk is not installed.
+// findSystems builds the gateway and auth in dir. It returns the systems to measure, and the path
+// of auth's executable. It fails if wrk is not installed.
 func findSystems(ctx context.Context, dir string) (systems []system, auth string, err error) {
 	if _, err := exec.LookPath("wrk"); err != nil {
 		return nil, "", fmt.Errorf("wrk is required (run apt-get install wrk): %w", err)
@@ -94,7 +94,8 @@ func startGateway(program, authMode string) starter {
 		for _, name := range []string{"CHAT", "GEO", "SEARCH", "PAY", "LOGS"} {
 			env = append(env, name+"_URL=http://"+addrs.upstream)
 		}
-		// The gateway's standard output is its access log.
+		// The gateway writes its access log to standard output, so a shell redirects that to a
+		// file.
 		return proc.StartService(ctx, dir, env, "sh", "-c", `exec "$0" >>"$1"`, program,
 			filepath.Join(dir, "access.log"))
 	}
@@ -151,6 +152,8 @@ const nginxAuthRequest = `auth_request /_auth;
 			auth_request_set $auth_user $upstream_http_x_auth_request_user;
 			proxy_set_header X-Auth-Request-User $auth_user;`
 
+// startNginx returns a starter for nginx. The directives are nginxAuthRequest, or "" for no
+// authentication.
 func startNginx(directives string) starter {
 	return func(ctx context.Context, dir string, addrs backends) (*proc.Server, error) {
 		return proc.StartNginx(ctx, dir, nginxConfig, addrs.upstream, addrs.auth, directives)

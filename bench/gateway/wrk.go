@@ -26,8 +26,8 @@ func runWrk(ctx context.Context, url, header string, connections int,
 		"--threads", "1",
 		"--connections", strconv.Itoa(connections),
 		"--duration", strconv.Itoa(seconds) + "s",
-		// wrk leaves responses that exceed the timeout out of its percentiles, so the timeout is
-		// long. It cannot be much longer, because wrk allocates 8 bytes for each µs of it.
+		// wrk's percentiles omit the responses that exceed the timeout, so the timeout is long. It
+		// cannot be much longer, because wrk allocates 8 bytes for each µs of the timeout.
 		"--timeout", "20s",
 		"--latency",
 	}

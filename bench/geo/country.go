@@ -127,6 +127,8 @@ func (c *country) readShapes() (shapes []shape, err error) {
 			parent:   f.Properties.District,
 			polygons: make(orb.MultiPolygon, 1),
 		}
+		// The coordinates of a MultiPolygon fill the whole list. Those of a Polygon fill its only
+		// element.
 		target := any(&s.polygons)
 		if f.Geometry.Type == "Polygon" {
 			target = &s.polygons[0]
@@ -158,6 +160,7 @@ func (c *country) randomPoints(seed uint64, n int) []orb.Point {
 // their edges. It omits vertices on the coast.
 func (c *country) borderPoints() (points []orb.Point) {
 	coast := map[plane.Point]bool{}
+	// An arc is a stretch of border. It is inland if there is a region on both of its sides.
 	isInland := func(a region.Arc) bool { return a.Left != region.None && a.Right != region.None }
 	for i := range c.coverage.Arcs() {
 		if a := c.coverage.Arc(int32(i)); !isInland(a) {

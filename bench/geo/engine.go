@@ -92,6 +92,8 @@ type orbPolygon orb.Polygon
 
 func (o orbPolygon) contains(p orb.Point) bool { return planar.PolygonContains(orb.Polygon(o), p) }
 
+// openRTree loads the country's polygons into an R-tree. It calls convert to turn each polygon into
+// the type of the library that is being measured.
 func openRTree(c *country, convert func(orb.Polygon) polygon) (engine, error) {
 	r := &rtreeEngine{}
 	shapes, err := c.readShapes()

@@ -159,6 +159,7 @@ func (c *country) checkBatchResponse(points []orb.Point, body []byte) error {
 // minimum cost of a request.
 func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 	var tiles []string
+	// Request tiles of zoom level 10.
 	for _, k := range b.country.sampleTiles(10) {
 		tiles = append(tiles, fmt.Sprintf("/tiles/all/%d/%d/%d.mvt", k.z, k.x, k.y))
 	}
@@ -182,8 +183,8 @@ func (b *benchmark) lookupPaths() (paths []string) {
 	return paths
 }
 
-// measurePaths measures clients that cycle through paths during the window. It first requests each
-// path once, to warm the caches.
+// measurePaths measures clients that request the given paths in a cycle until the measurement
+// window ends. It first requests each path once, to warm the caches.
 func (s *service) measurePaths(
 	ctx context.Context, paths []string, window load.Window,
 ) (report.Figures, error) {

@@ -26,7 +26,7 @@ const (
 	maxCheckedPoints = 20_000
 )
 
-// The figures of a lookup.
+// These are the names of the figures that the lookup part reports.
 const (
 	rateFigure      = "per CPU s"
 	p99Figure       = "p99 µs"
@@ -137,7 +137,8 @@ func (c *country) expectedRegions(points []orb.Point) ([]int32, error) {
 	return expected, err
 }
 
-// percentCorrect returns the percentage of the first len(want) results that match want.
+// percentCorrect returns the percentage of the elements of want that equal the element of got at
+// the same index. got may be longer than want.
 func percentCorrect(got, want []int32) float64 {
 	correct := 0.0
 	for i, number := range want {
@@ -148,8 +149,8 @@ func percentCorrect(got, want []int32) float64 {
 	return 100 * correct / float64(len(want))
 }
 
-// polygonsContain reports whether a ray from p to the east crosses an odd number of edges. It uses
-// exact integer arithmetic.
+// polygonsContain reports whether p is inside the polygons. That is the case if a ray from p to the
+// east crosses an odd number of edges. It uses exact integer arithmetic.
 func polygonsContain(p plane.Point, polygons orb.MultiPolygon) (inside bool) {
 	for _, polygon := range polygons {
 		for _, ring := range polygon {
@@ -158,6 +159,8 @@ func polygonsContain(p plane.Point, polygons orb.MultiPolygon) (inside bool) {
 				if a.Y > b.Y {
 					a, b = b, a
 				}
+				// The ray crosses the edge if the edge spans p's latitude and p is west of the
+				// edge.
 				if a.Y <= p.Y && p.Y < b.Y && plane.Orient(a, b, p) > 0 {
 					inside = !inside
 				}

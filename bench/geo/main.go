@@ -1,6 +1,6 @@
-// Geo benchmarks the geo service against other geometry libraries and PostGIS, and compares the
-// ratios with goals. The input is a synthetic country of 1,000 regions, and the systems take turns
-// within one run. It has these parts, which -only selects:
+// Geo benchmarks the geo service against other geometry libraries and PostGIS, which are called its
+// peers, and compares the ratios with goals. The input is a synthetic country of 1,000 regions, and
+// the systems take turns within one run. The benchmark has these parts, which -only selects:
 //
 //   - lookup: finding the region of a point, including points on borders, and memory use. The peers
 //     are tidwall's geometry with its R-tree, S2, H3, orb and PostGIS.
@@ -17,8 +17,8 @@
 // CPU time, including all threads and garbage collection, because other processes may share the
 // machine.
 //
-// The peers that are not in go.mod are Debian's postgresql-15-postgis-3 and the npm packages in
-// node/package.json. They are skipped if they are unavailable.
+// Most peers are Go modules in go.mod. The others are Debian's postgresql-15-postgis-3 and the npm
+// packages in node/package.json, and they are skipped if they are unavailable.
 //
 // To run it, use "go run ./geo" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -63,6 +63,7 @@ const serverVariable = "DONGNE_BENCH_GEO"
 func main() {
 	runIfChild()
 	var o options
+	// By default, each measurement takes 1 second.
 	o.Register(1, "lookup", "simplify", "triangles", "adjacency", "tiles", "http", "swaps")
 	flag.IntVar(&o.regions, "regions", 1000, "number of regions in the synthetic country")
 	flag.IntVar(&o.lookupPoints, "places", 20_000, "number of points to look up in the lookup part")
@@ -111,6 +112,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	b.node = &nodePeers{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
+	// Each number is the part's weight, which determines its share of the time budget.
 	r.Part("adjacency", 1, b.runAdjacencyPart)
 	r.Part("tiles", 2, b.runTilesPart)
 	r.Part("http", 4, b.runHTTPPart)

@@ -26,7 +26,9 @@ type postgis struct {
 	conn       *pgx.Conn
 }
 
-// schema stores the shapes uncompressed, so that queries do not have to decompress them.
+// schema creates the table of regions. The table stores the shapes uncompressed (STORAGE EXTERNAL),
+// so that queries do not have to decompress them. The column geom is in degrees, and the column
+// mercator is in Web Mercator coordinates.
 const schema = `CREATE EXTENSION postgis;
 CREATE TABLE regions (number int, id text, name text, parent text, geom geometry(MultiPolygon, 4326), mercator geometry(MultiPolygon, 3857));
 ALTER TABLE regions ALTER geom SET STORAGE EXTERNAL, ALTER mercator SET STORAGE EXTERNAL;`
@@ -109,8 +111,8 @@ func (p *postgis) stop() {
 	}
 }
 
-// locateAll looks up many points in one query. For each point, it returns the last region that contains
-// it (or region.None), and the number of regions that contain it.
+// locateAll looks up many points in one query. For each point, it returns the number of a region
+// that contains the point (or region.None), and how many regions contain the point.
 func (p *postgis) locateAll(
 	ctx context.Context, points []orb.Point,
 ) (numbers []int32, counts []int, err error) {

@@ -27,8 +27,9 @@ const (
 	simplifyZoom = 9
 )
 
-// runSimplifyPart compares the results of simplifying all regions. Two regions count as neighbors if they
-// share an edge, which means the same two vertices.
+// runSimplifyPart simplifies all regions with each system, and compares the results. Two regions
+// count as neighbors if they share an edge, which means that both have the same two consecutive
+// vertices.
 func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 	shapes, err := b.country.readShapes()
 	if err != nil {
@@ -53,6 +54,7 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 			after, cpu, err := b.node.simplify(ctx, source, share)
 			return compareShapes(source, after, cpu), err
 		}
+		// The remaining row is orb.
 		var after []orb.MultiPolygon
 		cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
 			after = simplifyWithOrb(source, share)
@@ -90,8 +92,8 @@ func (c *country) polygonsAtZoom(zoom int) []orb.MultiPolygon {
 	return all
 }
 
-// measureSimplification returns the CPU seconds that dongne needs to choose the points for all zoom
-// levels.
+// measureSimplification returns the CPU seconds that dongne needs to choose which points to keep at
+// each zoom level.
 func (c *country) measureSimplification(d time.Duration) (cpu float64, err error) {
 	arcs := make([]plane.Arc, c.coverage.Arcs())
 	for i := range arcs {
@@ -112,6 +114,7 @@ func simplifyWithOrb(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 		for _, polygon := range polygons {
 			var simplified orb.Polygon
 			for _, ring := range polygon {
+				// A closed ring needs at least four points, because the last one repeats the first.
 				keep := max(4, int(share*float64(len(ring))))
 				simplified = append(simplified,
 					simplifier.Visvalingam(math.MaxFloat64, keep).Ring(ring.Clone()))

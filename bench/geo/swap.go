@@ -44,8 +44,9 @@ func (b *benchmark) runSwapsPart(ctx context.Context) error {
 	return nil
 }
 
-// swap alternately rolls back and activates a version, n times in total and once per swapInterval.
-// If n is odd, it adds one more step, so that the version is active at the end.
+// swap alternately rolls back and activates the given dataset version. It takes n steps in total,
+// one per swapInterval. If n is odd, it adds one more step, so that the version is active at the
+// end.
 func (s *service) swap(ctx context.Context, version string, n int) error {
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {

@@ -57,8 +57,9 @@ func (c *country) countNeighborPairs() (pairs int) {
 
 type tileKey struct{ z, x, y int }
 
-// runTilesPart compares encoding uncached vector tiles with the same layer, attributes, extent and buffer.
-// PostGIS draws every point at every zoom level, whereas dongne draws simplified borders.
+// runTilesPart compares how fast dongne and PostGIS encode uncached vector tiles, at zoom levels 8
+// and 10. Both systems use the same layer, attributes, extent and buffer. PostGIS draws every point
+// at every zoom level, whereas dongne draws simplified borders.
 func (b *benchmark) runTilesPart(ctx context.Context) error {
 	firstHalf, cancel := report.WithTimeShare(ctx, 0.5)
 	defer cancel()

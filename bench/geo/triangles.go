@@ -53,15 +53,16 @@ func triangulate(points []orb.Point, d time.Duration) (t triangulation, err erro
 		planePoints[i] = plane.At(point[0], point[1])
 	}
 	t.Seconds, err = proc.CPUSecondsPerCall(proc.OwnCPU, d, func(int) error {
-		// From has one entry for each half-edge, and a triangle has three.
+		// The triangulation's From field has one entry for each half-edge, and a triangle has three
+		// half-edges.
 		t.Triangles = len(delaunay.New(planePoints).From) / 3
 		return nil
 	})
 	return t, err
 }
 
-// triangles triangulates the points with d3-delaunay. It passes them in a file of little-endian
-// doubles.
+// triangles triangulates the points with d3-delaunay. It passes the points to Node.js in a file of
+// little-endian doubles.
 func (n *nodePeers) triangles(ctx context.Context, points []orb.Point) (t triangulation, err error) {
 	var data []byte
 	for _, point := range points {

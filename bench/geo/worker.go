@@ -26,7 +26,8 @@ type lookupResult struct {
 	Regions []int32
 }
 
-// measure loads the engine, and measures its heap, its results on borders and its speed.
+// measure loads the engine. It then measures the engine's heap, how many border points the engine
+// finds in exactly one region, and the speed of its lookups.
 func (t task) measure() (result lookupResult, err error) {
 	c := &country{geoJSONFile: t.GeoJSONFile, datasetFile: t.DatasetFile}
 	if err := c.loadDataset(); err != nil {

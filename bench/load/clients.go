@@ -12,7 +12,7 @@ import (
 )
 
 // RunConcurrently calls f(0) to f(n-1) concurrently, and returns the error with the lowest index.
-// It drops the other errors, because one client's failure usually makes the others fail too.
+// It drops the other errors, because one client's failure usually makes the other clients fail too.
 func RunConcurrently(n int, f func(i int) error) error {
 	errs := make([]error, n)
 	var group sync.WaitGroup
@@ -23,7 +23,8 @@ func RunConcurrently(n int, f func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
-// RunClients is like RunConcurrently, but gives each client its own connection to addr.
+// RunClients calls f concurrently for n clients, and gives each client its own connection to addr.
+// It returns the error of the failed client with the lowest number.
 func RunClients(ctx context.Context, addr string, n int, f func(conn *HTTP, client int) error) error {
 	return RunConcurrently(n, func(client int) error {
 		conn, err := DialHTTP(ctx, addr)
@@ -68,8 +69,9 @@ func For(d time.Duration) Window {
 	return func(ctx context.Context) error { return wait.Sleep(ctx, d) }
 }
 
-// Repeat runs a closed loop: each client calls step with i = 0, 1, 2 and so on, at least once,
-// until the window ends or a step fails. It returns how long each call took.
+// Repeat runs concurrent clients in a closed loop, in which a client starts its next call as soon
+// as its previous call returns. Each client calls step with i = 0, 1, 2 and so on, at least once,
+// until the window ends or a step fails. Repeat returns how long each call took.
 func Repeat(
 	ctx context.Context, clients int, window Window, step func(client, i int) error,
 ) ([]time.Duration, error) {

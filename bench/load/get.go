@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Send is like HTTP.Expect, but opens a new connection and closes it afterwards. A connection that
+// Send sends one request on a new connection, and returns the response's body. It fails unless the
+// response has the given status. It closes the connection afterward, because a connection that
 // stayed open would add to the server's measured memory.
 func Send(
 	ctx context.Context, addr string, status int, method, path, headers string, body []byte,

@@ -123,6 +123,7 @@ func (c *HTTP) readChunkedBody() error {
 		if _, err := io.ReadFull(c.r, c.buf[offset:]); err != nil {
 			return err
 		}
+		// A chunk's data is followed by a line break and nothing else.
 		if line, err := c.r.ReadSlice('\n'); err != nil || len(bytes.TrimSpace(line)) > 0 {
 			return fmt.Errorf("unterminated chunk: %q (%v)", line, err)
 		}
@@ -147,6 +148,7 @@ func (c *HTTP) readHeaders(status int) (int, error) {
 			return 0, err
 		}
 		name, value, _ := bytes.Cut(bytes.TrimSpace(line), []byte(":"))
+		// An empty name means the blank line that ends the headers.
 		switch {
 		case len(name) == 0 && length == -1:
 			return 0, fmt.Errorf("the response has no Content-Length")

@@ -59,6 +59,7 @@ func (s *streamChecker) consume(p []byte) {
 // checkMessage verifies and records the message at the end of p. p holds the bytes between two end
 // markers, so it may start with protocol framing.
 func (s *streamChecker) checkMessage(p []byte) {
+	// Keep only the message. It is one byte shorter than MessageBytes, because p has no end marker.
 	p = p[max(0, len(p)-MessageBytes+1):]
 	digits := p[:min(len(p), numberDigits)]
 	n, err := strconv.Atoi(string(digits))

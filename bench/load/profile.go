@@ -9,10 +9,9 @@ import (
 	"time"
 )
 
-// SaveProfile fetches a pprof profile from the Go server at debugAddr, and writes it to a file in
-// dir that is named after the name and kind arguments. The kind is a profile name of
-// net/http/pprof, such as "profile" for the CPU, and d is the sampling time. SaveProfile does
-// nothing if dir or debugAddr is empty.
+// SaveProfile fetches a pprof profile from the Go server at debugAddr, and writes it to the file
+// <name>.<kind>.pprof in dir. The kind is a profile name of net/http/pprof, such as "profile" for
+// the CPU, and d is the sampling time. SaveProfile does nothing if dir or debugAddr is empty.
 func SaveProfile(ctx context.Context, dir, name, debugAddr, kind string, d time.Duration) error {
 	if dir == "" || debugAddr == "" {
 		return nil

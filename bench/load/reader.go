@@ -45,7 +45,9 @@ func (config *StreamConfig) request(i int) string {
 
 // A CheckResult summarizes the messages that a StreamGroup has received.
 type CheckResult struct {
-	Total, Slowest, Fastest int // messages on all streams, on the slowest one and on the fastest one
+	// Total counts the messages on all streams. Slowest and Fastest count the messages on the
+	// stream that has received the fewest and the most.
+	Total, Slowest, Fastest int
 	Sampled                 int // number of streams whose content was verified
 	Errors                  []string
 }
@@ -167,8 +169,8 @@ func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	return fd, nil
 }
 
-// loop reads all streams until the checks channel is closed. Each value on that channel requests a
-// check for that many messages, which runs only when the streams are idle.
+// loop reads all streams until the checks channel is closed. A value n on that channel requests a
+// check that the streams have received n messages. The check runs only when the streams are idle.
 func (r *reader) loop(checks <-chan int, out io.Writer) error {
 	runtime.LockOSThread()
 	epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)

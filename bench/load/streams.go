@@ -142,7 +142,8 @@ func (c *StreamGroup) Progress() Progress {
 	return c.progress
 }
 
-// Observe registers f to be called on every progress report. f must not call the group's methods.
+// Observe registers f to be called on every progress report. f must not call the group's methods,
+// because the group's lock is held during the call.
 func (c *StreamGroup) Observe(f func(Progress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 
 const (
 	bucketDelay = 50 * time.Millisecond // added to each request to the bucket
-	// roundTripDelay replaces bucketDelay in one extra run that counts the round trips. It is so
-	// long that the query's time divided by this delay is the number of round trips.
+	// roundTripDelay replaces bucketDelay in one extra run that counts the round trips. The delay
+	// is so long that the query's time, divided by the delay, is the number of round trips.
 	roundTripDelay = 400 * time.Millisecond
 	coldStarts     = 5
 
@@ -23,8 +23,9 @@ const (
 	fetchedPercentGoal = 1.0 // maximum percentage of the bucket's bytes that is fetched
 )
 
-// measureCold fills a bucket with one service, and then searches it for a trace ID from several new
-// services with empty caches. It returns the medians of their figures.
+// measureCold uses one logs service to fill a bucket. It then starts several new services with
+// empty caches, and each of them searches the bucket for a trace ID. It returns the medians of the
+// figures of those searches.
 func measureCold(ctx context.Context, program, dir string, d *dataset) (report.Figures, error) {
 	files := filepath.Join(dir, "bucket")
 	s3, err := s3test.Start(ctx, files, d.seed)
@@ -75,8 +76,8 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	return medians, nil
 }
 
-// queryCold starts a service without local data, and counts what it reads from the bucket during its
-// start and during one query.
+// queryCold starts a service without local data. It counts the requests and bytes with which the
+// service reads the bucket, during its startup and during one query.
 func queryCold(ctx context.Context, s3 *s3test.Server, program, dir string, env []string,
 	q *querySpec) (report.Figures, error) {
 	before := s3.Counts()

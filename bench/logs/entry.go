@@ -84,7 +84,8 @@ func (e *entry) get(key string) []byte {
 	return nil
 }
 
-// containsPhrase reports whether a value contains these consecutive words, ignoring case.
+// containsPhrase reports whether one of the entry's values contains the given words consecutively,
+// ignoring case.
 func (e *entry) containsPhrase(phrase ...string) bool {
 	for first := 0; first+len(phrase) <= len(e.words); first++ {
 		matched := 0

@@ -26,7 +26,8 @@ type queryResponse struct {
 	Total    int
 	Coverage struct{ Complete bool }
 
-	Status string // Loki's API has only Status and Data.
+	// Status and Data are only in a response of Loki's API, which has none of the fields above.
+	Status string
 	Data   struct {
 		Result []struct {
 			Metric map[string]string
@@ -51,7 +52,7 @@ func (q *querySpec) check(body []byte) error {
 type matchingLines struct {
 	match func(e *entry) bool
 	count int
-	sum   uint64 // the sum of their checksums
+	sum   uint64 // the sum of the checksums of the matching lines
 }
 
 func (f *matchingLines) add(e *entry) {
@@ -92,6 +93,7 @@ type timedChecksum struct {
 
 func (n *newestLines) add(e *entry) {
 	timestamp := string(e.get("time"))
+	// The list is sorted newest first. Find the first element that is not newer than the entry.
 	index, _ := slices.BinarySearchFunc(*n, timestamp, func(t timedChecksum, at string) int {
 		if t.time > at {
 			return -1
@@ -198,7 +200,7 @@ type distribution struct {
 
 const (
 	rankTolerance  = 0.002 // the allowed error of a percentile's rank, as a fraction
-	valueTolerance = 0.01  // the allowed relative error of its value
+	valueTolerance = 0.01  // the allowed relative error of a percentile's value
 	sumTolerance   = 1e-9
 )
 
@@ -228,6 +230,8 @@ func (s *distribution) check(response *queryResponse) error {
 			got.Min, got.Max, got.Sum, s.numbers[0], s.numbers[last], sum)
 	}
 	for _, p := range []string{"50", "95", "99"} {
+		// The percentile is an estimate. Accept any value whose rank is within slack of the exact
+		// rank.
 		rank, _ := strconv.ParseFloat(p, 64)
 		rank *= float64(last) / 100
 		slack := rankTolerance*float64(last) + 1

@@ -53,8 +53,8 @@ func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost,
 		return cost, err
 	}
 	cost.cpuWithMerges = cpu.Seconds()
-	// Resend the first batch, which must not add any lines. Loki's push API has no idempotency
-	// keys, so this check applies only to /ingest.
+	// Resend the first batch. Its idempotency key must prevent it from adding any lines. Loki's
+	// push API has no idempotency keys, so this check applies only to /ingest.
 	if !d.usesLokiPush {
 		if err := first.post(ctx, s.conn); err != nil {
 			return cost, fmt.Errorf("resend the first batch: %w", err)
@@ -132,7 +132,8 @@ func sendBatches(ctx context.Context, addr string, batches <-chan batch, post po
 	return nil
 }
 
-// post sends the batch until it is acknowledged.
+// post sends the batch to /ingest, and retries while the response has status 429. It fails unless
+// the service accepts every line.
 func (b batch) post(ctx context.Context, conn *load.HTTP) error {
 	headers := "Content-Type: application/x-ndjson\r\nIdempotency-Key: batch-" +
 		strconv.Itoa(b.number) + "\r\n"

@@ -21,8 +21,8 @@ const (
 
 // panelQueries returns the queries of two dashboard panels, in LogQL for dongne and in LogsQL for
 // VictoriaLogs. VictoriaLogs splits JSON lines into fields when it receives them, so its version of
-// the first query needs no JSON parser. In the second query, its filter for "/listings" can use its
-// index.
+// the first query needs no JSON parser. In the second query, VictoriaLogs can use its index for the
+// "/listings" filter.
 func panelQueries() []*querySpec {
 	return []*querySpec{
 		{
@@ -55,8 +55,8 @@ func rangeQuery(query string) string {
 		midnight.UnixNano(), midnight.Add(24*time.Hour).UnixNano(), panelStep, url.QueryEscape(query))
 }
 
-// generatePanelDataset returns generated lines that are pushed with labels, and the panels'
-// expected results.
+// generatePanelDataset returns a dataset of generated lines, which are sent with labels through
+// Loki's push API. The dataset includes the panels' queries and their expected results.
 func generatePanelDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
 	d := &dataset{seed: seed, lines: lines, usesLokiPush: true, queries: panelQueries()}
 	d.newSource = func() lineSource { return day.New(seed, lines) }
@@ -101,6 +101,7 @@ func newPanel(by []string, match func(e *entry) bool) *panel {
 	return &panel{by: by, match: match, windows: map[point]int{}, buckets: map[point]int{}}
 }
 
+// series joins the values of the panel's fields with spaces. It calls get for each field's value.
 func (p *panel) series(get func(field string) string) string {
 	var values []string
 	for _, field := range p.by {
@@ -113,7 +114,8 @@ func (p *panel) add(e *entry) {
 	if !p.match(e) {
 		return
 	}
-	timestamp, _ := time.Parse(time.RFC3339Nano, string(e.get("time"))) // pushBody reports an invalid time
+	// The error can be ignored here, because pushBody reports a line with an invalid time.
+	timestamp, _ := time.Parse(time.RFC3339Nano, string(e.get("time")))
 	series := p.series(func(field string) string { return string(e.get(field)) })
 	// Round the time up for the window, and down for the bucket.
 	p.windows[point{timestamp.Add(panelStep - 1).Truncate(panelStep).Unix(), series}]++

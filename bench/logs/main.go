@@ -17,9 +17,9 @@
 // survive a crash, which favors it.
 //
 // For the comparison with VictoriaLogs, set -public (or PUBLIC_LINES) to a directory of *.log
-// files, such as the samples of logpai/loghub. Their lines are repeated with different numbers.
-// Without it, both systems get the synthetic lines. The benchmark builds VictoriaLogs with go
-// install.
+// files, such as the samples of logpai/loghub. The benchmark repeats the lines of these files, and
+// varies the numbers in them. Without such a directory, both systems get the synthetic lines. The
+// benchmark builds VictoriaLogs with go install.
 //
 // To simulate a full day, use -lines 5000000. The peers then need a larger -budget.
 //
@@ -50,6 +50,7 @@ type options struct {
 
 func main() {
 	var o options
+	// By default, each measurement takes half a second.
 	o.Register(0.5, "ours", "victoria", "logql", "peers", "cold")
 	flag.IntVar(&o.lines, "lines", 100_000, "number of log lines to generate")
 	flag.IntVar(&o.peerLines, "peer-lines", 0,
@@ -94,6 +95,7 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 			return b.compareQueryTimes(ctx, all[:1], d, true)
 		})
 	}
+	// The number after a part's name is its weight, which determines its share of the time budget.
 	r.Part("cold", 1, func(ctx context.Context) error { return b.runColdPart(ctx, d) })
 	r.Part("victoria", 4, b.runVictoriaPart)
 	r.Part("logql", 3, b.runLogQLPart)
