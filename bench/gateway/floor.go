@@ -60,7 +60,8 @@ func serveHandler(ctx context.Context, value string) error {
 		server.Handler = http.HandlerFunc(handleBare)
 	case kindMinimal:
 		debug.SetGCPercent(floorGCPercent)
-		server.Handler = &minimalProxy{upstream, make(chan *upstreamConn, maxIdleConns)}
+		idle := make(chan *upstreamConn, maxIdleConns)
+		server.Handler = &minimalProxy{upstream: upstream, idle: idle}
 	case kindReverse:
 		server.Handler = newReverseProxy(upstream)
 	default:

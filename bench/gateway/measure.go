@@ -47,7 +47,8 @@ func measure(ctx context.Context, sys system, dir string, auth *authserver.Serve
 	}
 	profileErr := load.StartCPUProfile(ctx, o.profileDir, sys.name, server.Debug, o.Duration())
 	var result wrkResult
-	spent, err := cpuSecondsByClock([]proc.Clock{server.CPU, auth.CPU, proc.MachineCPU}, func() (err error) {
+	clocks := []proc.Clock{server.CPU, auth.CPU, proc.MachineCPU}
+	spent, err := cpuSecondsByClock(clocks, func() (err error) {
 		result, err = runWrk(ctx, url, header, o.connections, o.Duration())
 		return err
 	})

@@ -57,12 +57,18 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 	if err != nil {
 		return nil, "", err
 	}
-	nginxSkipReason, caddySkipReason := proc.SkipReason("nginx", "nginx"), proc.SkipReason("caddy", "caddy")
+	nginxSkipReason := proc.SkipReason("nginx", "nginx")
+	caddySkipReason := proc.SkipReason("caddy", "caddy")
 	// The gateway and nginx with auth_request are the most important pair. They are measured one
 	// right after the other, so that a change in the machine's speed is likely to affect both.
 	return []system{
 		{name: dongne, authenticates: true, start: startGateway(gateway, "required")},
-		{name: nginxAuth, skipReason: nginxSkipReason, authenticates: true, start: startNginx(nginxAuthRequest)},
+		{
+			name:          nginxAuth,
+			skipReason:    nginxSkipReason,
+			authenticates: true,
+			start:         startNginx(nginxAuthRequest),
+		},
 		{name: floorMinimal, start: startHandler(kindMinimal)},
 		{name: floorBare, start: startHandler(kindBare)},
 		{name: dongneAnonymous, start: startGateway(gateway, "optional")},

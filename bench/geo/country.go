@@ -25,9 +25,9 @@ import (
 )
 
 const (
-	finestLayer      = 0    // index of the layer with the smallest regions
-	buildGoalSeconds = 10.0 // maximum CPU seconds for the entire country
-	firstDay         = "2026-01-01"
+	finestLayer      = 0            // index of the layer with the smallest regions
+	buildGoalSeconds = 10.0         // maximum CPU seconds for the entire country
+	firstDay         = "2026-01-01" // the date from which the first dataset is valid
 )
 
 // A country is the synthetic map that all systems are measured on. The other systems read its
@@ -56,7 +56,8 @@ func (b *benchmark) generateCountry(ctx context.Context) error {
 	}
 	start := time.Now()
 	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
-		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, func(string, float64) {})
+		ignoreProgress := func(string, float64) {}
+		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, ignoreProgress)
 		if err != nil {
 			return err
 		}

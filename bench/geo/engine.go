@@ -112,7 +112,7 @@ func (r *rtreeEngine) locate(p orb.Point) int32 {
 		if e.contains(p) {
 			found = e.number
 		}
-		return found == region.None
+		return found == region.None // true continues the search
 	})
 	return found
 }

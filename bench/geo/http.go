@@ -86,7 +86,7 @@ func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 	points := b.country.randomPoints(b.seed, batchPoints)
 	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			if i == 0 {
+			if i == 0 { // dongne
 				cpu, err := s.measureBatch(ctx, b.country, points, b.Duration())
 				return report.Figures{rate: batchPoints / cpu}, err
 			}

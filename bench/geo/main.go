@@ -144,5 +144,8 @@ func (b *benchmark) setUp(ctx context.Context) {
 
 // dongneAndPostGISRows returns two rows to compare: dongne at index 0, and PostGIS at index 1.
 func (b *benchmark) dongneAndPostGISRows(ctx context.Context) []report.Row {
-	return []report.Row{{Name: dongneName}, {Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)}}
+	return []report.Row{
+		{Name: dongneName},
+		{Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)},
+	}
 }

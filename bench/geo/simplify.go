@@ -185,7 +185,7 @@ func countVertices(all []orb.MultiPolygon) (n int) {
 	for _, polygons := range all {
 		for _, polygon := range polygons {
 			for _, ring := range polygon {
-				n += len(ring) - 1
+				n += len(ring) - 1 // the last point repeats the first
 			}
 		}
 	}

@@ -27,7 +27,8 @@ func (b *benchmark) runAdjacencyPart(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			var pairs int
-			clock, count := proc.OwnCPU, func(int) error {
+			clock := proc.OwnCPU
+			count := func(int) error {
 				pairs = b.country.countNeighborPairs()
 				return nil
 			}

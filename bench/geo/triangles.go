@@ -32,7 +32,7 @@ func (b *benchmark) runTrianglesPart(ctx context.Context) error {
 	rows := []report.Row{{Name: dongneName}, {Name: d3Name, SkipReason: b.node.skipReason}}
 	measure := func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
 		var t triangulation
-		if i == 0 {
+		if i == 0 { // dongne
 			t, err = triangulate(points, b.Duration())
 		} else {
 			t, err = b.node.triangles(ctx, points)

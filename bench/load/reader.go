@@ -39,8 +39,9 @@ type StreamConfig struct {
 }
 
 func (config *StreamConfig) request(i int) string {
-	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", config.Rooms[i%len(config.Rooms)]).
-		Replace(config.Request)
+	room := config.Rooms[i%len(config.Rooms)]
+	replacer := strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", room)
+	return replacer.Replace(config.Request)
 }
 
 // A CheckResult summarizes the messages that a StreamGroup has received.
@@ -69,10 +70,10 @@ func RunReaderIfChild() {
 // buffer, and works the same way for every server.
 type reader struct {
 	fds     []int
-	counts  []int // messages by file descriptor; -1 if the descriptor is not a stream
-	samples map[int]*streamChecker
-	total   int
-	slowest int
+	counts  []int                  // messages by file descriptor; -1 if the descriptor is not a stream
+	samples map[int]*streamChecker // by file descriptor; only for the streams that are verified
+	total   int                    // messages on all streams
+	slowest int                    // messages on the slowest stream, as last reported
 }
 
 // runReader is the child process's main loop. It reads commands from its input and prints reports

@@ -49,10 +49,11 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	}
 	queryOnce := func(searcherNumber int) (report.Figures, error) {
 		searcherDir := filepath.Join(dir, fmt.Sprint("searcher", searcherNumber))
-		return queryCold(ctx, s3, program, searcherDir, env, d.queries[0])
+		traceQuery := d.queries[0]
+		return queryCold(ctx, s3, program, searcherDir, env, traceQuery)
 	}
 	s3.Delay(roundTripDelay)
-	slowRun, err := queryOnce(coldStarts)
+	slowRun, err := queryOnce(coldStarts) // the later runs have the numbers 0 to coldStarts-1
 	if err != nil {
 		return nil, err
 	}

@@ -201,7 +201,7 @@ type distribution struct {
 const (
 	rankTolerance  = 0.002 // the allowed error of a percentile's rank, as a fraction
 	valueTolerance = 0.01  // the allowed relative error of a percentile's value
-	sumTolerance   = 1e-9
+	sumTolerance   = 1e-9  // the allowed relative error of the sum
 )
 
 func (s *distribution) add(e *entry) {

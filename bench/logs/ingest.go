@@ -25,7 +25,8 @@ func (s *service) ingest(
 	ctx context.Context, d *dataset, post poster,
 ) (first batch, cost ingestCost, err error) {
 	start := time.Now()
-	if first, err = d.sendAll(ctx, s.Addr, post); err != nil {
+	first, err = d.sendAll(ctx, s.Addr, post)
+	if err != nil {
 		return first, cost, err
 	}
 	cost.seconds = time.Since(start).Seconds()
