@@ -51,7 +51,7 @@ func NewCgroup(limitBytes int64) (*Cgroup, error) {
 // version 2, it is the parent of that directory, because a group that contains processes cannot
 // have child groups with limits.
 func cgroupParent(self string) (dir string, isV2 bool) {
-	unified := "/"
+	v2Path := "/"
 	for line := range strings.Lines(self) {
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3) // id:controllers:path
 		switch {
@@ -59,10 +59,10 @@ func cgroupParent(self string) (dir string, isV2 bool) {
 		case slices.Contains(strings.Split(parts[1], ","), "memory"):
 			return filepath.Join("/sys/fs/cgroup/memory", parts[2]), false
 		case parts[1] == "":
-			unified = parts[2]
+			v2Path = parts[2]
 		}
 	}
-	return filepath.Join("/sys/fs/cgroup", filepath.Dir(unified)), true
+	return filepath.Join("/sys/fs/cgroup", filepath.Dir(v2Path)), true
 }
 
 // write sets a value in an existing file of the group.
