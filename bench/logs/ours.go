@@ -84,8 +84,8 @@ func (s *service) query(ctx context.Context, q *querySpec) (time.Duration, error
 	return elapsed, q.check(body)
 }
 
-// serverTime returns the total duration and number of requests to q's route, from the service's
-// metrics.
+// serverTime returns the total duration of the requests to q's route, and the number of those
+// requests. It reads both from the service's metrics.
 func (s *service) serverTime(ctx context.Context, q *querySpec) (seconds, count float64, err error) {
 	route, _, _ := strings.Cut(q.path, "?")
 	text, err := load.Get(ctx, s.Addr, "/metrics")

@@ -46,12 +46,13 @@ type archive struct {
 
 	dataset       *dataset   // the dataset that the files contain
 	compressedFor string     // the grep command of the system that wrote the files
-	cost          ingestCost // the cost of writing them
+	cost          ingestCost // the cost of writing the files
 }
 
-// open returns the function system.open for a grep command. The two grep systems share the files,
-// so the files are compressed once per round: when the system that wrote them is opened again, or
-// when the dataset changes.
+// open returns the open function of a system that searches the files with the given grep command.
+// The two grep systems share the files, which are compressed only once per round. They are
+// compressed again when the dataset changes, or when the system that wrote them is opened again,
+// which means that a new round has started.
 func (a *archive) open(
 	grep string,
 ) func(context.Context, string, *dataset) (*loadedSystem, ingestCost, error) {

@@ -10,9 +10,9 @@ import (
 	"dongne/bench/logs/public"
 )
 
-// generatePublicDataset is like generateDataset, but generates the lines from the sample logs in
-// the directory that the flag -public names. It fails if the directory has no samples. If the flag
-// is not set, it prints a hint and uses synthetic lines.
+// generatePublicDataset returns a dataset with its queries and their expected results. It generates
+// the lines from the sample logs in the directory that the flag -public names, and fails if the
+// directory has no samples. If the flag is not set, it prints a hint and uses synthetic lines.
 func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error) {
 	o := b.options
 	if o.publicDir == "" {
@@ -69,6 +69,7 @@ func publicQueries(rareWord string) []*querySpec {
 	matchPhrase := func(phrase ...string) func(e *entry) bool {
 		return func(e *entry) bool { return e.containsPhrase(phrase...) }
 	}
+	// count returns a query that counts the lines that contain a phrase. %22 is a quotation mark.
 	count := func(text string) *querySpec {
 		return &querySpec{name: "count " + text,
 			path:     aggregatePath("q=%22" + strings.ReplaceAll(text, " ", "+") + "%22"),

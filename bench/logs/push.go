@@ -15,8 +15,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// isAccessLine reports whether a generated line is pushed as a line of nginx's access log. All
-// other lines are pushed as JSON.
+// isAccessLine reports whether a generated line is pushed in the format of nginx's access log. That
+// applies to the gateway's lines. All other lines are pushed as JSON.
 func isAccessLine(e *entry) bool { return string(e.get("service")) == "gateway" }
 
 // pushTo returns a poster that sends batches to a path that accepts Loki's push API.

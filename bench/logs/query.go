@@ -15,7 +15,7 @@ type querySpec struct {
 	goalMillis float64 // the latency goal of the logs service; 0 if there is none
 	path       string  // the request to the logs service
 	// These are the query's versions for the peers: grep is a shell command, sql is for SQLite, and
-	// logsql is for VictoriaLogs. Each must print expected.rows() lines. If one is empty, that
+	// logsql is for VictoriaLogs. Each must print expected.rows() lines. If a version is empty, its
 	// system skips the query.
 	//
 	// In the shell command, $READ is the program that searches compressed files. $DAY expands to
@@ -86,7 +86,8 @@ func (d *dataset) forEachLine(f func(line []byte) error) error {
 	return nil
 }
 
-// generatedQueries returns the queries for the generated lines.
+// generatedQueries returns the queries for the generated lines. The first one searches for the
+// given trace ID.
 func generatedQueries(trace string) []*querySpec {
 	const missingWord = "xylophone"
 	return []*querySpec{

@@ -106,6 +106,7 @@ func writeRows(w io.Writer, d *dataset, appendRow func(dst []byte, e *entry) []b
 	return errors.Join(err, buffered.Flush())
 }
 
+// logRow appends an entry's row for the table "log": its time, level and service, and the line.
 func logRow(dst []byte, e *entry) []byte {
 	for _, key := range []string{"time", "level", "service"} {
 		dst = append(append(dst, e.get(key)...), columnEnd)
@@ -113,6 +114,7 @@ func logRow(dst []byte, e *entry) []byte {
 	return append(dst, e.line...)
 }
 
+// wordsRow appends an entry's row for the table "words": all its values, separated by spaces.
 func wordsRow(dst []byte, e *entry) []byte {
 	for _, v := range e.values {
 		dst = append(append(dst, v.text...), ' ')
@@ -125,6 +127,7 @@ func (s *sqlite) query(_ context.Context, q *querySpec) (time.Duration, error) {
 		return 0, errors.ErrUnsupported
 	}
 	start := time.Now()
+	// The shell prints the marker after the last row, which shows where the result ends.
 	if _, err := fmt.Fprintf(s.in, "%s;\n.print %q\n", q.sql, sqliteEndMarker); err != nil {
 		return 0, err
 	}

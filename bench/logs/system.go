@@ -14,7 +14,7 @@ import (
 // A system is a log store to measure.
 type system struct {
 	name       string
-	skipReason string // how to install it; empty if it is installed
+	skipReason string // how to install the system; empty if it is installed
 	// open loads all lines of the dataset into a new instance under dir. It returns the instance
 	// and the cost of loading.
 	open func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error)
@@ -30,8 +30,8 @@ type loadedSystem struct {
 
 	// addFinalCosts is called after the last query, and records disk and memory use. It may be nil.
 	addFinalCosts func(cost *ingestCost) error
-	// serverTime returns the total duration and number of requests to q's route, as the server
-	// measures them. It may be nil.
+	// serverTime returns the total duration of the requests to q's route, as the server measures
+	// it, and the number of those requests. The field may be nil.
 	serverTime func(ctx context.Context, q *querySpec) (seconds, count float64, err error)
 }
 
@@ -92,9 +92,9 @@ func measureSystem(
 	return figures, err
 }
 
-// measureQuery runs a query repeatedly and returns its latency percentiles. If the system supports
-// it, the figures also include the mean CPU time ("cpu") and the mean time inside the server
-// ("inside"). All are in milliseconds.
+// measureQuery runs a query repeatedly and returns its latency percentiles. If the system can
+// report them, the figures also include the mean CPU time ("cpu") and the mean time inside the
+// server ("inside"). All figures are in milliseconds.
 func (s *loadedSystem) measureQuery(
 	ctx context.Context, q *querySpec, o options,
 ) (_ report.Figures, err error) {

@@ -12,7 +12,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-const boltMaxBatchDelay = time.Millisecond // how long a batch waits for more payments before it commits
+// boltMaxBatchDelay is how long a batch waits for more payments before it commits.
+const boltMaxBatchDelay = time.Millisecond
 
 var errCorruptBucket = errors.New("bbolt: a bucket in the database file is corrupt")
 
@@ -78,7 +79,9 @@ func openBolt(c config) (*boltEngine, error) {
 
 func encodeInt64(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
-// encodePayment encodes a payment without its key, for the transfers and keys buckets.
+// encodePayment encodes a payment for the transfers and keys buckets. The encoding is the amount (8
+// bytes), the length of the payer's name (1 byte), the payer's name and the payee's name. It does
+// not include the idempotency key.
 func encodePayment(p payment) []byte {
 	b := encodeInt64(p.amount)
 	b = append(b, byte(len(p.from)))
@@ -109,6 +112,7 @@ func boltPay(tx *bolt.Tx, p payment) (result, error) {
 		}
 		return decodeBoltResult(stored, true), nil
 	}
+	// The status and the transfer's number are filled in below.
 	value := append([]byte{byte(posted), 0, 0, 0, 0, 0, 0, 0, 0}, body...)
 	outcome, err := boltUpdateBalances(tx.Bucket([]byte("accounts")), p)
 	if err != nil {

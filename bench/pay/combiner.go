@@ -29,8 +29,9 @@ type call struct {
 }
 
 func openCombiner(ctx context.Context, c config) (engine, error) {
-	// The planner assumes that an unnested array has 100 rows, and would scan all accounts to join
-	// them with the array. These settings force it to use the index instead.
+	// PostgreSQL's query planner assumes that an unnested array has 100 rows, and would scan all
+	// accounts to join them with the array. These settings force the planner to use the index
+	// instead. The pool has 2 connections.
 	pool, err := openPostgresLedger(ctx, c, 2, map[string]string{
 		"enable_hashjoin":  "off",
 		"enable_mergejoin": "off",
@@ -50,8 +51,8 @@ func openCombiner(ctx context.Context, c config) (engine, error) {
 	return e, nil
 }
 
-// loop commits one group at a time. A concurrent second commit would only wait for the first one's
-// row locks.
+// loop commits one group of calls at a time. A concurrent second commit would only wait for the
+// first commit's row locks.
 func (e *combiner) loop(ctx context.Context) {
 	defer close(e.loopDone)
 	var next *call // the call that did not fit into the previous group

@@ -62,8 +62,9 @@ func openCAS(ctx context.Context, c config) (engine, error) {
 	return &casEngine{client}, nil
 }
 
-// pay reads both accounts and the idempotency key, and then tries the compare-and-swap. A failed
-// transaction returns the current values for the next attempt.
+// pay reads both accounts and the idempotency key, and then tries the compare-and-swap. If another
+// payment has changed one of these keys, the transaction returns their current values, and pay
+// tries again with those.
 func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
 	gets := []clientv3.Op{
 		clientv3.OpGet("a/" + p.from), clientv3.OpGet("a/" + p.to), clientv3.OpGet("k/" + p.key),
@@ -111,7 +112,8 @@ func casValueAt(response *clientv3.TxnResponse, i int) casValue {
 }
 
 // casStoredResult returns the result for an idempotency key that was used before. The stored
-// argument is the value of k/KEY, and body is the new payment in the same encoding.
+// argument is the value of k/KEY, which is a status number, a space and the encoded payment. The
+// body argument is the encoding of the new payment.
 func casStoredResult(p payment, stored, body string) (result, error) {
 	statusText, storedBody, _ := strings.Cut(stored, " ")
 	number, err := strconv.Atoi(statusText)
@@ -128,8 +130,8 @@ func casStoredResult(p payment, stored, body string) (result, error) {
 	return r, nil
 }
 
-// casPlanTransfer returns a payment's status and the writes that record it. A rejected payment
-// writes only its idempotency key.
+// casPlanTransfer returns a payment's status and the writes that record the payment. For a rejected
+// payment, only the idempotency key is written.
 func casPlanTransfer(p payment, body string, from, to casValue) (status, []clientv3.Op, error) {
 	reject := func(s status) (status, []clientv3.Op, error) {
 		return s, []clientv3.Op{clientv3.OpPut("k/"+p.key, fmt.Sprintf("%d %s", s, body))}, nil

@@ -8,11 +8,11 @@
 //   - storm: 64 clients that repeat completed requests. The benchmark verifies that these write
 //     nothing.
 //
-// The peers are PostgreSQL with a stored procedure call per transfer, PostgreSQL with up to 64
-// transfers per commit, bbolt with Batch and with Update, and etcd with a compare-and-swap of two
-// accounts. Each peer runs behind the same small HTTP server, responds only after a transfer is
-// durable, and gets settings that favor it. After a system is measured, its ledger must contain
-// exactly the acknowledged transfers.
+// The systems that pay is compared with are called peers. They are PostgreSQL with a stored
+// procedure call per transfer, PostgreSQL with up to 64 transfers per commit, bbolt with Batch and
+// with Update, and etcd with a compare-and-swap of two accounts. Each peer runs behind the same
+// small HTTP server, responds only after a transfer is durable, and gets settings that favor it.
+// After a system is measured, its ledger must contain exactly the acknowledged transfers.
 //
 // The pay service is measured on files, on PostgreSQL and on etcd. Every system that uses PostgreSQL
 // gets a new server with the same version and settings, and connects to it over TCP.
@@ -22,10 +22,10 @@
 //
 // With -memory, the benchmark measures only dongne. It reports the memory use, the time until pay
 // is ready after kill -9, and the speed of transfers and of account statements. It measures these
-// twice: with a tenth of the number of transfers in -transfers, and with the full number. The flag
-// -baseline adds another pay executable for comparison, and -limit runs pay in a memory cgroup. The
-// benchmark also measures three ways to start with etcd: from the process's own checkpoint, from
-// another process's checkpoint, and from the full log.
+// twice: after a tenth of the transfers that the flag -transfers specifies, and after all of them.
+// The flag -baseline adds another pay executable for comparison, and -limit runs pay in a memory
+// cgroup. The benchmark also measures three ways for pay to start when its store is etcd: from the
+// process's own checkpoint, from another process's checkpoint, and from the full log.
 //
 // To run it, use "go run ./pay" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -144,8 +144,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return measure(ctx, o, all, r)
 }
 
-// measure measures all systems in turn, in each round. Cells that were skipped for lack of time in
-// the first round are also skipped in later rounds.
+// measure measures all systems in turn, in each round. A cell (one workload with one number of
+// clients) that was skipped for lack of time in the first round is also skipped in later rounds.
 func measure(ctx context.Context, o options, all []system, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
 	cells, hasRun := make([][]cell, len(all)), make([]bool, len(all))
@@ -164,7 +164,8 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 			return nil, err
 		}
 		skipped := cells[i][measuredCells:]
-		// A later round must measure the same cells as the first round, or it is discarded.
+		// If a later round cannot measure all cells of the first round, that later round is
+		// discarded.
 		if measuredCells == 0 || hasRun[i] && len(skipped) > 0 {
 			return nil, report.ErrNoTime
 		}
@@ -201,9 +202,9 @@ const (
 )
 
 const (
-	batchDrainFactor = 5 // the last batches can take this many times -seconds to finish
+	batchDrainFactor = 5 // the last batches can take up to 5 × -seconds to finish
 	// defaultQuietPeriod is longer than the interval at which pay checks whether to save a
-	// snapshot, so any background write happens within it.
+	// snapshot, so any background write happens within one quiet period.
 	defaultQuietPeriod = 7 * time.Second
 )
 
@@ -239,7 +240,7 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	longest := 2 * o.Duration()
 	for i, c := range cells {
 		start := time.Now()
-		// Stop unless there is time for this cell and the final ledger check, with a margin of two.
+		// Stop unless the remaining time is twice what this cell and the final ledger check need.
 		if report.TimeLeft(ctx) < 2*(longest+readLedgerTime+c.extraTime(o)) {
 			break
 		}

@@ -23,7 +23,8 @@ type driver struct {
 	window   load.Window // lasts for the duration above
 }
 
-// randomAccounts is the value of the hot argument for transfers that do not use the hot account.
+// randomAccounts is an argument for newOrderSources and newOrderSource. It selects transfers
+// between random accounts, instead of transfers that involve the hot account.
 const randomAccounts = false
 
 // measure prepares the server and measures one part.
@@ -63,7 +64,8 @@ func (d driver) measureSteps(ctx context.Context, operations int,
 	})
 }
 
-// newOrderSources returns an order source for each client.
+// newOrderSources returns an order source for each client. If hot is set, every order involves the
+// hot account.
 func (d driver) newOrderSources(hot bool) (sources []*orderSource) {
 	for client := range d.clients {
 		sources = append(sources, newOrderSource(d.seed, client, len(d.tally.netChange)-1, hot))

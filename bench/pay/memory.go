@@ -26,7 +26,8 @@ const (
 	mebibyte        = 1 << 20
 )
 
-// measureMemory measures how pay's memory, startup time and speed change with the size of its history.
+// measureMemory measures how pay's memory, startup time and speed change with the number of
+// transfers in its ledger.
 func measureMemory(ctx context.Context, program string, o options, r *report.Report) error {
 	if o.transfers < 10 {
 		return errors.New("-transfers must be at least 10")
@@ -116,9 +117,10 @@ func (inst *installation) checkLedger(ctx context.Context) error {
 	return inst.tally.checkChanges(ledgerState{}, ledger)
 }
 
-// idleAnonMemory waits until the memory of the idle process has stopped changing, and returns its
-// RssAnon.
+// idleAnonMemory waits until the memory of the idle process has stopped changing. It returns the
+// process's anonymous memory (RssAnon in /proc), in bytes.
 func (inst *installation) idleAnonMemory(ctx context.Context) (float64, error) {
+	// With the default quiet period, there is one reading per second.
 	if _, err := inst.pay.StableMemory(ctx, inst.quietPeriod/7, settleSteps, settleShare); err != nil {
 		return 0, err
 	}
@@ -136,8 +138,9 @@ const (
 )
 
 // measureGrowth measures the current version of pay twice: with a tenth of the transfers, and with
-// all of them. It measures the baseline only with a tenth and without a memory limit, because an
-// older version might keep every transfer in memory.
+// all of them. The baseline is the other executable, from the flag -baseline. It is measured only
+// with a tenth of the transfers and without a memory limit, because an older version might keep
+// every transfer in memory.
 func (inst installation) measureGrowth(ctx context.Context) error {
 	small := inst.transfers / 10
 	var baseline *installation
@@ -231,8 +234,9 @@ func (inst *installation) grow(ctx context.Context, name string, transfers int) 
 			return row, err
 		}
 		row.Rounds = append(row.Rounds, report.Figures{
-			loadRate:     rate,
-			loadPerCPU:   float64(missing) / max(cpuSeconds, 0.01), // the kernel counts in steps of 10 ms
+			loadRate: rate,
+			// The kernel counts CPU time in steps of 10 ms, so cpuSeconds can be 0.
+			loadPerCPU:   float64(missing) / max(cpuSeconds, 0.01),
 			peakMemory:   peak / mebibyte,
 			idleMemory:   idle / mebibyte,
 			diskUse:      disk / mebibyte,
@@ -242,7 +246,7 @@ func (inst *installation) grow(ctx context.Context, name string, transfers int) 
 	return row, inst.checkLedger(ctx)
 }
 
-// peakDuring returns the largest RssAnon that it sees while f runs.
+// peakDuring samples pay's anonymous memory while f runs, and returns the maximum in bytes.
 func (inst *installation) peakDuring(ctx context.Context, f func() error) (float64, error) {
 	var peak float64
 	sample := func(context.Context) {
@@ -304,7 +308,8 @@ func (inst *installation) compareSpeed(
 	return rows, nil
 }
 
-// newDriver returns a driver whose CPU profile, if one is wanted, has the given name.
+// newDriver returns a driver for the running pay process. If -profile is set, the given name
+// becomes part of the file name of the CPU profile.
 func (inst *installation) newDriver(clients int, name string) driver {
 	window := inst.pay.ProfiledWindow(inst.profile, filepath.Base(inst.dir)+"-"+name, inst.Duration())
 	return driver{
@@ -318,8 +323,9 @@ func (inst *installation) measureTransfers(ctx context.Context) (report.Figures,
 }
 
 // pageEntries returns how many entries to request per page of an account statement. The number
-// equals the average number of entries per account in the smaller ledger, so that the pages of both
-// ledgers are about equally long. Each transfer has two entries.
+// equals the average number of entries per account in the smaller ledger, which has a tenth of the
+// transfers and two entries per transfer. The pages of both ledgers are then about equally long.
+// The result is between 1 and 100.
 func (inst *installation) pageEntries() int {
 	return min(max(1, 2*(inst.transfers/10)/inst.accounts), 100)
 }
@@ -357,6 +363,7 @@ func (inst *installation) printGrowth(sizeRows, speedRows []report.Row) {
 			report.Integer("per CPU second").Of(w.name+": "+proc.PerCPU).WithRange())
 	}
 
+	// goal records a goal for the ratio of one figure in two rows.
 	goal := func(figure string, numerator, denominator report.Row, denominatorName, sign string, want float64) {
 		name := fmt.Sprintf("%s; %s ÷ %s", figure, numerator.Name, denominatorName)
 		inst.Goal(name, sign, numerator.Median(figure)/denominator.Median(figure), want)

@@ -8,11 +8,13 @@ import (
 )
 
 const (
-	currency              = "KRW"
-	bank                  = 0             // the account that pays all opening balances
-	defaultOpeningBalance = 1_000_000_000 // in minor units; so large that no measured transfer is rejected
-	hotAccount            = 1             // involved in every transfer of the hot workload
-	maxAmount             = 100           // amounts range from 1 to maxAmount
+	currency = "KRW"
+	bank     = 0 // the number of the account that pays all opening balances
+	// defaultOpeningBalance is in minor units. It is so large that no measured transfer is
+	// rejected.
+	defaultOpeningBalance = 1_000_000_000
+	hotAccount            = 1   // involved in every transfer of the hot workload
+	maxAmount             = 100 // amounts range from 1 to maxAmount
 )
 
 // accountName returns the ID of account i. Only the bank is allowed to have a negative balance.
@@ -61,8 +63,8 @@ func newOrderSource(seed uint64, client, accounts int, hot bool) *orderSource {
 // hot account, as payer or payee. The key has 128 random bits, like a UUID.
 func (o *orderSource) next() order {
 	from := 1 + o.rng.IntN(o.accounts)
-	// Pick the other account from one number fewer. The code below shifts it past the first
-	// account, so the two always differ.
+	// Pick the other account from a range that is smaller by one. The code below adds 1 where
+	// necessary to skip the first account, so the two accounts always differ.
 	to := 1 + o.rng.IntN(o.accounts-1)
 	if o.hot {
 		from, to = hotAccount, 1+to

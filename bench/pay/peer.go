@@ -33,7 +33,8 @@ func (c config) openingBalance(i int) int64 {
 	return c.Opening
 }
 
-// A status is the outcome of a transfer. All except keyReused are stored with the idempotency key.
+// A status is the outcome of a transfer. Every status except keyReused is stored with the
+// idempotency key.
 type status int16
 
 const (
@@ -64,7 +65,7 @@ type engine interface {
 	readLedger(ctx context.Context) (ledgerState, error)
 	// prepare gets the engine ready for a measurement with the given number of clients. It does the
 	// maintenance that the database's manual recommends after a bulk load, and tunes settings for
-	// that many clients. No payments run concurrently with it.
+	// that many clients. No payments run during the call.
 	prepare(ctx context.Context, clients int) error
 	close() error
 }

@@ -20,7 +20,8 @@ const (
 	checkpointPollInterval = 50 * time.Millisecond
 )
 
-// measureStarts prints pay's startup time and memory on an etcd with many transfers.
+// measureStarts stores many transfers in etcd. It then starts pay on that etcd in three ways, and
+// prints the time and memory that each start takes.
 func (inst installation) measureStarts(ctx context.Context) error {
 	if skipReason := proc.SkipReason("etcd", "etcd-server"); skipReason != "" {
 		inst.NoteSkipped("startup with etcd: %s", skipReason)
@@ -54,11 +55,12 @@ func (inst installation) measureStarts(ctx context.Context) error {
 
 	for i, from := range []string{"its own checkpoint", "another process's checkpoint", "the full log"} {
 		inst.pay.Kill() // unlike Stop, this saves no checkpoint
-		// An empty data directory has no checkpoint of its own.
+		// The second and third starts use an empty data directory, which has no checkpoint.
 		if i > 0 {
 			inst.dir = filepath.Join(inst.Dir, fmt.Sprint("empty", i))
 		}
-		// Without the shared checkpoint, pay has to read the full log.
+		// For the third start, delete the shared checkpoint too, so that pay has to read the full
+		// log.
 		if i == 2 {
 			if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
 				return err
@@ -91,9 +93,9 @@ func (inst *installation) printStart(ctx context.Context, from string) error {
 	return inst.checkLedger(ctx)
 }
 
-// refreshSharedCheckpoint replaces the shared checkpoint with a recent one, which pay normally does
-// only every 10 minutes. It deletes the checkpoint, and adds transfers until pay has saved and
-// uploaded the next one.
+// refreshSharedCheckpoint replaces the shared checkpoint with a recent one. The pay service
+// normally replaces it only every 10 minutes. This function therefore deletes the checkpoint, and
+// adds transfers until pay has saved and uploaded the next one.
 func (inst *installation) refreshSharedCheckpoint(ctx context.Context, client *clientv3.Client) error {
 	if err := inst.pay.Terminate(ctx); err != nil { // so that no upload is in progress
 		return err

@@ -25,9 +25,10 @@ type replay struct {
 	firstResponse []byte
 }
 
-// measureStorm sends requests again whose transfers have already been acknowledged. Every response
-// must equal the original one and be marked as a replay. It fails if a response differs, if a
-// balance, entry, record or log slot changes, or if anything is written to disk.
+// measureStorm creates some transfers, and then measures clients that repeat the same requests.
+// Every response must equal the original one and be marked as a replay. measureStorm fails if a
+// response differs, if a balance, entry, record or log slot changes, or if anything is written to
+// disk.
 func (d driver) measureStorm(ctx context.Context, quietPeriod time.Duration) (report.Figures, error) {
 	replays, err := d.createReplays(ctx)
 	if err != nil {

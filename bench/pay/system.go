@@ -30,9 +30,9 @@ type server struct {
 // A system is a ledger implementation to measure.
 type system struct {
 	name            string
-	supportsBatches bool   // it has POST /transfers:batch
-	runsStorm       bool   // it is measured in the storm part, which repeats completed requests
-	skipReason      string // how to install it; empty if it is installed
+	supportsBatches bool   // the system has POST /transfers:batch
+	runsStorm       bool   // the system is measured in the storm part, which repeats requests
+	skipReason      string // how to install the system; empty if it is installed
 	start           starter
 }
 
@@ -265,8 +265,9 @@ func (ledger *ledgerState) addPage(page []byte) (next string, entries int, err e
 	}
 	for _, account := range body.Items {
 		balance := account.Posted.Amount
-		// In pay, the balance of an asset account grows when the account pays. The peers report a
-		// negative balance for the bank instead.
+		// In pay, the balance of an asset account, such as the bank, grows when the account pays.
+		// The peers report a negative balance for the bank instead, so negate pay's balance to
+		// match.
 		if account.Kind == "asset" {
 			balance = -balance
 		}

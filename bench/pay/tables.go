@@ -17,7 +17,7 @@ const (
 	uniformBoltGoal      = 1.5
 	oneClientGoal        = 0.7      // relative to the disk's sync rate
 	hotUniformGoal       = 0.9      // dongne's hot rate relative to its uniform rate
-	batchGoal            = 2.0      // batch items relative to the combiner's single transfers
+	batchGoal            = 2.0      // transfers in batches, relative to PostgreSQL with 64 per commit
 	postgresGoal         = 10.0     // dongne on PostgreSQL relative to the stored procedure
 	etcdGoal             = 100.0    // dongne on etcd relative to the naive compare-and-swap
 	stormGoal            = 30_000.0 // requests per second

@@ -22,12 +22,14 @@ import (
 )
 
 const (
-	batches        = 3       // only the batch with the least CPU time is reported
-	minBatchPhotos = 5       // enough to include the cost of garbage collection
-	maxAlbumBytes  = 1 << 30 // the limit for the image engine's memory, and for the cache of resized photos
+	batches        = 3 // only the batch with the least CPU time is reported
+	minBatchPhotos = 5 // enough to include the cost of garbage collection
+	// maxAlbumBytes limits both the image engine's memory and the cache of resized photos.
+	maxAlbumBytes = 1 << 30
 )
 
-// The steps for one photo, and their sum. peer.mjs uses the same names.
+// These are the names of the steps for one photo, and of their sum. A resize is named after its
+// width. peer.mjs uses the same names.
 const (
 	uploadStep      = "upload"
 	largeResizeStep = "1200"
@@ -41,7 +43,8 @@ type task struct {
 	Duration               time.Duration
 }
 
-// A system performs one step. It returns the system's total CPU time since it was started.
+// A system is a function that performs one step with the software being measured. It returns the
+// total CPU time that this software has used since it was started.
 type system func(step string) (used time.Duration, err error)
 
 // measure returns the figures of the batch with the least CPU time. That batch is the most
@@ -100,7 +103,8 @@ func (t task) start() (system, error) {
 	return t.startSharp()
 }
 
-// openAlbum returns a system that calls package album as the service does, including its storage.
+// openAlbum returns a system that calls package album in the same way as the photos service does.
+// The measurement includes storing the photos.
 func (t task) openAlbum(engineName string) (system, error) {
 	ctx := context.Background()
 	settings := map[string]string{"DATA_DIR": t.DataDir}
@@ -143,7 +147,8 @@ func ownCPUTime() (sum time.Duration) {
 	return sum
 }
 
-// startSharp starts peer.mjs, which runs until this process exits.
+// startSharp starts peer.mjs, which runs until this process exits. The script reads the name of a
+// step from its input, performs the step, and prints its total CPU time in microseconds.
 func (t task) startSharp() (system, error) {
 	cmd := exec.Command("node", "peer.mjs", t.Photo)
 	cmd.Dir = filepath.Join(filepath.Dir(t.Photo), "node")

@@ -30,7 +30,7 @@ func Find() (bin, skipReason string) {
 // Addr is the superuser's connection URL.
 func Start(ctx context.Context, bin, dir string) (*proc.Server, error) {
 	if dir != "" {
-		if err := os.Chmod(dir, 0o711); err != nil { // the server may run as another user
+		if err := os.Chmod(dir, 0o711); err != nil { // the server might run as another user
 			return nil, err
 		}
 	}

@@ -81,6 +81,7 @@ func (c *Cgroup) Command(command ...string) []string {
 	if c == nil {
 		return command
 	}
+	// In the script, $0 is the path of cgroup.procs, and $@ is the command.
 	join := []string{"sh", "-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(c.dir, "cgroup.procs")}
 	return append(join, command...)
 }
@@ -110,8 +111,8 @@ func (c *Cgroup) Remove() error {
 	return os.Remove(c.dir)
 }
 
-// AnonymousMemory returns the process's RssAnon in bytes, which is the memory that the kernel cannot reclaim
-// without swap.
+// AnonymousMemory returns the process's RssAnon in bytes, which is the memory that the kernel
+// cannot reclaim without swap.
 func (p *Process) AnonymousMemory() (bytes float64, err error) {
 	return StatusBytes(strconv.Itoa(p.cmd.Process.Pid), "RssAnon")
 }

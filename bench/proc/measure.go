@@ -27,7 +27,7 @@ const (
 
 const (
 	minResponses      = 2   // average responses per client that a meaningful rate needs
-	maxDurationFactor = 10  // a measurement may take this many times longer to reach minResponses
+	maxDurationFactor = 10  // limits how far a measurement is extended to reach minResponses
 	stableDivisor     = 200 // memory is stable when it changes by less than 1/stableDivisor
 )
 
@@ -57,6 +57,7 @@ func (u usageReading) figuresSince(
 	before usageReading, operations int64, latencies []time.Duration,
 ) report.Figures {
 	n, seconds := float64(operations), u.time.Sub(before.time).Seconds()
+	// Count at least one tick of CPU time, to avoid a division by zero.
 	cpu := max(u.cpu-before.cpu, time.Second/ticksPerSecond).Seconds()
 	f := report.Latency(latencies)
 	f[Rate], f[PerCPU], f[Cores] = n/seconds, n/cpu, cpu/seconds
@@ -65,8 +66,8 @@ func (u usageReading) figuresSince(
 	return f
 }
 
-// MeasureClients measures the server under load.Repeat, from the first request to the last. Each
-// client has its own connection.
+// MeasureClients runs clients that call step in a loop until the window ends (see load.Repeat). It
+// measures the server from the first request to the last. Each client has its own connection.
 func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Window,
 	step func(conn *load.HTTP, client, i int) error) (report.Figures, error) {
 	conns, err := load.DialAll(ctx, s.Addr, clients)
@@ -88,10 +89,10 @@ func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Wi
 	return after.figuresSince(before, int64(len(latencies)), latencies), err
 }
 
-// MeasureSteadyState is like MeasureClients, but counts only the time in which all clients are
-// busy. It waits for a warm-up of d/4, and then measures during the window, whose length must be d.
-// If there were too few responses by then, it extends the measurement. Each call of step counts as
-// operationsPerStep operations.
+// MeasureSteadyState measures the server while clients call step in a loop, and counts only the
+// time in which all clients are busy. It waits for a warm-up of d/4, and then measures during the
+// window, whose length must be d. If there were too few responses by then, it extends the
+// measurement. Each call of step counts as operationsPerStep operations.
 func (s *Server) MeasureSteadyState(ctx context.Context, clients, operationsPerStep int, d time.Duration,
 	window load.Window, step func(client, i int) error) (report.Figures, error) {
 	var before, after usageReading
@@ -134,10 +135,10 @@ func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 }
 
 // StableMemory returns the server's memory use once it stops changing. If the server has a pprof
-// address, it triggers a garbage collection before each reading. Several readings are needed,
-// because the Go runtime releases pages slowly. It takes at least one reading and at most
-// maxReadings. It also stops when it has used a fraction (timeShare) of the time until ctx's
-// deadline.
+// address, StableMemory triggers a garbage collection before each reading. Several readings are
+// needed, because the Go runtime releases pages slowly. StableMemory takes at least one reading and
+// at most maxReadings. It also stops when it has used a fraction (timeShare) of the time until
+// ctx's deadline.
 func (s *Server) StableMemory(
 	ctx context.Context, interval time.Duration, maxReadings int, timeShare float64,
 ) (m Memory, err error) {

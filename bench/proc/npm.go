@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// InstallNodePackages copies the given files into dir. They must include node/package-lock.json. It
-// then installs the packages that this lock file pins into dir/node.
+// InstallNodePackages copies the given files into dir, and then runs "npm ci" in dir/node. The
+// files must include node/package-lock.json, which pins the packages to install.
 func InstallNodePackages(ctx context.Context, files fs.FS, dir string) error {
 	for _, program := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {

@@ -30,7 +30,8 @@ const (
 )
 
 // A Process is a running child process in its own process group. Measurements include all members
-// of that group, and also descendants that have created their own groups, as PostgreSQL's do.
+// of that group. They also include descendants that have created their own groups, as PostgreSQL's
+// child processes do.
 type Process struct {
 	cmd    *exec.Cmd
 	output tailBuffer
@@ -55,8 +56,8 @@ func Start(env []string, name string, args ...string) (*Process, error) {
 	return p, nil
 }
 
-// FromPid returns a Process for a program that Start did not start. It can only be measured, not
-// stopped.
+// FromPid returns a Process for a program that was not started by Start. Such a Process can only be
+// measured, not stopped.
 func FromPid(pid int) *Process { return &Process{cmd: &exec.Cmd{Process: &os.Process{Pid: pid}}} }
 
 // Stop sends SIGTERM, waits up to stopTimeout for the process to exit, and then kills its group.

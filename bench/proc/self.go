@@ -19,9 +19,9 @@ import (
 // workerVariable is set in the environment of a process that RunInWorker has started.
 const workerVariable = "DONGNE_BENCH_WORKER"
 
-// RunIfChild calls run and then exits if the named environment variable is set. Otherwise it
-// returns. Call it at the start of main and of TestMain. The run function receives the variable's
-// value, and a context that is canceled on SIGTERM.
+// RunIfChild does nothing unless the named environment variable is set. If it is set, RunIfChild
+// calls run and then exits the process. Call it at the start of main and of TestMain. The run
+// function receives the variable's value, and a context that is canceled on SIGTERM.
 func RunIfChild(variable string, run func(ctx context.Context, value string) error) {
 	value := os.Getenv(variable)
 	if value == "" {

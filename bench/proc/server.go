@@ -14,7 +14,7 @@ import (
 type Server struct {
 	*Process
 	Addr     string
-	Debug    string  // address of net/http/pprof; empty if it has none
+	Debug    string  // address of net/http/pprof; empty if the server has none
 	Dir      string  // data directory
 	Database *Server // measured and stopped with the server; may be nil
 	Shutdown func()  // if set, Stop calls it instead of signaling the process
@@ -32,8 +32,8 @@ func (s *Server) Stop() {
 	}
 }
 
-// Serve starts a command and waits until it accepts connections at addr. If it fails, no process is
-// left running.
+// Serve starts a command and waits until the process accepts connections at addr. If Serve fails,
+// no process is left running.
 func Serve(ctx context.Context, addr string, env []string, command ...string) (*Server, error) {
 	p, err := Start(env, command[0], command[1:]...)
 	if err != nil {
@@ -59,7 +59,8 @@ func (s *Server) StopOnError(err error) error {
 
 // Launch starts a dongne service on free ports, with its data in dir, and waits until it accepts
 // connections. The service runs without the other services. It does not log requests, because the
-// systems that it is compared with do not either. The variables in env override these defaults.
+// systems that it is compared with do not log them either. The variables in env override these
+// defaults.
 func Launch(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
 	addrs, ports, err := FreeAddrs(2)
 	if err != nil {

@@ -25,8 +25,8 @@ func CPUSecondsDuring(c Clock, f func() error) (float64, error) {
 	return (after - before).Seconds(), err
 }
 
-// CPUSecondsPerCall calls f with 0, 1, 2 and so on until d has passed and the clock has advanced.
-// It returns the CPU seconds of one call.
+// CPUSecondsPerCall calls f with 0, 1, 2 and so on, until the duration d has passed and the clock
+// has advanced. It returns the mean CPU seconds per call.
 func CPUSecondsPerCall(c Clock, d time.Duration, f func(i int) error) (float64, error) {
 	before, err := c()
 	if err != nil {
@@ -52,12 +52,13 @@ func MachineCPU() (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The first line is "cpu" and the ticks of user, nice, system, idle, iowait, irq, softirq, steal
-	// and guests. The ticks of guests are included in user and nice.
+	// The first line has the label "cpu", followed by the ticks of user, nice, system, idle,
+	// iowait, irq, softirq and steal, and then the ticks of virtual machine guests. The guest ticks
+	// are already included in user and nice.
 	line, _, _ := strings.Cut(string(text), "\n")
 	ticks := 0
 	for i, field := range strings.Fields(line) {
-		// Skip the label, the idle and iowait ticks, and the guest ticks.
+		// Skip the label (0), idle (4), iowait (5) and the guest ticks (9 and later).
 		if i == 0 || i == 4 || i == 5 || i > 8 {
 			continue
 		}
@@ -70,9 +71,9 @@ func MachineCPU() (time.Duration, error) {
 	return time.Duration(ticks) * time.Second / ticksPerSecond, nil
 }
 
-// OtherProcessesCPU returns the CPU time of the processes that are unrelated to the benchmark. It
-// subtracts this process's CPU time and measuredCPU, the CPU time of the processes being measured,
-// from MachineCPU.
+// OtherProcessesCPU returns the CPU time of the processes that are unrelated to the benchmark.
+// measuredCPU is the CPU time of the processes being measured. The result is MachineCPU minus
+// OwnCPU minus measuredCPU.
 func OtherProcessesCPU(measuredCPU time.Duration) (time.Duration, error) {
 	busy, err := MachineCPU()
 	if err != nil {
@@ -89,8 +90,8 @@ func OwnCPU() (time.Duration, error) {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err
 }
 
-// DiskFlushCount returns how many cache flushes the disk that holds path has completed since boot,
-// for all processes.
+// DiskFlushCount finds the disk that holds path, and returns how many cache flushes that disk has
+// completed since boot, for all processes.
 func DiskFlushCount(path string) (int, error) {
 	var stat syscall.Stat_t
 	if err := syscall.Stat(path, &stat); err != nil {

@@ -33,8 +33,8 @@ func Latency(latencies []time.Duration) Figures {
 	}
 }
 
-// Median returns the median of sorted values, or 0 if there are none. For an even number of values, it
-// returns the mean of the two in the middle.
+// Median returns the median of sorted values, or 0 if there are none. For an even number of values,
+// it returns the mean of the two in the middle.
 func Median[N float64 | time.Duration](sorted []N) N {
 	n := len(sorted)
 	if n == 0 {

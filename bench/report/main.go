@@ -15,7 +15,9 @@ import (
 
 const (
 	defaultBudget = 4 * time.Minute
-	cleanupTime   = 30 * time.Second // after the budget, for stopping servers, deleting files and printing
+	// cleanupTime is the extra time after the budget for stopping servers, deleting files and
+	// printing.
+	cleanupTime = 30 * time.Second
 )
 
 // Options are the flags that all benchmarks have.
@@ -89,7 +91,7 @@ func Main(name string, o Options, run func(context.Context, *Report) error) {
 	defer stop()
 	err = runWithBudget(ctx, o.Budget, run, func() {
 		os.RemoveAll(dir)
-		// The kernel then stops the child processes.
+		// The kernel stops the child processes when this process exits.
 		exit(1, errors.New("the benchmark did not stop in time and was aborted"))
 	})
 	os.RemoveAll(dir)
@@ -110,8 +112,8 @@ func createTempDir() (string, error) {
 	return dir, errors.Join(os.Chmod(dir, 0o711), os.Setenv("TMPDIR", dir))
 }
 
-// runWithBudget calls run with a context that expires after the budget, or when ctx is canceled. If
-// run still has not returned when cleanupTime has passed since then, it calls giveUp.
+// runWithBudget calls run with a context that ends when the budget has run out or ctx is canceled.
+// If run has not returned within cleanupTime after that, runWithBudget calls giveUp.
 func runWithBudget(
 	ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func(),
 ) error {

@@ -52,6 +52,7 @@ func (r *Report) runPart(ctx context.Context, part part, share float64) {
 	err := part.run(ctx)
 	if isExpired(ctx) && err != nil {
 		// The deadline caused the error, for example by closing a connection.
+		// Report the part's last step as skipped, or the entire part if it has logged no step.
 		r.skipped = append(r.skipped, strings.TrimSuffix(r.withPartName(r.lastStep), ": "))
 	} else if err != nil {
 		r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", part.name, err))
@@ -80,6 +81,6 @@ func WithTimeShare(ctx context.Context, share float64) (context.Context, context
 	return context.WithTimeout(ctx, time.Duration(share*float64(TimeLeft(ctx))))
 }
 
-// isExpired reports whether ctx is done or its deadline has passed. A connection with the same
-// deadline can fail slightly before ctx.Err is set.
+// isExpired reports whether ctx is done or its deadline has passed. It checks the deadline too,
+// because a connection with the same deadline can fail slightly before ctx.Err is set.
 func isExpired(ctx context.Context) bool { return ctx.Err() != nil || TimeLeft(ctx) <= 0 }

@@ -31,8 +31,9 @@ func (r Results) Row(name string) Row {
 // Median returns the median of a row's figure, or 0 if it was not measured.
 func (r Results) Median(name, figure string) float64 { return r.Row(name).Median(figure) }
 
-// Ratio divides the median of one row's figure by another row's median. If either was not measured,
-// the result is 0, infinite or NaN, which Goal reports as not measured.
+// Ratio divides the medians of one figure in two rows. The numerator and denominator arguments are
+// the names of the rows. If either row was not measured, the result is 0, infinite or NaN, which
+// Goal reports as not measured.
 func (r Results) Ratio(numerator, denominator, figure string) float64 {
 	return r.Median(numerator, figure) / r.Median(denominator, figure)
 }

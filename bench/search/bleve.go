@@ -18,9 +18,9 @@ import (
 const bleveVersion = "2.5.7"
 
 // A bleveEngine is Bleve, configured for speed. It builds documents directly instead of by
-// reflection. It indexes term frequencies and lengths, but no positions or doc values. Its
-// tokenizer splits and lowercases in one pass. Indexing a batch returns only when the batch is on
-// disk.
+// reflection. It indexes term frequencies and field lengths, but no positions or doc values. Its
+// tokenizer splits and lowercases in one pass. A call that indexes a batch returns only when the
+// batch is on disk.
 type bleveEngine struct {
 	index    bleve.Index
 	analyzer analysis.Analyzer

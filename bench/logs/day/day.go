@@ -22,7 +22,7 @@ const (
 	// lines contains it.
 	RefusedEvery = 20_000
 
-	openRequests    = 64  // requests whose lines are interleaved
+	openRequests    = 64  // how many requests have their lines interleaved
 	maxRequestLines = 4   // a request has at least one line
 	lateLines       = 50  // a line can be out of order by about this many lines
 	dailyVariation  = 0.5 // how strongly the rate of lines varies over the day
@@ -40,16 +40,17 @@ type Day struct {
 	written    int
 	requests   uint64
 	inProgress [openRequests]request
-	words      []string // a uniform pick from this table follows Zipf's law
+	words      []string // frequent words are repeated, so a random pick follows Zipf's law
 }
 
 // A request holds the fields that the lines of one request share.
 type request struct {
-	remaining, lines int // how many of its lines are still to be written, and how many it has in total
+	// remaining is the number of lines that are still to be written, and lines is the total number.
+	remaining, lines int
 	trace            [32]byte
 	route            *route
 	path             []byte
-	common           []byte // the JSON fields that all of its lines end with
+	common           []byte // the JSON fields that all lines of the request end with
 	user             uint64
 }
 
@@ -96,7 +97,8 @@ func (d *Day) Append(dst []byte) []byte {
 	if r.remaining == 0 {
 		d.startRequest(r)
 	}
-	// A request's last line comes from the gateway. If it has several lines, the first comes from auth.
+	// A request's last line comes from the gateway. If the request has several lines, the first
+	// comes from auth.
 	lineIndex := r.lines - r.remaining
 	service := r.route.service
 	r.remaining--
@@ -122,7 +124,8 @@ func (d *Day) Append(dst []byte) []byte {
 	dst = strconv.AppendInt(append(dst, `","status":`...), int64(pick(d, kind.status)), 10)
 	dst = d.appendLatency(append(dst, `,"latency_ms":`...))
 	dst = d.appendText(append(dst, `,"msg":"`...), text)
-	// The common fields end with the key "bytes". The template adds a random value for it.
+	// The common fields end with the key "bytes". appendText replaces the # with a random number,
+	// which becomes that key's value.
 	return d.appendText(append(append(dst, '"'), r.common...), "#}}\n")
 }
 
@@ -158,6 +161,7 @@ func (d *Day) pickKind() *kind {
 func (d *Day) nextTime() int {
 	jitter := lateLines * (1 - float64(d.intN(1<<20))/(1<<20))
 	progress := (float64(d.written) + jitter) / float64(d.totalLines+lateLines)
+	// The sine term makes the time advance faster around midnight, and more slowly around noon.
 	return int(dayMicros * (progress + dailyVariation*math.Sin(2*math.Pi*progress)/(2*math.Pi)))
 }
 

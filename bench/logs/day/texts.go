@@ -69,7 +69,7 @@ var (
 )
 
 // refusedTexts are the templates that contain "connection refused". No other template contains
-// either word.
+// "connection" or "refused".
 var refusedTexts = []string{"dial tcp 10.0.@.@:5432: connection refused", "Connection refused by replica @"}
 
 // A route is an endpoint that a request can call.

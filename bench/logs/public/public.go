@@ -63,9 +63,9 @@ func escapeJSON(text []byte) (out []byte) {
 	return out
 }
 
-// A Source generates JSON lines with the fields time, service (the program's name) and msg (a line
-// of its sample). It picks a random program for each line. When a sample is exhausted, it starts
-// over with different numbers.
+// A Source generates JSON lines with the fields time, service (a program's name) and msg (a line of
+// that program's sample). It picks a random program for each line. When the Source reaches the end
+// of a sample, it repeats the sample with different numbers.
 type Source struct {
 	files     Files
 	random    *rand.Rand
@@ -74,7 +74,8 @@ type Source struct {
 	spacing   time.Duration
 }
 
-// New returns a source of n lines that are spread over a day. The same seed and files give the same lines.
+// New returns a source of n lines that are spread over a day. The same seed and files give the same
+// lines.
 func (f Files) New(seed uint64, day time.Time, n int) *Source {
 	return &Source{
 		files:     f,
@@ -97,9 +98,9 @@ func (s *Source) Append(dst []byte) []byte {
 	return append(dst, "\"}\n"...)
 }
 
-// renumber appends text with each number replaced by another number of the same length. The
-// replacement depends only on the original number and on pass, which is how often the sample file
-// has been read to its end. Pass 0 keeps the original numbers.
+// renumber appends text with each number replaced by another number of the same length. The pass
+// argument is how many times the sample file has been read to its end. The replacement depends only
+// on the original number and on pass. Pass 0 keeps the original numbers.
 func renumber(dst, text []byte, pass uint64) []byte {
 	for start := 0; start < len(text); {
 		end := start
@@ -112,6 +113,7 @@ func renumber(dst, text []byte, pass uint64) []byte {
 			start++
 			continue
 		}
+		// Hash the pass and the number's digits, and then derive each new digit from the hash.
 		hash := pass
 		mix := func(c byte) {
 			hash = (hash ^ uint64(c)) * 0x9e3779b97f4a7c15
