@@ -55,7 +55,9 @@ const (
 
 // generateDataset generates the lines of a day, and computes the expected results.
 func generateDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
-	d := &dataset{seed: seed, lines: lines, queries: generatedQueries(day.TraceID(seed, uint64(lines/5)))}
+	// Search for the trace ID of a request in the middle of the day.
+	traceID := day.TraceID(seed, uint64(lines/5))
+	d := &dataset{seed: seed, lines: lines, queries: generatedQueries(traceID)}
 	d.newSource = func() lineSource { return day.New(seed, lines) }
 	return d, d.computeExpected(ctx)
 }

@@ -87,7 +87,8 @@ func importIntoSQLite(ctx context.Context, name string, d *dataset) (cpuSeconds 
 		r.Close() // unblocks a writer whose pipe sqlite3 did not read
 	}
 	// The only expected output is "off", from the journal_mode pragma.
-	if err = errors.Join(err, <-writeErrs, <-writeErrs); err != nil || out.Len() > len("off\n") {
+	err = errors.Join(err, <-writeErrs, <-writeErrs)
+	if err != nil || out.Len() > len("off\n") {
 		return 0, fmt.Errorf("sqlite3: %w: %s", err, &out)
 	}
 	return cpuSecondsOf(cmd.ProcessState), nil

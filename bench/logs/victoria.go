@@ -34,8 +34,8 @@ func buildVictoria(ctx context.Context, dir string) system {
 			if err != nil {
 				return nil, ingestCost{}, err
 			}
-			server, err := proc.Serve(ctx, addr, nil, program, "-storageDataPath="+dir,
-				"-httpListenAddr="+addr,
+			server, err := proc.Serve(ctx, addr, nil, program,
+				"-storageDataPath="+dir, "-httpListenAddr="+addr,
 				"-retentionPeriod=100y", "-inmemoryDataFlushInterval=1s")
 			if err != nil {
 				return nil, ingestCost{}, err
@@ -102,7 +102,9 @@ func (s *service) queryVictoria(_ context.Context, q *querySpec) (time.Duration,
 	if got := bytes.Count(body, []byte("\n")); got != q.expected.rows() {
 		return 0, fmt.Errorf("got %d rows, want %d: %.200s", got, q.expected.rows(), body)
 	}
-	if want, ok := q.expected.(*matchCount); ok && !bytes.Contains(body, fmt.Appendf(nil, `"%d"`, want.count)) {
+	// VictoriaLogs returns a count as a quoted number.
+	want, isCount := q.expected.(*matchCount)
+	if isCount && !bytes.Contains(body, fmt.Appendf(nil, `"%d"`, want.count)) {
 		return 0, fmt.Errorf("got %s, want %d", body, want.count)
 	}
 	if p, ok := q.expected.(*panel); ok {

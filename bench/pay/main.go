@@ -237,7 +237,7 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 		return nil, 0, fmt.Errorf("warm-up: %w", err)
 	}
 	figures = report.Figures{}
-	longest := 2 * o.Duration()
+	longest := 2 * o.Duration() // the longest time that a cell has taken, without its extraTime
 	for i, c := range cells {
 		start := time.Now()
 		// Stop unless the remaining time is twice what this cell and the final ledger check need.
@@ -247,7 +247,8 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 		d.clients = c.clients
 		d.seed = o.seed ^ (uint64(i+1) << 32) // new idempotency keys for each cell
 		d.duration = o.Duration()
-		d.window = s.ProfiledWindow(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.duration)
+		profileName := fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients)
+		d.window = s.ProfiledWindow(o.profile, profileName, d.duration)
 		got, err := d.measure(ctx, c.part, o.quietPeriod)
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s, %d clients: %w", c.part, c.clients, err)

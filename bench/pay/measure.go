@@ -67,8 +67,9 @@ func (d driver) measureSteps(ctx context.Context, operations int,
 // newOrderSources returns an order source for each client. If hot is set, every order involves the
 // hot account.
 func (d driver) newOrderSources(hot bool) (sources []*orderSource) {
+	accounts := len(d.tally.netChange) - 1 // without the bank
 	for client := range d.clients {
-		sources = append(sources, newOrderSource(d.seed, client, len(d.tally.netChange)-1, hot))
+		sources = append(sources, newOrderSource(d.seed, client, accounts, hot))
 	}
 	return sources
 }

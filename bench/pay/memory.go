@@ -83,8 +83,9 @@ func (inst *installation) start(ctx context.Context) (time.Duration, error) {
 func (inst *installation) newSources(clients int) []*orderSource {
 	inst.seed++
 	var sources []*orderSource
+	accounts := len(inst.tally.netChange) - 1 // without the bank
 	for client := range clients {
-		source := newOrderSource(inst.seed, client, len(inst.tally.netChange)-1, randomAccounts)
+		source := newOrderSource(inst.seed, client, accounts, randomAccounts)
 		source.withDetails = true
 		sources = append(sources, source)
 	}

@@ -58,7 +58,7 @@ func cgroupParent(self string) (dir string, isV2 bool) {
 		case len(parts) != 3:
 		case slices.Contains(strings.Split(parts[1], ","), "memory"):
 			return filepath.Join("/sys/fs/cgroup/memory", parts[2]), false
-		case parts[1] == "":
+		case parts[1] == "": // version 2 lists no controllers
 			v2Path = parts[2]
 		}
 	}

@@ -23,11 +23,13 @@ const programsVariable = "DONGNE_BENCH_PROGRAMS"
 // the path of the prebuilt executable instead.
 func Build(ctx context.Context, dir, path string) (string, error) {
 	prebuiltDir := os.Getenv(programsVariable)
-	if module, _, _ := strings.Cut(path, "/"); prebuiltDir != "" && module == "dongne" {
+	module, _, _ := strings.Cut(path, "/")
+	if prebuiltDir != "" && module == "dongne" {
 		return filepath.Abs(filepath.Join(prebuiltDir, filepath.Base(path)))
 	}
 	program := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", program, path).CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(ctx, "go", "build", "-o", program, path)
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s: %w: %s", path, cmp.Or(ctx.Err(), err), out)
 	}
 	return program, nil

@@ -33,7 +33,7 @@ type Report struct {
 func (r *Report) Goal(name, sign string, got, want float64) {
 	verdict := "missed"
 	switch {
-	case !(got > 0 && got < 1e300):
+	case !(got > 0 && got < 1e300): // NaN fails both comparisons
 		r.goals = append(r.goals, fmt.Sprintf("%s: not measured (goal %s %.2f)", name, sign, want))
 		return
 	case sign == "≥" && got >= want, sign == "≤" && got <= want:

@@ -41,7 +41,7 @@ type wordTokenizer struct{}
 
 func (wordTokenizer) Tokenize(text []byte) analysis.TokenStream {
 	tokens := make([]analysis.Token, 0, 16)
-	start := -1
+	start := -1 // the offset of the current token; -1 between tokens
 	endToken := func(pos int) {
 		if start >= 0 {
 			tokens = append(tokens, analysis.Token{
