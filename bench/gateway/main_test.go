@@ -108,7 +108,7 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 	}
 }
 
-// must is for setup that is not expected to fail.
+// must returns value, and panics if err is not nil. Use it for setup that is not expected to fail.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)

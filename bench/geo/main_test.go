@@ -49,6 +49,7 @@ func TestPercentCorrectCountsMistakes(t *testing.T) {
 	withMistake := append([]int32{regions[0] + 1}, regions[1:]...)
 	expected, err := b.country.expectedRegions(points)
 	good, bad := percentCorrect(regions, expected), percentCorrect(withMistake, expected)
+	// One mistake in 200 points is 0.5 percent.
 	if err != nil || good != 100 || bad != 99.5 {
 		t.Errorf("percentCorrect = %v, and %v with one mistake (error %v); want 100 and 99.5", good, bad, err)
 	}
@@ -56,6 +57,7 @@ func TestPercentCorrectCountsMistakes(t *testing.T) {
 
 func TestCheckBatchResponseRejectsWrongRegions(t *testing.T) {
 	c := newSmallBenchmark(t).country
+	// The point is inside region 0, whose ID is r0001.
 	point := toDegrees(c.coverage.Facts(finestLayer, 0).Label)
 	for response, valid := range map[string]bool{
 		`{"items":[{"ids":["r0001"]}]}`: true,
@@ -73,6 +75,7 @@ func TestCompareShapesDetectsGapsAndLostRegions(t *testing.T) {
 	square := func(x, width float64) orb.MultiPolygon {
 		return orb.MultiPolygon{{{{x, 0}, {x + width, 0}, {x + width, 1}, {x, 1}, {x, 0}}}}
 	}
+	// Three squares in a row form two pairs of neighbors.
 	before := []orb.MultiPolygon{square(0, 1), square(1, 1), square(2, 1)}
 	for name, test := range map[string]struct {
 		after                []orb.MultiPolygon

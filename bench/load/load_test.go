@@ -118,6 +118,7 @@ func TestStreamGroupCountsEveryStream(t *testing.T) {
 		conn.Write(framedMessages(0, 1, 2))
 	}
 	checked, err := streams.Check(3)
+	// One in every 50 streams is sampled, so 3 of the 120 are.
 	want := CheckResult{Total: 360, Slowest: 3, Fastest: 3, Sampled: 3}
 	if got := fmt.Sprint(checked); err != nil || got != fmt.Sprint(want) {
 		t.Errorf("Check(3) = %v, %v; want %v", got, err, want)
@@ -301,7 +302,7 @@ func TestSaveProfile(t *testing.T) {
 	}
 }
 
-// must is for setup that is not expected to fail.
+// must returns value, and panics if err is not nil. Use it for setup that is not expected to fail.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)

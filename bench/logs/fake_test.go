@@ -34,8 +34,8 @@ type fakeLine struct {
 	time   time.Time
 }
 
-// serveFakeIfChild runs a fakeService and never returns, if FAKE_LOGS is set. The variable's value
-// selects the bug.
+// serveFakeIfChild does nothing unless FAKE_LOGS is set. If it is set, serveFakeIfChild runs a
+// fakeService and never returns. The variable's value selects the bug.
 func serveFakeIfChild() {
 	bug, ok := os.LookupEnv("FAKE_LOGS")
 	if !ok {
@@ -91,6 +91,7 @@ func (f *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	replayed := f.idempotencyKeys[key] && f.bug != "duplicates lines"
 	f.idempotencyKeys[key] = true
 	for lines := bufio.NewScanner(r.Body); lines.Scan(); n++ {
+		// This bug drops one line: the 101st line of the first batch that the service receives.
 		isLost := f.bug == "loses a line" && len(f.lines) == 100 && n == 100
 		if replayed || isLost {
 			continue
@@ -109,7 +110,8 @@ func (f *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"accepted":%d}`, n)
 }
 
-// matches implements the subset of the query language that the benchmark uses.
+// matches reports whether the line matches a query. It supports only what the benchmark uses:
+// field:value terms, words and quoted phrases, joined by AND.
 func (line *fakeLine) matches(query string) bool {
 	for part := range strings.SplitSeq(query, " AND ") {
 		field, value, found := strings.Cut(part, ":")

@@ -7,6 +7,8 @@ import (
 	"dongne/bench/proc"
 )
 
+// The logs service's results for the dashboard panels must pass the check, and an empty result must
+// fail it.
 func TestPanelsAreVerified(t *testing.T) {
 	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/logs")
 	if err != nil {

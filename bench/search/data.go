@@ -26,9 +26,9 @@ type searchQuery struct {
 	Words    []string // distinct and case-folded
 	Mode     text.Mode
 
-	// Filter is a filter in package query's syntax. The function matchesFilter must select the same
-	// documents as Filter and Regions together, because the reference index uses it instead of
-	// them.
+	// Filter is a filter in package query's syntax. The reference index does not read Filter or
+	// Regions, and calls matchesFilter instead. That function must therefore select the same
+	// documents as Filter and Regions together.
 	Filter        string
 	Regions       []string // nil for all regions
 	matchesFilter func(d *segment.Document) bool
@@ -76,7 +76,7 @@ func isSeparator(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(
 func splitWords(s string) []string { return strings.FieldsFunc(strings.ToLower(s), isSeparator) }
 
 // generateTitles returns the titles of n listings. The strings share one allocation. No title
-// repeats a word, because the engines score repetitions differently.
+// repeats a word, because the engines differ in how they score a repeated word.
 func generateTitles(seed uint64, n int) []string {
 	next := listingGenerator(seed, demo.Regions(seed, demo.RegionsUsual))
 	var buf []byte
@@ -102,8 +102,9 @@ type titleSource struct {
 
 const maxTitleBytes = 300 // longer lines of a file are skipped
 
-// load returns the titles. Titles from a file have their punctuation and repeated words removed,
-// like generated ones. It fails if no title has at least three words.
+// load returns the titles. It removes punctuation and repeated words from the titles of a file, as
+// generateTitles does for generated titles. It fails if no line of the file has at least three
+// words.
 func (s titleSource) load() (titles []string, err error) {
 	if s.File == "" {
 		return generateTitles(s.Seed, s.Count), nil
@@ -115,8 +116,7 @@ func (s titleSource) load() (titles []string, err error) {
 	if !utf8.Valid(data) {
 		return nil, fmt.Errorf("%s is not valid UTF-8", s.File)
 	}
-	// dongne truncates very long words, but the peers do not, so titles with such words are
-	// skipped.
+	// Skip titles with very long words, because dongne truncates such words and the peers do not.
 	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.WordRunesMax }
 	for line := range strings.Lines(string(data)) {
 		title := dropRepeatedWords(keepPortableWords(string(text.Fold(nil, line))))
@@ -154,8 +154,8 @@ func dropRepeatedWords(s string) string {
 // The values of randomQueries's matchAny argument.
 const allWords, anyWord = false, true
 
-// randomQueries returns n queries, each with two or three words from one random title. Common words
-// thus appear more often, and every query has a hit.
+// randomQueries returns n queries. Each has two or three words from one random title, so common
+// words appear more often, and every query has a hit.
 func randomQueries(seed uint64, titles []string, n int, matchAny bool) []searchQuery {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	var queries []searchQuery

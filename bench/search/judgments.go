@@ -50,7 +50,7 @@ func loadCollection(titlesFile, language string) (*collection, error) {
 }
 
 // applyJudgments returns the queries of a judgments file, with the grades of the titles. It fails
-// if a query has no title with the highest grade, because its recall is then undefined.
+// if no title has the highest grade for some query, because that query's recall would be undefined.
 func applyJudgments(judgments string, titles []string) (queries []judgedQuery, err error) {
 	gradeOf := map[string]grade{"names": directMatch, "synonyms": synonym, "related": related}
 	normalized := normalizeTitles(titles)
@@ -63,8 +63,8 @@ func applyJudgments(judgments string, titles []string) (queries []judgedQuery, e
 		case key == "topic":
 			grades = map[int]grade{}
 			first, second, _ := strings.Cut(value, " + ")
-			// This loop applies only to a combined topic, "a + b", whose parts were defined
-			// earlier.
+			// This loop applies only to a combined topic, "a + b". It gives each title the lower of
+			// its grades in the two earlier topics.
 			for number, g := range topics[first] {
 				grades[number] = min(g, topics[second][number])
 			}
@@ -101,7 +101,8 @@ func normalizeTitles(titles []string) (normalized []string) {
 	return normalized
 }
 
-// gradeTitles raises the grade of each title that contains the phrase to at least g.
+// gradeTitles gives the grade g to each title that contains the phrase, unless the title already
+// has a higher grade.
 func gradeTitles(grades map[int]grade, titles []string, phrase string, g grade) {
 	for number, title := range titles {
 		if strings.Contains(title, phrase) {

@@ -18,15 +18,15 @@ import (
 const (
 	latencyGoalMillis = 0.5 // maximum in-process p99, in ms
 	diskGoal          = 1.3 // maximum ratio to the size of the listings as JSON lines
-	// One in every changeInterval listings is deleted or replaced. The old versions stay in the
-	// index.
+	// One in every changeInterval listings is deleted or replaced. The old versions of these
+	// listings stay in the index.
 	changeInterval = 10
 )
 
 // A liveIndex is a shard of complete listings, some of which have been deleted or replaced.
 type liveIndex struct {
 	*dongneEngine
-	disk float64 // bytes, before the changes
+	disk float64 // size in bytes, before the deletions and replacements
 }
 
 func openLiveIndex(dir string, seed uint64, n int, regions []shard.Region) (*liveIndex, error) {
@@ -99,6 +99,7 @@ func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
 		low, high := int64(10_000), int64(100_000)
 		q.Filter = fmt.Sprintf("price:%d..%d", low, high)
 		q.matchesFilter = func(d *segment.Document) bool { return d.Price >= low && d.Price <= high }
+		// Every second query has a different filter, which excludes new items (새상품).
 		if i%2 == 0 {
 			q.Filter = "-fields.condition:새상품"
 			q.matchesFilter = func(d *segment.Document) bool {
@@ -162,7 +163,8 @@ func (b *benchmark) runLivePart(ctx context.Context) error {
 	return nil
 }
 
-// checkResults compares the result of every query with the reference index.
+// checkResults compares the result of every query with the reference index. got[k][i] is the result
+// of query i in set k.
 func checkResults(ctx context.Context, ref *referenceIndex, sets []querySet, got [][]searchResult) error {
 	for k := range sets {
 		for i, q := range sets[k].queries {

@@ -1,5 +1,5 @@
-// Search benchmarks the search service against Bleve and SQLite's FTS5, each configured for speed.
-// The input is generated listings. It has these parts, which -only selects:
+// Search benchmarks the search service against its peers, Bleve and SQLite's FTS5, each configured
+// for speed. The input is generated listings. The benchmark has these parts, which -only selects:
 //
 //   - titles: the cost of indexing titles, with each batch on disk before the next one, and of
 //     finding the top ten titles with all or any of two or three words. Every engine stores and
@@ -42,7 +42,7 @@ type options struct {
 	seed       uint64
 	profile    string
 	titlesFile string
-	language   string // of the titles, if they have relevance judgments
+	language   string // language of the titles, if they have relevance judgments
 }
 
 // quick contains the options of a smoke test.
@@ -56,6 +56,7 @@ var quick = options{
 func main() {
 	proc.RunIfWorker(task.measure)
 	var o options
+	// By default, each measurement takes 1 second.
 	o.Register(1, "meaning", "titles", "word", "live", "route", "service")
 	flag.IntVar(&o.documents, "n", 50_000, "number of listings to generate")
 	flag.IntVar(&o.queryCount, "asks", 200, "number of different queries of each kind")
@@ -98,6 +99,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 		return err
 	}
 	b := &benchmark{Report: r, options: o, program: program}
+	// Each number is the part's weight, which determines its share of the time budget.
 	r.Part("meaning", 1, b.runMeaningPart)
 	r.Part("word", 1, b.runWordPart)
 	r.Part("live", 2, b.runLivePart)

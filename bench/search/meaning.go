@@ -93,7 +93,9 @@ func (b *benchmark) evaluateService(ctx context.Context, dir string, c *collecti
 		paths = append(paths, "/search?all=true&q="+url.QueryEscape(q.text))
 	}
 	var rates report.Figures
-	for range 2 { // The service is still indexing and merging during the first run.
+	// Measure twice and keep the second result, because the service is still indexing and merging
+	// during the first run.
+	for range 2 {
 		rates, err = s.measureSearches(ctx, paths, 1, b.Duration())
 		if err != nil {
 			return quality{}, err

@@ -68,6 +68,7 @@ func waitForMerges(x *index.Index) (*segment.Lexicon, error) {
 }
 
 func (e *dongneEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
+	// Collect the top hits without counting all matches.
 	collector, err := searchShards([]*index.Index{e.Index}, e.lexicon, q, topK, false)
 	if err != nil {
 		return nil, err
@@ -76,6 +77,7 @@ func (e *dongneEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
 }
 
 func (e *dongneEngine) countMatches(q searchQuery) (int, error) {
+	// Count all matches without collecting any hits.
 	collector, err := searchShards([]*index.Index{e.Index}, e.lexicon, q, 0, true)
 	if err != nil {
 		return 0, err
@@ -85,9 +87,9 @@ func (e *dongneEngine) countMatches(q searchQuery) (int, error) {
 
 func (e *dongneEngine) close() error { return e.Close() }
 
-// searchShards does what a node does for a query. It parses the query, and searches the shards one
-// after another. The collector keeps at most limit hits. If countTotal is set, it also counts all
-// matches.
+// searchShards does what a node of the search service does for a query. It parses the query, and
+// searches the shards one after another. The returned collector keeps at most limit hits. If
+// countTotal is set, the collector also counts all matches.
 func searchShards(
 	shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, countTotal bool,
 ) (*segment.Collector, error) {
@@ -111,6 +113,7 @@ func searchShards(
 	if err != nil {
 		return nil, err
 	}
+	// Search at the latest log position that all shards have reached.
 	for _, x := range shards {
 		r.At = min(r.At, x.Position())
 	}

@@ -21,8 +21,9 @@ func (c *collection) bleveAnalyzer() string {
 	return c.language
 }
 
-// evaluateBleve measures the relevance of Bleve's match query. A hit must have all of the words,
-// except in Korean. There, the analyzer produces character pairs, and one matching pair is enough.
+// evaluateBleve measures the relevance of Bleve's match query. In English and German, a hit must
+// have all words of the query. For Korean, the analyzer produces character pairs, and one matching
+// pair is enough.
 func evaluateBleve(dir string, c *collection) (quality, error) {
 	mapping := bleve.NewIndexMapping()
 	mapping.DefaultAnalyzer = c.bleveAnalyzer()
@@ -60,9 +61,9 @@ func evaluateBleve(dir string, c *collection) (quality, error) {
 	})
 }
 
-// evaluateSQLite measures the relevance of FTS5 with prefix queries, which also match words that
-// end in a Korean particle or a plural suffix. FTS5 removes accents, and stems English words
-// (https://www.sqlite.org/fts5.html#tokenizers).
+// evaluateSQLite measures the relevance of FTS5 with prefix queries. A prefix query also matches a
+// word that is followed by a Korean particle or a plural suffix. FTS5 removes accents, and stems
+// English words (https://www.sqlite.org/fts5.html#tokenizers).
 func evaluateSQLite(dir string, c *collection) (quality, error) {
 	e, err := openSQLite(dir)
 	if err != nil {
@@ -82,6 +83,7 @@ func evaluateSQLite(dir string, c *collection) (quality, error) {
 		return quality{}, err
 	}
 	return c.evaluate(func(text string) (hits []int, err error) {
+		// The query has the form "red"* AND "bike"*.
 		match := `"` + strings.Join(splitWords(text), `"* AND "`) + `"*`
 		for len(hits) < c.maxHits {
 			page, err := s.prepare(fmt.Sprintf("select rowid, rank, title from titles "+

@@ -12,7 +12,8 @@ import (
 // korean is the language of the synthetic collection.
 const korean = "ko"
 
-// ndcgDepth is the number of hits that count toward NDCG.
+// ndcgDepth is the number of hits that count toward NDCG (normalized discounted cumulative gain),
+// which measures the quality of a ranking.
 const ndcgDepth = 10
 
 // grade is the relevance of a title to a query.
@@ -53,11 +54,13 @@ func (q judgedQuery) countTitles(minGrade grade) (count float64) {
 	return count
 }
 
-// score returns the figures for the hits of the query, which are title numbers in ranked order.
+// score returns the figures for the hits of the query. The hits are title numbers in ranked order.
 // NDCG is the normalized discounted cumulative gain (Järvelin and Kekäläinen, 2002).
 func (q judgedQuery) score(hits []int) report.Figures {
 	var grades []grade
-	var hitsWithAtLeast [directMatch + 1]float64 // for each grade, the hits with that grade or a higher one
+	// For each grade, count the hits with that grade or a higher one. The lowest grade is
+	// unrelated, so its count is the number of all hits.
+	var hitsWithAtLeast [directMatch + 1]float64
 	for _, number := range hits {
 		grades = append(grades, q.grades[number])
 		for g := range q.grades[number] + 1 {

@@ -76,9 +76,9 @@ func (ref *referenceIndex) set(number int, d *segment.Document) {
 	}
 }
 
-// wordWeights returns how well each indexed word matches the given query word, from 0 to 1, indexed
-// by word number. In modes other than text.Whole, it uses package text to compare the query word
-// with every indexed word.
+// wordWeights returns how well each word in the index matches the given query word, from 0 to 1.
+// The result has one element per word number. In modes other than text.Whole, wordWeights uses
+// package text to compare the query word with every word in the index.
 func (ref *referenceIndex) wordWeights(word string, mode text.Mode) []float64 {
 	weights := make([]float64, len(ref.wordNumbers))
 	if mode == text.Whole {
@@ -125,8 +125,9 @@ func (ref *referenceIndex) search(q searchQuery) expectedResult {
 	return want
 }
 
-// matches reports whether a document matches the query. As a side effect, it adds the document's
-// matching words to the frequencies, which have one element per query word.
+// matches reports whether a document matches the query. It also updates frequencies, which has one
+// element per query word. To each element, it adds the number of different words in the document
+// that match that query word.
 func (ref *referenceIndex) matches(
 	d tokenizedDocument, q searchQuery, weightsByWord [][]float64, frequencies []float64,
 ) bool {
@@ -157,8 +158,9 @@ func (ref *referenceIndex) score(
 	return score
 }
 
-// occurrences returns the sum of the weights of a document's matching words, adjusted for the length
-// of their fields, and the number of different matching words.
+// occurrences returns two measures of how often a query word occurs in a document. count is the sum
+// of the weights of the matching words, adjusted for the length of their fields. distinct is the
+// number of different matching words.
 func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (count float64, distinct int) {
 	var seenBuf [8]uint32
 	seen := seenBuf[:0]
@@ -184,7 +186,8 @@ func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (
 		if f == 1 { // the body
 			weight, fieldWeight = sumWeights, 0.4
 		}
-		if weight <= 0.5 { // a weak match gains little from a short field
+		// Limit the bonus that a weak match gets for being in a short field.
+		if weight <= 0.5 {
 			norm = max(norm, 0.9+norm/10)
 		}
 		count += fieldWeight * weight / norm
@@ -192,8 +195,9 @@ func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (
 	return count, len(seen)
 }
 
-// check compares a result with the expected one. Hits with equal scores may be in any order. Unless
-// checkScores is set, it checks only which documents were found, and how many.
+// check compares a result with the expected one. Hits with equal scores may be in any order. If
+// checkScores is false, it checks only that the hits match the query and that the counts are
+// correct.
 func (ref *referenceIndex) check(
 	q searchQuery, want expectedResult, got searchResult, checkScores bool,
 ) error {

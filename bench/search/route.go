@@ -24,7 +24,8 @@ const (
 	scatterGoal  = 0.16 // maximum ratio to the CPU time of searching all shards
 )
 
-// A shardedIndex holds the same listings twice: in one index, and in shards of neighboring regions.
+// A shardedIndex holds the same listings twice: once in a single index, and once divided into
+// shards. Each shard holds neighboring regions.
 type shardedIndex struct {
 	unsharded *index.Index
 	shards    []*index.Index

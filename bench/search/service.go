@@ -29,7 +29,8 @@ const (
 
 // slowQueryPaths returns deliberately expensive queries. The service is allowed to reject them.
 func slowQueryPaths() []string {
-	// Prefix queries for 32 different Hangul syllables.
+	// Build prefix queries for 32 different Hangul syllables. The step of 571 only spreads them
+	// out.
 	words := make([]string, 0, 32)
 	for i := range cap(words) {
 		words = append(words, string(rune('가'+i*571))+"*")
@@ -48,8 +49,8 @@ func slowQueryPaths() []string {
 	}
 }
 
-// generate returns the output of "search generate". dataKind is "listings", for JSON lines, or
-// "regions".
+// generate returns the output of "search generate". dataKind is "listings" or "regions". Listings
+// are returned as JSON lines.
 func (b *benchmark) generate(ctx context.Context, dataKind string, n int) ([]byte, error) {
 	text, err := exec.CommandContext(ctx, b.program, "generate", "-what", dataKind,
 		"-n", strconv.Itoa(n), "-seed", strconv.FormatUint(b.seed, 10)).Output()
@@ -97,7 +98,8 @@ func (s service) loadListings(ctx context.Context, regions, lines []byte) error 
 
 const ndjson = "Content-Type: application/x-ndjson\r\n"
 
-// An activity is what another client repeats during a measurement.
+// An activity is a request that an additional client repeats during a measurement. The argument i
+// counts the repetitions.
 type activity func(conn *load.HTTP, i int) error
 
 // measureSearches measures clients that search in a closed loop for the duration d. Meanwhile, each
@@ -110,6 +112,7 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 	}
 	defer conns.Close()
 	search := func(conn *load.HTTP, client, i int) error {
+		// Each client starts at a different offset in the list of paths.
 		path := paths[(client*len(paths)/clients+i)%len(paths)]
 		response, err := conn.Get(path)
 		if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
@@ -121,6 +124,7 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 		figures, err = s.MeasureClients(ctx, clients, load.For(d), search)
 		return err
 	}
+	// The measurement is the window of this Repeat, so the activities run until it ends.
 	_, err = load.Repeat(ctx, len(activities), measure, func(activityIndex, i int) error {
 		return activities[activityIndex](conns[activityIndex], i)
 	})

@@ -17,6 +17,7 @@ import (
 // sqlite runs FTS5 in this process, with SQLite's C library and prepared statements. One cgo call
 // returns all rows of a query. Commits are synced.
 type sqlite struct {
+	// db is the connection, and the other three pointers are prepared statements.
 	db, insert, rank, count unsafe.Pointer
 	match                   []byte
 	rows                    *C.struct_rows
@@ -146,7 +147,7 @@ func (s *sqlite) topHits(q searchQuery, hits []hit) ([]hit, error) {
 
 func (s *sqlite) countMatches(q searchQuery) (int, error) {
 	_, err := s.runQuery(s.count, q)
-	// The count is in the first column, which is stored as the row's ID.
+	// The count is in the first column of the result, which runMatch stores as the row's ID.
 	return int(s.rows.ids[0]), err
 }
 

@@ -21,8 +21,8 @@ type product struct {
 	queries     []productQuery
 }
 
-// productQuery is a query for a product. A fully relevant title also contains the required text,
-// ignoring spaces.
+// productQuery is a query for a product. A title of that product is fully relevant only if it
+// contains the required text, ignoring spaces.
 type productQuery struct{ text, required string }
 
 // splitList returns the elements of a list without their surrounding spaces.

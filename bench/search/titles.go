@@ -129,13 +129,15 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 	}
 	b.recordTitleGoals(results)
 	if results.Row(fts5Name).SkipReason == "" {
+		// Row 0 is dongne, and row 2 is FTS5.
 		b.Goal("largest difference from FTS5's scores, in millionths", "≤",
 			1e6*maxScoreDifference(got[0], got[2]), 1e6*scoreTolerance)
 	}
 	return nil
 }
 
-// withPeers returns the rows for dongne, Bleve and SQLite.
+// withPeers returns the rows for dongne, Bleve and SQLite, in that order. The arguments are the
+// names of the last two rows.
 func withPeers(bleve, sqlite string) []report.Row {
 	rows := report.Rows(dongneName, bleve, sqlite)
 	if sqliteVersion() == "" {

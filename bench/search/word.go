@@ -60,7 +60,8 @@ func (b *benchmark) runWordPart(ctx context.Context) error {
 		for _, word := range mostCommonWords(titles) {
 			paths = append(paths, "/search?limit=10&match="+mode+"&q="+url.QueryEscape(word))
 		}
-		for range 2 { // report the second run, because the service is still merging during the first
+		// Keep the second run's result, because the service is still merging during the first.
+		for range 2 {
 			figures, err := s.measureSearches(ctx, paths, 1, b.Duration())
 			if err != nil {
 				return err

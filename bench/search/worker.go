@@ -17,8 +17,8 @@ import (
 
 // An engine is an in-process search index to measure.
 type engine interface {
-	// addTitles indexes the titles, with consecutive numbers that start at the given one. The
-	// titles are on disk when it returns.
+	// addTitles indexes the titles, and gives them consecutive numbers that start at the argument
+	// first. The titles are on disk when it returns.
 	addTitles(first int, titles []string) error
 	optimize() error // brings the index into its fastest form
 	topHits(q searchQuery, hits []hit) ([]hit, error)
@@ -85,14 +85,15 @@ func (t task) measure() (m workerResult, err error) {
 		return m, err
 	}
 	after, err := residentMemory(false)
-	runtime.KeepAlive(titles) // the first reading included the titles, so the last one must too
+	runtime.KeepAlive(titles) // the first memory reading included the titles, so this one must too
 	m.Figures["peak MiB"] -= before / mebibyte
 	m.Figures["MiB afterwards"] = (after - before) / mebibyte
 	return m, err
 }
 
-// indexTitles indexes the titles and optimizes the index. It returns the time and CPU time until
-// the last title was on disk, the CPU time including the optimization, and the disk and memory use.
+// indexTitles indexes the titles and optimizes the index. The returned figures include the elapsed
+// time and the CPU time until the last title was on disk. They also include the CPU time with the
+// optimization, the disk use and the peak memory.
 func indexTitles(e engine, titles []string, dir string) (report.Figures, error) {
 	start := time.Now()
 	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() (err error) {
@@ -160,8 +161,8 @@ func runQueries(e engine, queries []searchQuery) (results []searchResult, err er
 	return results, nil
 }
 
-// timeQueries runs the queries of a list repeatedly, and adds their CPU time and latency to figures, in
-// microseconds.
+// timeQueries repeatedly runs the queries in t.Queries[list]. It adds their CPU time and latency to
+// figures, in microseconds.
 func (t task) timeQueries(e engine, list int, figures report.Figures) error {
 	stopProfile, err := startProfile(t.Profile, fmt.Sprintf("%s%d", cmp.Or(t.profileName, "answers"), list))
 	if err != nil {
