@@ -44,7 +44,7 @@ func TestParseWrk(t *testing.T) {
 	}
 	for _, text := range []string{
 		"",
-		strings.Replace(wrkText, "99%", "98%", 1),
+		strings.Replace(wrkText, "99%", "98%", 1), // no 99th percentile
 		strings.Replace(wrkText, "30000 requests", "0 requests", 1),
 		wrkText + "  Non-2xx or 3xx responses: 7\n",
 		wrkText + "  Socket errors: connect 0, read 1, write 0, timeout 0\n",

@@ -50,7 +50,7 @@ func TestCheckerAcceptsStreamSplitAtAnyByte(t *testing.T) {
 
 func TestCheckerRejectsIncorrectStreams(t *testing.T) {
 	damaged := framedMessages(0, 1, 2)
-	damaged[len(damaged)-50] ^= 1
+	damaged[len(damaged)-50] ^= 1 // flip a bit in the last message
 	for name, stream := range map[string][]byte{
 		"a duplicate": framedMessages(0, 1, 1, 2),
 		"a duplicate instead of the last message": framedMessages(0, 1, 1),
@@ -123,7 +123,8 @@ func TestStreamGroupCountsEveryStream(t *testing.T) {
 	if got := fmt.Sprint(checked); err != nil || got != fmt.Sprint(want) {
 		t.Errorf("Check(3) = %v, %v; want %v", got, err, want)
 	}
-	if progress := streams.Progress(); progress.Slowest != 3 || progress.Total != 360 || progress.Time.IsZero() {
+	progress := streams.Progress()
+	if progress.Slowest != 3 || progress.Total != 360 || progress.Time.IsZero() {
 		t.Errorf("Progress() = %+v, want Slowest 3, Total 360 and a time", progress)
 	}
 }
@@ -266,7 +267,12 @@ func TestRepeatStopsAtTheFirstError(t *testing.T) {
 
 func TestMetricsSumsOverLabels(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(w, "# HELP a_total 9\na_total{x=\"1 2\"} 3\na_total{x=\"2\"} 4\nb 1.5\na_total_more 100\n")
+		fmt.Fprint(w, `# HELP a_total 9
+a_total{x="1 2"} 3
+a_total{x="2"} 4
+b 1.5
+a_total_more 100
+`)
 	}))
 	defer srv.Close()
 	addr := srv.Listener.Addr().String()

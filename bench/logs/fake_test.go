@@ -43,7 +43,8 @@ func serveFakeIfChild() {
 	}
 	dir := os.Getenv("DATA_DIR")
 	// Write a file, so that the benchmark measures a disk use above 0.
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/some", []byte("thing"), 0o600)); err != nil {
+	err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/some", []byte("thing"), 0o600))
+	if err != nil {
 		panic(err)
 	}
 	f := &fakeService{bug: bug, idempotencyKeys: map[string]bool{}}
@@ -63,12 +64,12 @@ func serveFakeIfChild() {
 		}
 	})
 	var mu sync.Mutex
-	fmt.Println(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"),
-		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			mu.Lock() // one request at a time
-			defer mu.Unlock()
-			mux.ServeHTTP(w, r)
-		})))
+	oneAtATime := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		mux.ServeHTTP(w, r)
+	})
+	fmt.Println(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), oneAtATime))
 	os.Exit(1)
 }
 

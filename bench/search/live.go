@@ -171,7 +171,8 @@ func checkResults(ctx context.Context, ref *referenceIndex, sets []querySet, got
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if err := ref.check(q, ref.search(q), got[k][i], true); err != nil {
+			const checkScores = true
+			if err := ref.check(q, ref.search(q), got[k][i], checkScores); err != nil {
 				return fmt.Errorf("%s %q: %w", sets[k].name, q, err)
 			}
 		}

@@ -33,12 +33,12 @@ func (b *benchmark) runMeaningPart(ctx context.Context) (err error) {
 	evaluate := func(ctx context.Context, row int, dir string) (_ report.Figures, err error) {
 		var result quality
 		switch row {
-		case 0:
+		case 0: // dongne
 			result, err = b.evaluateService(ctx, dir, c)
 			worstQueries = result.worst
-		case 1:
+		case 1: // Bleve
 			result, err = evaluateBleve(dir, c)
-		default:
+		default: // SQLite
 			result, err = evaluateSQLite(dir, c)
 		}
 		return result.figures, err

@@ -40,7 +40,7 @@ type collection struct {
 // judgedQuery is a query with its relevance judgments.
 type judgedQuery struct {
 	text    string
-	heldOut bool
+	heldOut bool          // the query was not used to develop the matching
 	grades  map[int]grade // by title number
 }
 

@@ -153,7 +153,7 @@ func (ref *referenceIndex) score(
 		count, _ := ref.occurrences(ref.documents[number], weights)
 		frequency := min(frequencies[i], ref.documentCount)
 		idf := max(math.Log((ref.documentCount-frequency+0.5)/(frequency+0.5)), 1e-6)
-		score += idf * count * 2.2 / (count + 1.2)
+		score += idf * count * 2.2 / (count + 1.2) // 2.2 is k1 + 1
 	}
 	return score
 }

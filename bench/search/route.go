@@ -102,7 +102,7 @@ func (b *benchmark) runRoutePart(ctx context.Context) error {
 		return err
 	}
 	defer c.close()
-	queries := b.liveQuerySets(regions)[1].queries
+	queries := b.liveQuerySets(regions)[1].queries // the search box queries
 	rows := report.Rows("only the relevant shards", "one index with a filter", "all shards")
 	shardSelectors := []func(searchQuery) []*index.Index{
 		c.relevantShards,

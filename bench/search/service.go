@@ -197,7 +197,7 @@ func (b *benchmark) compareWithWrites(ctx context.Context, s service) {
 	rows := report.Rows("no writes", "5 writes per second")
 	paths := b.searchBoxPaths()
 	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
-		if i == 0 {
+		if i == 0 { // no writes
 			return s.measureSearches(ctx, paths, 1, b.Duration())
 		}
 		next := time.Now()
@@ -229,7 +229,7 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 			delays = append(delays, delay)
 			return err
 		}}
-		if i == 2 {
+		if i == 2 { // the row with slow queries
 			activities = append(activities, sendSlowQuery)
 		}
 		figures, err := s.measureSearches(ctx, paths, clientsByRow[i], b.Duration(), activities...)
@@ -251,7 +251,8 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 
 // searchBoxPaths returns the request paths for sample queries, as users would type them.
 func (b *benchmark) searchBoxPaths() (paths []string) {
-	for next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual)); len(paths) < b.queryCount; {
+	next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual))
+	for len(paths) < b.queryCount {
 		q := next()
 		path := "/search?q=" + url.QueryEscape(q.Text)
 		if q.Near != nil {

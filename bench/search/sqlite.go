@@ -19,8 +19,8 @@ import (
 type sqlite struct {
 	// db is the connection, and the other three pointers are prepared statements.
 	db, insert, rank, count unsafe.Pointer
-	match                   []byte
-	rows                    *C.struct_rows
+	match                   []byte         // a reused buffer for the query text
+	rows                    *C.struct_rows // the rows of the last query
 }
 
 const sqliteTable = `pragma journal_mode = wal;
@@ -51,11 +51,12 @@ func openSQLite(dir string) (_ engine, err error) {
 		return nil, err
 	}
 	const rankFormat = "select rowid, rank, title from titles where titles match ? order by rank limit %d"
-	for sql, statement := range map[string]*unsafe.Pointer{
+	statements := map[string]*unsafe.Pointer{
 		"insert into titles(rowid, title) values (?, ?)":              &s.insert,
 		fmt.Sprintf(rankFormat, topK):                                 &s.rank,
 		"select count(*), 0.0, null from titles where titles match ?": &s.count,
-	} {
+	}
+	for sql, statement := range statements {
 		*statement, err = s.prepare(sql)
 		if err != nil {
 			return nil, err

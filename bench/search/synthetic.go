@@ -37,14 +37,14 @@ func splitList(list, separator string) (elements []string) {
 func parseProducts(text string) (products []product) {
 	for line := range strings.Lines(text) {
 		switch line[0] {
-		case '#', '\n':
-		case '\t':
+		case '#', '\n': // a comment or a blank line
+		case '\t': // the last product's queries: "query:required | query | ..."
 			last := &products[len(products)-1]
 			for _, entry := range splitList(line, "|") {
 				query, required, _ := strings.Cut(entry, ":")
 				last.queries = append(last.queries, productQuery{query, required})
 			}
-		default:
+		default: // a product: "name = spelling | spelling > the product that it is an accessory for"
 			names, accessoryOf, _ := strings.Cut(line, ">")
 			name, alternatives, _ := strings.Cut(names, "=")
 			spellings := append([]string{strings.TrimSpace(name)}, splitList(alternatives, "|")...)

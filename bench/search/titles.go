@@ -85,7 +85,7 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 		return err
 	}
 	rows := withPeers(bleveName, fts5Name)
-	got := make([][][]searchResult, len(rows))
+	got := make([][][]searchResult, len(rows)) // by row, query set and query
 	measure := func(ctx context.Context, i int, dir string) (report.Figures, error) {
 		name, engineSets := rows[i].Name, sets
 		job := task{

@@ -64,7 +64,8 @@ func (t task) measure() (m workerResult, err error) {
 	if err != nil {
 		return m, err
 	}
-	before, err := residentMemory(true)
+	const resetPeak = true
+	before, err := residentMemory(resetPeak)
 	if err != nil {
 		return m, err
 	}
@@ -84,7 +85,7 @@ func (t task) measure() (m workerResult, err error) {
 	if err := t.measureQueries(e, &m); err != nil {
 		return m, err
 	}
-	after, err := residentMemory(false)
+	after, err := residentMemory(!resetPeak)
 	runtime.KeepAlive(titles) // the first memory reading included the titles, so this one must too
 	m.Figures["peak MiB"] -= before / mebibyte
 	m.Figures["MiB afterwards"] = (after - before) / mebibyte
