@@ -24,9 +24,11 @@ const requestTimeoutMs = 15_000;
 const maxSilenceMs = 45_000; // the server writes to the stream every 15 seconds
 const maxReconnectDelayMs = 30_000; // before jitter
 const maxSendAttempts = 5;
-// How long a visible tab waits for the tab that reads the stream to report that it is visible too.
+// One tab reads the stream for all tabs. A visible tab waits this long for the reading tab to report
+// that it is visible too, and otherwise takes over the stream.
 const readerReplyTimeoutMs = 2_000;
-// The localStorage key that holds the user who enabled Web Push, and their subscription ID.
+// The localStorage key for Web Push. Its value has the user who enabled Web Push, and the ID of
+// their subscription.
 const pushStorageKey = 'push';
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -67,12 +69,12 @@ export class Chat extends EventTarget {
   });
   /** @type {Map<string, Room>} */ #rooms = new Map();
   #channel; // the BroadcastChannel to the other tabs
-  // An AbortController that stops this tab from waiting for the lock or reading the stream.
+  // An AbortController. Aborting it makes this tab stop waiting for the lock or reading the stream.
   #reading;
   #endWait; // ends the wait before the next connection attempt
   #closeStream; // closes the stream; set only in the tab that reads it
   #hasVisibleReader = false; // whether another visible tab is reading the stream
-  #baseDelayMs = 1_000; // the reconnection delay before backoff, which the server can change
+  #baseDelayMs = 1_000; // the first reconnection delay; the server can change it
   #nextDelayMs; // the delay before the next attempt
 
   /**
@@ -143,7 +145,7 @@ export class Chat extends EventTarget {
     }
   }
 
-  /** @returns {string | undefined} the subscription ID, if this user enabled Web Push here */
+  /** @returns {string | undefined} the subscription ID, if this user enabled Web Push in this browser */
   get pushId() {
     const stored = JSON.parse(localStorage.getItem(pushStorageKey));
     return stored?.user === this.user ? stored.id : undefined;
@@ -169,8 +171,8 @@ export class Chat extends EventTarget {
 
   /**
    * Binds this browser's Web Push subscription to the current session, without a prompt. Call it
-   * when a page loads, because a subscription ends with its session. If another user turned Web Push
-   * on here, this cancels their subscription and closes their notifications.
+   * when a page loads, because a subscription ends with its session. If another user turned Web
+   * Push on in this browser, renewPush cancels their subscription and closes their notifications.
    */
   async renewPush() {
     if (!localStorage.getItem(pushStorageKey)) return;
@@ -292,12 +294,14 @@ export class Chat extends EventTarget {
   // Handles a message from this tab or from another one.
   #handleMessage(type, data) {
     if (type === 'wake') {
-      // A wake message from a timer carries the delay that the timer was set for. If that is not
-      // the current delay, the timer is outdated and is ignored.
+      // A wake message from wake() has no data. A wake message from a timer carries the delay that
+      // the timer was set for. If that is not the current delay, the timer belongs to an earlier
+      // connection attempt, and is ignored.
       if (!data || data === this.#nextDelayMs) this.#endWait?.();
       return;
     }
     if (type === 'hello') {
+      // Another tab is requesting the stream's state.
       if (!this.#closeStream) return; // only the reading tab replies
       const { position, connection, online } = this;
       const reader = document.hidden ? 'hidden' : 'shown';
@@ -321,8 +325,9 @@ export class Chat extends EventTarget {
     this.#emit('change');
   }
 
-  // Copies the stream's state from the reading tab, and dispatches the events that follow from it.
-  // The message's wait and reader fields are split off, so that they are not copied to this object.
+  // Copies the stream's state from a message of the reading tab, and dispatches the resulting
+  // events. Two fields of the message are not copied: `wait` is the delay in milliseconds before
+  // the next connection attempt, and `reader` says whether the reading tab is visible.
   #applyState({ wait, reader, ...state }) {
     const isFirstOpen = this.position === '' && Boolean(state.position);
     const previousConnection = this.connection;
@@ -340,14 +345,16 @@ export class Chat extends EventTarget {
     this.dispatchEvent(new CustomEvent(type, { detail }));
   }
 
-  // Reads the stream, and reconnects with exponential backoff until signal aborts or the user must
-  // log in.
+  // Reads the stream, and reconnects with exponential backoff. It returns when the given signal is
+  // aborted or the user must log in.
   async #followStream(signal) {
     for (let failures = 0; !signal.aborted; failures++) {
+      // Without Web Locks, a hidden tab does not connect until it is visible again.
       while (!navigator.locks && document.hidden && !signal.aborted) await this.#untilWoken();
       try {
         await this.#readStream(() => {
-          failures = -1; // the loop's increment makes it 0
+          // The stream has opened, so reset the count. The loop's increment makes it 0.
+          failures = -1;
         });
       } catch (error) {
         if (error.status === 401) return this.#broadcast('signedout');
@@ -369,8 +376,9 @@ export class Chat extends EventTarget {
     });
   }
 
-  // Reads the stream with fetch. An EventSource cannot send a token, does not report why it failed,
-  // and does not detect a stalled connection.
+  // Reads the stream until it ends, and calls onOpen when it has opened. This uses fetch instead of
+  // EventSource, because an EventSource cannot send a token, does not report why it failed, and
+  // does not detect a stalled connection.
   async #readStream(onOpen) {
     const controller = new AbortController();
     this.#closeStream = () => controller.abort();
@@ -428,8 +436,8 @@ export class Room {
   /** @type {Map<string, Message>} every message that this client has received, by ID */
   known = new Map();
   /**
-   * The ID from which the history is complete. It is '' if the entire history is loaded, and
-   * undefined until `older` has loaded the first page.
+   * The ID of the oldest message that `older` has loaded. The room has every message from this ID
+   * onward. It is '' if the entire history is loaded, and undefined until the first page is.
    * @type {string | undefined}
    */
   floor;
@@ -476,7 +484,7 @@ export class Room {
   }
 
   /**
-   * Marks a message as deleted, or drops it if it is a duplicate.
+   * Marks a message as deleted. If the message is a duplicate of another one, it is dropped instead.
    * @param {string} id
    * @param {string} [stays] the ID of the original, if the message is a duplicate
    */
@@ -569,7 +577,8 @@ export class Room {
 
 /**
  * Returns a parser for Server-Sent Events. Call it with each chunk of the stream's text, which may
- * be split anywhere. It calls on.event(type, data), on.position(id) and on.retry(ms)
+ * be split anywhere. The `on` argument holds the callbacks on.event(type, data), on.position(id)
+ * and on.retry(ms). The format is specified in the HTML standard
  * (https://html.spec.whatwg.org/multipage/server-sent-events.html#event-stream-interpretation).
  */
 export function eventParser(on) {

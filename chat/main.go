@@ -7,9 +7,14 @@
 // logs that all nodes share. All nodes then see a room's messages in the same order, and a node
 // that cannot reach the store rejects writes.
 //
-// Run chat -h for the settings. To read the code, start with run below. Package api has the routes,
-// node is one running process, room is the state machine, stream serves the event streams, and
-// notify sends push notifications and webhooks.
+// Run chat -h for the settings. To read the code, start with the function run below, and then see
+// these packages:
+//
+//   - api has the routes.
+//   - node is one running process.
+//   - room is the state machine.
+//   - stream serves the event streams.
+//   - notify sends push notifications and webhooks.
 package main
 
 import (
@@ -46,7 +51,8 @@ var openapi []byte
 //go:embed page.html page.css page
 var pageFiles embed.FS
 
-// page allows images from any HTTPS origin, because the pictures of items may be on a CDN.
+// page serves chat's web page. Its Content Security Policy allows images from any HTTPS origin,
+// because a room can be about an item whose picture is on a CDN.
 var page = serve.PageWith(web.Page(pageFiles), "form-action 'none'; img-src 'self' data: https:")
 
 //go:embed client.js
@@ -160,9 +166,10 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 	return c, env.Err()
 }
 
-// parsePeers returns the URLs of the other nodes. With a shared store, the list may include this
-// node, because the pods of a StatefulSet all get the same list. With gossip, a peer with this
-// node's name is an error, because two nodes with one name would generate the same IDs.
+// parsePeers returns the URLs of the other nodes, by name. With a shared store, the list is allowed
+// to include this node, because the pods of a Kubernetes StatefulSet all get the same list. With
+// STORE=file, a peer with this node's name is an error, because two nodes with one name would
+// generate the same IDs.
 func parsePeers(list, self, storeLocation string) (map[string]string, error) {
 	if !store.IsShared(storeLocation) {
 		return peer.Parse(list, self)
@@ -221,8 +228,8 @@ func (c *chat) service() serve.Service {
 	}
 }
 
-// reportShards adds the number of shards to the response of /ready. The gateway needs it to send
-// each shard's writes to one node.
+// reportShards adds a header with the number of shards to the response of /ready. The gateway needs
+// that number to send each shard's writes to one node.
 func (c *chat) reportShards(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Path == "/ready" {
 		w.Header().Set(chatlayout.ShardsHeader, strconv.Itoa(c.node.ShardCount()))
@@ -237,7 +244,8 @@ func (c *chat) writeMetrics(w io.Writer) {
 	}
 }
 
-// close closes the notifier first, because it reads from the node.
+// close closes the notifier and then the node. The order matters, because the notifier reads from
+// the node.
 func (c *chat) close() error {
 	if c.notifier == nil {
 		return c.node.Close()
