@@ -81,7 +81,8 @@ type reader struct {
 //
 //   - The first input line is a StreamConfig in JSON. runReader opens those streams and prints
 //     "ready".
-//   - Whenever the slowest stream advances, it prints "at <slowest> <total> <unix ns>".
+//   - Whenever the slowest stream advances, it prints "at <slowest> <total> <unix ns>". These are
+//     the number of messages on that stream, the number on all streams, and the current time.
 //   - After the command "check <n>", it waits until the streams have been idle for idleTimeout, and
 //     prints "checked" and a CheckResult in JSON.
 //

@@ -5,8 +5,9 @@
 //     acknowledged, and query times. The queries are a rare trace ID, two words and a level within
 //     one hour, phrases, histograms, the newest lines, counts by field, percentiles, and a word
 //     that does not occur.
-//   - peers: the same, compared with ripgrep and zgrep on hourly gzip files, and with SQLite's
-//     FTS5. If -peer-lines gives the peers fewer lines, dongne is measured again on those lines.
+//   - peers: the same measurements, compared with other tools, which are called peers. These are
+//     ripgrep and zgrep on hourly gzip files, and SQLite's FTS5. If -peer-lines gives the peers
+//     fewer lines, dongne is measured again on those lines.
 //   - cold: finding a trace ID with empty caches, in a bucket that takes 50 ms per request.
 //   - victoria: the CPU time of ingestion and queries, compared with VictoriaLogs.
 //   - logql: the CPU time of two LogQL dashboard queries, one with json and one with pattern,

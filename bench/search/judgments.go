@@ -13,12 +13,14 @@ import (
 // language. A judgment grades words and phrases instead of whole titles, so that the titles need
 // not be copied into this repository. A line is "key: value", with these keys:
 //
-//   - topic starts something that shoppers search for. The topic "a + b" combines two earlier
-//     topics, and gives each title the lower of its two grades.
-//   - queries lists queries for the topic. held-out lists queries that were not used to develop the
-//     matching, and that should stay unused.
-//   - names, synonyms and related list the words and phrases that give a title each grade. They are
-//     in lowercase, and must occur in the title exactly, apart from digits and punctuation.
+//   - "topic" starts the section for one thing that shoppers search for. The topic "a + b" combines
+//     two earlier topics, and gives each title the lower of its two grades.
+//   - "queries" lists queries for the topic.
+//   - "held-out" lists queries that were not used to develop the matching. Do not use them for
+//     that purpose.
+//   - "names", "synonyms" and "related" list the words and phrases that give a title the grade
+//     directMatch, synonym or related. The words are in lowercase, and must occur in the title
+//     exactly, apart from digits and punctuation.
 //
 //go:embed judgments/*.txt
 var judgmentFiles embed.FS
