@@ -11,14 +11,14 @@ import (
 )
 
 type ticketJSON struct {
-	Ticket string
-	Until  time.Time `json:"expires_at"`
+	Ticket    string
+	ExpiresAt time.Time `json:"expires_at"`
 }
 
 func (a userClient) ticket() string {
 	a.T.Helper()
 	got := servetest.Decode[ticketJSON](a.Post("/stream/tickets", nil).Want(201))
-	if remaining := time.Until(got.Until); remaining <= 0 || remaining > 30*time.Second {
+	if remaining := time.Until(got.ExpiresAt); remaining <= 0 || remaining > 30*time.Second {
 		a.T.Errorf("the ticket expires in %v, want within 30s", remaining)
 	}
 	return got.Ticket

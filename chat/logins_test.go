@@ -84,9 +84,9 @@ func TestLogins(t *testing.T) {
 
 		// If a user chooses a login that equals an ID that chat already knows, the name still
 		// refers to that ID.
-		before := directory.set(200, people.Person{ID: "u_2", Login: "desk"})
+		requestsBefore := directory.set(200, people.Person{ID: "u_2", Login: "desk"})
 		ana.post(direct, "sending does not call auth")
-		if directory.set(200, people.Person{ID: "u_2", Login: "desk"}) != before {
+		if directory.set(200, people.Person{ID: "u_2", Login: "desk"}) != requestsBefore {
 			t.Error("sending a message called auth")
 		}
 		ana.Post("/rooms", groupWith("desk")).Want(201).WantText(`["ana","desk"]`)

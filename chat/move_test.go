@@ -86,11 +86,11 @@ var (
 // A workload is a cluster of two nodes whose users make random requests.
 type workload struct {
 	*cluster
-	rng     *rand.Rand
-	lobby   string        // a group of all users, in which only "host" posts
-	markers int           // number of messages in the lobby
-	posts   []keyedPost   // every post that was accepted
-	cursors []streamStart // positions at which to resume the users' streams
+	rng          *rand.Rand
+	lobby        string        // a group of all users, in which only "host" posts
+	markers      int           // number of messages in the lobby
+	posts        []keyedPost   // every post that was accepted
+	streamStarts []streamStart // positions at which to resume the users' streams
 }
 
 type keyedPost struct{ user, room, text string } // the text is also the idempotency key
@@ -111,7 +111,7 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 		// Record a stream position for two of the users, alternating between the pairs.
 		pair := i % 2
 		for _, user := range moveUsers[2*pair : 2*pair+2] {
-			w.cursors = append(w.cursors, streamStart{user, w.position("n1")})
+			w.streamStarts = append(w.streamStarts, streamStart{user, w.position("n1")})
 		}
 		w.sendRequests(30)
 		w.sendRequestsWhilePartitioned(30)
@@ -139,8 +139,8 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 }
 
 // position returns the stream position of a node.
-func (w *workload) position(name string) string {
-	reply := w.as("host", name).Get("/rooms/" + w.lobby + "/messages?limit=200&since=-")
+func (w *workload) position(nodeName string) string {
+	reply := w.as("host", nodeName).Get("/rooms/" + w.lobby + "/messages?limit=200&since=-")
 	if reply.Status != 200 {
 		return "" // the node is still copying the log
 	}
@@ -178,8 +178,8 @@ func (w *workload) sendRequestsWhilePartitioned(requests int) {
 	w.setLink("n1", "n2", true)
 }
 
-func (w *workload) send(p keyedPost, name string) *servetest.Reply {
-	return w.as(p.user, name).send(p.room, p.text, "Idempotency-Key", url.QueryEscape(p.text))
+func (w *workload) send(p keyedPost, nodeName string) *servetest.Reply {
+	return w.as(p.user, nodeName).send(p.room, p.text, "Idempotency-Key", url.QueryEscape(p.text))
 }
 
 func pick[T any](rng *rand.Rand, items []T) T { return items[rng.IntN(len(items))] }
@@ -195,8 +195,8 @@ func (w *workload) sendRequests(requests int) {
 }
 
 // randomRequest makes one random request.
-func (w *workload) randomRequest(user, name string) *servetest.Reply {
-	client := w.as(user, name)
+func (w *workload) randomRequest(user, nodeName string) *servetest.Reply {
+	client := w.as(user, nodeName)
 	others := slices.DeleteFunc(slices.Clone(moveUsers), func(u string) bool { return u == user })
 	other := pick(w.rng, others)
 	rooms := slices.DeleteFunc(list[roomJSON](client, "/rooms?limit=200").Items, func(r roomJSON) bool {
@@ -232,7 +232,7 @@ func (w *workload) randomRequest(user, name string) *servetest.Reply {
 		return client.Put(path+"/read", map[string]string{"message": r.Last.ID})
 	}
 	p := keyedPost{user, r.ID, fmt.Sprint("text ", len(w.posts))}
-	reply := w.send(p, name)
+	reply := w.send(p, nodeName)
 	if reply.Status == 201 {
 		w.posts = append(w.posts, p)
 	}
@@ -241,10 +241,10 @@ func (w *workload) randomRequest(user, name string) *servetest.Reply {
 
 // collectResponses returns a node's responses to all queries and retries, by request. It follows every
 // pagination cursor, so equal results also mean that the cursors are the same.
-func (w *workload) collectResponses(name string) map[string]string {
+func (w *workload) collectResponses(nodeName string) map[string]string {
 	responses := map[string]string{}
 	for _, user := range moveUsers {
-		client := w.as(user, name)
+		client := w.as(user, nodeName)
 		getPages := func(path, cursorName string) {
 			for query := ""; ; {
 				reply := client.Get(path + query).Want(200)
@@ -266,7 +266,7 @@ func (w *workload) collectResponses(name string) map[string]string {
 		}
 	}
 	for _, p := range w.posts {
-		reply := w.send(p, name)
+		reply := w.send(p, nodeName)
 		if reply.Status != 201 { // the user has left the room
 			responses[p.text] = reply.Code()
 			continue
@@ -279,8 +279,8 @@ func (w *workload) collectResponses(name string) map[string]string {
 // resumeStreams resumes a stream at each cursor, and returns the missed events. They are sorted,
 // because each node has its own order. To find the end of the missed events, it posts a marker
 // message in the lobby. It also checks that this marker sorts after the earlier markers.
-func (w *workload) resumeStreams(name string) map[streamStart][]string {
-	host := w.as("host", name)
+func (w *workload) resumeStreams(nodeName string) map[streamStart][]string {
+	host := w.as("host", nodeName)
 	w.awaitAgreement()
 	w.markers++
 	marker := host.post(w.lobby, fmt.Sprint("marker ", w.markers))
@@ -288,11 +288,11 @@ func (w *workload) resumeStreams(name string) map[streamStart][]string {
 		w.t.Errorf("%+v does not sort last in %+v", marker, history)
 	}
 	events := map[streamStart][]string{}
-	for _, from := range w.cursors {
-		s := w.as(from.user, name).stream(from.position)
+	for _, from := range w.streamStarts {
+		s := w.as(from.user, nodeName).stream(from.position)
 		for e := s.nextEvent(); !strings.Contains(e.Data, marker.ID); e = s.nextEvent() {
 			if e.Name == "reset" {
-				w.t.Fatalf("%s resets the stream of %+v: %s", name, from, e.Data)
+				w.t.Fatalf("%s resets the stream of %+v: %s", nodeName, from, e.Data)
 			}
 			if e.Data == "" || e.Name == "presence" || strings.Contains(e.Data, `"marker `) {
 				continue

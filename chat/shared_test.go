@@ -37,9 +37,9 @@ var skewedClocks = map[string]time.Duration{"n2": -40 * time.Second, "n3": 30 * 
 
 // connect returns a new handle for log, whose requests are subject to the link's faults.
 func (link *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
-	fail := func(broken bool, percent int) error {
+	fail := func(broken bool, lossPercent int) error {
 		lose, _ := link.loss.Load().(func(int) bool)
-		if broken || (lose != nil && lose(percent)) {
+		if broken || (lose != nil && lose(lossPercent)) {
 			return errCut
 		}
 		return nil

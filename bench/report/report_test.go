@@ -42,14 +42,14 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 // compareWithBudget runs Compare for up to n rounds, with a budget in seconds. roundSeconds lists
 // how long each system takes in each round. It returns the number of completed rounds for each
 // system, the results and the printed output.
-func compareWithBudget(t *testing.T, seconds time.Duration, n int,
+func compareWithBudget(t *testing.T, budgetSeconds time.Duration, maxRounds int,
 	roundSeconds map[string][]int) (counts map[string]int, results Results, printed string) {
 	rows := Rows(slices.Sorted(maps.Keys(roundSeconds))...)
-	ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), budgetSeconds*time.Second)
 	defer cancel()
 	var out strings.Builder
 	r, calls := &Report{Out: &out}, map[string]int{}
-	results = r.Compare(ctx, n, rows, func(ctx context.Context, i int, _ string) (Figures, error) {
+	results = r.Compare(ctx, maxRounds, rows, func(ctx context.Context, i int, _ string) (Figures, error) {
 		name := rows[i].Name
 		calls[name]++
 		select {
