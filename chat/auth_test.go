@@ -18,6 +18,7 @@ func TestScenariosWithTokens(t *testing.T) {
 	c := withAuth(t).start("a")
 	minji := c.as("minji", "a")
 	id := minji.createRoom("group", "ana")
+	// The impostor sends the header X-User: minji, but no token.
 	impostor := userClient{minji.Bearer("").As("minji")}
 	impostor.Get("/rooms").WantProblem(401, "unauthenticated")
 	impostor.send(id, "x").WantProblem(401, "unauthenticated")
@@ -25,7 +26,8 @@ func TestScenariosWithTokens(t *testing.T) {
 	c.as("eve", "a").send(id, "x", "X-User", "minji").WantProblem(403, "not-a-member")
 }
 
-// A limited API key can do what its scope grants, but cannot read or write as its owner.
+// An API key that is limited to a scope can do what that scope grants. It cannot use the ordinary
+// rights of its owner, such as reading the owner's rooms or sending messages.
 func TestLimitedKey(t *testing.T) {
 	c := withAuth(t).start("a")
 	minji := c.as("minji", "a")

@@ -41,6 +41,7 @@ func testBlock(t *testing.T, c *cluster) {
 	chaeStream.next("edited")
 	bo.post(id, "for all")
 	chae.post(id, "end")
+	// Check both bo's live stream and a stream that resumes from just after the block.
 	for _, s := range []*eventStream{boStream, bo.stream(position)} {
 		if all := s.readUntil(`"end"`); strings.Contains(all, "ana") {
 			t.Errorf("bo's stream mentions ana, whom bo has blocked:\n%s", all)
@@ -61,7 +62,7 @@ func testBlock(t *testing.T, c *cluster) {
 func TestBlockCheckIsCurrent(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")
-		c.setLink("n1", "n2", false) // n2 gets no hints
+		c.setLink("n1", "n2", false) // n1 cannot send n2 hints that a shared log has new entries
 		ana, market := c.as("ana", "n1"), c.as("market", "n2")
 		ana.Put("/blocks/bo", nil).Want(204)
 		market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":true}`)

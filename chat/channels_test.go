@@ -51,6 +51,8 @@ func (a userClient) channels(filter string) string {
 	}
 }
 
+// wantChannels checks the channels that match a filter. Each channel in want has the form
+// name:members, followed by "*" if the user has joined it.
 func (a userClient) wantChannels(filter, want string) {
 	a.T.Helper()
 	if got := a.channels(filter); got != want {
@@ -75,12 +77,13 @@ func testChannels(t *testing.T, c *cluster) {
 		t.Errorf("a non-member sees a member or a message: %s", body)
 	}
 
+	// The filter is a plain substring, which ignores case and Unicode normalization.
 	bo.wantChannels("NER", "general:1")
 	bo.wantChannels("cafe\u0301", "CAFÉ:1")
 	bo.wantChannels("소식", "동네소식:1")
 	bo.wantChannels(".*", "")
 
-	// Changes between two pages neither repeat nor skip a channel.
+	// If channels change between the requests for two pages, no channel is repeated or skipped.
 	first := list[channelJSON](bo, "/channels?limit=1")
 	bo.join(first.Items[0].ID, "bo").Want(204)
 	ana.Patch("/rooms/"+cafe, `{"name":"tea"}`).Want(200)
@@ -93,6 +96,7 @@ func testChannels(t *testing.T, c *cluster) {
 
 	const want = "general:2* tea:1 동네소식:1 a:1"
 	bo.wantChannels("", want)
+	// Restart once normally, and once without the history files, which the node then rebuilds.
 	for _, whileStopped := range []func(string) error{nil, removeHistory} {
 		c.restart("n1", whileStopped)
 		c.as("bo", "n1").wantChannels("", want)
@@ -128,6 +132,7 @@ func testChannelsThatAreNotListed(t *testing.T, c *cluster) {
 	chae.Put("/blocks/bo", nil).Want(204)
 	bo.wantChannels("", "")
 
+	// A channel without members is not listed.
 	chae.removeMember(id, "chae")
 	c.as("dae", "n1").wantChannels("", "")
 }
@@ -148,7 +153,7 @@ func testChannelsOnTwoNodes(t *testing.T, c *cluster) {
 			return c.as("bo", node).channels("") == want
 		})
 	}
-	c.restart("n2", nil) // its snapshot has the rooms in the order in which they arrived
+	c.restart("n2", nil) // n2's snapshot has the rooms in the order in which they arrived
 	c.as("bo", "n2").wantChannels("", want)
 }
 

@@ -75,6 +75,7 @@ func (a userClient) send(id, text string, headers ...string) *servetest.Reply {
 	return a.Post("/rooms/"+id+"/messages", map[string]string{"text": text}, headers...)
 }
 
+// post posts a message and returns it. It fails the test unless the status is 201.
 func (a userClient) post(id, text string, headers ...string) messageJSON {
 	a.T.Helper()
 	return servetest.Decode[messageJSON](a.send(id, text, headers...).Want(201))
@@ -95,7 +96,7 @@ func (a userClient) markRead(m messageJSON) {
 	a.Put("/rooms/"+m.Room+"/read", map[string]string{"message": m.ID}).Want(202)
 }
 
-// history returns all messages of a room, including the deleted ones.
+// history returns all messages of a room, oldest first, including the deleted ones.
 func (a userClient) history(id string) (all []messageJSON) {
 	a.T.Helper()
 	for before := ""; ; {
@@ -119,6 +120,8 @@ func (a userClient) texts(id string) (texts []string) {
 	return texts
 }
 
+// wantTexts checks the texts of a room's messages that are not deleted. In want, the texts are
+// joined by spaces.
 func (a userClient) wantTexts(id, want string) {
 	a.T.Helper()
 	if got := strings.Join(a.texts(id), " "); got != want {
@@ -148,8 +151,8 @@ func (a userClient) streamWithoutHeaders(query string) *eventStream {
 	return &eventStream{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
 }
 
-// stream opens a stream that resumes after the given position. If that is empty, the stream starts
-// at the current position.
+// stream opens a stream that resumes after the given position, which can also be fromNow or
+// fromStart.
 func (a userClient) stream(position string) *eventStream {
 	a.T.Helper()
 	return &eventStream{a.Stream("/stream", "Last-Event-ID", position), a.T, position}
@@ -160,8 +163,9 @@ func (a userClient) stream(position string) *eventStream {
 func (s *eventStream) nextEvent() sse.Event {
 	s.t.Helper()
 	e := s.Next()
-	// One node can deliver an event before another has applied it. Virtual time advances only when
-	// all goroutines are blocked, so after this sleep every node has done what it can.
+	// One node can deliver an event before another node has applied it. Virtual time advances only
+	// when all goroutines are blocked, so after this sleep every node has finished its pending
+	// work.
 	time.Sleep(time.Nanosecond)
 	s.lastID = cmp.Or(e.ID, s.lastID)
 	if e.Data != "" {
@@ -181,7 +185,8 @@ func (s *eventStream) next(names ...string) sse.Event {
 	}
 }
 
-// wantReset skips to the next reset event, and checks that it has the code and a reason.
+// wantReset skips to the next reset event, and checks that it has the given code and a nonempty
+// reason.
 func (s *eventStream) wantReset(code string) {
 	s.t.Helper()
 	var reset struct{ Code, Reason string }
@@ -207,7 +212,8 @@ func (s *eventStream) awaitMessage(text string) messageJSON {
 	}
 }
 
-// readUntil reads up to an event whose data contains text, and returns all events, one per line.
+// readUntil reads up to and including the first event whose data contains text. It returns all
+// events that it has read, one per line, each as its name and its data.
 func (s *eventStream) readUntil(text string) (events string) {
 	s.t.Helper()
 	for {

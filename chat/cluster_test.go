@@ -27,15 +27,15 @@ import (
 
 const secret = "a secret of the test's own"
 
-// A cluster runs several nodes in this process, on an in-memory network whose links can be cut. Set
-// the second group of fields before opening a node.
+// A cluster runs several nodes in this process, on an in-memory network whose links can be cut.
 type cluster struct {
 	t           *testing.T
 	network     testnet.Network
 	nodes       map[string]*testNode
-	cutLinks    sync.Map // [2]string{from, to} → bool
+	cutLinks    sync.Map // maps [2]string{from, to} to true if that link is cut
 	virtualTime bool     // the test runs in a synctest bubble
 
+	// A test sets the following fields before it opens a node.
 	env          map[string]string        // environment variables of all nodes
 	adjustConfig func(*config)            // modifies a node's configuration before it is opened
 	clockOffsets map[string]time.Duration // by node name
@@ -85,18 +85,21 @@ func withAuth(t *testing.T) *cluster {
 // A scenario starts the nodes of a cluster, and uses them.
 type scenario func(*testing.T, *cluster)
 
-// simulate runs a scenario in virtual time, in which every request takes a millisecond. IDs are
-// therefore in the order of the requests, and the nodes finish replicating before the next request.
+// simulate runs a scenario in virtual time, in which every request takes a millisecond. IDs contain
+// the time, so they are in the order of the requests. The nodes also finish replicating before the
+// next request.
 func simulate(t *testing.T, test scenario) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))) // IDs start in 2020
+		// Virtual time starts in 2000, but the timestamps in IDs count from 2020, so skip ahead.
+		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)))
 		c := newCluster(t)
 		c.virtualTime = true
 		test(t, c)
 	})
 }
 
-// onEachLog simulates a scenario twice: with a log for each node, and with shared logs.
+// onEachLog simulates a scenario twice. In the first run, each node has its own log and uses
+// gossip. In the second, the nodes use four shared logs.
 func onEachLog(t *testing.T, test scenario) {
 	t.Run("own logs", func(t *testing.T) { simulate(t, test) })
 	t.Run("shared logs", func(t *testing.T) {
@@ -105,7 +108,7 @@ func onEachLog(t *testing.T, test scenario) {
 }
 
 // useSharedLogs makes the nodes use shared logs. It also skews their clocks, which must not affect
-// any order.
+// the order of messages or events.
 func (c *cluster) useSharedLogs(shards int) *cluster {
 	for range shards {
 		c.sharedLogs = append(c.sharedLogs, enginetest.NewMemory())
@@ -174,10 +177,13 @@ func (c *cluster) open(name string) {
 	testcheck.NoError(t, err)
 	handler, err := serve.New(ctx, c.getenv(name), io.Discard, running.service())
 	testcheck.NoError(t, err)
+	// Record the responses, so that they can be checked against the OpenAPI spec.
 	recorded := servetest.Record(t, "chat", handler)
 	n.handler.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c.virtualTime && r.Header.Get("Accept") == "text/event-stream" {
-			handler.ServeHTTP(w, r) // recording a stream needs a real socket, which stops virtual time
+			// Do not record a stream. That needs a real socket, and virtual time cannot advance
+			// while a goroutine waits on one.
+			handler.ServeHTTP(w, r)
 			return
 		}
 		recorded.ServeHTTP(w, r)
@@ -198,10 +204,12 @@ func (c *cluster) restart(name string, whileStopped func(dir string) error) {
 	if whileStopped != nil {
 		testcheck.NoError(c.t, whileStopped(n.dir))
 	}
-	time.Sleep(time.Millisecond) // the start time is the incarnation number, so it must change
+	// A node uses its start time as its incarnation number, which must change with a restart.
+	time.Sleep(time.Millisecond)
 	c.open(name)
 }
 
+// removeHistory deletes a node's history files, so that the node has to rebuild them from its log.
 func removeHistory(dir string) error { return os.RemoveAll(filepath.Join(dir, "history")) }
 
 // peerTransport is a node's transport to the other nodes. It fails on links that are cut.

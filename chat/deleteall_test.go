@@ -20,6 +20,8 @@ func TestDeleteAll(t *testing.T) { onEachLog(t, testDeleteAll) }
 
 func testDeleteAll(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
+	// In these tests, a digit at the end of a name is the number of the node: junho2 and stream2
+	// use n2.
 	minji, junho2 := c.as("minji", "n1"), c.as("junho", "n2")
 	stream2 := junho2.stream("")
 	direct, group := minji.createRoom("direct", "junho"), minji.createRoom("group", "junho")
@@ -52,15 +54,18 @@ func testDeleteAll(t *testing.T, c *cluster) {
 		}
 	}
 	verify()
+	// The since parameter no longer accepts a position from before the deletion.
 	junho2.Get("/rooms/"+direct+"/messages?since="+url.QueryEscape(position)).WantProblem(410, "position-gone")
+	// Restart once normally, and once without the history files, which the node then rebuilds.
 	for _, whileStopped := range []func(string) error{nil, removeHistory} {
 		c.restart("n2", whileStopped)
 		verify()
 	}
 }
 
-// An older message that arrives after a partition heals is deleted on arrival, and never appears in
-// that node's streams.
+// A user deletes all of their messages during a partition, while one of these messages is on the
+// other side. When that message reaches the deleting node, it is deleted on arrival, and never
+// appears in that node's streams.
 func TestDeleteAllCoversLateMessages(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -118,8 +123,8 @@ func TestDeleteAllOfAnotherUserNeedsAdmin(t *testing.T) {
 	minji.wantTexts(id, "")
 }
 
-// After deleted messages are erased from a node's log, the node still replicates with its peer. If
-// the peer loses its data, it can copy the whole log from that node.
+// After deleted messages are erased from n1's log, n1 still replicates with n2. If n2 loses its
+// data, it can copy the entire log from n1.
 func TestErasedNodeKeepsReplicating(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")

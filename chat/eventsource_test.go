@@ -46,6 +46,7 @@ func testTickets(t *testing.T, c *cluster) {
 	}
 	s.Close()
 	position := s.lastID
+	// The bad tickets are a used one, an empty one and an invalid one.
 	for _, bad := range []string{ticket, "?ticket=", "?ticket=x"} {
 		rejected := ana.streamWithoutHeaders(bad + "&last_event_id=" + position)
 		if e := rejected.next("ticket"); e.ID != position || e.Data != "{}" {
@@ -55,14 +56,16 @@ func testTickets(t *testing.T, c *cluster) {
 	}
 	ana.post(id, "more")
 	minji.streamWithoutHeaders("?ticket=" + minji.ticket() + "&last_event_id=" + position).awaitMessage("more")
+	// This position contains line breaks, which would inject a data line if the server echoed it.
 	hostile := minji.streamWithoutHeaders("?ticket=x&last_event_id=1%0D%0Adata:%20evil%0A%0A")
 	if e := hostile.next("ticket"); e.ID != "" {
 		t.Errorf("the ticket event echoes the invalid position as %q, want no ID", e.ID)
 	}
 }
 
-// A resumed stream first sends its position as an event ID, even if that position is empty.
-// Otherwise a later event without an ID could make the client forget it.
+// A resumed stream first sends its position as an event ID, even if that position is from before
+// any entry was written. Otherwise a later event without an ID could make the client forget the
+// position.
 func TestResumedStreamStartsWithPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("a")

@@ -23,6 +23,7 @@ func TestFullDisk(t *testing.T) {
 		t.Skipf("mounting a small tmpfs: %v (run the test as root)", err)
 	}
 	t.Cleanup(func() { testcheck.NoError(t, syscall.Unmount(dir, 0)) })
+	// The filler file reserves some space, which the test frees later.
 	filler := filepath.Join(dir, "filler")
 	testcheck.NoError(t, os.WriteFile(filler, make([]byte, 1<<20), 0o600))
 	c := newCluster(t)
@@ -33,6 +34,7 @@ func TestFullDisk(t *testing.T) {
 	sendLast := func() *servetest.Reply {
 		return ana.send(id, want[len(want)-1], "Idempotency-Key", fmt.Sprint(len(want)))
 	}
+	// Send new messages until the disk is full.
 	var reply *servetest.Reply
 	for reply == nil || reply.Status == 201 {
 		want = append(want, fmt.Sprint(len(want), strings.Repeat("x", 8000)))
@@ -45,6 +47,7 @@ func TestFullDisk(t *testing.T) {
 	// Reads must still work.
 	ana.history(id)
 	testcheck.NoError(t, os.Remove(filler))
+	// The rejected message was not stored, so its retry must not be marked as a replay.
 	sendLast().Want(201).WantHeader("Idempotency-Replayed", "")
 	if got := ana.texts(id); !slices.Equal(got, want) {
 		t.Errorf("the history is not what was sent: %d messages, want %d", len(got), len(want))

@@ -73,7 +73,8 @@ func testMessages(t *testing.T, c *cluster) {
 	id := ana.createRoom("group", "bo")
 	path := "/rooms/" + id + "/messages"
 
-	// A text cannot inject a field into the stream, and every text is returned unchanged.
+	// A message's text cannot inject a field into the stream, and every text is returned unchanged.
+	// The last text has 8,190 bytes, which is just below the limit.
 	texts := []string{
 		"a\nb", "a\rb", "a\u2028b", "a\x00b", "x\ndata: {\"evil\":1}\n\nevent: bye\n\n", "동네 🏘",
 		"<script>alert(1)</script>", strings.Repeat("가", 2730),
@@ -154,6 +155,7 @@ func testBadInput(t *testing.T, c *cluster) {
 		code         string
 	}{
 		{c.as("", "n1"), "GET", "/rooms", nil, 401, "unauthenticated"},
+		// The ID 0000000000001 is well formed, but no room or message has it.
 		{c.as("a b", "n1"), "GET", "/rooms", nil, 400, "user-invalid"},
 		{ana, "POST", "/rooms", `{"kind":"party"}`, 400, "request-invalid"},
 		{ana, "POST", "/rooms", `{"kind":"group","members":["x y"]}`, 400, "request-invalid"},
@@ -238,7 +240,8 @@ func testStreamResumes(t *testing.T, c *cluster) {
 		t.Errorf("resuming at chae's position returned %+v, want a message in bo's room", m)
 	}
 
-	// A position from a history that this node never had causes a reset.
+	// A position from a history that this node never had causes a reset. This position refers to a
+	// node n7, which does not exist.
 	reset := bo.stream("n7.1:1")
 	reset.wantReset("history-unknown")
 	ana.post(id, "after the reset")
@@ -292,6 +295,7 @@ func TestMessageAndStreamLimits(t *testing.T) {
 		c.env["SENDS_PER_SECOND"] = "10"
 		ana := c.start("n1").as("ana", "n1")
 		id := ana.createRoom("group", "bo")
+		// The burst limit is twice SENDS_PER_SECOND.
 		for range 20 {
 			ana.post(id, "burst")
 		}
@@ -385,9 +389,10 @@ func testStalledReader(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana := c.as("ana", "n1")
 	id := ana.createRoom("group", "bo", "chae")
+	// chae opens a stream and never reads from it.
 	c.as("chae", "n1").Open("GET", "/stream", nil, "Accept", "text/event-stream")
 	reader := c.as("bo", "n1").stream("")
-	for range 200 { // 1.6 MB, which is more than the network and the stream's queue hold
+	for range 200 { // 1.6 MB, more than the network and the stream's queue can hold
 		ana.post(id, strings.Repeat("x", room.MaxTextBytes))
 		reader.next("message")
 	}
@@ -419,8 +424,8 @@ func testShutdown(t *testing.T, c *cluster) {
 	}
 }
 
-// When messages race with their author's removal, the history contains exactly those that got a
-// 201.
+// When messages race with their author's removal from the room, the history contains exactly the
+// messages that got status 201.
 func TestRemovedWhileSending(t *testing.T) { onEachLog(t, testRemovedWhileSending) }
 
 func testRemovedWhileSending(t *testing.T, c *cluster) {
@@ -453,12 +458,14 @@ func testRemovedWhileSending(t *testing.T, c *cluster) {
 	}
 }
 
-// A stream whose position names origins that no node has is reset instead of waiting forever.
+// If a stream's position names origins (logs) that no node has, the stream is reset. It must not
+// wait forever for their entries.
 func TestForgedPositionIsReset(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		var origins []string
 		for i := range 100 {
+			// The form is node.incarnation:sequence, here with the incarnations aa, ab and so on.
 			origins = append(origins, fmt.Sprintf("n2.%c%c:1", 'a'+i/26, 'a'+i%26))
 		}
 		c.as("ana", "n1").stream(strings.Join(origins, ",")).next("reset")

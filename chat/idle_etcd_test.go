@@ -18,8 +18,8 @@ func TestIdleRate(t *testing.T) {
 	})
 }
 
-// Even without hints from its peers, a node receives a message within 200 ms, also after a quiet
-// period.
+// Nodes normally send each other hints that a shared log has new entries. Even without these hints,
+// a node receives a message within 200 ms, including after a quiet period.
 func TestDeliveryWithoutHints(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	simulate(t, func(t *testing.T, c *cluster) {
@@ -34,7 +34,9 @@ func TestDeliveryWithoutHints(t *testing.T) {
 		bo.wantTexts(id, "read")
 
 		stream := bo.stream("")
-		for i := range 5 { // at different times between two polls of a quiet log
+		// Each pause has a different length, so that the messages are sent at different times
+		// between two polls of the log.
+		for i := range 5 {
 			time.Sleep(10*time.Second + time.Duration(i)*330*time.Millisecond)
 			sent := time.Now()
 			ana.post(id, "streamed")

@@ -13,8 +13,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// A storedImport is the content of a shared store with two shards, to which data was moved from
-// files. Its room has the messages "first" and "second" from before the move, and then "third".
+// A storedImport is the content of a shared store with two shards. The store's first data was
+// imported from a node that used files. Its room has the messages "first" and "second" from before
+// that import, and then "third".
 type storedImport struct {
 	Room     string
 	Position string // a stream position after the first message
@@ -29,7 +30,7 @@ func readStoredImport(t *testing.T) (stored storedImport) {
 	return stored
 }
 
-// write writes the content to a new store, and returns the value of STORE.
+// write writes the content to a new store, and returns the value of STORE that selects that store.
 func (stored storedImport) write(t *testing.T) string {
 	location := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	s, err := store.Open(location, t.TempDir(), "chat")
@@ -63,7 +64,8 @@ func TestStoredImport(t *testing.T) {
 	}
 }
 
-// TestIncompleteImport checks that a node does not start without the imported messages.
+// TestIncompleteImport checks that a node refuses to start if the log with the imported messages is
+// missing.
 func TestIncompleteImport(t *testing.T) {
 	stored := readStoredImport(t)
 	delete(stored.Logs, "imported")

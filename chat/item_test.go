@@ -8,8 +8,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// A buyer and a seller get one room per item, even if both create it during a partition. A service
-// can post system messages to it, and both messages and the room can carry data.
+// A buyer and a seller get one room per item, even if both create the room during a partition. A
+// service can post system messages to that room. Both the messages and the room can carry custom
+// data.
 func TestItemRoom(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -60,7 +61,7 @@ func TestItemRoom(t *testing.T) {
 	})
 }
 
-// A message with a type needs a token with the scope chat:system.
+// A message with a type is a system message, which needs a token with the scope chat:system.
 func TestSystemMessageNeedsScope(t *testing.T) {
 	c := withAuth(t).start("n1")
 	minji, pay := c.as("minji", "n1"), c.as("pay", "n1")
@@ -99,8 +100,8 @@ func TestImageAndAttachmentURLsAreValidated(t *testing.T) {
 	})
 }
 
-// An essential system message is delivered despite a block. It also accepts the chat request, so
-// that the room stays listed.
+// A system message that is sent with ?essential=true is delivered despite a block. It also accepts
+// the chat request on the user's behalf, so that the room stays listed.
 func TestEssentialMessage(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -119,7 +120,8 @@ func TestEssentialMessage(t *testing.T) {
 		shop.Post(path+"?essential=false", `{"type":"price","text":"spam"}`).WantProblem(403, "blocked")
 		shop.Post(path+"?essential=1", `{"type":"paid","text":"paid"}`).WantProblem(400, "query-invalid")
 		buyer.Post(path+"?essential=true", `{"text":"spam"}`).WantProblem(400, "query-invalid")
-		// The parameter is not part of the request's identity, so a retry may add or omit it.
+		// The essential parameter is ignored when a retry is compared with the original request, so
+		// a retry may add or omit it.
 		for _, query := range []string{"?essential=true", "", "?essential=true"} {
 			shop.Post(path+query, `{"type":"paid","text":"paid"}`, "Idempotency-Key", "k").Want(201)
 		}

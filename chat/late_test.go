@@ -23,7 +23,9 @@ func TestLateMessageIsUnread(t *testing.T) {
 		last := sora2.post(id, "hi all")
 		stream2.awaitMessage("hi all")
 		junho2.markRead(last)
-		c.setLink("n1", "n2", true) // the queued read position might not have been written yet
+		// Read positions are written in batches, so junho's might still be queued when the link
+		// heals.
+		c.setLink("n1", "n2", true)
 		stream2.awaitMessage("I take it")
 		stream1.next("read")
 		awaitUnread := func(want int) {
@@ -89,6 +91,7 @@ func TestMessagesSincePosition(t *testing.T) {
 						break
 					}
 				}
+				// The empty text between the two commas is the deleted message.
 				if got := strings.Join(slices.Compact(texts), ","); got != "late,,new" {
 					t.Errorf("%s with limit=%s returned the texts %q, want late, a deleted message and new", name, limit, got)
 				}
@@ -97,6 +100,8 @@ func TestMessagesSincePosition(t *testing.T) {
 				}
 			}
 		}
+		// The position n7.1:1 refers to a node that does not exist, and "-" is the start of the
+		// history.
 		c.as("junho", "n2").Get(path+"?since=n7.1:1").WantProblem(410, "position-gone")
 		c.as("junho", "n2").Get(path+"?since=%20").WantProblem(400, "position-invalid")
 		c.as("eve", "n2").Get(path+"?since=-").WantProblem(403, "not-a-member")

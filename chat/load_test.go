@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// The entries of one gossip message must fit into one slot, even if long node names, such as an
-// orchestrator generates, make each entry's header larger than its text.
+// The entries of one gossip message must fit into one slot of the receiver's log. That must hold
+// even if long node names make each entry's header larger than its text. An orchestrator can
+// generate such names.
 func TestGossipWithLongNodeNames(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		one, two := strings.Repeat("a", 62)+"-1", strings.Repeat("a", 62)+"-2"

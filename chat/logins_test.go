@@ -64,6 +64,7 @@ func groupWith(members ...string) map[string]any {
 	return map[string]any{"kind": "group", "members": members}
 }
 
+// A request can refer to a user by ID (u_1), by login (sujin), or by login with an @ (@sujin).
 func TestLogins(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		ana, directory := withPeople(t, c)
@@ -82,8 +83,8 @@ func TestLogins(t *testing.T) {
 		ana.Delete("/blocks/sujin").Want(204)
 		ana.Get("/blocks").WantText(`[]`)
 
-		// If a user chooses a login that equals an ID that chat already knows, the name still
-		// refers to that ID.
+		// If a new user chooses a login that equals an ID that chat already knows, that name still
+		// refers to the known ID. Here, "desk" must not become u_2.
 		requestsBefore := directory.set(200, people.Person{ID: "u_2", Login: "desk"})
 		ana.post(direct, "sending does not call auth")
 		if directory.set(200, people.Person{ID: "u_2", Login: "desk"}) != requestsBefore {
@@ -104,6 +105,7 @@ func TestLoginFailures(t *testing.T) {
 			logins = append(logins, fmt.Sprint("@user", i))
 		}
 		ana.Post("/rooms", groupWith(logins...)).Want(400)
+		// If auth fails, a request with a login fails too, but a request with an ID still succeeds.
 		for _, test := range []struct {
 			authStatus, status int
 			code               string
@@ -132,6 +134,7 @@ func TestDeletedUserCannotBeAdded(t *testing.T) {
 	})
 }
 
+// A retry returns the original room, even if the login now belongs to another user or auth is down.
 func TestRetryWithLogin(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		ana, directory := withPeople(t, c)

@@ -16,7 +16,7 @@ func TestContract(t *testing.T) {
 	servetest.Routes(t, openapi, new(chat).service().Routes)
 }
 
-// The error names the invalid variable, and no files are created.
+// If a setting is invalid, the error names its variable, and no files are created.
 func TestInvalidSettings(t *testing.T) {
 	for _, test := range []struct{ name, value string }{
 		{"PEERS", "n2=http://127.0.0.1:9082"}, // without PEER_SECRET

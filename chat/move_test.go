@@ -50,8 +50,8 @@ func newStores(t *testing.T) func(shards int) destination {
 	}
 }
 
-// move stops all nodes, moves the data of n1, deletes its old files, and starts the nodes again. The
-// other nodes get empty directories.
+// move stops all nodes, moves the data of n1 to the destination, deletes n1's old files, and starts
+// the nodes again. The other nodes get empty directories.
 func (c *cluster) move(to destination) {
 	c.t.Helper()
 	for _, n := range c.nodes {
@@ -88,7 +88,7 @@ type workload struct {
 	*cluster
 	rng          *rand.Rand
 	lobby        string        // a group of all users, in which only "host" posts
-	markers      int           // number of messages in the lobby
+	markers      int           // number of marker messages that resumeStreams has posted in the lobby
 	posts        []keyedPost   // every post that was accepted
 	streamStarts []streamStart // positions at which to resume the users' streams
 }
@@ -97,9 +97,9 @@ type keyedPost struct{ user, room, text string } // the text is also the idempot
 
 type streamStart struct{ user, position string }
 
-// TestMoveDataPreservesResponses moves a random history between files and shared stores, and adds
-// to the history in each of them. Every response and every resumed stream must be the same before
-// and after a move, on both nodes.
+// TestMoveDataPreservesResponses moves a random history between files and shared stores, and makes
+// more random requests before each move. Every response and every resumed stream must be the same
+// before and after a move, on both nodes.
 func TestMoveDataPreservesResponses(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
@@ -108,7 +108,8 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 	w.lobby = w.as("host", "n1").createRoom("group", moveUsers...)
 	for i, to := range []destination{newStore(3), newStore(3), toFiles, newStore(2), toFiles} {
 		w.flushAndSync()
-		// Record a stream position for two of the users, alternating between the pairs.
+		// Record a stream position for two of the four users: the first two in even rounds, and the
+		// last two in odd rounds.
 		pair := i % 2
 		for _, user := range moveUsers[2*pair : 2*pair+2] {
 			w.streamStarts = append(w.streamStarts, streamStart{user, w.position("n1")})
@@ -120,7 +121,8 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 		w.flushAndSync()
 		wantResponses := w.collectResponses("n1")
 
-		// Set the clocks back, so that the existing IDs are ahead of them.
+		// IDs contain the time. Set the clocks back, so that the existing IDs seem to be from the
+		// future.
 		offset := time.Duration(i+1) * -20 * time.Second
 		w.clockOffsets = map[string]time.Duration{"n1": offset, "n2": offset}
 		w.move(to)
@@ -153,7 +155,8 @@ func (w *workload) awaitAgreement() {
 	})
 }
 
-// flushAndSync restarts the nodes, which writes their queued read positions, and waits until they agree.
+// flushAndSync restarts the nodes, which makes them write their queued read positions. It then
+// waits until both nodes have the same entries.
 func (w *workload) flushAndSync() {
 	for _, name := range moveNodes {
 		w.restart(name, nil)
@@ -162,7 +165,9 @@ func (w *workload) flushAndSync() {
 }
 
 // sendRequestsWhilePartitioned cuts the link between the nodes while the users make requests. With
-// gossip, it always produces a duplicate, and a message that is unread although bo has read past it.
+// gossip, it always produces two special cases. One is a message that both nodes accept with the
+// same idempotency key. The other is a late message, which is unread although bo has read a newer
+// one.
 func (w *workload) sendRequestsWhilePartitioned(requests int) {
 	id := w.as("host", "n1").createRoom("group", "bo", "guest")
 	w.awaitAgreement()
@@ -202,6 +207,7 @@ func (w *workload) randomRequest(user, nodeName string) *servetest.Reply {
 	rooms := slices.DeleteFunc(list[roomJSON](client, "/rooms?limit=200").Items, func(r roomJSON) bool {
 		return r.ID == w.lobby
 	})
+	// The number selects the kind of request. If no case below applies, the user posts a message.
 	action := w.rng.IntN(24)
 	if len(rooms) == 0 || action < 3 {
 		kind := pick(w.rng, []string{"direct", "group", "channel"})
@@ -239,8 +245,9 @@ func (w *workload) randomRequest(user, nodeName string) *servetest.Reply {
 	return reply
 }
 
-// collectResponses returns a node's responses to all queries and retries, by request. It follows every
-// pagination cursor, so equal results also mean that the cursors are the same.
+// collectResponses runs all queries and retries all posts on one node, and returns the responses by
+// request. It follows every pagination cursor, so equal results also mean that the cursors are the
+// same.
 func (w *workload) collectResponses(nodeName string) map[string]string {
 	responses := map[string]string{}
 	for _, user := range moveUsers {
@@ -276,9 +283,10 @@ func (w *workload) collectResponses(nodeName string) map[string]string {
 	return responses
 }
 
-// resumeStreams resumes a stream at each cursor, and returns the missed events. They are sorted,
-// because each node has its own order. To find the end of the missed events, it posts a marker
-// message in the lobby. It also checks that this marker sorts after the earlier markers.
+// resumeStreams resumes a stream at each of w.streamStarts, and returns the events that each stream
+// has missed. The events are sorted, because each node has its own order. To find the end of the
+// missed events, resumeStreams posts a marker message in the lobby. It also checks that this marker
+// sorts after the earlier markers.
 func (w *workload) resumeStreams(nodeName string) map[streamStart][]string {
 	host := w.as("host", nodeName)
 	w.awaitAgreement()
@@ -305,8 +313,8 @@ func (w *workload) resumeStreams(nodeName string) map[streamStart][]string {
 	return events
 }
 
-// TestMoveDataPreservesNotifications checks that each message is pushed and sent to the webhook exactly
-// once, whether that happens before or after a move.
+// TestMoveDataPreservesNotifications checks that each message is pushed and sent to the webhook
+// exactly once, whether that happens before or after a move.
 func TestMoveDataPreservesNotifications(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
@@ -346,6 +354,8 @@ func TestMoveDataPreservesNotifications(t *testing.T) {
 	}
 	for _, to := range []destination{newStore(2), toFiles, newStore(3)} {
 		wantNotified(minji.post(id, "before"))
+		// Delay notifications, so that the next message's notification is still pending during the
+		// move.
 		c.env["NOTIFY_AFTER"] = "30m"
 		c.restart("n1", nil)
 		pending := minji.post(id, "pending")

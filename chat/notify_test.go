@@ -14,8 +14,9 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// An offline user's browser and the operator's webhook are notified of a message, whichever node
-// handles the requests. The webhook event leaves out users who are online.
+// When a message is posted, an offline user's browser gets a push, and the operator's webhook gets
+// an event. It does not matter which node handles the requests. The webhook event leaves out users
+// who are online.
 func TestNotify(t *testing.T) { onEachLog(t, testNotify) }
 
 func testNotify(t *testing.T, c *cluster) {
@@ -78,7 +79,8 @@ func testNotify(t *testing.T, c *cluster) {
 	admin.Delete(path).WantProblem(404, "webhook-unknown")
 }
 
-// Only reading a message prevents its push. An open stream on any node does not.
+// A message is pushed unless the user reads it in time. Having a stream open, on any node, does not
+// prevent the push.
 func TestPushWithOpenStream(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		browser, pushes := webpushtest.NewBrowser(1), make(chan string, 10)
@@ -119,8 +121,9 @@ func TestSubscribingNeedsASession(t *testing.T) {
 		code   string
 	}{
 		{token.Claims{Subject: "junho", Session: "s1"}, 201, ""},
-		// Chat is behind another service's proxy.
+		// A token with an actor means that chat is behind another service's proxy.
 		{token.Claims{Subject: "junho", Session: "s1", Actor: "shop"}, 201, ""},
+		// A service's own token has no session.
 		{token.Claims{Subject: "market", Client: "market"}, 403, "not-allowed"},
 	} {
 		caller := c.as(test.claims.Subject, "a")

@@ -15,6 +15,7 @@ import (
 func TestNodesConvergeAfterPartition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
+		// A digit at the end of a name is the number of the node: ana1 is ana on n1.
 		ana1, ana2, bo2 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("bo", "n2")
 		stream2 := bo2.stream("")
 		id := ana1.createRoom("group", "bo")
@@ -31,7 +32,7 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		bo2.post(id, "on-n2")
 		ana1.deleteMessage(old)
 		ana2.edit(old, "edited elsewhere")
-		// n2 has not received the first message yet.
+		// n2 has not received the message "on-n1" yet.
 		ana2.Patch(first.path(), `{"text":"x"}`).WantProblem(404, "message-unknown")
 		c.setLink("n1", "n2", true)
 
@@ -49,7 +50,7 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 }
 
 // Entries take effect in causal order. n1 removes bo, and n3 then accepts a message. Although n2 is
-// cut off from n1, it must apply the removal first and not send that message to bo.
+// cut off from n1, n2 must apply the removal first, and must not send that message to bo.
 func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2", "n3")
@@ -72,8 +73,9 @@ func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 	})
 }
 
-// A client that resumes on a node which cannot catch up with the client's position gets a reset.
-// Its stream continues from there, and receives the missing messages when the partition heals.
+// A client resumes on a node that cannot catch up with the client's position, so it gets a reset.
+// Its stream continues from the node's own position, and receives the missing messages when the
+// partition heals.
 func TestResumingOnPartitionedNodeResets(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -129,8 +131,9 @@ func TestRestoredNodeRecoversFromPeer(t *testing.T) {
 	})
 }
 
-// The clock of n2 is nine hours ahead, and is then corrected. n1 must still receive what n2 wrote
-// during that time. New messages must sort after it on both nodes, but have the correct timestamp.
+// The clock of n2 is nine hours ahead, and is then corrected. n1 must still receive the message
+// that n2 wrote during that time. New messages must sort after that message on both nodes, but have
+// the correct timestamp.
 func TestClockThatWasAhead(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.clockOffsets = map[string]time.Duration{"n2": 9 * time.Hour}
@@ -162,7 +165,8 @@ func TestClockThatWasAhead(t *testing.T) {
 	})
 }
 
-// A position has one origin per node, no matter how often the nodes restart.
+// A stream position lists origins, such as "n1.INCARNATION:SEQUENCE". It must have only one origin
+// per node, no matter how often the nodes restart.
 func TestRestartsDoNotGrowPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -182,8 +186,8 @@ func TestRestartsDoNotGrowPosition(t *testing.T) {
 }
 
 // A node without peers is restored from a backup and accepts new messages. A client that resumes
-// from a position before the restore must get a reset, because its sequence numbers now refer to
-// other messages.
+// from a position before the restore must get a reset, because the sequence numbers in that
+// position now refer to other messages.
 func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
@@ -223,9 +227,9 @@ func (c *cluster) isolateAll(cut bool) {
 	}
 }
 
-// During a partition, a client on n1 sees a message or an edit that loses to a conflicting one on
-// n2. The client moves to n3 before n1 can correct it. n3 has both versions, and must send the
-// correction.
+// During a partition, a client on n1 sees a message or an edit that will lose to a conflicting one
+// on n2. The client moves to n3 before n1 can send a correction. n3 has both versions, so n3 must
+// send the correction.
 func TestResumedStreamCorrectsConflicts(t *testing.T) {
 	for _, conflict := range []string{"duplicate", "edit"} {
 		t.Run(conflict, func(t *testing.T) {
@@ -241,11 +245,15 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 					s.awaitMessage("first")
 				}
 				c.isolateAll(true)
+				// superseded is a text in the event that will lose, and want is a text in its
+				// correction.
 				var superseded, want string
 				if conflict == "duplicate" {
 					ana2.post(id, "once", "Idempotency-Key", "retry")
 					stream2.awaitMessage("once")
 					superseded = ana1.post(id, "once", "Idempotency-Key", "retry").ID
+					// The correction deletes the duplicate. Its field "stays" names the copy that
+					// remains.
 					want = `"id":"` + superseded + `","stays":`
 				} else {
 					ana1.edit(first, "earlier")

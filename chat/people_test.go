@@ -28,6 +28,8 @@ func testChatRequest(t *testing.T, c *cluster) {
 	minji1, junho1, junho2 := c.as("minji", "n1"), c.as("junho", "n1"), c.as("junho", "n2")
 	stream2 := junho2.stream("")
 	id := minji1.createRoom("direct", "junho")
+	// wantSettings checks the next settings event. Its argument is the JSON fields that follow the
+	// room's ID, each preceded by a comma.
 	wantSettings := func(settings string) {
 		t.Helper()
 		if got, want := stream2.next("settings").Data, `{"room":"`+id+`"`+settings+`}`; got != want {
@@ -65,7 +67,8 @@ func testChatRequest(t *testing.T, c *cluster) {
 	junho1.Get("/rooms?request=yes").WantProblem(400, "query-invalid")
 }
 
-// A user who leaves a direct room loses it on all devices, and rejoins it with the next message.
+// When a user leaves a direct room, the room disappears on all of their devices. They rejoin it
+// when the other user sends the next message.
 func TestLeaveAndRejoinDirectRoom(t *testing.T) { onEachLog(t, testLeaveAndRejoinDirectRoom) }
 
 func testLeaveAndRejoinDirectRoom(t *testing.T, c *cluster) {

@@ -2,8 +2,8 @@ package main
 
 import "testing"
 
-// An empty node is not ready until it has the entries of the peers that it can reach. The nodes of
-// a new cluster do become ready.
+// A node without data is not ready until it has the entries of the peers that it can reach. The
+// nodes of a new cluster, which all have no data, still become ready.
 func TestEmptyNodeIsReadyAfterCatchingUp(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		for _, other := range []string{"n1", "n2"} { // n3 can send to them, but receives nothing

@@ -25,18 +25,20 @@ type storeLink struct {
 	dropResponses atomic.Bool // requests arrive, but no response comes back
 	stall         atomic.Bool // calls of Create block
 
-	// loss holds a func(percent int) bool, which decides whether a Create or its response is lost.
+	// loss holds a func(percent int) bool, if it is set. That function decides at random whether a
+	// request or a response is lost. Its argument is the probability of the loss, in percent.
 	loss atomic.Value
 }
 
 var errCut = errors.New("the link is cut")
 
 // skewedClocks are clock offsets for tests with shared logs, where a wrong clock must not affect
-// any order.
+// the order of messages or events.
 var skewedClocks = map[string]time.Duration{"n2": -40 * time.Second, "n3": 30 * time.Second}
 
 // connect returns a new handle for log, whose requests are subject to the link's faults.
 func (link *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
+	// fail returns errCut if the link is broken, or else at random if link.loss is set.
 	fail := func(broken bool, lossPercent int) error {
 		lose, _ := link.loss.Load().(func(int) bool)
 		if broken || (lose != nil && lose(lossPercent)) {
@@ -45,6 +47,8 @@ func (link *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 		return nil
 	}
 	e := log.Another()
+	// OnCreate runs before a slot is written, and OnCreated runs afterward. An error from OnCreated
+	// therefore simulates a lost response.
 	e.OnCreate = func(uint64) error {
 		for link.stall.Load() {
 			time.Sleep(10 * time.Millisecond)
@@ -70,6 +74,7 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 		c.setLink("n1", "n2", true)
 		got := stream1.nextMessage().Text + stream1.nextMessage().Text
 		got += stream2.nextMessage().Text + stream2.nextMessage().Text
+		// The first two letters are n1's order, and the last two are n2's order.
 		want := "abba"
 		if c.sharedLogs != nil {
 			want = "abab"
@@ -83,8 +88,8 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 const publishers, messagesPerPublisher = 8, 25
 
 // checkConcurrentPublishers starts three nodes, and has eight publishers send to one room. They
-// retry each message on another node until it is acknowledged. The stream and the history of every
-// node must have every message once, in the same order. injectFaults is called at the start and
+// retry each message on another node until it is acknowledged. On every node, the stream and the
+// history must have every message once, in the same order. injectFaults is called at the start and
 // after every acknowledgment.
 func (c *cluster) checkConcurrentPublishers(injectFaults func(acknowledged int)) {
 	names := []string{"n1", "n2", "n3"}
@@ -130,8 +135,9 @@ func (c *cluster) checkConcurrentPublishers(injectFaults func(acknowledged int))
 	}
 }
 
-// All nodes agree on the order, although some requests to the shared logs and some responses are
-// lost, as are all hints between n1 and n2.
+// All nodes agree on the order of messages, although some requests to the shared logs and some
+// responses are lost. The link between n1 and n2 is also cut, so they cannot send each other hints
+// that a log has new entries.
 func TestSameOrderDespiteLostRequests(t *testing.T) {
 	var mu sync.Mutex
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 1))
@@ -153,10 +159,14 @@ func TestSameOrderDespiteLostRequests(t *testing.T) {
 }
 
 // A node that cannot reach the shared logs fails writes with 503 instead of hanging. It reports the
-// outcome "unknown" for the write in progress, and "not_applied" for those queued after it. It
-// continues to serve streams and history. Once it is reconnected, retrying the unknown write with
-// its key on any node results in exactly one message.
+// outcome "unknown" for the write in progress, and "not_applied" for the writes that are queued
+// after that one. The node continues to serve streams and history. Once the node is reconnected,
+// the client can retry the write with the unknown outcome, with the same key and on any node. That
+// results in exactly one message.
 func TestNodeCutOffFromStore(t *testing.T) {
+	// During the outage, bo sends "under-way" to the affected node, and ana sends "meanwhile" to
+	// the other node. "under-way" comes first in the history only if its first attempt reached the
+	// log.
 	for name, test := range map[string]struct {
 		fault func(*storeLink) *atomic.Bool
 		want  string // the history
@@ -234,7 +244,7 @@ func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 		stream.next("room")
 		for i, nextNode := range []string{"n2", "n1", "n2", "n1"} {
 			ana.post(id, fmt.Sprint("a", i))
-			// Wait, because the next message is in another log and could overtake it.
+			// Wait for this message, because the next one is in another log and could overtake it.
 			stream.awaitMessage(fmt.Sprint("a", i))
 			ana.post(other, fmt.Sprint("b", i))
 			stream.awaitMessage(fmt.Sprint("b", i))
@@ -243,8 +253,8 @@ func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 	})
 }
 
-// With shared logs, a write that one node has acknowledged immediately applies to writes on every
-// other node, even without hints.
+// With shared logs, once one node has acknowledged a write, every other node takes it into account
+// for later writes. That holds even if the nodes cannot reach each other directly.
 func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")
@@ -297,6 +307,7 @@ func TestReplayEqualsLive(t *testing.T) {
 		for i := range 150 {
 			a := c.as(users[rng.IntN(3)], []string{"n1", "n2"}[rng.IntN(2)])
 			id := ids[rng.IntN(len(ids))]
+			// The last 50 requests reuse earlier keys, so some of them are rejected.
 			got := a.send(id, fmt.Sprint(i), "Idempotency-Key", fmt.Sprint(i%100))
 			if got.Status != 201 {
 				continue
@@ -326,6 +337,8 @@ func TestReplayEqualsLive(t *testing.T) {
 			return dumpState("n1") == dumpState("n2")
 		})
 		got := dumpState("n1")
+		// Each of the 3 users has one line for the room list, and one line for each of the 12
+		// rooms.
 		if strings.Count(got, "\n") < 39 || !strings.Contains(got, `"edited"`) ||
 			!strings.Contains(got, `"read":`) {
 			t.Errorf("the responses cover too little, want 39 lines with edits and read positions: %s", got)

@@ -26,6 +26,7 @@ func testSilence(t *testing.T, c *cluster) {
 		{"POST", group + "/members", `{"user":"sora"}`},
 		{"POST", "/rooms", `{"kind":"direct","members":["sora"]}`},
 	} {
+		// The error includes the end date, whose year starts with 2.
 		junho.Do(r[0], r[1], r[2]).WantProblem(403, "silenced").WantText("silenced until 2")
 	}
 	junho.post(id, "once", "Idempotency-Key", "m") // a retry of an earlier message still succeeds
@@ -34,6 +35,7 @@ func testSilence(t *testing.T, c *cluster) {
 	junho.wantTexts(id, "once")
 	c.as("minji", "n2").post(id, "others write")
 
+	// Restart once normally, and once without the history files, which the node then rebuilds.
 	for _, whileStopped := range []func(string) error{nil, removeHistory} {
 		c.restart("n2", whileStopped)
 		junho.Post(group+"/typing", nil).WantProblem(403, "silenced")

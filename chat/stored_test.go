@@ -28,7 +28,7 @@ type recording struct {
 	}
 	Streams []struct {
 		User, From string
-		Events     []recordedEvent // the events before a message "end" that was sent while recording
+		Events     []recordedEvent // the events up to a message "end", which marks the end
 	}
 }
 
@@ -42,16 +42,18 @@ type recordedEvent struct {
 var checksumPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 
 // TestStored opens the data directories of the released versions. This version must give the same
-// responses as they did, also to retries, and send the same events to resumed streams. That must
-// hold whether the directory has only a log, also has a snapshot, or had its deleted messages
-// erased. The directory of version 69627d4 also has items, chat requests, settings, a deletion of
-// all messages, a silence and a disabled webhook.
+// responses as those versions did, including the responses to retries. It must also send the same
+// events to resumed streams. That must hold whether the directory has only a log, also has a
+// snapshot, or had its deleted messages erased. The directory of version 69627d4 also has items,
+// chat requests, settings, a deletion of all messages, a silenced user and a disabled webhook.
 func TestStored(t *testing.T) {
 	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
 	addSnapshot := func(dir string) error {
 		data, err := os.ReadFile("testdata/b064934.snapshot")
 		return errors.Join(err, os.WriteFile(filepath.Join(dir, "snapshot"), data, 0o600))
 	}
+	// Each name consists of a version and the state of the directory. The function, if any, brings
+	// the stored directory into that state.
 	for name, change := range map[string]func(dir string) error{
 		"aa7bca6 log":      nil,
 		"aa7bca6 snapshot": addSnapshot,
@@ -102,7 +104,7 @@ func (want recording) check(t *testing.T, c *cluster) {
 			t.Errorf("%v: Idempotency-Replayed present = %v, want it only for requests with a key", got, replayed)
 		}
 	}
-	// The first recorded response is a list of rooms.
+	// The first recorded response is a list of rooms. Use its first room for the message "end".
 	rooms := want.Answers[0].Answer.(map[string]any)["items"].([]any)
 	room := rooms[0].(map[string]any)["id"].(string)
 	for _, w := range want.Streams {

@@ -34,6 +34,7 @@ func TestUnreadTotal(t *testing.T) {
 		wantUnread(1, 1)
 		chae.post(group, "this shows the hidden room again")
 		wantUnread(3, 2)
+		// The count stops at 1,000.
 		for range 1000 {
 			bo.post(direct, "more")
 		}

@@ -59,6 +59,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Each bug of fakeService maps to a part of the expected error.
 	for bug, want := range map[string]string{
 		"loses a line":                "2000 lines were acknowledged, but the service stored 1999",
 		"duplicates lines":            "2000 lines were acknowledged, but the service stored 4000",
@@ -112,6 +113,7 @@ func TestPublicLinesDifferOnlyInNumbers(t *testing.T) {
 	if _, err := measureSystem(t.Context(), dongneSystem(os.Args[0], ""), t.TempDir(), d, o); err != nil {
 		t.Error(err)
 	}
+	// Mask the digits, and compare the rest of each generated message with the sample.
 	digits, seen := regexp.MustCompile(`\d`), map[string]bool{}
 	d.forEachLine(func(line []byte) error {
 		var got struct{ Service, Msg string }

@@ -59,8 +59,8 @@ func memorySystem(t *testing.T, bug string) system {
 }
 
 func TestMeasurementsDetectBugs(t *testing.T) {
-	// Each bug of memoryEngine maps to a part of the expected error. Without a bug, there must be
-	// no error.
+	// Each bug of memoryEngine maps to a part of the expected error. The empty key means no bug,
+	// and then there must be no error.
 	for bug, want := range map[string]string{
 		"":              "",
 		"loses":         "its acknowledged transfers add up to",
@@ -75,6 +75,8 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 			sys := memorySystem(t, bug)
 			cells := cellsOf(sys, o)
 			f, done, err := measureSystem(t.Context(), sys, "", cells, o)
+			// The 7 cells are two workloads with two client counts each, two batch sizes, and the
+			// storm.
 			if want == "" && (err != nil || done != 7) {
 				t.Errorf("measureSystem measured %d cells, error %v; want 7 and nil", done, err)
 			}
@@ -111,7 +113,7 @@ func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 }
 
 func TestGoalsAreRatiosToPeers(t *testing.T) {
-	// Each field is a rate for one workload. A number in its name is the number of clients.
+	// Each field is a rate for one workload. A number in a field's name is the number of clients.
 	type rates struct{ hot64, uniform1, uniform16, uniform64, batch float64 }
 	row := func(name string, r rates) report.Row {
 		m := report.Figures{}

@@ -175,8 +175,8 @@ func sendPayment(conn *load.HTTP, p payment) (outcome, []byte, error) {
 	return got, traceID.ReplaceAll(text, nil), nil
 }
 
-// nextPayment returns a random payment between a few accounts. Many are rejected, repeat an earlier
-// payment, or reuse its key with another amount.
+// nextPayment returns a random payment between a few accounts. Many of the payments are rejected,
+// repeat an earlier payment, or reuse an earlier payment's key with another amount.
 func (s *scenario) nextPayment() payment {
 	if len(s.earlier) > 0 && s.rng.IntN(4) == 0 {
 		p := s.earlier[s.rng.IntN(len(s.earlier))]
@@ -194,6 +194,7 @@ func (s *scenario) nextPayment() payment {
 		to:     accountName(to),
 		amount: 1 + s.rng.Int64N(smallOpeningBalance),
 	}
+	// Occasionally use an account that does not exist, or the bank.
 	switch s.rng.IntN(20) {
 	case 0:
 		p.from = "nobody"
@@ -262,6 +263,7 @@ func (s *scenario) testSingleTransfers(t *testing.T) {
 			t.Fatalf("payment %d: the first response was %s and the replay is %s, want them equal",
 				s.paymentCount, first, body)
 		}
+		// Status 422 means that the key belongs to a different payment.
 		if !got.replayed && got.status != http.StatusUnprocessableEntity {
 			bodies[p.key] = body
 			s.earlier = append(s.earlier, p)
@@ -324,8 +326,8 @@ func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 	return got
 }
 
-// checkConcurrentPayments sends payments between a few accounts from concurrent clients, each
-// payment twice. It then checks the responses and the ledger.
+// checkConcurrentPayments has concurrent clients send payments between a few accounts. Each payment
+// is sent twice. It then checks the responses and the ledger.
 func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error {
 	const clients, paymentsPerClient = 16, 60
 	before, err := s.readLedger(ctx)
@@ -339,7 +341,8 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 		acknowledged = newTally(fewAccounts)
 	)
 	err = load.RunClients(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {
-		// Every two clients share a source number, so each order is sent twice.
+		// Clients 0 and 1 use the same source number, as do clients 2 and 3 and so on. Each order
+		// is therefore sent twice.
 		source := newOrderSource(seed, client/2, fewAccounts, randomAccounts)
 		for range paymentsPerClient {
 			o := source.next()
@@ -358,6 +361,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 			if got.status == http.StatusCreated && !got.replayed {
 				acknowledged.add(o)
 			}
+			// Apart from the replay flag, both responses for a key must be the same.
 			got.replayed = false
 			other, ok := outcomes[o.key]
 			outcomes[o.key] = got
@@ -390,7 +394,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 }
 
 func TestConcurrentPaymentsDetectBugs(t *testing.T) {
-	// Each bug of memoryEngine maps to a part of the expected error.
+	// Each bug of memoryEngine maps to a part of the expected error. The empty key means no bug.
 	for bug, want := range map[string]string{
 		"":             "",
 		"forgets keys": "and {status:",
@@ -421,8 +425,8 @@ func TestTallyRejectsWrongLedgers(t *testing.T) {
 	before := ledgerState{map[string]int64{"bank": -200, "a1": 100, "a2": 100}, 2}
 	tallied := newTally(2)
 	tallied.add(order{key: "k", from: 1, to: 2, amount: 30})
-	// Each key is a part of the expected error, and each value has the balances and the number of
-	// transfers.
+	// Each key is a part of the expected error, or empty for the correct ledger. Each value is the
+	// ledger after the transfer, with its balances and its number of transfers.
 	for want, after := range map[string]ledgerState{
 		"":                 {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 3},
 		"the ledger has 2": {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 4},
@@ -476,12 +480,13 @@ func TestOrderSourceDistribution(t *testing.T) {
 		t.Errorf("the hot account paid %d times and was paid %d times, "+
 			"want 1000 in total and at least 400 each", hotFrom, hotTo)
 	}
+	// There are 5 × 4 ordered pairs of different accounts.
 	if len(pairs) != 20 {
 		t.Errorf("%d pairs of accounts were drawn, want all 20", len(pairs))
 	}
 }
 
-// must is for setup that is not expected to fail.
+// must returns value, and panics if err is not nil. Use it for setup that is not expected to fail.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)

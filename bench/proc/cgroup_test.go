@@ -7,6 +7,7 @@ func TestCgroupParent(t *testing.T) {
 		procSelfCgroup, want string
 		wantV2               bool
 	}{
+		// Each input line has the form id:controllers:path. Only version 1 lists controllers.
 		{"5:cpu:/\n4:memory:/jobs/7\n0::/\n", "/sys/fs/cgroup/memory/jobs/7", false},
 		{"0::/user.slice/app.slice/run.scope\n", "/sys/fs/cgroup/user.slice/app.slice", true},
 		{"0::/\n", "/sys/fs/cgroup", true},

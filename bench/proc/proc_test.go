@@ -14,7 +14,8 @@ import (
 )
 
 func TestProcessGroupIsMeasuredAndStopped(t *testing.T) {
-	// Start a shell with a child process. Both ignore SIGTERM.
+	// Start a shell with a child process. Both ignore SIGTERM. The shell uses some CPU time in a
+	// loop, and then prints "done".
 	p := must(Start(nil, "sh", "-c",
 		`trap "" TERM; sleep 600 & i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done; echo done >&2; wait`))
 	notYet := errors.New("not yet")
@@ -181,7 +182,7 @@ func TestTailKeepsTheEnd(t *testing.T) {
 	}
 }
 
-// must is for setup that is not expected to fail.
+// must returns value, and panics if err is not nil. Use it for setup that is not expected to fail.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)

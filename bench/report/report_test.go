@@ -27,6 +27,7 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 		return Figures{"n": float64(1000 * measured)}, nil
 	})
 	results.Table("title", Integer("figure").Of("n").WithRange(), Millis("unknown"))
+	// The row "ours" measures 1,000, 2,000 and 3,000, and has no figure for the column "unknown".
 	for _, want := range []string{"title; medians of 3 rounds\n", "ours    2,000   (1,000..3,000)  -\n",
 		"  peer: skipped: run apt-get install peer\n", "  other: failed: out of order\n"} {
 		if !strings.Contains(out.String(), want) {
@@ -39,9 +40,9 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 	}
 }
 
-// compareWithBudget runs Compare for up to n rounds, with a budget in seconds. roundSeconds lists
-// how long each system takes in each round. It returns the number of completed rounds for each
-// system, the results and the printed output.
+// compareWithBudget runs Compare for up to maxRounds rounds, within the given budget. roundSeconds
+// lists how long each system takes in each round. compareWithBudget returns the number of completed
+// rounds for each system, the results and the printed output.
 func compareWithBudget(t *testing.T, budgetSeconds time.Duration, maxRounds int,
 	roundSeconds map[string][]int) (counts map[string]int, results Results, printed string) {
 	rows := Rows(slices.Sorted(maps.Keys(roundSeconds))...)
@@ -73,6 +74,7 @@ func compareWithBudget(t *testing.T, budgetSeconds time.Duration, maxRounds int,
 
 func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 	const longerThanBudget = 1000
+	// Each case has a budget of 100 seconds, and at most 3 rounds.
 	for name, test := range map[string]struct {
 		roundSeconds map[string][]int
 		wantRounds   map[string]int
@@ -145,7 +147,9 @@ func TestPartsShareTheTime(t *testing.T) {
 			return endless(ctx)
 		})
 		r.Run(ctx, Options{Only: "quick,endless,failing,last"})
-		// The part "other" is not selected. Only "endless" and "last" use up their time.
+		// The part "other" is not selected, and the four other parts have equal weights. Each gets
+		// an equal share of the time that remains when it starts. Only "endless" and "last" use up
+		// their time.
 		want := map[string]time.Duration{
 			"quick": 25 * time.Second, "endless": 100 * time.Second / 3,
 			"failing": 100 * time.Second / 3, "last": 200 * time.Second / 3,
@@ -196,6 +200,7 @@ func TestRunWithBudgetGivesUpOnlyIfRunHangs(t *testing.T) {
 
 func TestValidateRejectsInvalidOptions(t *testing.T) {
 	valid := Options{Budget: time.Minute, Seconds: 1, Rounds: 1, parts: []string{"a", "b"}}
+	// Each key is the expected error, or empty if the options are valid.
 	for want, change := range map[string]func(o *Options){
 		"": func(*Options) {},
 		`-only: unknown part "c"; available: a, b`:             func(o *Options) { o.Only = "a,c" },

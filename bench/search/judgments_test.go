@@ -32,6 +32,8 @@ held-out: red bag
 	if err != nil {
 		t.Fatal(err)
 	}
+	// A direct match or a synonym has a gain of 7, and a related title has 1. The gain of the hit
+	// at rank r is divided by log2(r + 1). The ideal ranking has titles 0, 1, 2 and 3.
 	gain := 7/math.Log2(3) + 1/math.Log2(4)
 	ideal := 7 + 7/math.Log2(3) + 7/math.Log2(4) + 1/math.Log2(5)
 	for name, want := range map[string]float64{

@@ -29,7 +29,8 @@ func TestRunPrintsEveryFigure(t *testing.T) {
 
 func TestLoadTitlesFromFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "titles.txt")
-	// Each file content maps to the expected titles, joined with "|", or to a part of the error.
+	// Each key is the content of a file. Its value is the expected titles, joined with "|", or a
+	// part of the expected error.
 	for content, want := range map[string]string{
 		"\ufeff[급처] iPhone 14 급처!\r\n\r\n의자\r\n": "급처 iphone 14|의자",
 		"의자\n":             "three words",
@@ -53,6 +54,7 @@ func TestReferenceRejectsWrongResults(t *testing.T) {
 	want := ref.search(q)
 	correctResult := func() searchResult {
 		f := searchResult{Total: 2}
+		// Only titles 0 and 3 contain both words.
 		for _, number := range []int{0, 3} {
 			score := ref.score(number, ref.queryWeights(q), want.frequencies)
 			f.Hits = append(f.Hits, hit{Number: number, Score: score, Title: titles[number]})
