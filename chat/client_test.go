@@ -155,7 +155,8 @@ func (a userClient) streamWithoutHeaders(query string) *eventStream {
 // fromStart.
 func (a userClient) stream(position string) *eventStream {
 	a.T.Helper()
-	return &eventStream{a.Stream("/stream", "Last-Event-ID", position), a.T, position}
+	s := a.Stream("/stream", "Last-Event-ID", position)
+	return &eventStream{Stream: s, t: a.T, lastID: position}
 }
 
 // nextEvent returns the next event. Like an EventSource, it gives unnamed events with data the name

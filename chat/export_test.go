@@ -19,7 +19,7 @@ type exportData struct {
 
 type exportedRoom struct {
 	ID       string
-	Left     bool
+	Left     bool // the user has left the room
 	Members  []string
 	Read     string
 	Settings room.Settings

@@ -22,8 +22,8 @@ func testRooms(t *testing.T, c *cluster) {
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 
 	direct := ana.createRoom("direct", "bo")
-	again := servetest.Decode[roomJSON](
-		bo.Post("/rooms", map[string]any{"kind": "direct", "members": []string{"ana"}}).Want(200))
+	reply := bo.Post("/rooms", map[string]any{"kind": "direct", "members": []string{"ana"}}).Want(200)
+	again := servetest.Decode[roomJSON](reply)
 	if again.ID != direct {
 		t.Errorf("the direct room from the other side is %v, want %v", again.ID, direct)
 	}
@@ -38,7 +38,7 @@ func testRooms(t *testing.T, c *cluster) {
 
 	got := chae.room(group)
 	want := roomJSON{ID: group, Kind: "group", Name: "동네 장터", Members: []string{"ana", "bo", "chae"},
-		Request: true}
+		Request: true} // chae has not accepted the invitation yet
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("room mismatch (-want +got):\n%s", diff)
 	}
@@ -58,7 +58,7 @@ func testRooms(t *testing.T, c *cluster) {
 	ana.removeMember(group, "bo")
 	bo.Get("/rooms/"+group).WantProblem(403, "not-a-member")
 	bo.Get("/rooms/"+group+"/messages").WantProblem(403, "not-a-member")
-	bo.removeMember(group, "bo")
+	bo.removeMember(group, "bo") // leaving succeeds although bo is no longer a member
 	ana.Delete("/rooms/"+direct+"/members/bo").WantProblem(403, "not-allowed")
 	for _, path := range []string{"/", "/client.js", "/worker.js"} {
 		ana.Get(path).Want(200)
@@ -110,7 +110,7 @@ func testMessages(t *testing.T, c *cluster) {
 		t.Errorf("the edited event is %+v, want the text 1st", e)
 	}
 	ana.deleteMessage(m)
-	ana.deleteMessage(m)
+	ana.deleteMessage(m) // deleting twice succeeds
 	stream.next("deleted")
 	ana.Patch(m.path(), `{"text":"2nd"}`).WantProblem(404, "message-unknown")
 	if strings.Contains(fmt.Sprint(bo.history(id)), "1st") {

@@ -101,7 +101,7 @@ func TestLoginFailures(t *testing.T) {
 		ana.Post("/rooms", groupWith("@")).WantProblem(400, "request-invalid")
 		ana.Post("/rooms", groupWith("@@sujin")).WantProblem(400, "request-invalid")
 		var logins []string
-		for i := range 21 {
+		for i := range 21 { // one more than a request may have
 			logins = append(logins, fmt.Sprint("@user", i))
 		}
 		ana.Post("/rooms", groupWith(logins...)).Want(400)

@@ -37,7 +37,7 @@ type destination struct {
 	shards int
 }
 
-var toFiles = destination{"file", 4}
+var toFiles = destination{store: "file", shards: 4}
 
 // newStores starts an etcd, and returns a function that creates destinations in it. Each
 // destination has its own key prefix.
@@ -172,8 +172,8 @@ func (w *workload) sendRequestsWhilePartitioned(requests int) {
 	id := w.as("host", "n1").createRoom("group", "bo", "guest")
 	w.awaitAgreement()
 	w.setLink("n1", "n2", false)
-	late := keyedPost{"guest", id, fmt.Sprint("late ", len(w.posts))}
-	duplicate := keyedPost{"host", id, fmt.Sprint("twice ", len(w.posts))}
+	late := keyedPost{user: "guest", room: id, text: fmt.Sprint("late ", len(w.posts))}
+	duplicate := keyedPost{user: "host", room: id, text: fmt.Sprint("twice ", len(w.posts))}
 	w.posts = append(w.posts, late, duplicate)
 	w.send(late, "n1").Want(201)
 	w.send(duplicate, "n1").Want(201)
@@ -237,7 +237,7 @@ func (w *workload) randomRequest(user, nodeName string) *servetest.Reply {
 	case action <= 15 && r.Last != nil:
 		return client.Put(path+"/read", map[string]string{"message": r.Last.ID})
 	}
-	p := keyedPost{user, r.ID, fmt.Sprint("text ", len(w.posts))}
+	p := keyedPost{user: user, room: r.ID, text: fmt.Sprint("text ", len(w.posts))}
 	reply := w.send(p, nodeName)
 	if reply.Status == 201 {
 		w.posts = append(w.posts, p)

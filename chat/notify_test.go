@@ -51,7 +51,7 @@ func testNotify(t *testing.T, c *cluster) {
 	registered := admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").
 		Want(201)
 	webhook := servetest.Decode[struct{ ID string }](registered)
-	sora.stream("")
+	sora.stream("") // sora is online
 	id := minji.createRoom("group", "junho", "sora")
 	junho.Post("/rooms/"+id+"/accept", nil).Want(204)
 	sora.Post("/rooms/"+id+"/accept", nil).Want(204)

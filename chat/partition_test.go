@@ -38,7 +38,7 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 
 		stream1.awaitMessage("on-n2")
 		stream2.awaitMessage("on-n1")
-		stream2.readUntil(`"id":"` + old.ID + `"}`)
+		stream2.readUntil(`"id":"` + old.ID + `"}`) // the deletion of the old message
 		want := "early on-n1 on-n2"
 		ana1.wantTexts(id, want)
 		ana2.wantTexts(id, want)

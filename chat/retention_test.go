@@ -41,7 +41,7 @@ func testRetention(t *testing.T, c *cluster) {
 		}
 	}
 	verify("old new", "old of us; old", 2, 3)
-	advanceDays(11)
+	advanceDays(11) // the message "old" is now 91 days old
 	verify("new", "old of us", 1, 2)
 	minji.Patch(old.path(), `{"text":"x"}`).WantProblem(404, "message-unknown")
 }

@@ -48,11 +48,11 @@ func testSearch(t *testing.T, c *cluster) {
 		{minji, "자전거", "자전거 spam; 전기자전거 있어요?; 자전거를 팔아요"},
 		{junho, "자전거", "전기자전거 있어요?; 자전거를 팔아요"}, // junho has blocked eve
 		{eve, "자전거", "자전거 spam; 전기자전거 있어요?"},   // eve is not in the direct room
-		{minji, "자전거는 팔", "자전거를 팔아요"},
-		{minji, "ㅈㅈㄱ 있", "전기자전거 있어요?"},
+		{minji, "자전거는 팔", "자전거를 팔아요"},          // a word with a particle, and a prefix
+		{minji, "ㅈㅈㄱ 있", "전기자전거 있어요?"},         // initial consonants
 		{minji, "BICY", "an old Bicycle"},
-		{minji, "bike", ""},
-		{minji, "old new", ""},
+		{minji, "bike", ""},    // the text from before the edit
+		{minji, "old new", ""}, // all words must match
 	} {
 		for _, limit := range []int{1, 200} {
 			if got := test.client.searchTexts(test.words, limit); got != test.want {

@@ -171,12 +171,18 @@ func TestNodeCutOffFromStore(t *testing.T) {
 		fault func(*storeLink) *atomic.Bool
 		want  string // the history
 	}{
-		"no request arrives": {func(link *storeLink) *atomic.Bool { return &link.cut },
-			"before meanwhile under-way end"},
-		"no response comes back": {func(link *storeLink) *atomic.Bool { return &link.dropResponses },
-			"before under-way meanwhile end"},
-		"a request is stuck": {func(link *storeLink) *atomic.Bool { return &link.stall },
-			"before meanwhile under-way end"},
+		"no request arrives": {
+			fault: func(link *storeLink) *atomic.Bool { return &link.cut },
+			want:  "before meanwhile under-way end",
+		},
+		"no response comes back": {
+			fault: func(link *storeLink) *atomic.Bool { return &link.dropResponses },
+			want:  "before under-way meanwhile end",
+		},
+		"a request is stuck": {
+			fault: func(link *storeLink) *atomic.Bool { return &link.stall },
+			want:  "before meanwhile under-way end",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
@@ -236,7 +242,8 @@ func TestNodeCutOffFromStore(t *testing.T) {
 // every later message.
 func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.useSharedLogs(3).start("n1", "n2").setLink("n1", "n2", false) // without hints
+		c.useSharedLogs(3).start("n1", "n2")
+		c.setLink("n1", "n2", false) // n1 cannot send n2 hints that a log has new entries
 		ana := c.as("ana", "n1")
 		stream := c.as("bo", "n1").stream("")
 		id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
@@ -274,8 +281,8 @@ func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 
 			create := map[string]any{"kind": "group", "name": user, "members": []string{"bo"}}
 			created := servetest.Decode[roomJSON](ana1.Post("/rooms", create, "Idempotency-Key", user).Want(201))
-			again := servetest.Decode[roomJSON](
-				c.as("ana", "n2").Post("/rooms", create, "Idempotency-Key", user).Want(201))
+			retry := c.as("ana", "n2").Post("/rooms", create, "Idempotency-Key", user).Want(201)
+			again := servetest.Decode[roomJSON](retry)
 			if again.ID != created.ID {
 				t.Errorf("the same key created room %v on n1 and %v on n2, want one room", created.ID, again.ID)
 			}

@@ -27,7 +27,7 @@ type recording struct {
 		Answer                  any
 	}
 	Streams []struct {
-		User, From string
+		User, From string          // From is the position at which the stream resumed
 		Events     []recordedEvent // the events up to a message "end", which marks the end
 	}
 }

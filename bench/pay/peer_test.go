@@ -187,7 +187,7 @@ func (s *scenario) nextPayment() payment {
 	}
 	s.paymentCount++
 	from := 1 + s.rng.IntN(fewAccounts)
-	to := 1 + (from+s.rng.IntN(fewAccounts-1))%fewAccounts
+	to := 1 + (from+s.rng.IntN(fewAccounts-1))%fewAccounts // any account except from
 	p := payment{
 		key:    fmt.Sprintf("key-%d", s.paymentCount),
 		from:   accountName(from),
@@ -321,7 +321,8 @@ func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 	}
 	var got []outcome
 	for _, item := range body.Items {
-		got = append(got, outcome{item.Status, item.Code + item.Problem.Code, item.Replayed})
+		code := item.Code + item.Problem.Code // at most one of the two is set
+		got = append(got, outcome{status: item.Status, code: code, replayed: item.Replayed})
 	}
 	return got
 }
@@ -397,8 +398,8 @@ func TestConcurrentPaymentsDetectBugs(t *testing.T) {
 	// Each bug of memoryEngine maps to a part of the expected error. The empty key means no bug.
 	for bug, want := range map[string]string{
 		"":             "",
-		"forgets keys": "and {status:",
-		"overdraws":    "want 480, some rejected",
+		"forgets keys": "and {status:",            // two different outcomes for one key
+		"overdraws":    "want 480, some rejected", // none of the 480 payments is rejected
 		"loses":        "its acknowledged transfers add up to",
 		"mints":        "its acknowledged transfers add up to",
 	} {
@@ -422,7 +423,7 @@ func errorMatches(err error, want string) bool {
 }
 
 func TestTallyRejectsWrongLedgers(t *testing.T) {
-	before := ledgerState{map[string]int64{"bank": -200, "a1": 100, "a2": 100}, 2}
+	before := ledgerState{Balances: map[string]int64{"bank": -200, "a1": 100, "a2": 100}, Transfers: 2}
 	tallied := newTally(2)
 	tallied.add(order{key: "k", from: 1, to: 2, amount: 30})
 	// Each key is a part of the expected error, or empty for the correct ledger. Each value is the
@@ -439,11 +440,11 @@ func TestTallyRejectsWrongLedgers(t *testing.T) {
 			t.Errorf("check(%v): error %v, want %q", after, err, want)
 		}
 	}
-	unbalanced := ledgerState{map[string]int64{"bank": -199, "a1": 100, "a2": 100}, 2}
+	unbalanced := ledgerState{Balances: map[string]int64{"bank": -199, "a1": 100, "a2": 100}, Transfers: 2}
 	if err := newTally(2).check(unbalanced, unbalanced); !errorMatches(err, "the sum of all balances is 1") {
 		t.Errorf("check of an unbalanced ledger: error %v, want one about the sum of all balances", err)
 	}
-	overdrawn := ledgerState{map[string]int64{"bank": -199, "a1": 200, "a2": -1}, 2}
+	overdrawn := ledgerState{Balances: map[string]int64{"bank": -199, "a1": 200, "a2": -1}, Transfers: 2}
 	if err := newTally(2).check(overdrawn, overdrawn); !errorMatches(err, "the balance of a2 is -1") {
 		t.Errorf("check of an overdrawn account: error %v, want one about the balance of a2", err)
 	}
@@ -454,7 +455,9 @@ func TestOrderSourceDistribution(t *testing.T) {
 	pairs := map[[2]int]int{}
 	hotFrom, hotTo := 0, 0
 	for client := range 2 {
-		hot, uniform := newOrderSource(7, client, 5, true), newOrderSource(8, client, 5, false)
+		// Both sources use 5 accounts. They have different seeds, so that their keys differ.
+		hot := newOrderSource(7, client, 5, true)
+		uniform := newOrderSource(8, client, 5, randomAccounts)
 		for range 1000 {
 			for _, o := range []order{hot.next(), uniform.next()} {
 				validAccounts := o.from != o.to && min(o.from, o.to) >= 1 && max(o.from, o.to) <= 5
@@ -469,7 +472,8 @@ func TestOrderSourceDistribution(t *testing.T) {
 	}
 	hot := newOrderSource(9, 0, 5, true)
 	for range 1000 {
-		switch o := hot.next(); hotAccount {
+		o := hot.next()
+		switch hotAccount {
 		case o.from:
 			hotFrom++
 		case o.to:

@@ -228,8 +228,8 @@ func TestGoalPrintsVerdict(t *testing.T) {
 		{"≥", 2.9, 3, "x: 2.90 (goal ≥ 3.00: missed)"},
 		{"≤", 0.2, 0.25, "x: 0.20 (goal ≤ 0.25: met)"},
 		{"≤", 0.3, 0.25, "x: 0.30 (goal ≤ 0.25: missed)"},
-		{"≥", 1 / zero, 3, "x: not measured (goal ≥ 3.00)"},
-		{"≤", zero / zero, 3, "x: not measured (goal ≤ 3.00)"},
+		{"≥", 1 / zero, 3, "x: not measured (goal ≥ 3.00)"},    // infinity
+		{"≤", zero / zero, 3, "x: not measured (goal ≤ 3.00)"}, // NaN
 	} {
 		var out strings.Builder
 		r := Report{Out: &out}
