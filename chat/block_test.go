@@ -16,7 +16,7 @@ func testBlock(t *testing.T, c *cluster) {
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 	id := chae.createRoom("group", "ana", "bo")
 	hello := chae.post(id, "hello")
-	anaStream, boStream, chaeStream := ana.stream(""), bo.stream(""), chae.stream("")
+	anaStream, boStream, chaeStream := ana.stream(fromNow), bo.stream(fromNow), chae.stream(fromNow)
 	awaitPresence := func(s *eventStream, user string, online bool) {
 		t.Helper()
 		s.readUntil(fmt.Sprintf(`{"user":%q,"online":%v}`, user, online))
@@ -62,7 +62,7 @@ func testBlock(t *testing.T, c *cluster) {
 func TestBlockCheckIsCurrent(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")
-		c.setLink("n1", "n2", false) // n1 cannot send n2 hints that a shared log has new entries
+		c.cutLink("n1", "n2") // n1 cannot send n2 hints that a shared log has new entries
 		ana, market := c.as("ana", "n1"), c.as("market", "n2")
 		ana.Put("/blocks/bo", nil).Want(204)
 		market.Get("/users/ana/blocks/bo").Want(200).WantText(`{"blocked":true}`)

@@ -142,11 +142,11 @@ func TestChannelsOnTwoNodes(t *testing.T) { onEachLog(t, testChannelsOnTwoNodes)
 
 func testChannelsOnTwoNodes(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
-	c.setLink("n1", "n2", false)
+	c.cutLink("n1", "n2")
 	for i, node := range []string{"n1", "n2", "n1", "n2"} {
 		c.as("ana", node).createChannel(fmt.Sprint("c", i))
 	}
-	c.setLink("n1", "n2", true)
+	c.healLink("n1", "n2")
 	const want = "c0:1 c1:1 c2:1 c3:1"
 	for _, node := range []string{"n1", "n2"} {
 		testwait.Eventually(t, "all channels on "+node, func() bool {

@@ -151,6 +151,12 @@ func (a userClient) streamWithoutHeaders(query string) *eventStream {
 	return &eventStream{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
 }
 
+// These are special positions at which a stream can start.
+const (
+	fromNow   = ""  // only events that happen after the stream has opened
+	fromStart = "-" // all events, from the first entry of the logs
+)
+
 // stream opens a stream that resumes after the given position, which can also be fromNow or
 // fromStart.
 func (a userClient) stream(position string) *eventStream {

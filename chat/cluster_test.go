@@ -225,6 +225,12 @@ func (c peerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.nodes[c.from].client.HTTP.Transport.RoundTrip(r)
 }
 
+// cutLink disconnects two nodes, in both directions.
+func (c *cluster) cutLink(a, b string) { c.setLink(a, b, false) }
+
+// healLink reconnects two nodes, in both directions.
+func (c *cluster) healLink(a, b string) { c.setLink(a, b, true) }
+
 // setLink connects or disconnects two nodes, in both directions.
 func (c *cluster) setLink(a, b string, up bool) {
 	c.cutLinks.Store([2]string{a, b}, !up)

@@ -23,7 +23,7 @@ func testDeleteAll(t *testing.T, c *cluster) {
 	// In these tests, a digit at the end of a name is the number of the node: junho2 and stream2
 	// use n2.
 	minji, junho2 := c.as("minji", "n1"), c.as("junho", "n2")
-	stream2 := junho2.stream("")
+	stream2 := junho2.stream(fromNow)
 	direct, group := minji.createRoom("direct", "junho"), minji.createRoom("group", "junho")
 	for _, id := range []string{direct, group} {
 		minji.post(id, "secret")
@@ -71,14 +71,14 @@ func TestDeleteAllCoversLateMessages(t *testing.T) {
 		c.start("n1", "n2")
 		minji1, minji2 := c.as("minji", "n1"), c.as("minji", "n2")
 		id := minji1.createRoom("group", "junho")
-		stream1, stream2 := c.as("junho", "n1").stream(""), c.as("junho", "n2").stream("")
+		stream1, stream2 := c.as("junho", "n1").stream(fromNow), c.as("junho", "n2").stream(fromNow)
 		minji1.post(id, "known")
 		stream2.awaitMessage("known")
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		minji2.post(id, "on the other side")
 		minji1.Delete("/users/minji/messages").Want(204)
 		minji1.post(id, "end")
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 		stream2.awaitMessage("end")
 		testwait.Eventually(t, "the late message", func() bool { return len(c.as("junho", "n1").history(id)) == 3 })
 		for _, name := range []string{"n1", "n2"} {
@@ -101,7 +101,7 @@ func TestDeletingManyMessagesResetsStreams(t *testing.T) {
 		for i := range 101 {
 			minji.post(id, fmt.Sprint(i))
 		}
-		s := junho.stream("")
+		s := junho.stream(fromNow)
 		position := s.next("").ID // the first event has only the stream's position
 		minji.Delete("/users/minji/messages").Want(204)
 		for _, s := range []*eventStream{s, junho.stream(position)} {
@@ -129,7 +129,7 @@ func TestErasedNodeKeepsReplicating(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, junho2 := c.as("minji", "n1"), c.as("junho", "n2")
-		stream2 := junho2.stream("")
+		stream2 := junho2.stream(fromNow)
 		id := minji1.createRoom("group", "junho")
 		deleted := minji1.post(id, "gone")
 		minji1.deleteMessage(deleted)

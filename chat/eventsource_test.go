@@ -70,9 +70,9 @@ func TestResumedStreamStartsWithPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("a")
 		minji, ana := c.as("minji", "a"), c.as("ana", "a")
-		emptyPosition := minji.stream("").next("").ID
+		emptyPosition := minji.stream(fromNow).next("").ID
 		id := minji.createRoom("direct", "ana")
-		s := ana.stream("")
+		s := ana.stream(fromNow)
 		minji.post(id, "hello")
 		s.awaitMessage("hello")
 		for _, position := range []string{emptyPosition, s.lastID} {

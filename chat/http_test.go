@@ -79,7 +79,7 @@ func testMessages(t *testing.T, c *cluster) {
 		"a\nb", "a\rb", "a\u2028b", "a\x00b", "x\ndata: {\"evil\":1}\n\nevent: bye\n\n", "동네 🏘",
 		"<script>alert(1)</script>", strings.Repeat("가", 2730),
 	}
-	stream := bo.stream("")
+	stream := bo.stream(fromNow)
 	for _, text := range texts {
 		m := ana.post(id, text)
 		if got := stream.awaitMessage(text); got != m {
@@ -207,7 +207,7 @@ func testStreamResumes(t *testing.T, c *cluster) {
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.createRoom("group", "bo", "chae")
 	other := ana.createRoom("group", "chae")
-	stream := bo.stream("")
+	stream := bo.stream(fromNow)
 	ana.post(id, "one")
 	stream.awaitMessage("one")
 	position := stream.lastID
@@ -231,7 +231,7 @@ func testStreamResumes(t *testing.T, c *cluster) {
 
 	// A position only marks a point in time. Resuming from another user's position reveals none of
 	// that user's events.
-	chae := c.as("chae", "n1").stream("")
+	chae := c.as("chae", "n1").stream(fromNow)
 	ana.post(other, "for chae alone")
 	chae.awaitMessage("for chae alone")
 	ana.post(id, "for both")
@@ -254,7 +254,7 @@ func testRemovedInMidStream(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
-	stream := bo.stream("")
+	stream := bo.stream(fromNow)
 	ana.post(id, "before")
 	stream.awaitMessage("before")
 	position := stream.lastID
@@ -303,7 +303,7 @@ func TestMessageAndStreamLimits(t *testing.T) {
 		time.Sleep(time.Second / 10)
 		ana.post(id, "later")
 		for range node.MaxStreamsPerUser {
-			ana.stream("")
+			ana.stream(fromNow)
 		}
 		ana.Get("/stream").WantProblem(429, "too-many-streams")
 	})
@@ -315,8 +315,8 @@ func testTypingAndPresence(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
 	id := ana.createRoom("direct", "bo")
-	stream := ana.stream("")
-	boStream := bo.stream("")
+	stream := ana.stream(fromNow)
+	boStream := bo.stream(fromNow)
 	e := stream.next("presence")
 	if !strings.Contains(e.Data, `"bo"`) || !strings.Contains(e.Data, "true") || e.ID != "" {
 		t.Errorf("presence = %+v, want bo online, without an id", e)
@@ -351,7 +351,7 @@ func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 			members = append(members, fmt.Sprint("u", i))
 		}
 		id := ana.createRoom("group", members...)
-		anaStream, boStream := ana.stream(""), bo.stream("")
+		anaStream, boStream := ana.stream(fromNow), bo.stream(fromNow)
 		m := ana.post(id, "hello")
 		bo.sendTyping(id)
 		bo.markRead(m)
@@ -391,7 +391,7 @@ func testStalledReader(t *testing.T, c *cluster) {
 	id := ana.createRoom("group", "bo", "chae")
 	// chae opens a stream and never reads from it.
 	c.as("chae", "n1").Open("GET", "/stream", nil, "Accept", "text/event-stream")
-	reader := c.as("bo", "n1").stream("")
+	reader := c.as("bo", "n1").stream(fromNow)
 	for range 200 { // 1.6 MB, more than the network and the stream's queue can hold
 		ana.post(id, strings.Repeat("x", room.MaxTextBytes))
 		reader.next("message")
@@ -411,7 +411,7 @@ func testShutdown(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.createRoom("group", "bo")
-	stream := bo.stream("")
+	stream := bo.stream(fromNow)
 	ana.post(id, "before")
 	stream.awaitMessage("before")
 	c.restart("n1", nil)

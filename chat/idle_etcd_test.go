@@ -24,7 +24,7 @@ func TestDeliveryWithoutHints(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.env["STORE"] = etcd.Store
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		c.start("n1", "n2")
 		ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
 		id := ana.createRoom("group", "bo")
@@ -33,7 +33,7 @@ func TestDeliveryWithoutHints(t *testing.T) {
 		ana.post(id, "read")
 		bo.wantTexts(id, "read")
 
-		stream := bo.stream("")
+		stream := bo.stream(fromNow)
 		// Each pause has a different length, so that the messages are sent at different times
 		// between two polls of the log.
 		for i := range 5 {

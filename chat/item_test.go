@@ -15,7 +15,7 @@ func TestItemRoom(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, junho2 := c.as("minji", "n1"), c.as("junho", "n2")
-		stream2 := junho2.stream("")
+		stream2 := junho2.stream(fromNow)
 		openItemRoom := func(a userClient, other string, status int) string {
 			t.Helper()
 			item := map[string]any{"id": "bicycle", "title": "Red bicycle", "image": "https://example.test/a.jpg"}
@@ -31,14 +31,14 @@ func TestItemRoom(t *testing.T) {
 			}
 			return r.ID
 		}
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		id := openItemRoom(minji1, "junho", 201)
 		idOnN2 := openItemRoom(junho2, "minji", 201)
 		if idOnN2 != id || minji1.createRoom("direct", "junho") == id {
 			t.Errorf("the item's room on n2 is %v, want %v as on n1, "+
 				"which must differ from the plain direct room", idOnN2, id)
 		}
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 		minji1.post(id, "is it still there?")
 		stream2.awaitMessage("is it still there?")
 		openItemRoom(minji1, "junho", 200)
@@ -114,7 +114,7 @@ func TestEssentialMessage(t *testing.T) {
 		}
 		seller.Put("/blocks/minji", nil).Want(204)
 		buyer.Put("/blocks/junho", nil).Want(204)
-		sellerStream := seller.stream("")
+		sellerStream := seller.stream(fromNow)
 
 		shop.Post(path, `{"type":"price","text":"spam"}`).WantProblem(403, "blocked")
 		shop.Post(path+"?essential=false", `{"type":"price","text":"spam"}`).WantProblem(403, "blocked")

@@ -15,17 +15,17 @@ func TestLateMessageIsUnread(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, sora2, junho2 := c.as("minji", "n1"), c.as("sora", "n2"), c.as("junho", "n2")
-		stream1, stream2 := c.as("junho", "n1").stream(""), junho2.stream("")
+		stream1, stream2 := c.as("junho", "n1").stream(fromNow), junho2.stream(fromNow)
 		id := minji1.createRoom("group", "junho", "sora")
 		stream2.next("room")
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		minji1.post(id, "I take it")
 		last := sora2.post(id, "hi all")
 		stream2.awaitMessage("hi all")
 		junho2.markRead(last)
 		// Read positions are written in batches, so junho's might still be queued when the link
 		// heals.
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 		stream2.awaitMessage("I take it")
 		stream1.next("read")
 		awaitUnread := func(want int) {
@@ -52,17 +52,17 @@ func TestMessagesSincePosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		minji1, sora2 := c.as("minji", "n1"), c.as("sora", "n2")
-		stream2 := c.as("junho", "n2").stream("")
+		stream2 := c.as("junho", "n2").stream(fromNow)
 		id := minji1.createRoom("group", "junho", "sora")
 		path := "/rooms/" + id + "/messages"
 		old := minji1.post(id, "old")
 		stream2.awaitMessage("old")
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		minji1.post(id, "late")
 		last := sora2.post(id, "last")
 		stream2.awaitMessage("last")
 		position := stream2.lastID
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 		stream2.awaitMessage("late")
 		deleted := minji1.post(id, "gone")
 		minji1.deleteMessage(deleted)

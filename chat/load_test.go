@@ -17,14 +17,14 @@ func TestGossipWithLongNodeNames(t *testing.T) {
 		one, two := strings.Repeat("a", 62)+"-1", strings.Repeat("a", 62)+"-2"
 		c.start(one, two)
 		ana := c.as("ana", one)
-		stream2 := c.as("bo", two).stream("")
+		stream2 := c.as("bo", two).stream(fromNow)
 		writers := []string{"bo"}
 		for i := range 16 {
 			writers = append(writers, fmt.Sprint("writer", i))
 		}
 		id := ana.createRoom("group", writers...)
 		stream2.next("room")
-		c.setLink(one, two, false)
+		c.cutLink(one, two)
 		var posts sync.WaitGroup
 		const postsPerWriter = 500 // more than fit into one slot
 		for _, writer := range writers[1:] {
@@ -38,7 +38,7 @@ func TestGossipWithLongNodeNames(t *testing.T) {
 		if t.Failed() {
 			return // some posts failed, so the loop below would wait forever
 		}
-		c.setLink(one, two, true)
+		c.healLink(one, two)
 		for range postsPerWriter * len(writers[1:]) {
 			stream2.next("message")
 		}

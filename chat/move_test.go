@@ -171,7 +171,7 @@ func (w *workload) flushAndSync() {
 func (w *workload) sendRequestsWhilePartitioned(requests int) {
 	id := w.as("host", "n1").createRoom("group", "bo", "guest")
 	w.awaitAgreement()
-	w.setLink("n1", "n2", false)
+	w.cutLink("n1", "n2")
 	late := keyedPost{user: "guest", room: id, text: fmt.Sprint("late ", len(w.posts))}
 	duplicate := keyedPost{user: "host", room: id, text: fmt.Sprint("twice ", len(w.posts))}
 	w.posts = append(w.posts, late, duplicate)
@@ -180,7 +180,7 @@ func (w *workload) sendRequestsWhilePartitioned(requests int) {
 	w.send(duplicate, "n2").Want(201)
 	w.as("bo", "n2").markRead(w.as("host", "n2").post(id, "read"))
 	w.sendRequests(requests)
-	w.setLink("n1", "n2", true)
+	w.healLink("n1", "n2")
 }
 
 func (w *workload) send(p keyedPost, nodeName string) *servetest.Reply {

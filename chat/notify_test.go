@@ -51,7 +51,7 @@ func testNotify(t *testing.T, c *cluster) {
 	registered := admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").
 		Want(201)
 	webhook := servetest.Decode[struct{ ID string }](registered)
-	sora.stream("") // sora is online
+	sora.stream(fromNow) // sora is online
 	id := minji.createRoom("group", "junho", "sora")
 	junho.Post("/rooms/"+id+"/accept", nil).Want(204)
 	sora.Post("/rooms/"+id+"/accept", nil).Want(204)
@@ -96,7 +96,7 @@ func TestPushWithOpenStream(t *testing.T) {
 		c.start("a", "b")
 		minji, junho := c.as("minji", "a"), c.as("junho", "b")
 		junho.Post("/push/subscriptions", browser.Subscription(service.URL)).Want(201)
-		junho.stream("")
+		junho.stream(fromNow)
 		id := minji.createRoom("direct", "junho")
 		read := minji.post(id, "read in time")
 		minji.post(id, "I am at your door")

@@ -17,14 +17,14 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		c.start("n1", "n2")
 		// A digit at the end of a name is the number of the node: ana1 is ana on n1.
 		ana1, ana2, bo2 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("bo", "n2")
-		stream2 := bo2.stream("")
+		stream2 := bo2.stream(fromNow)
 		id := ana1.createRoom("group", "bo")
 		stream2.next("room")
 		old := ana1.post(id, "old")
 		stream2.awaitMessage("old")
 
-		c.setLink("n1", "n2", false)
-		stream1 := c.as("bo", "n1").stream("")
+		c.cutLink("n1", "n2")
+		stream1 := c.as("bo", "n1").stream(fromNow)
 		early := ana1.post(id, "early", "Idempotency-Key", "retry")
 		first := ana1.post(id, "on-n1")
 		// A retry on n2 by a client that missed n1's response.
@@ -34,7 +34,7 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		ana2.edit(old, "edited elsewhere")
 		// n2 has not received the message "on-n1" yet.
 		ana2.Patch(first.path(), `{"text":"x"}`).WantProblem(404, "message-unknown")
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 
 		stream1.awaitMessage("on-n2")
 		stream2.awaitMessage("on-n1")
@@ -55,12 +55,12 @@ func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2", "n3")
 		ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
-		stream3 := c.as("ana", "n3").stream("")
-		stream := bo.stream("")
+		stream3 := c.as("ana", "n3").stream(fromNow)
+		stream := bo.stream(fromNow)
 		id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
 		ana.post(other, "before")
 		stream.awaitMessage("before")
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		ana.removeMember(id, "bo")
 		stream3.readUntil(`"joined":false`)
 		c.as("ana", "n3").post(id, "secret")
@@ -80,11 +80,11 @@ func TestResumingOnPartitionedNodeResets(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		ana1, bo2 := c.as("ana", "n1"), c.as("bo", "n2")
-		stream2 := bo2.stream("")
+		stream2 := bo2.stream(fromNow)
 		id := ana1.createRoom("group", "bo")
 		stream2.next("room")
-		stream1 := c.as("bo", "n1").stream("")
-		c.setLink("n1", "n2", false)
+		stream1 := c.as("bo", "n1").stream(fromNow)
+		c.cutLink("n1", "n2")
 		ana1.post(id, "seen on n1")
 		stream1.awaitMessage("seen on n1")
 		moved := bo2.stream(stream1.lastID)
@@ -92,7 +92,7 @@ func TestResumingOnPartitionedNodeResets(t *testing.T) {
 		bo2.post(id, "new on n2")
 		moved.awaitMessage("new on n2")
 		resumed := bo2.stream(moved.lastID) // resume again while still partitioned
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 		for _, s := range []*eventStream{moved, resumed} {
 			s.awaitMessage("seen on n1")
 		}
@@ -113,7 +113,7 @@ func TestRestoredNodeRecoversFromPeer(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
 		ana1, ana2 := c.as("ana", "n1"), c.as("ana", "n2")
-		stream1 := c.as("bo", "n1").stream("")
+		stream1 := c.as("bo", "n1").stream(fromNow)
 		id := ana2.createRoom("group", "bo")
 		ana2.post(id, "a")
 		stream1.awaitMessage("a")
@@ -122,7 +122,7 @@ func TestRestoredNodeRecoversFromPeer(t *testing.T) {
 		ana2.post(id, "b")
 		stream1.awaitMessage("b")
 		c.restart("n2", restoreFrom(backup))
-		stream2 := c.as("bo", "n2").stream("-")
+		stream2 := c.as("bo", "n2").stream(fromStart)
 		stream2.awaitMessage("b")
 		ana2.post(id, "c")
 		stream1.awaitMessage("c")
@@ -145,10 +145,10 @@ func TestClockThatWasAhead(t *testing.T) {
 		c.restart("n2", nil)
 
 		start := time.Now()
-		stream1 := c.as("bo", "n1").stream("-")
+		stream1 := c.as("bo", "n1").stream(fromStart)
 		stream1.awaitMessage("ahead")
 		c.as("ana", "n1").post(id, "on-n1")
-		c.as("bo", "n2").stream("-").awaitMessage("on-n1")
+		c.as("bo", "n2").stream(fromStart).awaitMessage("on-n1")
 		last := ana2.post(id, "on-n2")
 		ana2.edit(last, "edited")
 		stream1.next("edited")
@@ -176,7 +176,7 @@ func TestRestartsDoNotGrowPosition(t *testing.T) {
 			c.restart(name, nil)
 			c.as("ana", name).post(id, fmt.Sprint("after restart ", i))
 		}
-		stream := c.as("bo", "n1").stream("")
+		stream := c.as("bo", "n1").stream(fromNow)
 		c.as("ana", "n1").post(id, "last")
 		last := stream.next("message")
 		if strings.Count(last.ID, "n1.") != 1 || strings.Count(last.ID, "n2.") > 1 {
@@ -196,7 +196,7 @@ func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 		ana.post(id, "old")
 		backup := t.TempDir()
 		c.restart("n1", copyTo(backup))
-		oldStream := c.as("bo", "n1").stream("-")
+		oldStream := c.as("bo", "n1").stream(fromStart)
 		for i := range 3 {
 			ana.post(id, fmt.Sprint("lost ", i))
 		}
@@ -236,9 +236,9 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				c.start("n1", "n2", "n3")
 				ana1, ana2, ana3 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("ana", "n3")
-				stream1 := c.as("bo", "n1").stream("")
-				stream2 := c.as("bo", "n2").stream("")
-				stream3 := c.as("bo", "n3").stream("")
+				stream1 := c.as("bo", "n1").stream(fromNow)
+				stream2 := c.as("bo", "n2").stream(fromNow)
+				stream3 := c.as("bo", "n3").stream(fromNow)
 				id := ana1.createRoom("group", "bo")
 				first := ana1.post(id, "first")
 				for _, s := range []*eventStream{stream1, stream2, stream3} {

@@ -26,7 +26,7 @@ func TestChatRequest(t *testing.T) { onEachLog(t, testChatRequest) }
 func testChatRequest(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	minji1, junho1, junho2 := c.as("minji", "n1"), c.as("junho", "n1"), c.as("junho", "n2")
-	stream2 := junho2.stream("")
+	stream2 := junho2.stream(fromNow)
 	id := minji1.createRoom("direct", "junho")
 	// wantSettings checks the next settings event. Its argument is the JSON fields that follow the
 	// room's ID, each preceded by a comma.
@@ -74,13 +74,13 @@ func TestLeaveAndRejoinDirectRoom(t *testing.T) { onEachLog(t, testLeaveAndRejoi
 func testLeaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	minji1, junho1 := c.as("minji", "n1"), c.as("junho", "n1")
-	stream2 := c.as("junho", "n2").stream("")
+	stream2 := c.as("junho", "n2").stream(fromNow)
 	id := minji1.createRoom("direct", "junho")
 	path := "/rooms/" + id
 	minji1.post(id, "hello")
 	stream2.awaitMessage("hello")
 	position := stream2.lastID
-	minjiStream := minji1.stream("")
+	minjiStream := minji1.stream(fromNow)
 	wantJunhoOnline := func(online bool) {
 		t.Helper()
 		e := minjiStream.next("presence")

@@ -117,7 +117,7 @@ func (p *processes) runWriter(ctx context.Context, id, user string, node int, ac
 // show.
 func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []string {
 	shown := map[string]string{} // texts by message ID
-	position := "-"
+	position := fromStart
 	ends := 0
 	for ; ends < len(p.nodes) && p.t.Context().Err() == nil; node++ {
 		c := p.as(user, node)
@@ -158,7 +158,7 @@ func TestKilledInMidStream(t *testing.T) {
 	users := strings.Fields("u0 u1 u2 u3 u4 u5")
 	id := p.as("u0", 0).createRoom("group", users...)
 	for node := range p.nodes {
-		p.as("u0", node).stream("-").next("room")
+		p.as("u0", node).stream(fromStart).next("room")
 	}
 
 	ctx, stopWriters := context.WithCancel(t.Context())
@@ -199,7 +199,7 @@ func TestKilledInMidStream(t *testing.T) {
 	}
 	// A node that has another node's "end" also has that node's earlier messages.
 	for node := range p.nodes {
-		all := p.as("u1", node).stream("-")
+		all := p.as("u1", node).stream(fromStart)
 		for range p.nodes {
 			all.awaitMessage("end")
 		}

@@ -65,13 +65,13 @@ func (link *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 func TestStreamOrderAcrossNodes(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
-		stream1, stream2 := c.as("bo", "n1").stream(""), c.as("bo", "n2").stream("")
+		stream1, stream2 := c.as("bo", "n1").stream(fromNow), c.as("bo", "n2").stream(fromNow)
 		id := c.as("ana", "n1").createRoom("group", "bo")
 		stream2.next("room")
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		c.as("ana", "n1").post(id, "a")
 		c.as("ana", "n2").post(id, "b")
-		c.setLink("n1", "n2", true)
+		c.healLink("n1", "n2")
 		got := stream1.nextMessage().Text + stream1.nextMessage().Text
 		got += stream2.nextMessage().Text + stream2.nextMessage().Text
 		// The first two letters are n1's order, and the last two are n2's order.
@@ -101,7 +101,7 @@ func (c *cluster) checkConcurrentPublishers(injectFaults func(acknowledged int))
 	id := c.as("p0", "n1").createRoom("group", members...)
 	streams := map[string]*eventStream{}
 	for _, name := range names {
-		streams[name] = c.as("p0", name).stream("-")
+		streams[name] = c.as("p0", name).stream(fromStart)
 		streams[name].next("room")
 	}
 	injectFaults(0)
@@ -147,7 +147,7 @@ func TestSameOrderDespiteLostRequests(t *testing.T) {
 		return rng.IntN(100) < percent
 	}
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.useSharedLogs(2).setLink("n1", "n2", false)
+		c.useSharedLogs(2).cutLink("n1", "n2")
 		c.checkConcurrentPublishers(func(acknowledged int) {
 			for _, n := range c.nodes {
 				n.storeLink.loss.Store(func(percent int) bool {
@@ -188,7 +188,7 @@ func TestNodeCutOffFromStore(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				c.useSharedLogs(1).start("n1", "n2")
 				ana1, bo2 := c.as("ana", "n1"), c.as("bo", "n2")
-				stream2 := bo2.stream("")
+				stream2 := bo2.stream(fromNow)
 				id := ana1.createRoom("group", "bo")
 				before := ana1.post(id, "before")
 				stream2.awaitMessage("before")
@@ -243,9 +243,9 @@ func TestNodeCutOffFromStore(t *testing.T) {
 func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(3).start("n1", "n2")
-		c.setLink("n1", "n2", false) // n1 cannot send n2 hints that a log has new entries
+		c.cutLink("n1", "n2") // n1 cannot send n2 hints that a log has new entries
 		ana := c.as("ana", "n1")
-		stream := c.as("bo", "n1").stream("")
+		stream := c.as("bo", "n1").stream(fromNow)
 		id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
 		stream.next("room")
 		stream.next("room")
@@ -265,7 +265,7 @@ func TestResumingOnLaggingNodeMissesNothing(t *testing.T) {
 func TestSharedLogWritesApplyOnAllNodes(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")
-		c.setLink("n1", "n2", false)
+		c.cutLink("n1", "n2")
 		ana1, bo1, bo2 := c.as("ana", "n1"), c.as("bo", "n1"), c.as("bo", "n2")
 		for i := range 8 {
 			user := fmt.Sprint("user", i)

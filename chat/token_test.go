@@ -31,7 +31,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		}))
 		expiring = shortLivedUser.Open("GET", "/stream", nil)
 	}
-	longLived, other := ana.stream(""), minji.stream("")
+	longLived, other := ana.stream(fromNow), minji.stream(fromNow)
 	minji.post(id, "one")
 	for _, s := range []*eventStream{longLived, other} {
 		s.awaitMessage("one")
