@@ -138,6 +138,7 @@ func (c *cluster) start(names ...string) *cluster {
 	return c
 }
 
+// getenv returns the environment of the named node.
 func (c *cluster) getenv(name string) func(string) string {
 	var peers []string
 	for other, n := range c.nodes {

@@ -88,8 +88,8 @@ func (p *processes) as(user string, node int) userClient {
 	return userClient{p.nodes[node%3].Client(p.t).As(user)}
 }
 
-// accepted reports whether a status means success. It fails the test for any other status, except
-// for those that are worth a retry. The status 0 means that there was no response.
+// accepted reports whether a status means success. It fails the test if the status means neither
+// success nor that the client should retry. The status 0 means that there was no response.
 func (p *processes) accepted(status int) bool {
 	if !slices.Contains([]int{0, 200, 201, 429, 503}, status) {
 		p.t.Errorf("unexpected status %d", status)
@@ -97,7 +97,8 @@ func (p *processes) accepted(status int) bool {
 	return status/100 == 2
 }
 
-// runWriter sends numbered messages until ctx ends. It retries each on the next node, with the same key.
+// runWriter sends numbered messages until ctx ends. If a message is not accepted, it retries on the
+// next node, with the same idempotency key.
 func (p *processes) runWriter(ctx context.Context, id, user string, node int, acknowledged chan<- string) {
 	for i := 0; ctx.Err() == nil; {
 		text := fmt.Sprint(user, "-", i)
@@ -112,9 +113,9 @@ func (p *processes) runWriter(ctx context.Context, id, user string, node int, ac
 	}
 }
 
-// runReader follows a user's stream from the start, and resumes on the next node whenever it ends.
-// Once it has seen the "end" message of every node, it returns the sorted texts that a client would
-// show.
+// runReader follows a user's stream from the start, and resumes on the next node whenever the
+// stream ends. The test finally posts a message "end" on each node. Once runReader has seen all of
+// those, it returns the sorted texts that a client would show.
 func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []string {
 	shown := map[string]string{} // texts by message ID
 	position := fromStart
@@ -136,6 +137,7 @@ func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []st
 			var m messageJSON
 			json.Unmarshal([]byte(e.Data), &m) // events without a message leave it empty
 			switch {
+			// An event without a name is a message.
 			case e.Name == "reset", e.Name == "" && shown[m.ID] != "":
 				p.t.Errorf("%s got a reset, or a message twice: %+v", user, e)
 			case e.Name == "deleted":
@@ -172,6 +174,8 @@ func TestKilledInMidStream(t *testing.T) {
 		go func() { views <- p.runReader(user, i, &resumed) }()
 	}
 	var want []string
+	// continueWriting collects the waiting acknowledgments, and then waits for a number of new
+	// ones.
 	continueWriting := func() {
 		for range len(acknowledged) + testsize.Fewer(800) {
 			want = append(want, testwait.Receive(t, "an acknowledgement", acknowledged))
@@ -183,6 +187,7 @@ func TestKilledInMidStream(t *testing.T) {
 	p.nodes[0].Start(t)
 	continueWriting()
 	for _, cut := range []bool{true, false} {
+		// Each link is a sending node and a receiving node.
 		for _, link := range [][2]int{{1, 2}, {2, 1}, {0, 2}} {
 			p.relays[link].cut.Store(cut)
 		}
@@ -228,8 +233,8 @@ func TestKilledInMidStream(t *testing.T) {
 	}
 }
 
-// TestEtcd is like TestSameOrderDespiteLostRequests, but uses a real etcd. One node is cut off from
-// it for a while.
+// TestEtcd checks that three nodes on a real etcd agree on the order of concurrent messages. The
+// node n3 is cut off from etcd for a while.
 func TestEtcd(t *testing.T) {
 	store := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	n3Relay := startRelay(t, func() string { return strings.Replace(store, "etcd", "http", 1) })

@@ -17,8 +17,9 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// A push reflects changes that are made at the last moment, while chat waits for auth to report the
-// session's status.
+// Just before chat sends a push, it asks auth whether the user's session is still active. The test
+// holds that request, and meanwhile edits or deletes the message or blocks its sender. The push
+// must reflect these changes.
 func TestPushIsCurrent(t *testing.T) {
 	checking, active := make(chan struct{}), make(chan bool)
 	sessions := servetest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -66,6 +67,8 @@ func TestPushIsCurrent(t *testing.T) {
 			t.Errorf("pushed %q, want %q", got, want)
 		}
 	}
+	// wantCanceled answers the session check, and waits until the count of canceled pushes is
+	// total.
 	wantCanceled := func(sessionActive bool, total string) {
 		t.Helper()
 		active <- sessionActive

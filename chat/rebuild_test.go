@@ -31,7 +31,7 @@ func TestRebuildWhileRunning(t *testing.T) {
 	stream.Rest()
 
 	p.AwaitLog(t, "restarting to rebuild the history from the log")
-	p.AwaitLog(t, "listening") // from before the damage
+	p.AwaitLog(t, "listening") // skip the line from the start before the damage
 	p.Addr = p.AwaitLog(t, "listening").Addr
 	minji().wantTexts(id, "saved unsaved")
 }
