@@ -60,8 +60,7 @@ func serveHandler(ctx context.Context, value string) error {
 		server.Handler = http.HandlerFunc(handleBare)
 	case kindMinimal:
 		debug.SetGCPercent(floorGCPercent)
-		idle := make(chan *upstreamConn, maxIdleConns)
-		server.Handler = &minimalProxy{upstream: upstream, idle: idle}
+		server.Handler = &minimalProxy{upstream, make(chan *upstreamConn, maxIdleConns)}
 	case kindReverse:
 		server.Handler = newReverseProxy(upstream)
 	default:

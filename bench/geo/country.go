@@ -56,8 +56,8 @@ func (b *benchmark) generateCountry(ctx context.Context) error {
 	}
 	start := time.Now()
 	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
-		ignoreProgress := func(string, float64) {}
-		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, ignoreProgress)
+		// The last argument ignores the progress reports.
+		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, func(string, float64) {})
 		if err != nil {
 			return err
 		}

@@ -49,8 +49,8 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	}
 	queryOnce := func(searcherNumber int) (report.Figures, error) {
 		searcherDir := filepath.Join(dir, fmt.Sprint("searcher", searcherNumber))
-		traceQuery := d.queries[0]
-		return queryCold(ctx, s3, program, searcherDir, env, traceQuery)
+		// The first query searches for a trace ID.
+		return queryCold(ctx, s3, program, searcherDir, env, d.queries[0])
 	}
 	s3.Delay(roundTripDelay)
 	slowRun, err := queryOnce(coldStarts) // the later runs have the numbers 0 to coldStarts-1

@@ -122,7 +122,7 @@ func startGzip(ctx context.Context, name string) (*gzipWriter, error) {
 		out.Close()
 		return nil, err
 	}
-	return &gzipWriter{Writer: bufio.NewWriterSize(in, 64<<10), in: in, out: out, cmd: cmd}, nil
+	return &gzipWriter{bufio.NewWriterSize(in, 64<<10), in, out, cmd}, nil
 }
 
 func (p *gzipWriter) close() (cpuSeconds float64, err error) {

@@ -171,8 +171,8 @@ func checkResults(ctx context.Context, ref *referenceIndex, sets []querySet, got
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			const checkScores = true
-			if err := ref.check(q, ref.search(q), got[k][i], checkScores); err != nil {
+			// Check the scores too.
+			if err := ref.check(q, ref.search(q), got[k][i], true); err != nil {
 				return fmt.Errorf("%s %q: %w", sets[k].name, q, err)
 			}
 		}
