@@ -142,16 +142,16 @@ func requiredShare(oldPlace, newPlace Place) float64 {
 // comes from another agency. It keeps only the regions that changed by more than redrawFactor times
 // the median.
 func (l *Layer) dropRedrawn() {
-	if l.common < minRegionsForRedraw || 2*len(l.Reshaped) <= l.common {
+	if l.commonRegions < minRegionsForRedraw || 2*len(l.Reshaped) <= l.commonRegions {
 		return
 	}
 	shares := make([]float64, len(l.Reshaped))
 	for i, s := range l.Reshaped {
-		shares[i] = s.changed
+		shares[i] = s.changedShare
 	}
 	slices.Sort(shares)
 	median := shares[len(shares)/2]
-	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changed <= redrawFactor*median })
+	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changedShare <= redrawFactor*median })
 }
 
 // compareRegion records the changes of a region whose ID exists in both versions. keptArea is the
@@ -167,7 +167,7 @@ func (l *Layer) compareRegion(
 	if from != to && (from == "" || recodedParents[from] != to) {
 		l.Moved = append(l.Moved, Change{place, from, to})
 	}
-	l.common++
+	l.commonRegions++
 	if x, y := before.area(oldNumber), after.area(newNumber); max(x, y)-keptArea >= minSquareMeters {
 		l.Reshaped = append(l.Reshaped, Shape{place, x, y, 1 - keptArea/max(x, y)})
 	}

@@ -33,7 +33,7 @@ type Layer struct {
 	// lists land that had no region before.
 	Crosswalk []Share `json:"crosswalk"`
 
-	common int // the number of regions in both versions
+	commonRegions int // the number of regions in both versions
 }
 
 // A Place identifies a region.
@@ -56,7 +56,7 @@ type Shape struct {
 	Before float64 `json:"before_metres2"`
 	After  float64 `json:"after_metres2"`
 
-	changed float64 // the share of its land that changed
+	changedShare float64 // the share of its land that changed
 }
 
 // A Share is land that went from one region to another. An empty ID means no region.

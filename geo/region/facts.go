@@ -10,11 +10,11 @@ import (
 // A moment is an arc's contribution to the area and centroid of the region on its left. Summed over
 // closed rings, these terms give the shoelace formula.
 type moment struct {
-	area       float64 // square meters on the ellipsoid
-	exactArea2 int64   // twice the planar area in square units, modulo 1<<64
-	roughArea2 float64 // twice the planar area, with rounding errors
-	x, y       float64 // 6 × planar area × centroid, relative to the coverage's corner
-	box        plane.Box
+	area             float64 // square meters on the ellipsoid
+	exactDoubledArea int64   // twice the planar area in square units, modulo 1<<64
+	roughDoubledArea float64 // twice the planar area, with rounding errors
+	x, y             float64 // 6 × planar area × centroid, relative to the coverage's corner
+	box              plane.Box
 }
 
 // arcMoments returns the moment of each arc.
@@ -31,8 +31,8 @@ func (c *Coverage) arcMoments() []moment {
 			px, py := float64(p.X)-float64(origin.X), float64(p.Y)-float64(origin.Y)
 			qx, qy := float64(q.X)-float64(origin.X), float64(q.Y)-float64(origin.Y)
 			cross := px*qy - qx*py
-			m.exactArea2 += int64(p.X)*int64(q.Y) - int64(q.X)*int64(p.Y)
-			m.roughArea2 += cross
+			m.exactDoubledArea += int64(p.X)*int64(q.Y) - int64(q.X)*int64(p.Y)
+			m.roughDoubledArea += cross
 			m.x += (px + qx) * cross
 			m.y += (py + qy) * cross
 			previousBand = currentBand
@@ -61,13 +61,13 @@ func bandArea(p plane.Point) float64 {
 func (m *moment) add(o *moment, forward bool) {
 	sign := 1.0
 	if forward {
-		m.exactArea2 += o.exactArea2
+		m.exactDoubledArea += o.exactDoubledArea
 	} else {
-		m.exactArea2 -= o.exactArea2
+		m.exactDoubledArea -= o.exactDoubledArea
 		sign = -1
 	}
 	m.area += sign * o.area
-	m.roughArea2 += sign * o.roughArea2
+	m.roughDoubledArea += sign * o.roughDoubledArea
 	m.x += sign * o.x
 	m.y += sign * o.y
 	m.box = m.box.Add(o.box.Min, o.box.Max)
@@ -82,12 +82,12 @@ func sumMoments(moments []moment, arcs Ring) moment {
 	return sum
 }
 
-// doubledArea returns twice the planar area of closed rings. exactArea2 has no rounding errors,
-// which matters for tiny rings, but it overflows for huge ones. roughArea2 tells how many times it
+// doubledArea returns twice the planar area of closed rings. exactDoubledArea has no rounding errors,
+// which matters for tiny rings, but it overflows for huge ones. roughDoubledArea tells how many times it
 // has overflowed.
 func (m *moment) doubledArea() float64 {
 	const wrap = 1 << 64
-	return float64(m.exactArea2) + wrap*math.Round((m.roughArea2-float64(m.exactArea2))/wrap)
+	return float64(m.exactDoubledArea) + wrap*math.Round((m.roughDoubledArea-float64(m.exactDoubledArea))/wrap)
 }
 
 // clampToBox returns the point of b that is nearest to (x, y). It is needed because rounding errors
