@@ -7,7 +7,9 @@ import (
 )
 
 const (
-	// Smaller changes are ignored, because an overlay moves borders by up to a centimeter.
+	// minSquareMeters is the smallest change that is reported. Smaller changes can be rounding
+	// errors, because intersecting the old and new regions moves their borders by up to a
+	// centimeter.
 	minSquareMeters = 1
 
 	// A removed and an added region count as one region with a new ID if they share this much of
@@ -15,7 +17,8 @@ const (
 	minRecodedShare         = 0.999
 	minRecodedShareSameName = 0.5
 
-	// See dropRedrawn.
+	// In a layer with at least minRegionsForRedraw regions, most of which changed shape, a change
+	// is reported only if it is more than redrawFactor times the median change.
 	minRegionsForRedraw = 20
 	redrawFactor        = 3
 )
@@ -25,7 +28,7 @@ type layerView struct {
 	*region.Coverage
 	layer   int // -1 if there is no such layer
 	regions []region.Region
-	numbers map[string]int32 // by ID
+	numbers map[string]int32 // maps a region's ID to its number
 }
 
 func newLayerView(c *region.Coverage, name string) *layerView {
@@ -39,8 +42,8 @@ func newLayerView(c *region.Coverage, name string) *layerView {
 	return v
 }
 
-// above returns the region of this layer that contains a region of the finest layer, or
-// region.None.
+// above takes a region of the finest layer, and returns the region of this layer that contains it,
+// or region.None.
 func (v *layerView) above(finest int32) int32 {
 	if v.layer < 0 {
 		return region.None
@@ -55,6 +58,7 @@ func (v *layerView) place(number int32) Place {
 	return Place{v.regions[number].ID, v.regions[number].Name}
 }
 
+// parent returns the ID of a region's parent, or "" if the region has none.
 func (v *layerView) parent(number int32) string {
 	if parent := v.regions[number].Parent; parent != region.None {
 		return v.Region(v.layer+1, parent).ID
@@ -64,8 +68,9 @@ func (v *layerView) parent(number int32) string {
 
 func (v *layerView) area(number int32) float64 { return v.Facts(v.layer, number).Area }
 
-// aggregatePieces replaces the finest regions in each piece with their ancestors in the given
-// layers, and adds up the pieces that then have the same pair of regions. The result is sorted.
+// aggregatePieces converts pieces of the finest layers to pieces of the layers before and after. It
+// replaces each piece's two regions with their ancestors in those layers, and adds up the pieces
+// that then have the same pair of regions. The result is sorted.
 func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) {
 	for _, p := range pieces {
 		p.before, p.after = before.above(p.before), after.above(p.after)
@@ -85,8 +90,9 @@ func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) 
 	return sums
 }
 
-// compareLayer returns the changes in one layer. recodedParents maps the old IDs of recoded regions
-// in the next coarser layer to their new IDs.
+// compareLayer returns the changes in one layer. A region is "recoded" if it is the same place
+// under a new ID. recodedParents maps the old IDs of the recoded regions in the next coarser layer
+// to their new IDs.
 func compareLayer(before, after *layerView, pieces []piece, recodedParents map[string]string) Layer {
 	// The lists are empty rather than nil, so that the JSON has no null.
 	l := Layer{
@@ -139,8 +145,8 @@ func requiredShare(oldPlace, newPlace Place) float64 {
 }
 
 // dropRedrawn shortens Reshaped if most regions changed shape, as happens when a map is redrawn or
-// comes from another agency. It keeps only the regions that changed by more than redrawFactor times
-// the median.
+// comes from another agency. It keeps only the regions whose change is more than redrawFactor times
+// the median change.
 func (l *Layer) dropRedrawn() {
 	if l.commonRegions < minRegionsForRedraw || 2*len(l.Reshaped) <= l.commonRegions {
 		return
@@ -164,6 +170,7 @@ func (l *Layer) compareRegion(
 		l.Renamed = append(l.Renamed, Change{place, name, place.Name})
 	}
 	from, to := before.parent(oldNumber), after.parent(newNumber)
+	// The region has not moved if its parent only got a new ID.
 	if from != to && (from == "" || recodedParents[from] != to) {
 		l.Moved = append(l.Moved, Change{place, from, to})
 	}
@@ -173,7 +180,8 @@ func (l *Layer) compareRegion(
 	}
 }
 
-// buildCrosswalk sets l.Crosswalk and l.Changed.
+// buildCrosswalk sets l.Crosswalk and l.Changed. kept[i] is the area that still belongs to old
+// region i in the new version.
 func (l *Layer) buildCrosswalk(before, after *layerView, pieces []piece, kept []float64) {
 	changed, total := 0.0, 0.0
 	for _, p := range pieces {

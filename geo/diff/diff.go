@@ -1,5 +1,6 @@
-// Package diff compares two coverages. [Compare] returns a [Diff] that lists the changed regions of
-// each layer, and how much land moved from each region to each other region.
+// Package diff compares two coverages, which are an old and a new version of a map of regions.
+// [Compare] returns a [Diff] that lists the changed regions of each layer, and how much land moved
+// between each pair of regions.
 package diff
 
 import (
@@ -26,8 +27,8 @@ type Layer struct {
 	Removed  []Place  `json:"removed"`
 	Renamed  []Change `json:"renamed"`
 	Recoded  []Change `json:"recoded"`  // same place, new ID; not listed as added or removed
-	Moved    []Change `json:"moved"`    // has another parent, not just a parent with a new ID
-	Reshaped []Shape  `json:"reshaped"` // if most regions changed shape, only the outliers
+	Moved    []Change `json:"moved"`    // regions with another parent, unless the parent was only recoded
+	Reshaped []Shape  `json:"reshaped"` // regions that gained or lost land; only the outliers if most did
 
 	// Crosswalk lists where the land of each region went, unless the region kept all of it. It also
 	// lists land that had no region before.
@@ -83,6 +84,8 @@ func Compare(a, b *region.Coverage) *Diff {
 			recoded[r.From] = r.To
 		}
 		d.Layers = append(d.Layers, l)
+		// The loop goes from coarse to fine. d.Changed therefore ends up with the value of the
+		// finest common layer, unless the default layer is reached first.
 		if before.layer >= 0 && after.layer >= 0 && !hasDefaultLayer {
 			d.Changed = l.Changed
 			hasCommonLayer = true

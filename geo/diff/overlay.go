@@ -20,8 +20,8 @@ func (p piece) compare(q piece) int {
 	return cmp.Or(cmp.Compare(p.before, q.before), cmp.Compare(p.after, q.after))
 }
 
-// overlay returns the sorted pieces of the finest layers. It intersects only the regions whose
-// shapes changed.
+// overlay lays the finest layer of b over the finest layer of a, and returns the resulting pieces,
+// sorted. To save time, it intersects only the regions whose shapes changed.
 func overlay(a, b *region.Coverage) []piece {
 	oldRegions, newRegions := a.Layers()[0].Regions, b.Layers()[0].Regions
 	var pieces []piece
@@ -56,7 +56,8 @@ func sameShape(a, b *region.Facts) bool {
 		math.Abs(float64(a.Centroid.Y)-float64(b.Centroid.Y)) <= 1
 }
 
-// appendRings appends a region's rings as lines of the given area.
+// appendRings appends the rings of the finest-layer region with the given number to lines. It sets
+// each new line's Area to the given value, which identifies the region in the overlay.
 func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []plane.Line {
 	for _, ring := range c.Rings(0, number, region.MaxZoom) {
 		lines = append(lines, plane.Line{Points: ring, Area: area})
@@ -106,8 +107,8 @@ func disjointPieces(lines []plane.Line, firstNew int32) (pieces []piece) {
 }
 
 // scaleToSquareMeters converts the pieces' sizes from any unit to square meters. It divides each
-// old region's area among its pieces in proportion to their sizes. A piece without an old region is
-// scaled by its new region.
+// old region's area among its pieces in proportion to their sizes. If a piece has no old region,
+// its size is computed in the same way from its new region's area.
 func scaleToSquareMeters(pieces []piece, a, b *region.Coverage) {
 	before, after := make([]float64, len(a.Layers()[0].Regions)), make([]float64, len(b.Layers()[0].Regions))
 	for _, p := range pieces {

@@ -23,9 +23,9 @@ const (
 // pixelWidth returns the width of a pixel at a zoom level, as a fraction of the equator.
 func pixelWidth(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
 
-// ZoomOf returns the lowest zoom level at which half a pixel is at most the given length, or
-// region.MaxZoom if there is none. At that level, a simplified border rarely deviates from the
-// original by more than the given length.
+// ZoomOf returns the lowest zoom level at which half a pixel is no longer than the given length. It
+// returns region.MaxZoom if there is no such level. At the returned level, a simplified border
+// rarely deviates from the original by more than the given length.
 func ZoomOf(meters float64) int {
 	zoom := 0
 	for zoom < region.MaxZoom && pixelWidth(zoom)*equatorMeters/2 > meters {
@@ -35,8 +35,9 @@ func ZoomOf(meters float64) int {
 }
 
 // Zooms returns the lowest zoom level at which each point of each arc is shown, up to
-// region.MaxZoom. Endpoints are always shown, and so are four points of a closed arc. The arcs must
-// meet only at their endpoints, like the result of plane.Arrangement.Borders.
+// region.MaxZoom. Endpoints are always shown. A closed arc always keeps four points, which form a
+// triangle, because the first point is repeated at the end. The arcs must meet only at their
+// endpoints, as those from plane.Arrangement.Borders do.
 func Zooms(arcs []plane.Arc) [][]uint8 {
 	o, zooms := newSimplifier(arcs)
 	for zoom := region.MaxZoom - 1; zoom >= 0; zoom-- {
@@ -61,7 +62,7 @@ func Coverage(a *plane.Arrangement, owners []int32, layers ...region.Layer) (*re
 
 // A simplifier holds the remaining points of all arcs, concatenated.
 type simplifier struct {
-	points       []plane.Point  // a removed point is set to removedPoint until the next compact
+	points       []plane.Point  // compact deletes the entries that are set to removedPoint
 	zooms        []*uint8       // where to store each point's zoom level
 	ends         []int32        // the end offset of each arc in points
 	straightArcs map[chord]bool // the arcs that have only their endpoints left
@@ -72,7 +73,8 @@ type simplifier struct {
 	queue      plane.Queue[struct{}] // Priority is the area, and Order is the point's index
 }
 
-type chord [2]plane.Point // chord identifies a straight line by its endpoints, the smaller point first.
+// A chord identifies a straight line by its endpoints. The smaller point comes first.
+type chord [2]plane.Point
 
 func chordOf(a, b plane.Point) chord {
 	if b.Less(a) {
@@ -127,8 +129,9 @@ func (o *simplifier) simplify(pixelUnits float64) {
 	}
 }
 
-// simplifyArc removes points between the indexes first and last, the smallest triangle first. It
-// stops when each remaining triangle has at least minArea, or contains another point.
+// simplifyArc removes points between the indexes first and last, starting with the point that has
+// the smallest triangle. It stops when every remaining triangle either has an area of at least
+// minArea or contains another point.
 func (o *simplifier) simplifyArc(first, last int32, minArea float32) {
 	minPoints := int32(2)
 	if o.points[first] == o.points[last] {

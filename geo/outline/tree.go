@@ -7,7 +7,7 @@ import (
 	"dongne/geo/plane"
 )
 
-const fanout = 8 // the number of points or boxes in a box
+const fanout = 8 // the number of children (points or smaller boxes) that each box encloses
 
 // A pointTree is a packed R-tree of points. Each box of the first level encloses fanout consecutive
 // points, and each other box encloses fanout boxes of the level below. It is efficient if
@@ -37,6 +37,8 @@ func (t *pointTree) hasPointIn(triangle *triangle) bool {
 	return t.subtreeHasPointIn(triangle, top, 0, len(t.levels[top]))
 }
 
+// subtreeHasPointIn is like hasPointIn, but searches only under the boxes [from, to) of the given
+// level. At level -1, from and to are indexes of points.
 func (t *pointTree) subtreeHasPointIn(triangle *triangle, level, from, to int) bool {
 	if level < 0 {
 		return slices.ContainsFunc(t.points[from:min(to, len(t.points))], triangle.contains)

@@ -5,10 +5,12 @@ import (
 	"strconv"
 )
 
-// A Line is a polyline. A line that belongs to an area must be closed, and may cross itself and
-// other lines. A line encloses a point if it winds around that point, that is, if the winding
-// number is not zero. An area contains the points that an odd number of its lines enclose, so a
-// second line inside the first is a hole.
+// A Line is a polyline, which can be part of the boundary of a numbered area. Such a line must be
+// closed, and is allowed to cross itself and other lines.
+//
+// A line encloses a point if it winds around that point, that is, if the winding number is not
+// zero. A point is in an area if an odd number of the area's lines enclose it. A second line inside
+// the first is therefore a hole.
 type Line struct {
 	Points []Point
 	Area   int32 // the area that the line bounds, or NoArea
@@ -28,7 +30,7 @@ type Arrangement struct {
 // An Edge is a straight border between two faces.
 type Edge struct {
 	From, To    int32   // indexes of points; From is less than To
-	Left, Right int32   // indexes of faces, looking from From to To; may be equal
+	Left, Right int32   // indexes of the faces, seen from From toward To; they can be equal
 	Lines       []int32 // sorted indexes of the input lines along the edge; read-only
 }
 
@@ -58,7 +60,7 @@ func Arrange(lines []Line) (*Arrangement, error) {
 	for i := range a.Edges {
 		e := &a.Edges[i]
 		for k := range e.Lines {
-			e.Lines[k] /= 2 // drop the direction bit of segment.line
+			e.Lines[k] /= 2 // convert "2 × line index + direction bit" to the line index
 		}
 		e.Lines = slices.Compact(e.Lines)
 	}
@@ -78,8 +80,8 @@ func (a *Arrangement) CompareEdges(e, f *Edge) int {
 	return -Orient(a.Points[e.From], a.Points[e.To], a.Points[p])
 }
 
-// buildEdges creates the points and edges of sorted segments that do not cross. Equal segments
-// become one edge, whose Lines hold the line field of each segment.
+// buildEdges creates an arrangement's points and edges from segments, which must be sorted and must
+// not cross. Equal segments become one edge, whose Lines hold the line field of each segment.
 func buildEdges(segments []segment) *Arrangement {
 	edgeCount := 0
 	endpoints := make([]uint64, 0, 2*len(segments))

@@ -2,8 +2,9 @@ package plane
 
 import "slices"
 
-// An Arc is a border between faces with two different labels. It is closed, or runs between two
-// junctions, which are points where more than two borders meet.
+// An Arc is a border between faces with two different labels. A label is any number that the caller
+// assigns to a face, such as a region number. An arc is closed, or runs between two junctions,
+// which are points where more than two borders meet.
 type Arc struct {
 	Points      []Point
 	Left, Right int32
@@ -34,7 +35,8 @@ func (a *Arrangement) Borders(labels []int32) []Arc {
 			if len(outgoing) != 2 {
 				break
 			}
-			// XOR cancels the half-edge that leads back, and leaves the other one.
+			// Two half-edges leave this point, and one of them is h.twin(), which leads back. XOR
+			// cancels that one and leaves the other.
 			h = outgoing[0] ^ outgoing[1] ^ h.twin()
 		}
 		arcs = append(arcs, arc)

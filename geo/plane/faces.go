@@ -15,17 +15,17 @@ type faceFinder struct {
 	next         []halfEdge // the next half-edge around the face on a half-edge's left
 	left         []int32    // the face on each half-edge's left, or -1 if not known yet
 	doubledAreas []uint64   // twice each face's area, modulo 1<<64
-	tree         *rtree     // an index of the edges, built only if there are several components
+	tree         *rtree     // an index of the edges, built only if they are not all connected
 	near         []int32    // a reusable buffer for searches in the tree
 
 	enclosures   []*enclosure          // one per face
-	interned     map[string]*enclosure // keyed by the encoded windings
+	interned     map[string]*enclosure // lets faces share equal enclosures; keyed by the encoded windings
 	windingCount int                   // the total length of the interned windings
 	windings     []winding             // reusable buffer for enclosureAcross
-	key          []byte                // reusable buffer for a key of interned
+	key          []byte                // reusable buffer for building a key of the map above
 }
 
-// An enclosure lists the lines that wind around a face, sorted by line.
+// An enclosure lists the lines that wind around a face, sorted by line index.
 type enclosure struct {
 	windings []winding
 	areas    []int32 // the sorted areas with an odd number of lines in windings
@@ -141,7 +141,7 @@ func (f *faceFinder) containingFace(p int32) int32 {
 // each line that runs against it.
 func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 	f.windings = append(f.windings[:0], f.enclosures[f.left[h]].windings...)
-	for _, l := range f.Edges[h/2].Lines { // encoded like segment.line
+	for _, l := range f.Edges[h/2].Lines { // l is 2 × the line's index, plus 1 if it opposes the edge
 		change := winding{line: l / 2, count: 1}
 		if f.lines[change.line].Area == NoArea {
 			continue

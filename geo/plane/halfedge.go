@@ -2,9 +2,11 @@ package plane
 
 import "slices"
 
-// A halfEdge is a directed edge: twice the edge's index, plus 1 if it runs from To to From.
+// A halfEdge is one direction of an edge. Its value is twice the edge's index, plus 1 if it runs
+// from the edge's To point to its From point.
 type halfEdge int32
 
+// twin returns the same edge in the opposite direction.
 func (h halfEdge) twin() halfEdge { return h ^ 1 }
 
 func (a *Arrangement) start(h halfEdge) int32 {
@@ -30,9 +32,9 @@ func (s *adjacencyList) outgoing(point int32) []halfEdge {
 // half-edges are sorted by their other endpoint.
 func (a *Arrangement) buildAdjacency(include func(*Edge) bool) *adjacencyList {
 	s := &adjacencyList{offsets: make([]int32, len(a.Points)+2)}
-	// This is a counting sort. next[p] is the position at which point p's next half-edge is stored.
-	// Once all are stored, next[p] is therefore the offset of point p+1, which is why it shares
-	// memory with s.offsets[p+1].
+	// This is a counting sort. next[p] is the position at which point p's next half-edge will be
+	// stored. Once all half-edges are stored, next[p] has advanced to the start of point p+1's
+	// half-edges. That is the value that s.offsets[p+1] needs, so the two share their memory.
 	next := s.offsets[1:]
 	for i := range a.Edges {
 		if e := &a.Edges[i]; include(e) {
@@ -58,8 +60,8 @@ func (a *Arrangement) buildAdjacency(include func(*Edge) bool) *adjacencyList {
 	return s
 }
 
-// sortByAngle sorts each point's half-edges counterclockwise, starting just after straight down.
-// Half-edges to larger points therefore come first.
+// sortByAngle sorts each point's half-edges counterclockwise, starting just after the direction
+// south. Half-edges that lead east or due north therefore come first.
 func (s *adjacencyList) sortByAngle(a *Arrangement) {
 	for p := range a.Points {
 		slices.SortFunc(s.outgoing(int32(p)), func(g, h halfEdge) int {

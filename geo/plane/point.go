@@ -71,7 +71,7 @@ func (p Point) ZOrder() uint64 {
 	return spreadBits(uint32(p.X)^1<<31) | spreadBits(uint32(p.Y)^1<<31)<<1
 }
 
-// spreadBits moves bit i of its argument to bit 2i.
+// spreadBits moves bit i of its argument to bit 2×i.
 func spreadBits(bits uint32) uint64 {
 	v := uint64(bits)
 	v = (v | v<<16) & 0x0000ffff0000ffff
@@ -96,7 +96,8 @@ func Orient(a, b, c Point) int {
 	return CompareProducts(abx, acy, aby, acx)
 }
 
-// CompareProducts compares a·b with c·d in 128 bits.
+// CompareProducts returns -1, 0 or 1 if a·b is less than, equal to or greater than c·d. It
+// multiplies in 128 bits, so the products cannot overflow.
 func CompareProducts(a, b, c, d int64) int {
 	s, t := sign(a)*sign(b), sign(c)*sign(d)
 	if s != t {

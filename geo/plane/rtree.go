@@ -49,6 +49,8 @@ func (t *rtree) appendIntersecting(found []int32, b Box) []int32 {
 	return t.descend(found, b, len(t.levels)-1, 0)
 }
 
+// descend appends the matches under one group of sibling boxes, which starts at the index from of
+// the given level.
 func (t *rtree) descend(found []int32, b Box, level, from int) []int32 {
 	boxes := t.levels[level]
 	for i := from; i < min(from+fanout, len(boxes)); i++ {

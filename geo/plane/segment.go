@@ -5,10 +5,11 @@ import (
 	"math/big"
 )
 
-// A segment is a straight part of a line, normalized so that from is less than to.
+// A segment is a straight part of a line. Its endpoints are ordered so that s.from is less than
+// s.to.
 type segment struct {
 	from, to Point
-	line     int32 // twice the line's index, plus 1 if the line runs in the opposite direction
+	line     int32 // twice the line's index, plus 1 if the line runs from s.to to s.from
 }
 
 // newSegment returns the segment from a to b. If it swaps the endpoints, it also flips the
@@ -43,9 +44,10 @@ func (s *segment) intersectsPixel(p Point) bool {
 	if !s.box().Contains(p) {
 		return false
 	}
-	// The segment passes through the pixel if p is closer to the line than to the pixel's outermost
-	// corners, measured perpendicular to the line. Both distances are computed as cross products,
-	// which scales them by the segment's length. cornerCross is doubled to make it an integer.
+	// The segment passes through the pixel if p is closer to the line than p is to the pixel's
+	// outermost corner. Both distances are measured perpendicular to the line. They are computed as
+	// cross products, which scales them by the segment's length. cornerCross is doubled to make it
+	// an integer.
 	width, height := uint64(int64(s.to.X)-int64(s.from.X)), uint64(abs(int64(s.to.Y)-int64(s.from.Y)))
 	x, y := uint64(int64(p.X)-int64(s.from.X)), uint64(abs(int64(p.Y)-int64(s.from.Y)))
 	widthY, heightX := width*y, height*x // both fit in a uint64
@@ -89,7 +91,9 @@ func (s *segment) crossing(t *segment) Point {
 	return Point{s.from.X + roundedOffset(sx), s.from.Y + roundedOffset(sy)}
 }
 
-// bigCrossing computes crossing with arbitrary precision.
+// bigCrossing is like crossing, but uses arbitrary precision. (sx, sy) and (tx, ty) are the
+// direction vectors of the two segments, and (x, y) is the offset from the start of s to the start
+// of the other segment.
 func (s *segment) bigCrossing(sx, sy, tx, ty, x, y int64) Point {
 	cross := func(a, b, c, d int64) *big.Int {
 		ab := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))

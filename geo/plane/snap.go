@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// This file implements snap rounding (Hobby 1999; Guibas and Marimont 1998). A pixel is hot if it
-// contains an endpoint or an intersection. Each segment is replaced by a path through the centers
-// of the hot pixels that it intersects. Afterward, no segments cross, and no segment passes through
-// a point other than its endpoints. This guarantee requires exact arithmetic.
+// This file implements snap rounding (Hobby 1999; Guibas and Marimont 1998). A pixel is the unit
+// square around a grid point, and is called hot if it contains an endpoint or an intersection. Each
+// segment is replaced by a path through the centers of the hot pixels that it intersects.
+// Afterward, no segments cross, and no segment passes through a point other than its endpoints.
+// This guarantee requires exact arithmetic.
 
 // A CrowdedError reports that lines intersect, or areas overlap, so often that the arrangement
 // would be far larger than its input.
@@ -29,8 +30,9 @@ func (e *CrowdedError) Error() string {
 // intersections per segment.
 func maxIntersections(segments int) int { return 1<<20 + 16*segments }
 
-// maxPairsPerIntersection limits the work for segments that are close but do not cross. At most
-// this many times maxIntersections pairs of segments may have intersecting boxes.
+// maxPairsPerIntersection limits the work for segments that are close but do not cross. The number
+// of segment pairs whose bounding boxes intersect must not exceed maxPairsPerIntersection ×
+// maxIntersections.
 const maxPairsPerIntersection = 64
 
 // A cut is a hot pixel that a segment passes through between its endpoints.

@@ -18,6 +18,7 @@ type borderTree struct {
 	offsets      []uint32      // region r has regionLeaves[offsets[r]:offsets[r+1]]
 }
 
+// A leaf is a run of up to edgesPerLeaf consecutive edges of one arc.
 type leaf struct {
 	box   plane.Box
 	arc   int32
@@ -87,7 +88,8 @@ func (t *borderTree) groupByRegion(c *Coverage) {
 }
 
 // A queryPoint is the origin of a distance search. Distances are measured on a flat map around that
-// point, in units of latitude. lonScale converts units of longitude to those units.
+// point, in units of latitude. A difference in longitude is multiplied by lonScale to convert it to
+// units of latitude.
 type queryPoint struct {
 	x, y, lonScale float64
 	original       plane.Point
@@ -144,7 +146,7 @@ func (c *Coverage) squaredDistanceToLeaf(v *queryPoint, l *leaf) float64 {
 	return minSquared
 }
 
-// A pendingNode is a box or leaf that search has not visited yet.
+// A pendingNode is a box or leaf that Coverage.search has not visited yet.
 type pendingNode struct {
 	squaredDistance float64
 	level           int // an index into borderTree.boxes, or -1 for a leaf
@@ -153,8 +155,8 @@ type pendingNode struct {
 
 const maxPendingNodes = 16 * fanout // the tree has at most 16 levels
 
-// search calls visit for each leaf whose squared distance is at most limit, roughly the nearest
-// first. visit returns the limit for the rest of the search.
+// search calls visit for each leaf whose squared distance from v is at most limit. It tends to
+// visit nearer leaves first. visit returns the limit for the rest of the search.
 func (c *Coverage) search(
 	v *queryPoint, limit float64, visit func(l *leaf, squared float64) (limit float64),
 ) {
@@ -184,7 +186,7 @@ func (c *Coverage) search(
 				continue
 			}
 			slot := n
-			// Insert so that the nearest child is on top.
+			// Keep the children sorted, so that the nearest is on top of the stack.
 			for ; slot > from && stack[slot-1].squaredDistance < squared; slot-- {
 				stack[slot] = stack[slot-1]
 			}

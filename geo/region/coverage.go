@@ -25,6 +25,8 @@ type Coverage struct {
 	borders   borderTree
 }
 
+// A packedArc is an Arc whose points are stored in Coverage.points. They end where the next arc's
+// points start.
 type packedArc struct {
 	first       uint32 // the index of its first point
 	left, right int32
@@ -37,7 +39,7 @@ type shape struct {
 	facts    Facts
 }
 
-// maxPoints limits the points of all arcs together.
+// maxPoints limits the total number of points in all arcs.
 const maxPoints = 1 << 30
 
 // New builds a coverage from arcs, which must not cross. The coverage keeps the layers slice, so
@@ -144,8 +146,8 @@ func (c *Coverage) Region(layer int, number int32) *Region { return &c.layers[la
 // Box returns the box around all regions.
 func (c *Coverage) Box() plane.Box { return c.box }
 
-// Above returns the region of the given layer that contains the given region of the finest layer,
-// or None.
+// Above takes a region of the finest layer, and returns the region of the given layer that contains
+// it, or None.
 func (c *Coverage) Above(layer int, finest int32) int32 {
 	if layer == 0 || finest == None {
 		return finest

@@ -13,7 +13,7 @@ type moment struct {
 	area             float64 // square meters on the ellipsoid
 	exactDoubledArea int64   // twice the planar area in square units, modulo 1<<64
 	roughDoubledArea float64 // twice the planar area, with rounding errors
-	x, y             float64 // 6 × planar area × centroid, relative to the coverage's corner
+	x, y             float64 // 6 × planar area × centroid, relative to the coverage's southwest corner
 	box              plane.Box
 }
 
@@ -82,9 +82,9 @@ func sumMoments(moments []moment, arcs Ring) moment {
 	return sum
 }
 
-// doubledArea returns twice the planar area of closed rings. exactDoubledArea has no rounding errors,
-// which matters for tiny rings, but it overflows for huge ones. roughDoubledArea tells how many times it
-// has overflowed.
+// doubledArea returns twice the planar area of closed rings. exactDoubledArea has no rounding
+// errors, which matters for tiny rings, but it overflows for huge ones. Comparing it with
+// roughDoubledArea shows how many times it has overflowed.
 func (m *moment) doubledArea() float64 {
 	const wrap = 1 << 64
 	return float64(m.exactDoubledArea) + wrap*math.Round((m.roughDoubledArea-float64(m.exactDoubledArea))/wrap)
@@ -105,8 +105,8 @@ func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []mom
 	s.facts = Facts{Box: sum.box, Area: sum.area}
 	if len(s.polygons) > 0 {
 		s.facts.Centroid = c.centroid(s, moments, sum)
-		// A label found for the simplified border may be outside the real one. In that case, retry
-		// with all points.
+		// A label found for the simplified border might be outside the real border. In that case,
+		// retry at an infinite width in pixels, which keeps all points.
 		for _, pixels := range [...]float64{labelPixels, math.Inf(1)} {
 			s.facts.Label = c.findLabel(s, pixels)
 			if c.Above(layer, c.Locate(s.facts.Label)) == region {
@@ -116,8 +116,9 @@ func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []mom
 	}
 }
 
-// centroid returns the centroid of a shape whose total moment is sum. If the shape touches the
-// antimeridian on both sides, its polygons in the western hemisphere are shifted 360° east first.
+// centroid returns the centroid of a shape. sum is the total moment of the shape's rings. If the
+// shape touches the antimeridian on both sides, its polygons in the western hemisphere are shifted
+// 360° east first.
 func (c *Coverage) centroid(s *shape, moments []moment, sum moment) plane.Point {
 	sixTimesArea := 3 * sum.doubledArea()
 	x, y := sum.x, float64(c.box.Min.Y)+sum.y/sixTimesArea

@@ -17,7 +17,7 @@ type lookupGrid struct {
 	width, height uint32
 	shift         uint // a cell is 1<<shift units wide and high
 	columns       uint32
-	cells         []uint32 // each is value<<2 | kind; subgrids follow the top-level cells
+	cells         []uint32 // each is value<<2 | kind (see below); subgrids follow the top-level cells
 	walls         [][]wall // one list per top-level row; adjacent rows may share a list
 }
 
@@ -28,9 +28,9 @@ const (
 	cellSubgrid        // the index of the subgrid's first cell
 )
 
-// A wall is the part of an edge that is within a cell. The last walls in a cell's list are not
-// parts of edges. They stand for the cell's west side and hold the regions there, for rays that hit
-// no edge within the cell.
+// A wall is the part of an edge that is within a cell. A cell's list ends with special walls whose
+// edge is noEdge. These walls represent the cell's west side. They hold the regions along that
+// side, and catch the rays that hit no edge within the cell.
 type wall struct {
 	low, count uint32 // covers low <= y < low+count, relative to the grid's corner
 	edge       uint32 // the index of the edge's first point, or noEdge

@@ -10,14 +10,15 @@ import (
 
 const (
 	maxTopLevelCells = 1 << 18
-	maxWallsPerCell  = 16 // a cell with more gets a subgrid, if it is large enough
+	maxWallsPerCell  = 16 // a cell with more walls gets a subgrid, if the cell is large enough
 	// Consecutive rows share one list of walls until it is this long, because large allocations
 	// waste less memory.
 	minWallsPerList = 1 << 14
 	spanBufferSize  = 1 << 14
 
-	// Long borders that run close together would need very many subgrids, so the total number of
-	// pieces is limited. Real data has one or two pieces per point.
+	// Long borders that run close together would need very many subgrids. The total number of
+	// pieces, which are the parts of edges within single cells, is therefore limited. Real data has
+	// one or two pieces per point.
 	basePieceBudget     = 1 << 20
 	pieceBudgetPerPoint = 8
 )
@@ -29,12 +30,12 @@ type gridBuilder struct {
 	pieceBudget  int // the number of pieces that may still be added
 	err          error
 	pendingWalls []wall // the walls of the current row, and of the rows that share its list
-	spanBuffer   []span // backs the results of spansAfterWalls within a row; never grows
+	spanBuffer   []span // holds one row's results of spansAfterWalls; its capacity is fixed
 }
 
 // A block is a rectangle of cells: the top-level grid or a subgrid.
 type block struct {
-	x, y          uint32 // its southwest corner, relative to the grid's
+	x, y          uint32 // its southwest corner, relative to the grid's southwest corner
 	columns, rows uint32
 	shift         uint
 	first         uint32 // the index of its first cell
@@ -46,7 +47,7 @@ type piece struct {
 	wall
 }
 
-// A span is a range of y coordinates on a vertical line, and the region there.
+// A span is the range low <= y < high on a vertical line, and the region in that range.
 type span struct {
 	low, high uint32
 	region    int32
@@ -66,7 +67,7 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 	g.min = box.Min
 	g.width = uint32(box.Max.X) - uint32(box.Min.X)
 	g.height = uint32(box.Max.Y) - uint32(box.Min.Y)
-	// Choose the smallest cell size that stays within the limit.
+	// Choose the smallest cell size that needs at most maxCells cells.
 	maxCells := uint64(min(maxTopLevelCells, 4*len(c.points)))
 	for uint64(g.width>>g.shift+1)*uint64(g.height>>g.shift+1) > maxCells {
 		g.shift++

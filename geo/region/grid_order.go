@@ -7,8 +7,9 @@ import (
 	"dongne/geo/plane"
 )
 
-// sortEastToWest sorts pieces so that none is east of an earlier one. isEastOf is only a partial
-// order, so this is a topological sort. It has no cycles, because edges do not cross.
+// sortEastToWest sorts pieces so that no piece is east of an earlier one. isEastOf is only a
+// partial order, so this is a topological sort. The order has no cycles, because edges do not
+// cross.
 func (g *gridBuilder) sortEastToWest(pieces []piece) {
 	for i := range pieces {
 		rest := pieces[i:]
@@ -28,8 +29,9 @@ func (g *gridBuilder) isEastOf(v, w *wall) bool {
 	}
 	a, b := g.endpointsByY(v.edge)
 	c, d := g.endpointsByY(w.edge)
-	// Test the edge that starts higher against the other edge. If its lower endpoint is on that
-	// edge, its upper endpoint decides.
+	// Take the edge that starts farther north, and test which side of the other edge its lower
+	// endpoint is on. If that endpoint is exactly on the other edge, test the upper endpoint
+	// instead.
 	if a.Y < c.Y {
 		return cmp.Or(plane.Orient(a, b, c), plane.Orient(a, b, d)) > 0
 	}

@@ -18,13 +18,14 @@ func (s *labelCell) maxDistance() float64 { return s.distance + s.half*math.Sqrt
 const (
 	labelPixels    = 100 // the border is simplified as if the region were drawn this many pixels wide
 	maxLabelSteps  = 200
-	labelTolerance = 0.05 // relative to the best possible distance
+	labelTolerance = 0.05 // the search stops when the best distance can improve by at most this share
 )
 
-// findLabel returns a point in the shape's largest polygon that is approximately the farthest from
-// its border (D. Garcia-Castellanos and U. Lombardo, Poles of Inaccessibility, 2007). It repeatedly
-// subdivides the cells that might contain a better point (V. Agafonkin, polylabel, 2016). For
-// speed, it simplifies the border as if the region were drawn with the given width in pixels.
+// findLabel returns the point of the shape's largest polygon that is approximately the farthest
+// from the polygon's border (D. Garcia-Castellanos and U. Lombardo, Poles of Inaccessibility,
+// 2007). It repeatedly subdivides the cells that might contain a better point (V. Agafonkin,
+// polylabel, 2016). For speed, it simplifies the border as if the region were drawn with the given
+// width in pixels.
 func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X),
 		float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)

@@ -13,7 +13,7 @@ import (
 func (c *Coverage) ToBorder(p plane.Point) float64 {
 	v, minSquared := newQueryPoint(p), math.Inf(1)
 	measure := func() {
-		if r := c.Locate(p); r != None { // the nearest border is one of this region's
+		if r := c.Locate(p); r != None { // p is in region r, so the nearest border is r's own
 			minSquared = min(minSquared, c.squaredDistanceToOwnBorder(&v, r))
 			return
 		}
@@ -49,8 +49,8 @@ func (c *Coverage) squaredDistanceToOwnBorder(v *queryPoint, r int32) float64 {
 }
 
 // wrapAround moves the query point by 360°, so that a second search finds borders across the
-// antimeridian. It reports whether it moved the point. It does not if the point was already moved,
-// or if the antimeridian is beyond the given squared distance.
+// antimeridian. It returns false and does nothing if the point was already moved, or if the
+// antimeridian is farther away than the given squared distance.
 func (v *queryPoint) wrapAround(squared float64) bool {
 	toAntimeridian := (plane.MaxX - math.Abs(v.x)) * v.lonScale
 	if v.wrapped || toAntimeridian*toAntimeridian >= squared {
@@ -74,6 +74,7 @@ func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	recordLeaf := func(l *leaf, squared float64) float64 {
 		left, right := c.sides(layer, l.arc)
 		for _, r := range [...]int32{left, right} {
+			// An arc with the same region on both sides is not a border in this layer.
 			if known, ok := squaredDistances[r]; left != right && r != None && (!ok || squared < known) {
 				squaredDistances[r] = squared
 			}

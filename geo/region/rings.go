@@ -53,9 +53,9 @@ func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
 	return shapes, nil
 }
 
-// traceRings joins one region's half-arcs, sorted by starting point, into rings. When a path
-// returns to a junction that it has visited, that loop becomes a separate ring. It returns false if
-// a path has no continuation.
+// traceRings joins one region's half-arcs into rings. The half-arcs must be sorted by starting
+// point. When a path returns to a junction that it has visited, that loop becomes a separate ring.
+// The result closed is false if a path has no continuation.
 func (c *Coverage) traceRings(halfArcs []halfArc) (rings []Ring, closed bool) {
 	for i := range halfArcs {
 		path := []*halfArc(nil)
@@ -133,8 +133,8 @@ func (c *Coverage) secondPoint(h *halfArc) plane.Point {
 	return c.Arc(h.arc).Points[1]
 }
 
-// comesFirstClockwise reports whether a ray from the center reaches p before q, if it first points
-// at start and then rotates clockwise.
+// comesFirstClockwise reports whether a rotating ray reaches p before q. The ray has its origin at
+// center, initially passes through start, and rotates clockwise.
 func comesFirstClockwise(center, start, p, q plane.Point) bool {
 	sideP, sideQ := plane.Orient(center, start, p), plane.Orient(center, start, q)
 	if sideP != sideQ {
@@ -185,6 +185,7 @@ func containsMidpoint(ring []plane.Point, p, q plane.Point) (inside bool) {
 	for i, b := range ring[1:] {
 		a := ring[i]
 		ay, by := 2*int64(a.Y)-y, 2*int64(b.Y)-y
+		// Skip an edge whose endpoints are both above or both below the midpoint.
 		if ay <= 0 == (by <= 0) {
 			continue
 		}

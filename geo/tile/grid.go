@@ -14,16 +14,16 @@ const (
 	maxCoordinate = extent + buffer
 )
 
-// cuts are the coordinates of the edges of a tile's buffer, and of its neighbors' buffers. A border
-// gets an extra point wherever it crosses a cut, so that rounding gives it the same shape in all of
-// these tiles.
+// cuts are the coordinates at which the buffers of a tile and of its adjacent tiles end. Each value
+// stands for a vertical and a horizontal line. A border gets an extra point wherever it crosses a
+// cut, so that rounding gives it the same shape in all of these tiles.
 var cuts = [...]int64{-buffer, buffer, extent - buffer, extent + buffer}
 
 // grid converts between locations and the coordinates of one tile, in Web Mercator (EPSG:3857).
 type grid struct {
 	size float64   // the width of the world, in tile coordinates
 	x, y int64     // the tile's northwest corner in the world
-	box  plane.Box // the tile with its buffer and one more unit
+	box  plane.Box // covers the tile, its buffer, and a margin of one more unit
 }
 
 func newGrid(z, x, y int) grid {
@@ -47,7 +47,8 @@ func (g *grid) project(p plane.Point) (x, y int64) {
 	return x - g.x, y - g.y
 }
 
-// outsideSides returns one bit for each side of the box that a location is outside of.
+// outsideSides returns a bit mask of the sides of g.box that p is beyond: 1 for west, 2 for east, 4
+// for south and 8 for north.
 func (g *grid) outsideSides(p plane.Point) (sides uint8) {
 	if p.X < g.box.Min.X {
 		sides = 1
@@ -67,7 +68,7 @@ func (g *grid) outsideSides(p plane.Point) (sides uint8) {
 // gets an extra point wherever it crosses that edge.
 type path struct {
 	points []plane.Point
-	x, y   int64 // the last point before it was moved
+	x, y   int64 // the last point, before it was clamped to the buffer
 }
 
 // lineTo extends the path to a point, and adds a point at each cut on the way.
@@ -106,8 +107,8 @@ func clamp(coordinate int64) int32 {
 	return int32(max(minCoordinate, min(maxCoordinate, coordinate)))
 }
 
-// crossedCut returns the i-th cut in the direction of travel, and whether a move between the two
-// given coordinates crosses it.
+// crossedCut returns the i-th cut, counted in the direction from the first coordinate to the
+// second. It also reports whether that cut is strictly between the two.
 func crossedCut(i int, from, to int64) (cut int64, crossed bool) {
 	if to < from {
 		cut = cuts[len(cuts)-1-i]

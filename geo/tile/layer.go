@@ -41,10 +41,11 @@ const (
 	closePathCommand = 7 | 1<<3
 )
 
-// attributeNames are the keys of a layer. A feature refers to them by index.
+// attributeNames are the attribute keys that every encoded layer lists. A feature refers to them by
+// index.
 var attributeNames = [...]string{"id", "name", "parent"}
 
-// encodeLayer returns the message for a layer.
+// encodeLayer returns the Protocol Buffers message for a layer.
 func encodeLayer(c *region.Coverage, layer int, features []feature) []byte {
 	message := appendNumber(nil, layerVersion, formatVersion)
 	message = appendField(message, layerName, c.Layers()[layer].Name)
@@ -96,7 +97,7 @@ func encodeGeometry(rings [][]plane.Point) (commands []byte) {
 
 // valueTable collects the distinct attribute values of a layer.
 type valueTable struct {
-	fields  []byte // encoded
+	fields  []byte // the values, encoded as layerValue fields
 	indexes map[string]uint64
 }
 
@@ -111,7 +112,7 @@ func (t *valueTable) add(value string) uint64 {
 	return index
 }
 
-// appendField appends a field that has a length.
+// appendField appends a length-prefixed field.
 func appendField[T string | []byte](message []byte, key uint64, value T) []byte {
 	return wire.AppendString(binary.AppendUvarint(message, key), value)
 }

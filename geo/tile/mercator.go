@@ -14,8 +14,8 @@ const (
 // A taylorSeries holds the first four Taylor coefficients of the Mercator projection at a latitude.
 type taylorSeries [4]float64
 
-// mercatorTable has a series for every tableStep from south to north. Evaluating the logarithm
-// directly takes ten times as long.
+// mercatorTable has one series for every tableStep of latitude, from south to north. The table
+// exists for speed: computing the projection's exact formula takes ten times as long.
 var mercatorTable = func() []taylorSeries {
 	all := make([]taylorSeries, 2*int(maxLatitude)/tableStep+2)
 	for i := range all {
