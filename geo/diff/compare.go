@@ -114,7 +114,7 @@ func compareLayer(before, after *layerView, pieces []piece, recodedParents map[s
 		case oldPlace.ID == newPlace.ID:
 			kept[p.before] = p.squareMeters
 		case !stillExists && !existed && p.squareMeters > requiredShare(oldPlace, newPlace)*largerArea:
-			l.Recoded = append(l.Recoded, Change{newPlace, oldPlace.ID, newPlace.ID})
+			l.Recoded = append(l.Recoded, Change{Place: newPlace, From: oldPlace.ID, To: newPlace.ID})
 			recoded[oldPlace.ID], recoded[newPlace.ID] = true, true
 		}
 	}
@@ -157,7 +157,9 @@ func (l *Layer) dropRedrawn() {
 	}
 	slices.Sort(shares)
 	median := shares[len(shares)/2]
-	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changedShare <= redrawFactor*median })
+	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool {
+		return s.changedShare <= redrawFactor*median
+	})
 }
 
 // compareRegion records the changes of a region whose ID exists in both versions. keptArea is the
@@ -175,8 +177,9 @@ func (l *Layer) compareRegion(
 		l.Moved = append(l.Moved, Change{place, from, to})
 	}
 	l.commonRegions++
-	if x, y := before.area(oldNumber), after.area(newNumber); max(x, y)-keptArea >= minSquareMeters {
-		l.Reshaped = append(l.Reshaped, Shape{place, x, y, 1 - keptArea/max(x, y)})
+	oldArea, newArea := before.area(oldNumber), after.area(newNumber)
+	if largerArea := max(oldArea, newArea); largerArea-keptArea >= minSquareMeters {
+		l.Reshaped = append(l.Reshaped, Shape{place, oldArea, newArea, 1 - keptArea/largerArea})
 	}
 }
 

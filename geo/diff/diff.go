@@ -93,9 +93,8 @@ func Compare(a, b *region.Coverage) *Diff {
 		}
 	}
 	if !hasCommonLayer { // the layer may just have been renamed
-		l := compareLayer(newLayerView(a, a.Layers()[0].Name),
-			newLayerView(b, b.Layers()[0].Name), pieces, nil)
-		d.Changed = l.Changed
+		before, after := newLayerView(a, a.Layers()[0].Name), newLayerView(b, b.Layers()[0].Name)
+		d.Changed = compareLayer(before, after, pieces, nil).Changed
 	}
 	slices.Reverse(d.Layers)
 	return d

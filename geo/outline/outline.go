@@ -152,7 +152,8 @@ func (o *simplifier) simplifyArc(first, last int32, minArea float32) {
 		prev, next := o.prev[i], o.next[i]
 		a, b, c := o.points[prev], o.points[i], o.points[next]
 		// Two arcs between the same endpoints must not both become straight.
-		if remaining == 3 && o.straightArcs[chordOf(a, c)] || o.tree.hasPointIn(newTriangle(a, b, c)) {
+		wouldDuplicateArc := remaining == 3 && o.straightArcs[chordOf(a, c)]
+		if wouldDuplicateArc || o.tree.hasPointIn(newTriangle(a, b, c)) {
 			continue
 		}
 		o.points[i] = removedPoint

@@ -7,7 +7,7 @@ import "slices"
 // which are points where more than two borders meet.
 type Arc struct {
 	Points      []Point
-	Left, Right int32
+	Left, Right int32 // the labels of the faces on each side
 }
 
 // Borders returns the arcs between faces with different labels, sorted by their first points.

@@ -40,9 +40,8 @@ func newBorderTree(c *Coverage) (t borderTree) {
 	for i := range int32(c.Arcs()) {
 		for first, end := c.arcs[i].first, c.arcs[i+1].first-1; first < end; {
 			edges := min(edgesPerLeaf, end-first)
-			t.leaves = append(t.leaves, leaf{
-				plane.EmptyBox.Add(c.points[first : first+edges+1]...), i, first, edges,
-			})
+			box := plane.EmptyBox.Add(c.points[first : first+edges+1]...)
+			t.leaves = append(t.leaves, leaf{box: box, arc: i, first: first, edges: edges})
 			first += edges
 		}
 	}

@@ -17,10 +17,10 @@ type Coverage struct {
 	// ancestors[layer-1][r] is the region of that layer that contains region r of the finest layer.
 	ancestors [][]int32
 	points    []plane.Point
-	box       plane.Box // the bounding box of all points
-	zooms     []uint8
-	arcs      []packedArc // ends with a sentinel that marks the end of the points
-	shapes    [][]shape
+	box       plane.Box   // the bounding box of all points
+	zooms     []uint8     // the lowest zoom level at which each point is shown
+	arcs      []packedArc // the last entry is a sentinel whose first is len(points)
+	shapes    [][]shape   // indexed by layer, then by region
 	grid      lookupGrid
 	borders   borderTree
 }
@@ -123,7 +123,10 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 	c.arcs = make([]packedArc, 0, len(arcs)+1)
 	for _, a := range arcs {
 		c.arcs = append(c.arcs, packedArc{
-			uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points)),
+			first:  uint32(len(c.points)),
+			left:   a.Left,
+			right:  a.Right,
+			meters: float32(lengthMeters(a.Points)),
 		})
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)
 	}

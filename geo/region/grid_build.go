@@ -37,7 +37,7 @@ type gridBuilder struct {
 type block struct {
 	x, y          uint32 // its southwest corner, relative to the grid's southwest corner
 	columns, rows uint32
-	shift         uint
+	shift         uint   // a cell is 1<<shift units wide and high
 	first         uint32 // the index of its first cell
 }
 
@@ -182,7 +182,7 @@ func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 			until := uint32(min(next, int64(high)))
 			pieces = append(pieces, piece{
 				cell: row*b.columns + column,
-				wall: wall{low, until - low, w.edge, w.eastRegion},
+				wall: wall{low: low, count: until - low, edge: w.edge, eastRegion: w.eastRegion},
 			})
 			low = until
 		}

@@ -73,7 +73,7 @@ func signedDistance(rings [][]plane.Point, x, y, lonScale float64) float64 {
 		for _, b := range ring[1:] {
 			bx, by := (float64(b.X)-x)*lonScale, float64(b.Y)-y
 			// Even-odd rule: count the edges that cross the ray to the west.
-			if ay > 0 != (by > 0) && ax < ay*(ax-bx)/(ay-by) {
+			if (ay > 0) != (by > 0) && ax < ay*(ax-bx)/(ay-by) {
 				inside = !inside
 			}
 			dx, dy := bx-ax, by-ay

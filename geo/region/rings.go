@@ -186,11 +186,11 @@ func containsMidpoint(ring []plane.Point, p, q plane.Point) (inside bool) {
 		a := ring[i]
 		ay, by := 2*int64(a.Y)-y, 2*int64(b.Y)-y
 		// Skip an edge whose endpoints are both above or both below the midpoint.
-		if ay <= 0 == (by <= 0) {
+		if (ay <= 0) == (by <= 0) {
 			continue
 		}
 		side := plane.CompareProducts(x-2*int64(a.X), by-ay, -ay, 2*(int64(b.X)-int64(a.X)))
-		if side > 0 == (by > ay) {
+		if (side > 0) == (by > ay) {
 			inside = !inside
 		}
 	}
