@@ -186,7 +186,7 @@ func (c columns) guessKey(name string) (best string) {
 // value may repeat for the parts of one region, which have the same value of nameProperty. Real
 // files have a few missing or wrong keys, so each condition needs to hold for only nine tenths of
 // the data.
-func (c columns) isKey(property, nameProperty string, values int) bool {
+func (c columns) isKey(property, nameProperty string, distinctValues int) bool {
 	isValid := isCode
 	if keyRank(property) == numberKey {
 		isValid = isNumbered
@@ -200,10 +200,10 @@ func (c columns) isKey(property, nameProperty string, values int) bool {
 			pairs[Place{id, propertyText(s.fields, nameProperty)}] = true
 		}
 	}
-	if 10*values < 9*len(pairs) {
+	if 10*distinctValues < 9*len(pairs) {
 		return false
 	}
-	return 2*values > len(c.regionFeatures) || values > 1 && c.groupsIslands(property)
+	return 2*distinctValues > len(c.regionFeatures) || distinctValues > 1 && c.groupsIslands(property)
 }
 
 // groupsIslands reports whether features with the same value of a property rarely touch each other.

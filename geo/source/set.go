@@ -43,7 +43,7 @@ func Scan(in io.Reader, o Options, earlierSets []*Set) ([]*Set, error) {
 		}
 	}
 	first := &Set{reader: r}
-	isJSON := r.checkStart()
+	isKnownFormat := r.checkStart()
 	for r.peek() != 0 {
 		if r.peek() == '[' { // a bare array of features, as jq .features prints it
 			r.forEachElement(func() { r.readFeature(1) })
@@ -53,7 +53,7 @@ func Scan(in io.Reader, o Options, earlierSets []*Set) ([]*Set, error) {
 		r.resolveTopology(first)
 	}
 	// A file that starts with something else, such as a comment, is accepted if features follow.
-	if !isJSON && r.featureCount == 0 {
+	if !isKnownFormat && r.featureCount == 0 {
 		return nil, errors.New("source: unknown file format; want GeoJSON, TopoJSON, a shapefile, " +
 			"or CSV with a column of geometries such as POLYGON ((127 37, …))")
 	}
