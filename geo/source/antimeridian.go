@@ -42,9 +42,9 @@ func (s position) normalized() position {
 	return s
 }
 
-// unwrapLongitudes shifts an open ring's longitudes by full turns, so that every edge takes the
-// shorter path. The results may be out of range. A ring that encircles a pole is closed along that
-// pole.
+// unwrapLongitudes shifts an open ring's longitudes by multiples of 360°, so that every edge takes
+// the shorter way around the globe. The resulting longitudes can be beyond ±180°. If the ring
+// encircles a pole, unwrapLongitudes closes it along that pole.
 func unwrapLongitudes(ring []position) []position {
 	unwrapped := make([]position, 0, len(ring))
 	x := ring[0].normalized().x
@@ -69,8 +69,9 @@ func closeAlongPole(ring []position, width int64) []position {
 	if meanLatitude(ring) < 0 {
 		pole = -poleY
 	}
-	// vertex(i) is vertex i of the ring, which is repeated for as many turns as needed. mapCopy(i)
-	// is the number of the 360° interval that contains that vertex.
+	// Think of the ring and the map as repeating every 360°. vertex(i) is vertex i of the repeated
+	// ring, so i can exceed n. mapCopy(i) is the number of the copy of the map that contains that
+	// vertex.
 	vertex := func(i int) position { return position{ring[i%n].x + int64(i/n)*width, ring[i%n].y} }
 	mapCopy := func(i int) int64 { return floorDiv(vertex(i).x+halfTurn, fullTurn) }
 	first := 0
@@ -102,6 +103,7 @@ func longitudeDelta(a, b position) int64 {
 func encirclesOnlyPole(ring []position) bool {
 	west, east := int64(maxLongitude), int64(-maxLongitude)
 	for _, s := range ring {
+		// A hundredth of a degree of latitude is about a kilometer.
 		if max(s.y, -s.y) < poleY-plane.Unit/100 {
 			return false
 		}
@@ -125,8 +127,9 @@ func floorDiv(a, b int64) int64 {
 	return a / b
 }
 
-// splitAtAntimeridian cuts an unwrapped ring into rings between -180 and 180, which may run back
-// and forth along the antimeridian. It returns nil if the ring spans more than two full turns.
+// splitAtAntimeridian cuts an unwrapped ring into rings with longitudes between -180 and 180. A
+// resulting ring might run back and forth along the antimeridian. The result is nil if the ring
+// spans more than two full turns.
 func splitAtAntimeridian(ring []position) (parts [][]position) {
 	west, east := ring[0].x, ring[0].x
 	for _, s := range ring {

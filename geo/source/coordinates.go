@@ -1,6 +1,7 @@
 package source
 
-// maxPositions limits the positions of one feature, or of all arcs of a TopoJSON file.
+// maxPositions limits the number of positions in one feature, and also the total number in all arcs
+// of a TopoJSON file.
 const maxPositions = 20_000_000
 
 // An arrayContent specifies what the innermost arrays hold.
@@ -62,6 +63,7 @@ func (c *coordinateParser) readArray(depth int) (height int) {
 	switch next := c.peek(); {
 	case next == ']':
 		c.pos++
+		// An empty TopoJSON arc still occupies an index, so it counts as a ring.
 		if c.content == contentArcs && depth == 2 {
 			return heightRing
 		}
@@ -90,6 +92,7 @@ func (c *coordinateParser) readArray(depth int) (height int) {
 	return height
 }
 
+// readPosition reads the rest of a position after its opening bracket, and returns its height.
 func (c *coordinateParser) readPosition() int {
 	var s position
 	var ok, okY bool
@@ -112,6 +115,8 @@ func (c *coordinateParser) readPosition() int {
 	return heightPosition
 }
 
+// readArcRefs reads the rest of an array of arc references after its opening bracket, and returns
+// its height.
 func (c *coordinateParser) readArcRefs() int {
 	for more := true; more; more = c.nextElement(']') {
 		if n, ok := c.readCoordinate(); ok {

@@ -9,9 +9,9 @@ import (
 )
 
 // readCRSMember reads the "crs" member of an object, which names the coordinate system. The 2008
-// version of GeoJSON had that member, and ogr2ogr still writes it. It is ignored if the system is
-// already set. An unsupported system makes the file invalid, even if its coordinates are degrees,
-// because degrees in another datum can be hundreds of meters off.
+// version of GeoJSON had that member, and ogr2ogr still writes it. The member is ignored if
+// r.system is already set. An unsupported system makes the file invalid even if its coordinates are
+// degrees, because degrees in another datum can be hundreds of meters off.
 func (r *reader) readCRSMember(text []byte) {
 	var crs struct {
 		Properties struct {
@@ -33,9 +33,10 @@ func (r *reader) readCRSMember(text []byte) {
 	}
 }
 
-// convertToDegrees converts a feature's coordinates to degrees. If they are all valid as degrees,
-// it assumes that they already are degrees, because as meters they would all be within a few
-// hundred meters of the system's origin.
+// convertToDegrees converts a feature's coordinates from the file's coordinate system to degrees.
+// If all coordinates are in the valid range for degrees, it assumes that they already are degrees.
+// If they were meters, the entire feature would be within a few hundred meters of the system's
+// origin, which is unlikely.
 func (r *reader) convertToDegrees(f *feature) {
 	if r.system == nil {
 		return

@@ -19,7 +19,8 @@ type edgeIndex struct {
 }
 
 // The budget limits the time spent on a feature whose edges nearly all intersect. It is counted in
-// visits to boxes, and grows with the number of runs. Real borders need about a tenth of it.
+// visits to boxes. Each run of edges (each leaf box) adds budgetPerRun, and comparing the edges of
+// two runs costs runComparisonCost. Real borders need about a tenth of the budget.
 const (
 	budgetPerRun      = 2048
 	runComparisonCost = 64
@@ -61,7 +62,8 @@ func (e *edgeIndex) reset(rings []outline) {
 }
 
 // forEachContact calls visit for each pair of edges i < k that share a point and are not adjacent
-// in a ring. The argument crosses is true if they cross rather than touch.
+// in a ring. It passes true for the parameter "crosses" if the edges cross, and false if they only
+// touch.
 func (e *edgeIndex) forEachContact(visit func(i, k int, crosses bool)) {
 	for level := range e.boxes {
 		for i := 0; i < len(e.boxes[level]); i += 2 {
@@ -103,6 +105,7 @@ func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 	box, last := e.boxes[0][b], len(e.points)-1
 	for i := a * edgesPerRun; i < min(a*edgesPerRun+edgesPerRun, last); i++ {
 		p, q := e.points[i], e.points[i+1]
+		// Skip the false edge from the end of one ring to the start of the next.
 		if e.ringOf[i] != e.ringOf[i+1] || !segmentBox(p, q).Intersects(box) {
 			continue
 		}

@@ -12,7 +12,8 @@ import (
 
 // normalizedText returns a property's text in Unicode NFC, the composed form that keyboards
 // produce. Some sources, such as macOS file names, use the decomposed form, which would not match a
-// search. It also repairs text that was decoded as Latin-1 by mistake. It reports each change.
+// search. normalizedText also repairs text that was decoded as Latin-1 by mistake, and reports each
+// change as a finding.
 func (r *reader) normalizedText(s *regionFeature, name string) string {
 	text := propertyText(s.fields, name)
 	if strings.ContainsRune(text, '\ufffd') {

@@ -8,19 +8,21 @@ import (
 	"strings"
 )
 
-// geographicCodes are common systems of longitude and latitude that match WGS 84 within a few
-// meters, such as ETRS89 (4258), NAD83 (4269), and the modern systems of other countries.
+// geographicCodes are the EPSG codes of common longitude-latitude systems that match WGS 84 within
+// a few meters. They include ETRS89 (4258), NAD83 (4269), and the modern systems of other
+// countries.
 var geographicCodes = []int{
 	4326, 4979, 4258, 4937, 4269, 4152, 4617, 4759, 6318, 4612, 6668, 4490, 4737,
 	3824, 4166, 4755, 5340,
 	4148, 4151, 4167, 4170, 4171, 4283, 4619, 4674, 4686, 6365, 6706, 7844,
 }
 
-// epsgPattern matches the code in 4326, EPSG:4326, and a URN or URL of an EPSG system.
-// It skips a second code for heights, as in EPSG:4326+5773.
+// epsgPattern captures the code in "4326", in "EPSG:4326", and in the URN or URL of an EPSG system.
+// It ignores a second code that specifies a system for heights, as in "EPSG:4326+5773".
 var epsgPattern = regexp.MustCompile(`(?:^|EPSG.*[:/#])(\d{1,9})(?:\+\d+|/\w*/?)?$`)
 
-// wgs84Pattern matches the other names of WGS 84 in degrees, in uppercase.
+// wgs84Pattern matches the uppercase names for WGS 84 in degrees that have no EPSG code, such as
+// CRS84 and WGS_1984.
 var wgs84Pattern = regexp.MustCompile(`(CRS:?84H?|OGC:2:84|^(GCS_)?WGS[ _-]?(19)?84)$` +
 	`|^\+PROJ=LONGLAT (\+ELLPS=WGS84 )?\+DATUM=WGS84\b`)
 
@@ -50,12 +52,13 @@ var koreanBelts = map[int]struct {
 	5188: {false, 131, 200_000, 600_000},
 }
 
-// modifiedBeltOffset is how far east the central meridian of a "modified" belt is shifted: 10.405
-// arcseconds.
+// modifiedBeltOffset is 10.405 arcseconds, in degrees. The zones that Korea calls "modified belts"
+// have their central meridians shifted east by this amount.
 const modifiedBeltOffset = 10.405 / 3600
 
-// ParseCRS returns the coordinate system with a name such as EPSG:5186, urn:ogc:def:crs:EPSG::5186
-// or urn:ogc:def:crs:OGC:1.3:CRS84, or with a WKT description, as in a shapefile's .prj file.
+// ParseCRS returns the coordinate system that text specifies. The text is either a name, such as
+// EPSG:5186, urn:ogc:def:crs:EPSG::5186 or urn:ogc:def:crs:OGC:1.3:CRS84, or a description in
+// well-known text (WKT), as in a shapefile's .prj file.
 func ParseCRS(text string) (*System, error) {
 	text = strings.TrimSpace(text)
 	if strings.Contains(text, "[") {
@@ -85,6 +88,7 @@ func systemByEPSGCode(code int) (*System, error) {
 	switch {
 	case slices.Contains(geographicCodes, code):
 		return &System{}, nil
+	// Both codes mean Web Mercator. The second is an older, unofficial one.
 	case code == 3857 || code == 900913:
 		return &System{inverse: inverseWebMercator}, nil
 	case korean && belt.bessel:

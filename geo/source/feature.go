@@ -16,7 +16,7 @@ type reader struct {
 	edges           edgeIndex
 	report          *Report
 	data            *Data
-	idProperty      string  // a polygon with this property is always a region; "" if not specified
+	idProperty      string  // a polygon with this property is always a region; "" if there is none
 	system          *System // nil if the coordinates are degrees
 	featureCount    int
 	outOfRangeCount int        // the number of features with positions out of range
@@ -53,8 +53,9 @@ func (r *reader) rejectFeature(f *feature, kind, detail string) {
 	r.report.Add(finding)
 }
 
-// rejectEmpty drops a feature that has no geometry. It retains the properties, so that the finding
-// can name the feature's ID, which is known only after all features have been read.
+// rejectEmpty drops a feature that has no geometry, and reports that. It retains the properties, so
+// that the finding can later show the feature's ID. The ID is known only after all features have
+// been read.
 func (r *reader) rejectEmpty(f *feature, fields []field, detail string) {
 	r.rejectFeature(f, "empty", detail)
 	r.dropped = append(r.dropped, r.retainFeature(f, fields, nil))
@@ -136,7 +137,7 @@ func (r *reader) addFeature(f *feature) {
 }
 
 // addPolygonFeature adds a feature with polygons as a region, a barrier or a building, depending on
-// its properties.
+// its properties. kind and bridge are the results of barrierOf for the feature.
 func (r *reader) addPolygonFeature(f *feature, outlines []outline, fields []field, kind string, bridge bool) {
 	for _, o := range outlines {
 		r.points += len(o.points)
@@ -198,7 +199,8 @@ func (r *reader) addBarriers(g geometry, kind string, bridge bool) {
 	}
 }
 
-// rings yields a pointer to each non-empty ring of the feature, so that the caller can modify it.
+// rings yields a pointer to each non-empty ring of the feature, so that the caller can modify the
+// ring.
 func (f *feature) rings(yield func(ring *[]position) bool) {
 	for _, g := range f.geometries {
 		for _, rings := range g.parts {

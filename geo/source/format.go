@@ -33,9 +33,9 @@ func CheckFormat(head []byte) error {
 	return nil
 }
 
-// checkStart sets the reader's error if the file is in a known format that is not supported. It
-// returns false if the format is unknown, that is, if the file is not such a format and does not
-// start like JSON either.
+// checkStart looks at the start of the file, and reports whether it recognizes the format. It
+// recognizes JSON, an empty file, and the unsupported formats that CheckFormat knows. For an
+// unsupported format, it also sets the reader's error.
 func (r *reader) checkStart() bool {
 	first := r.peek()
 	r.fillForNumber()

@@ -3,8 +3,9 @@ package source
 // maxDepth limits the nesting of geometry collections and of properties.
 const maxDepth = 32
 
-// A position is a coordinate pair from the file, in grid units. It may be out of range. In a
-// TopoJSON arc reference, x holds the arc's index times plane.Unit.
+// A position is a coordinate pair from the file, in grid units. It can be outside the range of
+// valid longitudes and latitudes. The type also holds TopoJSON arc references, in which x is the
+// arc's index times plane.Unit.
 type position struct{ x, y int64 }
 
 // A geometry holds coordinates in the form of a MultiPolygon: polygons of rings of positions.
@@ -26,8 +27,8 @@ type feature struct {
 	tooDeep      bool // some arrays or collections were skipped because of their depth
 }
 
-// readObject reads a GeoJSON object into f, and appends its geometry to f.geometries. The features
-// of a FeatureCollection are added to the data one at a time instead.
+// readObject reads a GeoJSON object into f, and appends its geometry to f.geometries. If the object
+// is a FeatureCollection, readObject instead adds each of its features to r.data.
 func (r *reader) readObject(f *feature, depth int) {
 	if r.peek() != '{' || depth > maxDepth {
 		f.tooDeep = f.tooDeep || depth > maxDepth
@@ -52,6 +53,7 @@ func (r *reader) readObject(f *feature, depth int) {
 		case "geometry":
 			r.readObject(f, depth+1)
 		case "geometries":
+			// In TopoJSON, each geometry of a named object is a separate feature.
 			if r.objects != nil && depth == 1 {
 				r.forEachElement(func() { r.bufferFeature(depth + 1) })
 			} else {
@@ -62,6 +64,7 @@ func (r *reader) readObject(f *feature, depth int) {
 		case "coordinates":
 			g.parts = r.readCoordinates(f, contentPositions)
 		case "arcs":
+			// The top-level "arcs" member defines the arcs. A nested one refers to them.
 			g.usesArcs = depth > 0
 			if g.usesArcs {
 				g.parts = r.readCoordinates(f, contentArcRefs)

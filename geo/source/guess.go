@@ -39,8 +39,8 @@ type columns struct {
 	regionFeatures []regionFeature
 	byLower        map[string]string // property names, by their lowercase form
 
-	// candidates are the properties that most features have, except styles, constants and row
-	// counters.
+	// candidates are the properties that could hold IDs or names. More than half of the features
+	// must have such a property, and it must not be a style, a constant or a row counter.
 	candidates []string
 }
 
@@ -70,7 +70,8 @@ func columnsOf(regionFeatures []regionFeature) columns {
 	return c
 }
 
-// count returns the number of features that have a property, and its number of distinct values.
+// count returns the number of features that have a property, and the property's number of distinct
+// values.
 func (c columns) count(name string) (filled, distinctValues int) {
 	distinct := map[string]bool{}
 	for _, s := range c.regionFeatures {
@@ -92,10 +93,10 @@ func (c columns) countMatching(name string, match func(value string) bool) (n in
 	return n
 }
 
-// firstPresent chooses one of the given space-separated property names. It prefers the first that
-// at least nine tenths of the features have. Otherwise it chooses the most common one, provided
-// that more than half of the features have it. It also returns the property's number of distinct
-// values.
+// firstPresent chooses one of the given space-separated property names. It prefers the first
+// property that at least nine tenths of the features have. Otherwise it chooses the most common
+// property, provided that more than half of the features have it. It returns the property's name
+// and its number of distinct values, or "" and 0 if no property qualifies.
 func (c columns) firstPresent(names string) (name string, values int) {
 	maxFilled := len(c.regionFeatures) / 2
 	for lower := range strings.FieldsSeq(names) {
@@ -121,6 +122,8 @@ func (c columns) guessLayers(o Options) []layerKey {
 		finest, level = c.guessFinest(name)
 	}
 	keys := []layerKey{finest}
+	// The first two known levels are both neighborhoods, so parent layers start at index 2 or
+	// later.
 	for _, l := range knownLevels[max(level, 1)+1:] {
 		if id, _ := c.firstPresent(l.ids); id != "" && id != finest.id && id != finest.name {
 			name, _ := c.firstPresent(l.names)
@@ -134,13 +137,13 @@ func (c columns) guessLayers(o Options) []layerKey {
 	return keys
 }
 
-// guessFinest returns the properties of the finest layer, and its index in knownLevels. The
-// argument is the property that most likely holds the regions' names.
+// guessFinest returns the ID and name properties of the finest layer, and that layer's index in
+// knownLevels. The argument is the property that most likely holds the regions' names.
 //
-// It prefers the first well-known ID property that is distinct for most features. But suppose that
-// this ID belongs to a coarse level, such as districts, and that the features have their own names
-// besides the district's. Then they are smaller regions within the districts, unless every feature
-// has a different ID.
+// It prefers the first well-known ID property whose values differ for most features. There is an
+// exception if that ID belongs to a coarse level, such as districts, and the features have their
+// own names in addition to the district's name. Such features are taken to be smaller regions
+// within the districts, unless every feature has a different district ID.
 func (c columns) guessFinest(name string) (layerKey, int) {
 	guessed := c.guessKey(name)
 	for i, l := range knownLevels {
@@ -163,9 +166,10 @@ func (c columns) guessFinest(name string) (layerKey, int) {
 	return layerKey{"neighbourhood", id, name}, 1
 }
 
-// guessKey returns the property that most likely identifies the regions, or "" if there is none. It
-// prefers the key with the most distinct values. For example, if a city's zones are divided into
-// wards, the ward number wins over the zone number.
+// guessKey returns the property that most likely identifies the regions, or "" if there is none.
+// The argument is the property that holds the regions' names. guessKey prefers the key with the
+// most distinct values. For example, if a city's zones are divided into wards, the ward number wins
+// over the zone number.
 func (c columns) guessKey(name string) (best string) {
 	bestValues, bestRank := 0, notKey
 	for _, candidate := range c.candidates {
@@ -182,10 +186,10 @@ func (c columns) guessKey(name string) (best string) {
 	return best
 }
 
-// isKey reports whether a property with the given number of distinct values identifies regions. A
-// value may repeat for the parts of one region, which have the same value of nameProperty. Real
-// files have a few missing or wrong keys, so each condition needs to hold for only nine tenths of
-// the data.
+// isKey reports whether a property identifies regions. distinctValues is the property's number of
+// distinct values. Several features are allowed to share a value if they also share the value of
+// nameProperty, because they are then parts of one region. Real files have a few missing or wrong
+// keys, so each condition needs to hold for only nine tenths of the data.
 func (c columns) isKey(property, nameProperty string, distinctValues int) bool {
 	isValid := isCode
 	if keyRank(property) == numberKey {
@@ -206,9 +210,10 @@ func (c columns) isKey(property, nameProperty string, distinctValues int) bool {
 	return 2*distinctValues > len(c.regionFeatures) || distinctValues > 1 && c.groupsIslands(property)
 }
 
-// groupsIslands reports whether features with the same value of a property rarely touch each other.
-// If so, they are probably the islands of one region. If they do touch, they are probably separate
-// regions with the same parent. To limit memory, it checks only a few points of each feature.
+// groupsIslands reports whether features that share a value of the property rarely touch each
+// other. Features that do not touch are probably the islands of one region. Features that do touch
+// are probably separate regions with the same parent. To limit memory, groupsIslands checks only a
+// few points of each feature.
 func (c columns) groupsIslands(property string) bool {
 	const samplesPerFeature = 4
 	type sample struct {
@@ -240,7 +245,8 @@ func (c columns) isRowCounter(name string) bool {
 	if !strings.EqualFold(name, "id") {
 		return meansRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.regionFeatures)
 	}
-	// GeoPandas writes its zero-based row index as the id, and ArcGIS copies OBJECTID to it.
+	// A property named "id" is a row counter in two cases. GeoPandas fills it with the zero-based
+	// row index, and ArcGIS fills it with a copy of the row counter OBJECTID.
 	isRealID := func(s regionFeature) bool {
 		id := propertyText(s.fields, name)
 		return !isInteger(id) || !slices.ContainsFunc(s.fields, func(f field) bool {
@@ -285,9 +291,9 @@ func (c columns) firstNameProperty() string {
 	return ""
 }
 
-// guessName returns the text property with the most distinct values, or "" if there is none. The
-// count is doubled for a property whose own name means "name". Properties that describe people are
-// skipped.
+// guessName returns the text property that most likely holds the regions' names, or "" if there is
+// none. It picks the one with the most distinct values, and doubles that count if the property's
+// own name means "name". It skips properties that describe people.
 func (c columns) guessName() (best string) {
 	bestScore := 0
 	for _, name := range c.candidates {
@@ -310,25 +316,28 @@ func (c columns) guessName() (best string) {
 	return best
 }
 
-// isCategory reports whether a property has too few distinct values to hold the names of the
-// regions that idProperty identifies. That is the case if it has one value for all regions. It is
-// also the case if it has fewer values than half the number of regions, unless its own name means
-// "name".
+// isCategory reports whether a property has too few distinct values to hold the regions' names. The
+// number of regions is the number of distinct values of idProperty. A property has too few values
+// in two cases:
+//   - It has a single value, and there are several regions.
+//   - It has fewer than half as many values as there are regions, and its own name does not mean
+//     "name".
 func (c columns) isCategory(property, idProperty string) bool {
 	_, values := c.count(property)
 	_, regions := c.count(idProperty)
 	return values == 1 && regions > 1 || !meansName(property) && 2*values < regions
 }
 
-// isConstant reports whether a property has only one value, although the features are not the
-// islands of one region.
+// isConstant reports whether a property has the same value in all features. It returns false if the
+// features seem to be the islands of one region, which share even their ID and name.
 func (c columns) isConstant(property string) bool {
 	_, values := c.count(property)
 	return values == 1 && !c.groupsIslands(property)
 }
 
 // hasColors reports whether all values of a property are CSS colors. Values such as #101 and #102
-// could be house numbers, so at least one value must be longer or contain a letter.
+// could be house numbers, so at least one value must have more than three digits or contain a
+// letter.
 func (c columns) hasColors(name string) (certain bool) {
 	for _, s := range c.regionFeatures {
 		v := propertyText(s.fields, name)

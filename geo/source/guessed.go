@@ -3,8 +3,9 @@ package source
 import "regexp"
 
 // GuessedKey returns the property that holds a layer's IDs, according to the report's "guessed"
-// finding. The property is "" if the IDs are names or are derived. It returns false if the report
-// has no guess for the layer, because the options specified the layer's properties.
+// finding. It returns "" if the layer has no such property, because its IDs are the regions' names
+// or are derived from their locations. ok is false if the report has no guess for the layer,
+// because the options specified the layer's properties.
 func (r *Report) GuessedKey(layer string) (property string, ok bool) {
 	// The finding lists layers as in "neighbourhood=adm_cd:adm_nm, district=sgg of districts.json".
 	pattern, err := regexp.Compile(`[ ,]` + regexp.QuoteMeta(layer) + `=(.*?)(:|,| of |$)`)

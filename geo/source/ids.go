@@ -98,8 +98,9 @@ func compareFields(a, b field) int {
 	return strings.Compare(a.value, b.value)
 }
 
-// groupParts returns the features of each region, the largest first. If merge is true, features
-// with the same ID, name and parents are parts of one region. Otherwise each feature is a region.
+// groupParts groups the features by region, and sorts each region's features by descending size. If
+// merge is true, features with the same ID, name and parents are parts of one region. Otherwise
+// each feature is a region.
 func groupParts(regionFeatures []regionFeature, merge bool) (regions [][]*regionFeature) {
 	indexes := map[string]int{}
 	for i := range regionFeatures {
@@ -125,9 +126,9 @@ func groupParts(regionFeatures []regionFeature, merge bool) (regions [][]*region
 }
 
 // deriveIDs assigns a derived ID to each region that has no ID, or that shares its ID with another
-// region. A region keeps a shared ID only if it is far larger than all others with that ID. In
-// Natural Earth, for example, Australia has the same ID as the tiny Ashmore and Cartier Islands,
-// and keeps it.
+// region. A region keeps a shared ID only if it is far larger than all other regions with that ID.
+// In the Natural Earth data, for example, Australia has the same ID as the tiny Ashmore and Cartier
+// Islands. Australia keeps the ID, and the islands get a derived one.
 func (r *reader) deriveIDs(regions [][]*regionFeature) {
 	const minOwnedShare = 0.9 // of the area of all regions with the ID
 	uses, areas, taken := map[string]int{}, map[string]float64{}, map[string]bool{}

@@ -50,7 +50,8 @@ type Level struct {
 }
 
 // Levels returns one Level for each entry of o.Layers, the finest first, or nil if o.Layers is
-// empty. An entry may be just a layer's name. It fails if a name is missing or repeated.
+// empty. An entry is either LAYER=ID:NAME or just a layer's name. Levels fails if a layer's name is
+// missing or repeated.
 func (o Options) Levels() (levels []Level, err error) {
 	if o.Layers == "" {
 		return nil, nil
@@ -76,9 +77,10 @@ func (o Options) Levels() (levels []Level, err error) {
 	return levels, nil
 }
 
-// knownLevels lists the lowercase properties that hold IDs and names in well-known public data, the
-// finest level first. They come from Korea's statistics and address offices, GADM, the US Census
-// and Natural Earth. The second row has the generic names that files with a single level use.
+// knownLevels lists the properties that hold IDs and names in well-known public data, the finest
+// level first. Each list is lowercase and separated by spaces. The properties come from Korea's
+// statistics and address offices, GADM, the US Census and Natural Earth. The second entry has the
+// generic properties that are common in files with only one level.
 var knownLevels = []struct{ layer, ids, names string }{
 	{"neighbourhood", "adm_cd2 adm_cd adm_dr_cd emd_cd 행정동코드 법정동코드 읍면동코드 gid_4 id_4 gid_3 id_3",
 		"adm_nm adm_dr_nm emd_kor_nm emd_nm 행정동명 법정동명 읍면동명 name_4 name_3"},
@@ -91,8 +93,8 @@ var knownLevels = []struct{ layer, ids, names string }{
 	{"country", "gid_0 id_0 adm0_a3 country_id country", "country admin name_0"},
 }
 
-// layerWords lists, for each layer, the words that suggest it in the name of a file or TopoJSON
-// object.
+// layerWords maps each layer to the words that suggest this layer when they appear in the name of a
+// file or TopoJSON object.
 var layerWords = map[string]string{
 	"neighbourhood": "neighbourhood neighbourhoods neighborhood neighborhoods submunicipalities dong emd hjd 행정동 법정동 읍면동",
 	"district":      "district districts municipality municipalities county counties sigungu sgg sig 시군구",

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// messagePrefix distinguishes a code from the sentences that earlier releases stored.
+	// messagePrefix starts every coded message. It distinguishes such a message from the plain
+	// sentences that earlier releases stored.
 	messagePrefix  = "@"
 	valueSeparator = "\t"
 
@@ -27,8 +28,9 @@ func Message(code string, values ...any) string {
 	return strings.ToValidUTF8(detail, "\ufffd") // so that JSON preserves it exactly
 }
 
-// Text returns the finding's Detail as a sentence. It returns Detail unchanged if an earlier
-// release stored a sentence there, or a later release stored a code that this one does not know.
+// Text returns the finding's Detail as a sentence. It returns Detail unchanged in two cases: if an
+// earlier release stored a sentence there, and if a later release stored a code that this release
+// does not know.
 func (f Finding) Text() string {
 	message, isCoded := strings.CutPrefix(f.Detail, messagePrefix)
 	code, joined, _ := strings.Cut(message, " ")

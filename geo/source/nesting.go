@@ -51,7 +51,8 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 	}
 }
 
-// reportDroppedHole reports a dropped hole with its area, because that land changes its owner.
+// reportDroppedHole reports a dropped hole. The finding includes the hole's area, because dropping
+// the hole changes which region that land belongs to.
 func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detail string) {
 	finding := f.finding(kind, &hole.points[0], detail)
 	lonScale := plane.LonScale(float64(hole.box.Middle().Y))
@@ -110,7 +111,8 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 	}
 }
 
-// isInside reports whether ring o is inside outer, by a majority vote of a few of its vertices.
+// isInside reports whether ring o is inside the ring outer. It tests a few of o's vertices, and the
+// majority decides.
 func (e *edgeIndex) isInside(o, outer *outline) bool {
 	const samples = 5
 	n, votes := len(o.points)-1, 0

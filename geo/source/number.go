@@ -35,9 +35,10 @@ func (s *scanner) readCoordinate() (units int64, ok bool) {
 // projected coordinates in meters, so that they can be converted or shown in an error.
 const maxCoordinate = 1e10
 
-// parseFixedPoint parses a plain decimal number to grid units (seven decimals), and returns its
-// length in bytes. The length is 0 if the number needs strconv.ParseFloat. It rounds the decimal
-// digits directly, which avoids the rounding error of a float64.
+// parseFixedPoint parses the plain decimal number at the start of b to grid units (seven decimals),
+// and returns the number's length in bytes as n. If the number has another form and needs
+// strconv.ParseFloat, n is 0. parseFixedPoint rounds the decimal digits directly, which avoids the
+// rounding error of a float64.
 func parseFixedPoint(b []byte) (units int64, n int) {
 	i, v, decimals := 0, uint64(0), 0
 	if i < len(b) && b[i] == '-' {

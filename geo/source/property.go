@@ -47,9 +47,10 @@ func unquote(value []byte) []byte {
 	return inside
 }
 
-// textOf converts a JSON value to the text of an ID or name, or to "" if it cannot be one. It
-// converts 11110.0 to 11110, because spreadsheet and data frame software writes integers that way.
-// It treats -99 as missing, because Natural Earth uses that for a missing value.
+// textOf converts a JSON value to the text of an ID or name. It returns "" for null, booleans,
+// objects and arrays. It converts 11110.0 to 11110, because spreadsheet and data frame software
+// writes integers that way. It also returns "" for -99, because the Natural Earth data uses that
+// number for a missing value.
 func textOf(value string) string {
 	switch {
 	case value == "" || value == "null" || value == "true" || value == "false" || value[0] == '{' ||
@@ -100,8 +101,8 @@ var barrierTags = []struct{ name, values, kind string }{
 // value, such as dong, describes a region.
 var areaBarrierKinds = strings.Fields("river railway road park water coast lake sea forest mountain military")
 
-// barrierOf returns a feature's kind of barrier, or "" if it is not one, and whether it is a bridge
-// across other barriers.
+// barrierOf returns a feature's kind of barrier, or "" if the feature is not a barrier. It also
+// reports whether the feature is a bridge across other barriers.
 func barrierOf(fields []field) (kind string, bridge bool) {
 	bridge = slices.Contains([]string{"true", "yes", "1"}, strings.Trim(rawProperty(fields, "bridge"), `"`))
 	kind = propertyText(fields, "kind")
@@ -116,8 +117,8 @@ func barrierOf(fields []field) (kind string, bridge bool) {
 	}
 	for _, k := range barrierTags {
 		if v := propertyText(fields, k.name); v != "" && slices.Contains(strings.Fields(k.values), v) {
-			// This is not a bridge even if it is tagged as one. Pedestrians cannot use a railway
-			// bridge, for example.
+			// Ignore a bridge tag on such a feature, because it does not let people cross.
+			// Pedestrians cannot use a railway bridge, for example.
 			return k.kind, false
 		}
 	}
@@ -136,8 +137,8 @@ func isOtherOSMArea(fields []field) bool {
 	return has(areaTags) && !has("admin_level boundary place")
 }
 
-// isLabel reports whether a point has a name, like a shop, a bus stop or a town's label, and is not
-// marked as a building.
+// isLabel reports whether a point is a map label, such as a shop, a bus stop or a town. A label has
+// a name, and is not marked as a building.
 func isLabel(fields []field) bool {
 	buildingTag := propertyText(fields, "building")
 	if buildingTag != "" && buildingTag != "no" || propertyText(fields, "weight") != "" {

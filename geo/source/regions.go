@@ -77,7 +77,7 @@ func (r *reader) readPlaces(s *regionFeature, keys []layerKey) []Place {
 		p := Place{r.normalizedText(s, keys[level].id), r.normalizedText(s, keys[level].name)}
 		p.ID = cmp.Or(p.ID, p.Name)
 		p.Name = cmp.Or(p.Name, p.ID)
-		// Strip the parents from a name such as 서울특별시 종로구 사직동.
+		// Strip the parents from a full name such as 서울특별시 종로구 사직동 (city, district, neighborhood).
 		for _, parent := range slices.Backward(places[level+1:]) {
 			if parent.Name != "" {
 				p.Name = strings.TrimPrefix(p.Name, parent.Name+" ")
@@ -88,10 +88,11 @@ func (r *reader) readPlaces(s *regionFeature, keys []layerKey) []Place {
 	return places
 }
 
-// reconcileParents makes all features agree on the name and the parent of each place of a level. If
-// they disagree, the westernmost feature decides. The exception is a level whose IDs are names.
-// There, the same name under different parents means different places, so the parent's ID is
-// prepended to each one's ID.
+// reconcileParents makes all features agree on the name and the parent of each place at the given
+// level. If features disagree, the westernmost feature decides.
+//
+// The exception is a level whose IDs are names. There, the same name under two parents means two
+// different places, so each place's ID gets its parent's ID as a prefix.
 func (r *reader) reconcileParents(level int, idsAreNames bool) {
 	first, ambiguous := map[string][]Place{}, map[string]bool{}
 	for _, s := range r.regionFeatures {

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// MaxFindings is the number of findings of each kind that a report lists. All findings are counted.
+// MaxFindings is the maximum number of findings of each kind that a report lists. Further findings
+// are only counted.
 const MaxFindings = 100
 
 // maxLargestRepairs is the length limit of Repaired.Largest.
@@ -37,9 +38,9 @@ type Report struct {
 	Repaired Repaired       `json:"repaired,omitzero"`
 }
 
-// Repaired summarizes the land that repairs added to regions or removed from them. It also counts
-// the findings that the report omits because of MaxFindings. Overlaps between the parts of one
-// region do not count.
+// Repaired summarizes the land that repairs added to regions or removed from them. It includes the
+// repairs whose findings the report omits because of MaxFindings. It excludes overlaps between the
+// parts of one region.
 type Repaired struct {
 	Area    int64     `json:"area_m2"` // in square meters
 	Share   float64   `json:"share"`   // the fraction of all land, from 0 to 1; set at the end of the build

@@ -10,7 +10,7 @@ type ringDefects struct {
 	lastDuplicate, lastSpike plane.Point
 }
 
-// repairRing repairs a ring and returns it closed. It returns several rings if the ring crosses the
+// repairRing repairs and closes a ring. It returns several rings if the ring crosses the
 // antimeridian, and nil if nothing is left.
 func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.Point) {
 	n := len(positions)
@@ -42,8 +42,8 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 			rings = append(rings, points)
 		}
 	}
-	// If splitting left nothing, an edge might really span the globe, as in a box from -180 to 180.
-	// Try again with the ring as it is.
+	// If splitting left nothing, a long edge might really span the globe instead of crossing the
+	// antimeridian, as in a box from -180 to 180. Try again with the original ring.
 	if rings == nil && !isWithinMap(positions) {
 		if points := cleanRing(positions, new(ringDefects)); points != nil {
 			return [][]plane.Point{points}
@@ -123,8 +123,8 @@ func (f *ringDefects) dropVertex(a, b, c plane.Point) bool {
 	return true
 }
 
-// isCounterclockwise reports whether a cleaned ring turns left at its smallest vertex, which is
-// always convex.
+// isCounterclockwise reports whether a ring from cleanRing runs counterclockwise. It tests whether
+// the ring turns left at its westernmost vertex, which is always convex.
 func isCounterclockwise(ring []plane.Point) bool {
 	n, smallest := len(ring)-1, 0
 	for i := range n {

@@ -79,8 +79,9 @@ func (s *scanner) fill() bool {
 	if err != nil {
 		s.eof = true
 		if err != io.EOF {
-			// Set the error here, so that fail only ends the input and adds no position. A position
-			// would be wrong for input that was converted from another format.
+			// Call fail only to end the input. Setting s.err first keeps fail from recording its
+			// own error, which would include a position. That position would be wrong for input
+			// that was converted from another format.
 			if s.err == nil {
 				s.err = fmt.Errorf("read: %w", err)
 			}
@@ -139,7 +140,8 @@ func (s *scanner) nextElement(end byte) bool {
 }
 
 // forEachMember calls visit for each member of an object. visit must consume the member's value.
-// The name is valid only until then, because reading a nested object overwrites it.
+// The name is valid only until visit starts to read the value, because a nested object overwrites
+// the name.
 func (s *scanner) forEachMember(visit func(name []byte)) {
 	s.expect('{')
 	if s.peek() == '}' {

@@ -14,7 +14,8 @@ type Set struct {
 	*reader
 }
 
-// limitUsage counts how much of the limits all sets of one dataset have used.
+// limitUsage holds the totals that count toward maxPoints and maxPropertyBytes. All sets of one
+// dataset share it.
 type limitUsage struct {
 	points        int
 	propertyBytes int
@@ -52,7 +53,8 @@ func Scan(in io.Reader, o Options, earlierSets []*Set) ([]*Set, error) {
 		}
 		r.resolveTopology(first)
 	}
-	// A file that starts with something else, such as a comment, is accepted if features follow.
+	// A file in an unknown format is accepted if it contains features. For example, it might be
+	// JSON that starts with a comment.
 	if !isKnownFormat && r.featureCount == 0 {
 		return nil, errors.New("source: unknown file format; want GeoJSON, TopoJSON, a shapefile, " +
 			"or CSV with a column of geometries such as POLYGON ((127 37, …))")
@@ -76,7 +78,8 @@ func newReader(s *scanner, usage *limitUsage) *reader {
 	}
 }
 
-// WithoutMissingProperties returns o without the ID and name properties that none of the set's regions has.
+// WithoutMissingProperties returns a copy of o. It clears o.ID if none of the set's regions has
+// that property, and likewise o.Name.
 func (s *Set) WithoutMissingProperties(o Options) Options {
 	if !hasProperty(s.regionFeatures, o.ID) {
 		o.ID = ""
@@ -143,6 +146,7 @@ func (s *Set) Data(o Options, report *Report) (*Data, error) {
 		return nil, fmt.Errorf("source: %w", err)
 	}
 	s.reportSwapped()
+	// Replace references such as "#12" with the region IDs, which are now known.
 	for _, findings := range [][]Finding{s.report.Findings, s.report.Repaired.Largest} {
 		for i, f := range findings {
 			findings[i].Feature = cmp.Or(s.regionIDs[f.Feature], f.Feature)

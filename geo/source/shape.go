@@ -68,8 +68,8 @@ func (r *reader) repairNesting(f *feature, rings []outline) []outline {
 	return rings
 }
 
-// zOrder returns a sort key that usually puts nearby rings next to each other. It swaps the axes to
-// make X the more significant one.
+// zOrder returns a sort key that usually puts nearby rings next to each other. Point.ZOrder gives Y
+// the more significant bits, so zOrder swaps the axes to give them to X.
 func (o outline) zOrder() uint64 {
 	p := o.box.Middle()
 	return plane.Point{X: p.Y, Y: p.X}.ZOrder()

@@ -36,8 +36,8 @@ type Region struct {
 	// that an odd number of its rings enclose, and the region is the union of its polygons.
 	Polygons [][][]plane.Point
 
-	// Rest marks a region that stands for the uncovered rest of a coarser region. It gets only the
-	// land that belongs to no other region.
+	// Rest marks a region that stands for the part of a coarser region that no finer region covers.
+	// It gets only the land that belongs to no other region.
 	Rest bool
 }
 
@@ -57,7 +57,8 @@ type Building struct {
 	Weight float64
 }
 
-// Options specify how to read a file. Unset properties are guessed, and the guess is reported.
+// Options specify how to read a file. If they do not say which properties hold the IDs and names,
+// those are guessed, and the guess is reported.
 type Options struct {
 	ID, Name string // properties of the finest layer; not needed with Layers
 

@@ -8,8 +8,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// A topology holds the state of a TopoJSON (version 1) file, whose objects share arcs. The arcs may
-// follow the objects, so features are buffered until the end.
+// A topology holds the state of a TopoJSON (version 1) file, whose objects share arcs. The arcs can
+// appear after the objects in the file, so features are buffered until the end.
 type topology struct {
 	// All arcs are in arcs[0]. The extra level exists because readCoordinates returns polygons.
 	arcs              [][][]position
@@ -58,8 +58,8 @@ func (r *reader) bufferFeature(depth int) {
 	}
 }
 
-// resolveTopology adds the buffered TopoJSON features. The object with the most features goes to
-// the first set, and each other object gets its own set.
+// resolveTopology converts the buffered TopoJSON features, and adds them to sets. The features of
+// the largest object go to the given set. Each other object gets its own set.
 func (r *reader) resolveTopology(first *Set) {
 	defer func() { r.topology, r.positions = topology{}, r.positions[:0] }()
 	if r.objects == nil || r.err != nil {

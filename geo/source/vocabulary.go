@@ -12,7 +12,8 @@ import (
 var (
 	colorPattern = regexp.MustCompile(`(?i)^(#([0-9a-f]{3}|[0-9a-f]{6}|[0-9a-f]{8})$|(rgb|hsl)a?\()`)
 
-	// wordPattern matches the words of names such as fill-opacity, fillColor, OGR_STYLE and 색상.
+	// wordPattern matches each word in a property name such as fill-opacity, fillColor, OGR_STYLE
+	// or 색상 (Korean for "color").
 	wordPattern = regexp.MustCompile(`\p{Lu}?\p{Ll}+|\p{Lu}+|\p{Lo}+`)
 
 	// The remaining patterns match the output of lowerWords.
@@ -43,8 +44,8 @@ func lowerWords(property string) string {
 // The results of keyRank, in ascending order of preference.
 const (
 	notKey    = iota
-	numberKey // such as Ward_No; the values must contain digits
-	codeKey   // such as VILLAGEID or iso
+	numberKey // a name such as Ward_No; the values must be numbered
+	codeKey   // a name such as VILLAGEID or iso
 )
 
 // keyRank returns how strongly a property's name suggests that it is a key.
@@ -70,13 +71,14 @@ func meansRowCounter(property string) bool {
 // meansPerson reports whether a property's name refers to a person, such as a ward's councilor.
 func meansPerson(property string) bool { return personPattern.MatchString(lowerWords(property)) }
 
-// meansStyle reports whether a property's name refers to a drawing style, as in simplestyle, KML,
-// Leaflet and GDAL.
+// meansStyle reports whether a property's name refers to a drawing style. It knows the names that
+// the simplestyle specification, KML, Leaflet and GDAL use.
 func meansStyle(property string) bool {
 	return strings.HasPrefix(property, "marker-") || stylePattern.MatchString(lowerWords(property))
 }
 
-// meansName reports whether a property's name means "name" in a language of common public files.
+// meansName reports whether a property's name means "name" in one of the languages that public data
+// files commonly use.
 func meansName(property string) bool {
 	lower := strings.TrimRight(strings.ToLower(property), "0123456789_")
 	stems := strings.Fields("nam naam nazw naziv nimi navn libel label title 이름 명 名")

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// A wktNode is an element of a WKT description, such as SPHEROID["Bessel_1841",6377397.155,299.15].
+// A wktNode is an element of a description in well-known text (WKT), such as
+// SPHEROID["Bessel_1841",6377397.155,299.15].
 type wktNode struct {
 	name     string // in uppercase
 	text     string // the first quoted value

@@ -16,15 +16,15 @@ type sheet struct {
 	arcs     map[int32][]plane.Point // the arcs that were already drawn
 }
 
-// newSheet returns the sheet for a tile. For a second sheet, the column x is -1 or 2^z, just
-// outside of the world.
+// newSheet returns the sheet for a tile. A second sheet is shifted by the width of the world, so
+// its column x is -1 or 2^z.
 func newSheet(c *region.Coverage, z, x, y int) *sheet {
 	zoom := uint8(min(z, region.MaxZoom))
 	return &sheet{grid: newGrid(z, x, y), coverage: c, zoom: zoom, arcs: map[int32][]plane.Point{}}
 }
 
-// drawRegion returns the closed rings of a region, rounded and clipped. They might touch or cross
-// each other, which drawLayer repairs.
+// drawRegion returns the closed rings of a region, rounded and clipped. The rings might touch or
+// cross each other; drawLayer repairs that later.
 func (s *sheet) drawRegion(layer int, number int32) (rings [][]plane.Point) {
 	if !s.box.Intersects(s.coverage.Facts(layer, number).Box) {
 		return nil
@@ -77,15 +77,17 @@ func appendCorner(points []plane.Point, p plane.Point) []plane.Point {
 	return append(points, p)
 }
 
-// isRedundant reports whether b is the tip of a spike, or is on a straight edge of the buffer.
+// isRedundant reports whether b can be removed from the path a, b, c. That is the case if the path
+// goes to b and straight back, or if all three points are on the same outer edge of the buffer.
 func isRedundant(a, b, c plane.Point) bool {
 	onVerticalEdge := a.X == b.X && b.X == c.X && (b.X == minCoordinate || b.X == maxCoordinate)
 	onHorizontalEdge := a.Y == b.Y && b.Y == c.Y && (b.Y == minCoordinate || b.Y == maxCoordinate)
 	return a == c || onVerticalEdge || onHorizontalEdge
 }
 
-// drawArc returns the points of an arc on the tile. If consecutive points are all outside of
-// the same side of the tile, it projects only the first and the last.
+// drawArc returns the points of an arc in tile coordinates. If a run of consecutive points is
+// entirely beyond one side of the tile, drawArc projects only the first and the last point of that
+// run.
 func (s *sheet) drawArc(number int32) []plane.Point {
 	if points, ok := s.arcs[number]; ok {
 		return points
@@ -94,7 +96,7 @@ func (s *sheet) drawArc(number int32) []plane.Point {
 	var path path
 	previous := arc.Points[0]
 	previousSides := s.outsideSides(previous)
-	commonSides := uint8(0) // the sides that all points since the last drawn one are outside of
+	commonSides := uint8(0) // a mask of the sides that every point since the last drawn one is beyond
 	for i, p := range arc.Points[1:] {
 		if arc.Zooms[i+1] > s.zoom {
 			continue

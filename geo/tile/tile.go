@@ -7,10 +7,11 @@ import (
 	"dongne/geo/region"
 )
 
-// Encode returns some layers of a coverage as a Mapbox Vector Tile 2.1 in Web Mercator, 4096 units
-// wide and with a buffer of 64 units. A feature's ID is its region's number plus one, and its
-// attributes are the region's ID and name and its parent's ID. Regions that are too small to see and
-// layers without features are omitted, so a tile without land is empty.
+// Encode returns the given layers of a coverage as a Mapbox Vector Tile 2.1 in Web Mercator. The
+// tile is 4096 units wide and has a buffer of 64 units. A feature's ID is its region's number plus
+// one. Its attributes are the region's ID, the region's name, and the parent's ID. Encode omits
+// regions that are too small to see, and layers that have no features. A tile without land is
+// therefore empty.
 //
 // Every polygon is valid (section 4.3.4.4 of the specification). Adjacent regions have identical
 // points along their border, in this tile and in the adjacent ones, also across the antimeridian.
@@ -19,6 +20,7 @@ import (
 func Encode(c *region.Coverage, layers []int, z, x, y int) ([]byte, error) {
 	sheets := []*sheet{newSheet(c, z, x, y)}
 	columns := 1 << z
+	// In the first and the last column, the buffer reaches across the antimeridian.
 	if x == 0 {
 		sheets = append(sheets, newSheet(c, z, columns, y))
 	}

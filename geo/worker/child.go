@@ -17,7 +17,7 @@ import (
 const (
 	commandName       = "worker"
 	heartbeatInterval = 500 * time.Millisecond
-	minProgressStep   = 0.005 // a smaller change within a stage is not reported
+	minProgressStep   = 0.005 // progress within a stage is reported in steps of at least this size
 )
 
 // Command is the child's main function. It is registered as a serve.Command, but only the service
@@ -26,9 +26,9 @@ func Command(args []string) (exitCode int, handled bool) {
 	if len(args) != 1 || args[0] != commandName {
 		return 0, false
 	}
-	// A supervisor might send a signal to all processes of the service. If the child exited on it,
-	// the job would be recorded as failed instead of running again after the restart. The service
-	// kills the child itself when it shuts down.
+	// A supervisor might send a signal to all processes of the service. If that signal stopped the
+	// child, the job would be recorded as failed, and would not run again after the restart. The
+	// child can ignore such signals, because the service kills the child during shutdown.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	if err := serveRequest(os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "geo worker (an internal command of the service):", err)

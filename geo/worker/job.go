@@ -31,7 +31,8 @@ func runJob(ctx context.Context, r request, file io.Reader, progress build.Progr
 	return message{result: dataset.Encode(d)}, nil
 }
 
-// buildDataset builds the dataset of an upload, and keeps the region IDs of the previous one.
+// buildDataset builds a dataset from an upload. Regions that also exist in the previous dataset
+// keep their IDs.
 func buildDataset(ctx context.Context, r request, file io.Reader,
 	progress build.Progress) (*dataset.Dataset, error) {
 	options := source.Options{
@@ -49,7 +50,7 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 	if err != nil {
 		return nil, err
 	}
-	wasBuiltElsewhere := d.Version != "" // an uploaded dataset keeps its own IDs
+	wasBuiltElsewhere := d.Version != "" // an uploaded .geo file keeps its own IDs
 	if r.Previous == "" || wasBuiltElsewhere {
 		return d, nil
 	}

@@ -18,14 +18,14 @@ const (
 	minReserveBytes = 24 << 20
 	minBudgetBytes  = 16 << 20 // a child needs this much to start
 
-	// pollInterval is how often the service checks the available memory during a job. A child must
-	// not be able to use up the reserve in this time.
+	// pollInterval is how often the service checks the available memory during a job. It must be so
+	// short that a child cannot allocate all of the reserved memory between two checks.
 	pollInterval = 10 * time.Millisecond
 )
 
-// limits divides the memory that is available when a job starts.
+// limits specifies how the memory that is available at the start of a job is divided.
 type limits struct {
-	reserveBytes  int64 // stays free; the child is killed if less is left
+	reserveBytes  int64 // must stay free; the child is killed if less memory is available
 	budgetBytes   int64 // for the child
 	capacityBytes int64 // for the service's datasets, once the child has exited
 }
@@ -38,8 +38,9 @@ func measureLimits() limits {
 	return divideMemory(memory.Available(root), memory.Used(), heapLimit())
 }
 
-// divideMemory computes the limits from the bytes that are available to all processes, the bytes
-// that the service uses, and the bytes that any one process may use.
+// divideMemory computes the limits. Its arguments are in bytes: available is the free memory that
+// all processes share, used is the service's current usage, and perProcess is the most that a
+// single process is allowed to use.
 func divideMemory(available, used, perProcess int64) limits {
 	if available == memory.Unlimited {
 		return limits{budgetBytes: perProcess, capacityBytes: perProcess}
@@ -47,8 +48,8 @@ func divideMemory(available, used, perProcess int64) limits {
 	reserve := max(minReserveBytes, min(available/10, 1<<30))
 	return limits{
 		reserveBytes: reserve,
-		// Subtract the service's memory a second time, because its heap can double between two
-		// garbage collections.
+		// The available memory already excludes what the service uses. Subtract that amount again,
+		// because the service's heap can double between two garbage collections.
 		budgetBytes: max(0, min(available-reserve-used, perProcess)),
 		// A quarter is left for requests and cached tiles.
 		capacityBytes: min(available+used, perProcess) / 4 * 3,
@@ -65,8 +66,9 @@ func heapLimit() int64 {
 	return max(0, limit-memory.DataOverhead(root))
 }
 
-// LimitHeap makes the garbage collector respect this process's RLIMIT_DATA, if it has one. That
-// limit also counts the gaps in the heap, so the collector aims for three quarters of it.
+// LimitHeap makes the garbage collector respect this process's RLIMIT_DATA, if one is set.
+// RLIMIT_DATA also counts unused gaps in the heap, so LimitHeap sets the collector's limit to three
+// quarters of it.
 func LimitHeap() {
 	if limit := heapLimit(); limit != memory.Unlimited {
 		current := debug.SetMemoryLimit(-1) // a negative value only reads the limit
@@ -76,9 +78,9 @@ func LimitHeap() {
 
 // awaitLowMemory returns true when less than reserveBytes are available, or false when ctx is done.
 //
-// The child's own limit is not enough, for two reasons. Other processes can grow in the meantime.
-// And Linux lets a Go program exceed RLIMIT_DATA by one allocation, because the Go runtime has
-// reserved the addresses beforehand.
+// This check is needed although the child has its own limit, for two reasons. First, other
+// processes can grow during the job. Second, Linux lets a Go program exceed RLIMIT_DATA by one
+// allocation, because the Go runtime has reserved the addresses beforehand.
 func awaitLowMemory(ctx context.Context, reserveBytes int64) bool {
 	root := os.DirFS("/")
 	for ctx.Err() == nil {
@@ -103,8 +105,8 @@ func budgetError(budgetBytes int64) error {
 // than capacityBytes to serve datasets of that size. It measures the heap of the entire process.
 //
 // The service holds up to [archive.MaxLoaded] datasets while it loads one more, the result of a
-// build. Loading temporarily needs four times the file's size: the file, a copy of its sections,
-// and the decoded points, which are twice as large as the file.
+// build. Loading also needs temporary memory of four times the file's size: one for the file, one
+// for a copy of its sections, and two for the decoded points.
 func checkCapacity(file []byte, capacityBytes int64) error {
 	var before, after runtime.MemStats
 	runtime.GC()

@@ -19,10 +19,10 @@ import (
 // maxCrashBytes is how much of a child's standard error is kept.
 const maxCrashBytes = 16 << 10
 
-// allocationFailure matches the messages of the Go runtime when it cannot get memory or a thread.
-// That includes a bare SIGSEGV, because the garbage collector does not check all of its own
-// allocations. A nil pointer dereference in our code does not match, because its message starts
-// with "panic:".
+// allocationFailure matches the messages that the Go runtime prints when it cannot get memory or a
+// thread. These include output that starts with SIGSEGV, because the garbage collector does not
+// check all of its own allocations, and crashes when one fails. A nil pointer dereference in our
+// code does not match, because its message starts with "panic:".
 var allocationFailure = regexp.MustCompile(`out of memory|cannot allocate memory|^SIGSEGV|` +
 	`pthread_create failed|failed to create new OS thread`)
 
@@ -37,8 +37,8 @@ func (p Pool) runChild(ctx context.Context, r request, file io.Reader,
 	}
 	reserveBytes := limits.reserveBytes
 	if r.Upload == nil {
-		// Anyone can request a comparison, so it must not starve a build. With a larger reserve, it
-		// is killed first if memory runs low.
+		// This job is a comparison. Anyone can request one, so it must not take memory from a
+		// build. A larger reserve means that the comparison is killed first if memory runs low.
 		reserveBytes += reserveBytes / 2
 	}
 	line, err := json.Marshal(r)
@@ -80,6 +80,7 @@ func (p Pool) runChild(ctx context.Context, r request, file io.Reader,
 		return message{}, context.Cause(ctx)
 	case allocationFailure.Match(stderr.head):
 		return message{}, budgetError(r.BudgetBytes)
+	// A negative exit code means that a signal killed the child.
 	case cmd.ProcessState.ExitCode() < 0:
 		return message{}, fmt.Errorf("the worker process was stopped (%v), "+
 			"probably because the system ran %w", exitErr, archive.ErrMemory)
@@ -96,7 +97,7 @@ func (p Pool) newCommand(ctx context.Context) (*exec.Cmd, error) {
 		return nil, fmt.Errorf("find geo's executable: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, path, commandName)
-	cmd.Args[0] = os.Args[0] // for ps
+	cmd.Args[0] = os.Args[0] // so that ps shows the service's name
 	cmd.Env = append(os.Environ(), "TMPDIR="+p.TempDir)
 	cmd.SysProcAttr = subprocess.OwnGroup()
 	return cmd, nil

@@ -12,11 +12,11 @@ import (
 // removes its file.
 func executable() (string, error) { return "/proc/self/exe", nil }
 
-// limitProcess limits the memory of this process to budgetBytes, and the size of its temporary
-// files to the size of an upload. See setrlimit(2).
+// limitProcess limits the memory of this process to budgetBytes, and the size of each file that it
+// writes to the maximum size of an upload. See setrlimit(2).
 func limitProcess(budgetBytes int64) error {
-	// If the kernel must kill a process anyway, it should choose this one. See
-	// proc_pid_oom_score_adj(5). Some sandboxes do not have the file.
+	// If the kernel runs out of memory and must kill a process, it should choose this one. See
+	// proc_pid_oom_score_adj(5). The error is ignored, because some sandboxes do not have the file.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
 
 	overhead := memory.DataOverhead(os.DirFS("/"))

@@ -1,12 +1,12 @@
 // Package worker builds and compares datasets in a child process, so that running out of memory
 // fails one job and not the service. Start reading at [Pool.Build].
 //
-// The child is geo's own executable with the argument "worker". It reads a request as one line of
-// JSON from its standard input, followed by the uploaded file. It writes messages as lines of JSON
-// to its standard output, and the result's bytes after the last message.
+// The child is geo's own executable with the argument "worker". Its standard input carries a
+// request as one line of JSON, followed by the uploaded file. Its standard output carries messages
+// as lines of JSON, followed by the bytes of the result.
 //
-// The service must never reach a cgroup's limit, because Kubernetes then kills every process of
-// the container. On Linux, three checks prevent that:
+// The service must never reach its cgroup's memory limit, because Kubernetes then kills every
+// process of the container. On Linux, three checks prevent that:
 //
 //   - The child limits itself to a budget, which is a part of the available memory.
 //   - The service kills the child if the available memory runs low anyway.
@@ -67,7 +67,7 @@ type message struct {
 func (p Pool) Build(ctx context.Context, file io.Reader, upload archive.Options,
 	progress func(stage string, share float64)) (*dataset.Dataset, error) {
 	input := bufio.NewReader(file)
-	head, _ := input.Peek(len(dataset.Magic)) // the job reports a read error
+	head, _ := input.Peek(len(dataset.Magic)) // if this read fails, the job reports the error
 	advice := "give geo more memory"
 	if string(head) != dataset.Magic {
 		advice += `, or run "geo build FILE -out land.geo" on a larger machine and upload land.geo`

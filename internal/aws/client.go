@@ -11,9 +11,10 @@ import (
 
 const maxResponseBytes = 64 << 10
 
-// Proxy is the Proxy function for transports that connect to AWS. Like the AWS CLI ("Using an HTTP
-// proxy for the AWS CLI"), it respects HTTPS_PROXY and NO_PROXY. It never proxies plain HTTP, which
-// is used for local endpoints and would reveal tokens and credentials to the proxy.
+// Proxy is the Proxy function for transports that connect to AWS. It respects HTTPS_PROXY and
+// NO_PROXY, as the AWS CLI does (see "Using an HTTP proxy for the AWS CLI" in its user guide). It
+// never proxies plain HTTP requests. Those go to local endpoints, and a proxy could read their
+// tokens and credentials.
 func Proxy(r *http.Request) (*url.URL, error) {
 	if r.URL.Scheme != "https" {
 		return nil, nil

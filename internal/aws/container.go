@@ -19,8 +19,8 @@ import (
 // ecsContainerEndpoint in config/resolve_credentials.go of the AWS SDK for Go v2.
 const ecsEndpoint = "http://169.254.170.2"
 
-// container gets keys from a container credentials endpoint, as "Container credential provider" in
-// the AWS SDKs and Tools Reference Guide describes.
+// container gets keys from a container credentials endpoint. See "Container credential provider" in
+// the AWS SDKs and Tools Reference Guide.
 type container struct {
 	url       string
 	token     string
@@ -41,9 +41,9 @@ func newContainer(getenv func(string) string, ecsBase string) (*Credentials, err
 	return temporary(c.fetch), nil
 }
 
-// containerURL returns AWS_CONTAINER_CREDENTIALS_FULL_URI if it is set, and otherwise ecsBase
-// followed by AWS_CONTAINER_CREDENTIALS_RELATIVE_URI. The full URI takes precedence because a user
-// sets it deliberately, whereas ECS sets the relative one automatically.
+// containerURL returns AWS_CONTAINER_CREDENTIALS_FULL_URI if that is set. Otherwise it returns
+// ecsBase followed by AWS_CONTAINER_CREDENTIALS_RELATIVE_URI. The full URI takes precedence because
+// a user sets it deliberately, whereas ECS sets the relative one automatically.
 func containerURL(getenv func(string) string, ecsBase string) (string, error) {
 	if full := getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"); full != "" {
 		u, err := serve.ParseAnyURL(full)

@@ -11,7 +11,7 @@ import (
 
 const (
 	refreshMargin = 5 * time.Minute  // how long before their expiry keys are refreshed
-	refreshPause  = 10 * time.Second // between attempts, while the old keys are still valid
+	refreshPause  = 10 * time.Second // between refresh attempts, while the old keys are valid
 	fetchTimeout  = 5 * time.Second
 )
 
@@ -67,8 +67,9 @@ func environment(getenv func(string) string, ecsBase string) (*Credentials, erro
 		"AWS_WEB_IDENTITY_TOKEN_FILE or AWS_CONTAINER_CREDENTIALS_FULL_URI, or give the ECS task a role")
 }
 
-// Keys returns valid keys, and fetches new ones if they are due. If that fails, it returns the old
-// keys until they expire. The error wraps ErrDenied if retrying will not help.
+// Keys returns valid keys. It fetches new keys if the current ones are about to expire. If that
+// fetch fails, it returns the old keys until they expire. The error wraps ErrDenied if retrying
+// will not help.
 func (c *Credentials) Keys(ctx context.Context) (Keys, error) {
 	if k, fresh, _ := c.cached(); fresh {
 		return k, nil
@@ -109,8 +110,8 @@ func (c *Credentials) Keys(ctx context.Context) (Keys, error) {
 	return Keys{}, fmt.Errorf("aws: cannot get credentials: %w", err)
 }
 
-// cached returns the most recent keys. They are valid until they expire, and fresh until they are
-// due for a refresh.
+// cached returns the most recent keys, and their state. The keys are valid until they expire. They
+// are fresh if they are valid and not yet due for a refresh.
 func (c *Credentials) cached() (k Keys, fresh, valid bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,7 +124,8 @@ func (c *Credentials) cached() (k Keys, fresh, valid bool) {
 	return c.keys, valid && !due, valid
 }
 
-// Last returns the most recent keys, so that the caller can remove them from error messages.
+// Last returns the most recent keys without refreshing them. The caller uses them to redact secrets
+// from error messages.
 func (c *Credentials) Last() Keys {
 	k, _, _ := c.cached()
 	return k

@@ -22,8 +22,9 @@ type Keys struct {
 	Session    string // the session token of temporary keys; otherwise empty
 }
 
-// Sign adds the headers of AWS Signature Version 4. The signature covers the method, the path, the
-// query, all headers that are set so far, and bodySum, which is the result of Sum for the body. See
+// Sign adds the headers of AWS Signature Version 4 to a request. bodySum must be the result of Sum
+// for the request's body. The signature covers the method, the path, the query, bodySum, and all
+// headers that are set so far. See
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html.
 func Sign(request *http.Request, k Keys, region, service, bodySum string, now time.Time) {
 	timestamp := now.UTC().Format("20060102T150405Z")

@@ -80,16 +80,17 @@ func (w webIdentity) fetch(ctx context.Context) (keys Keys, expires time.Time, e
 	return Keys{c.AccessKeyId, c.SecretAccessKey, c.SessionToken}, c.Expiration, nil
 }
 
-// responseError converts an error response. It omits the message, which may repeat the token.
+// responseError converts an error response from STS to an error. It omits the response's message,
+// which might contain the token.
 //
-// Only AccessDenied is permanent. Other errors are worth a retry: Kubernetes replaces an expired
-// token, and the AWS SDK for Go retries even InvalidIdentityToken
-// (credentials/stscreds/web_identity_provider.go).
+// Only AccessDenied is permanent. Other errors are worth a retry. For example, Kubernetes replaces
+// an expired token, and the AWS SDK for Go retries even InvalidIdentityToken (see its
+// credentials/stscreds/web_identity_provider.go).
 func (w webIdentity) responseError(status int, body []byte) error {
 	var response struct {
 		Code string `xml:"Error>Code"`
 	}
-	xml.Unmarshal(body, &response) // without a code, the status is still useful
+	xml.Unmarshal(body, &response) // if this fails, the error below still shows the status
 	err := fmt.Errorf("%s returned %d %s", w.endpoint, status, response.Code)
 	if response.Code == "AccessDenied" {
 		return fmt.Errorf("%w: %w; check that the role %q (AWS_ROLE_ARN) exists, "+
