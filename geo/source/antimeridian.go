@@ -139,7 +139,8 @@ func splitAtAntimeridian(ring []position) (parts [][]position) {
 		return nil // a spiral
 	}
 	for k := floorDiv(west+halfTurn, fullTurn); k*fullTurn-halfTurn < east; k++ {
-		part := clipAtMeridian(clipAtMeridian(ring, k*fullTurn-halfTurn, 1), k*fullTurn+halfTurn, -1)
+		part := clipAtMeridian(ring, k*fullTurn-halfTurn, 1) // keep the east
+		part = clipAtMeridian(part, k*fullTurn+halfTurn, -1) // keep the west
 		for i := range part {
 			part[i].x -= k * fullTurn
 		}

@@ -117,7 +117,8 @@ func (c columns) guessLayers(o Options) []layerKey {
 	if name == "" || c.isConstant(name) {
 		name = c.guessName()
 	}
-	finest, level := layerKey{"neighbourhood", o.ID, name}, 1 // level is an index into knownLevels
+	finest := layerKey{layer: "neighbourhood", id: o.ID, name: name}
+	level := 1 // an index into knownLevels
 	if o.ID == "" {
 		finest, level = c.guessFinest(name)
 	}
@@ -154,7 +155,8 @@ func (c columns) guessFinest(name string) (layerKey, int) {
 		levelName, _ := c.firstPresent(l.names)
 		levelName = cmp.Or(levelName, name, id)
 		isUnique := id != levelName && values == len(c.regionFeatures)
-		if i > 1 && name != "" && name != levelName && !isUnique {
+		isCoarse, hasOwnNames := i > 1, name != "" && name != levelName
+		if isCoarse && hasOwnNames && !isUnique {
 			break
 		}
 		if strings.EqualFold(id, "id") && guessed != "" && c.countsFrom(id, 1) {

@@ -13,10 +13,10 @@ import (
 type outline struct {
 	points  []plane.Point
 	number  int // its original position among the region's rings
-	polygon int
+	polygon int // the number of the polygon that the ring belongs to
 	hole    bool
 	dropped bool
-	size    float64
+	size    float64 // its area in square grid units
 	box     plane.Box
 	start   int // its offset in edgeIndex.points
 }
@@ -109,9 +109,11 @@ func signedArea(ring []plane.Point) float64 {
 // dropDuplicateRings drops repeated rings and polygons. Two equal rings of one polygon would cancel
 // each other under the even-odd rule.
 func (r *reader) dropDuplicateRings(f *feature, rings []outline) {
+	// A key identifies either one ring within a polygon, or an entire polygon. In the second case,
+	// hash combines the hashes of all its rings, and polygon is -1.
 	type key struct {
 		hash    uint64
-		polygon int // -1 if the hash is of a shell together with all rings of its polygon
+		polygon int
 	}
 	ringHashes, polygonHashes := make([]uint64, len(rings)), map[int]uint64{}
 	for i, o := range rings {
