@@ -28,11 +28,11 @@ func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*st
 		if err != nil {
 			return nil, err
 		}
-		listed := u.servicesListing(log.name)
+		listingServices := u.servicesListing(log.name)
 		// Take one copy of the log: the copy that is listed under its owner or, if the owner has
 		// none, the first copy.
-		ownerHasNoCopy := owner != "" && !slices.Contains(listed, owner)
-		if owner == log.service || (ownerHasNoCopy && listed[0] == log.service) {
+		ownerHasNoCopy := owner != "" && !slices.Contains(listingServices, owner)
+		if owner == log.service || (ownerHasNoCopy && listingServices[0] == log.service) {
 			assigned[owner] = append(assigned[owner], log)
 		}
 	}

@@ -101,11 +101,11 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 // planMoves plans the move of each service that has data in STORE. The caller must close the moves,
 // also after an error.
 func (p dataLocation) planMoves(
-	ctx context.Context, target string, notes io.Writer,
+	ctx context.Context, target string, warnings io.Writer,
 ) (moves []serviceMove, err error) {
 	services := p.services
 	if p.service == "" {
-		services, err = p.servicesToMove(target, notes)
+		services, err = p.servicesToMove(target, warnings)
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +130,7 @@ func (p dataLocation) planMoves(
 // servicesToMove returns the services of a gateway that might have data in STORE. It also looks at
 // the subdirectories of DATA_DIR, which can belong to services that this executable does not
 // contain.
-func (p dataLocation) servicesToMove(target string, notes io.Writer) (services []string, err error) {
+func (p dataLocation) servicesToMove(target string, warnings io.Writer) (services []string, err error) {
 	owner, err := store.OwnerOf(p.dir)
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (p dataLocation) servicesToMove(target string, notes io.Writer) (services [
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		movable, err := p.shouldMove(name, target, notes)
+		movable, err := p.shouldMove(name, target, warnings)
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +166,7 @@ func (p dataLocation) servicesToMove(target string, notes io.Writer) (services [
 // shouldMove reports whether the named subdirectory of the gateway's DATA_DIR belongs to a service
 // of the same name that uses STORE. The subdirectory need not exist. It writes a warning to notes
 // if the user has to move some data separately.
-func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, error) {
+func (p dataLocation) shouldMove(name, target string, warnings io.Writer) (bool, error) {
 	path := p.dirOf(name)
 	if store.IsMoving(path) {
 		return true, nil
@@ -176,7 +176,7 @@ func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, er
 		return false, err
 	}
 	if owner != "" && owner != name && !slices.Contains(p.services, name) {
-		fmt.Fprintf(notes, "warning: %s is another directory of %s, and is not moved; if it is in use, "+
+		fmt.Fprintf(warnings, "warning: %s is another directory of %s, and is not moved; if it is in use, "+
 			"run `%[2]s move` with that DATA_DIR afterwards\n", path, owner)
 		return false, nil
 	}
@@ -187,7 +187,7 @@ func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, er
 	variable := serve.ServiceVariable(os.Getenv, name, "URL")
 	runsElsewhere := os.Getenv(variable) != "" && slices.Contains(p.services, name)
 	if runsElsewhere && name != "geo" && name != "logs" { // these two never use STORE
-		fmt.Fprintf(notes, "warning: %s runs elsewhere (%s); stop it, and run `%[1]s move` there too\n",
+		fmt.Fprintf(warnings, "warning: %s runs elsewhere (%s); stop it, and run `%[1]s move` there too\n",
 			name, variable)
 	}
 	switch {
@@ -198,7 +198,7 @@ func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, er
 	case !store.UsesStore(dir, name):
 		return false, nil
 	case p.isShared && target != fileStore:
-		fmt.Fprintf(notes, "warning: %s has its data in files, and is not moved\n", name)
+		fmt.Fprintf(warnings, "warning: %s has its data in files, and is not moved\n", name)
 		return false, nil
 	}
 	return true, nil
