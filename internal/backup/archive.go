@@ -20,7 +20,8 @@ const (
 	version          = 1
 	fixedHeaderBytes = 18 // the part of the header before the key
 	keyBytes         = 32
-	// HPKE adds an encapsulated key and an authentication tag.
+	// An encrypted data key is longer than a plain one, because HPKE adds a 32-byte encapsulated
+	// key and a 16-byte authentication tag.
 	encryptedKeyBytes = 32 + keyBytes + 16
 	idBytes           = 8
 	chunkBytes        = 64 << 10 // the amount of plaintext in one chunk
@@ -38,7 +39,7 @@ const (
 // errDamaged means that an archive has changed since it was written.
 var errDamaged = errors.New("the backup is damaged")
 
-// An archiveWriter encrypts a stream into an archive. An archiveReader decrypts it.
+// An archiveWriter encrypts a stream into an archive.
 type archiveWriter struct {
 	out         io.Writer
 	archiveHash hash.Hash // the SHA-256 of everything written to out
@@ -62,7 +63,7 @@ func newChunkCipher(header, key []byte) (c chunkCipher, err error) {
 	}
 	c.aead, err = cipher.NewGCM(block)
 	c.headerHash = sha256.Sum256(header)
-	c.id = [idBytes]byte(header[10:]) // see the archive format in the package comment
+	c.id = [idBytes]byte(header[10:]) // the archive ID is at offset 10 of the header
 	return c, err
 }
 
@@ -78,8 +79,8 @@ func (c *chunkCipher) appendHeader(b []byte, length uint32) []byte {
 	return binary.LittleEndian.AppendUint32(b, length)
 }
 
-// newArchiveWriter writes the header of a new archive. If public is not nil, the data key is
-// encrypted to it.
+// newArchiveWriter writes the header of a new archive, and returns a writer for its content. If a
+// public key is given, the archive's data key is encrypted with that key.
 func newArchiveWriter(w io.Writer, public hpke.PublicKey) (*archiveWriter, error) {
 	header, key := append([]byte(magic), version, plainKey), make([]byte, keyBytes)
 	var id [idBytes]byte
@@ -158,6 +159,8 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 	if err := o.readFull(header, "in its header"); err != nil {
 		return nil, err
 	}
+	// The header starts with 8 bytes of magic, the version byte, and the byte that specifies
+	// whether the data key is encrypted.
 	switch {
 	case string(header[:8]) != magic:
 		return nil, errors.New("the file is not a dongne backup")
@@ -190,8 +193,8 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 	return o, err
 }
 
-// readFull fills p. If the archive is truncated, the error says where, using the given position,
-// such as "in its header".
+// readFull fills p. If the archive is truncated, the error message ends with position, which is a
+// phrase such as "in its header".
 func (o *archiveReader) readFull(p []byte, position string) error {
 	n, err := io.ReadFull(o.in, p)
 	o.archiveHash.Write(p[:n])
@@ -221,6 +224,7 @@ func (o *archiveReader) readChunk() error {
 	if err := o.readFull(head, fmt.Sprintf("before chunk %d", c.nextChunk)); err != nil {
 		return err
 	}
+	// A chunk's header is the archive ID (8 bytes), the chunk number (8) and the length (4).
 	number, length := binary.LittleEndian.Uint64(head[8:]), binary.LittleEndian.Uint32(head[16:])
 	size := int(length &^ lastChunkFlag)
 	switch {

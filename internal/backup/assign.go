@@ -13,10 +13,10 @@ import (
 
 // assignLogs returns the logs to restore, by service.
 //
-// Current versions write a marker that records which service owns the keys under a prefix (see
-// package store). Earlier versions could give several services the same prefix, and their backups
-// list all keys of that prefix under each of those services. In such an archive, a log may be
-// listed under a service that does not own it.
+// The current version writes a marker that records which service owns the keys under a prefix of
+// the store (see package store). Earlier versions could give several services the same prefix, and
+// their backups list all keys of that prefix under each of those services. In such an archive, a
+// log can be listed under a service that does not own it.
 func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*stagedLog, error) {
 	hasSharedPrefix := u.hasSharedPrefix()
 	assigned := map[string][]*stagedLog{}
@@ -29,8 +29,8 @@ func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*st
 			return nil, err
 		}
 		listingServices := u.servicesListing(log.name)
-		// Take one copy of the log: the copy that is listed under its owner or, if the owner has
-		// none, the first copy.
+		// Restore only one copy of the log. Prefer the copy that is listed under its owner. If
+		// there is no such copy, take the first one.
 		ownerHasNoCopy := owner != "" && !slices.Contains(listingServices, owner)
 		if owner == log.service || (ownerHasNoCopy && listingServices[0] == log.service) {
 			assigned[owner] = append(assigned[owner], log)
@@ -54,8 +54,8 @@ func (u *unpackedArchive) servicesListing(name string) (services []string) {
 	return services
 }
 
-// ownerOf returns the service that wrote a log. It returns "" if it can tell only that the log does
-// not belong to the service that is being restored.
+// ownerOf returns the service that wrote a log. It returns "" if the owner is unknown, but is
+// certainly not the service that is being restored.
 func (p dataLocation) ownerOf(
 	log *stagedLog, u *unpackedArchive, hasSharedPrefix bool, s *stage,
 ) (string, error) {
@@ -69,7 +69,8 @@ func (p dataLocation) ownerOf(
 	if !hasSharedPrefix {
 		return log.service, nil
 	}
-	// A service with custom logs has a subdirectory for each of them.
+	// The log has no well-known name, so it belongs to a custom service. Such a service has a
+	// subdirectory for each of its logs, which identifies the owner.
 	for _, service := range u.servicesListing(log.name) {
 		if _, err := os.Stat(filepath.Join(s.files(), service, log.name)); err == nil {
 			return service, nil

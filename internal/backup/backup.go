@@ -10,9 +10,9 @@
 // runs all checks, and only then writes to the store and the data directory (restore.go). A move
 // copies directly from one store to another (move.go).
 //
-// Logs are read from a store and written to one only through a [store.Source], so backup, restore
-// and move work with every kind of store. All other files are copied unchanged, as are logs that
-// are in files both before and after.
+// Backup, restore and move access the logs in a store only through a [store.Source], so they work
+// with every kind of store. Files that are not logs are copied unchanged. Logs are copied unchanged
+// too if both the source and the target store them in files.
 //
 // # Consistency
 //
@@ -28,14 +28,16 @@
 //     to its last complete record.
 //
 // A backup first opens all files. It then reads the end position of every log, and repeats that
-// until two consecutive passes agree (a double collect). Between those two passes, all logs ended
-// at these positions at the same time. A pass takes microseconds, so the passes soon agree even
-// under load. If the list of files is also unchanged, the backup has a consistent view. Otherwise
-// it opens the new files and tries again. It reads the contents afterwards, with no time limit.
+// until two consecutive passes agree (a "double collect"). No log grew between those two passes, so
+// there was an instant at which all logs had exactly these end positions. A pass takes
+// microseconds, so the passes soon agree even under load. If the list of files is also unchanged,
+// the backup has a consistent view. Otherwise it opens the new files and tries again. It reads the
+// contents afterward, with no time limit.
 //
-// Pausing the writers with a signal would not work everywhere. It needs their process IDs, which
-// are meaningless in another container, and a container's first process cannot be stopped from
-// inside the container. The writers would also stay paused if the backup crashed.
+// The backup does not pause the services with a signal, because that would not work everywhere. It
+// would need their process IDs, which are meaningless in another container. Also, a container's
+// first process cannot be stopped from inside the container. Finally, the services would stay
+// paused if the backup crashed.
 //
 // In a shared store, slots never change. The backup therefore needs only the last slot of every log
 // at one instant, which every store engine can provide. It reads those positions first, and
@@ -73,10 +75,11 @@
 //	files/pay/shard-0/…      a file, relative to the gateway's DATA_DIR
 //	keys/pay/shard-0/slot/…  a value from a shared store, relative to the service's prefix
 //
-// The keys have the layout of packages etcdlog and snapshots, whichever store they come from.
-// The second element of a name is the service, also in a backup of a single service. The keys of
-// a service start with its marker (see package store). Archives of earlier versions have no
-// markers, and may list a key under several services (assign.go).
+// The keys always have the layout that packages etcdlog and snapshots use, whichever store they
+// come from. The second element of an entry's name is the service, even in a backup of a single
+// service. A service's first key is its marker, which records the owner and the ID of the data (see
+// package store). Archives of earlier versions have no markers, and can list one key under several
+// services (assign.go).
 package backup
 
 import (
@@ -146,7 +149,8 @@ func (p dataLocation) dirOf(service string) string {
 	return filepath.Join(p.dir, service)
 }
 
-// A Layout converts the data of a service that has one layout in files and another in a shared store.
+// A Layout converts a service's data between two layouts. It is needed for a service that arranges
+// its data in one way in files, and in another way in a shared store.
 type Layout struct {
 	Service string
 	Convert store.Converter
@@ -163,8 +167,9 @@ func (p dataLocation) converter(service string) store.Converter {
 	return nil
 }
 
-// The argument vars lists the service's variables. If counter is nil, a backup reports only the
-// number of records.
+// Command returns the backup commands (backup, restore, move, confirm-upgrade and backup-key) for a
+// single service. The argument vars lists the service's variables. If counter is nil, a backup
+// reports only the number of records.
 func Command(service string, vars []serve.Var, counter Counter, layouts ...Layout) serve.Command {
 	return serviceCommands(service, vars, counter, layouts...).Dispatch
 }
@@ -173,11 +178,13 @@ func Command(service string, vars []serve.Var, counter Counter, layouts ...Layou
 // command and exits, and otherwise it returns. It is for services that call serve.Main.
 func Main(service string, vars []serve.Var) { serviceCommands(service, vars, nil).Main() }
 
-// FindExecutable returns the path of a service's executable, and a function to call after its use.
+// FindExecutable returns the path of a service's executable. The caller must call release when it
+// no longer needs the file.
 type FindExecutable func(ctx context.Context, service string) (path string, release func(), err error)
 
-// GatewayCommand is like Command, for the gateway, whose DATA_DIR has a subdirectory for each
-// service. To count a service's data, it runs that service's executable.
+// GatewayCommand returns the backup commands for the gateway. They cover all services, each of
+// which has a subdirectory in the gateway's DATA_DIR. To count a service's data, a backup runs that
+// service's executable.
 func GatewayCommand(
 	vars []serve.Var, services []string, find FindExecutable, layouts ...Layout,
 ) serve.Command {
@@ -254,7 +261,7 @@ func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.S
 	}
 	return &terminal.Set{
 		Service: name,
-		Port:    1, // must be valid, although these commands send no requests
+		Port:    1, // terminal.Set needs a valid port, but these commands send no requests
 		Usage:   strings.ReplaceAll(usage, "NAME", name),
 		Funcs: map[string]terminal.Func{
 			"backup":             withLocation(backup),

@@ -19,7 +19,8 @@ import (
 const (
 	// lockName is the name of a directory's lock file, which is not backed up.
 	lockName = "LOCK"
-	// cacheTag marks a directory that backups leave out: https://bford.info/cachedir/.
+	// cacheTag is the name of a file that marks its directory as a cache, which backups leave out.
+	// See https://bford.info/cachedir/.
 	cacheTag = "CACHEDIR.TAG"
 	// lostFound is a directory that the file system keeps at a mount point. Only root can read it.
 	lostFound = "lost+found"
@@ -75,8 +76,9 @@ func (c *capture) Close() {
 	c.files = nil
 }
 
-// captureFiles opens the files under root as they were at one instant. It finds an instant at which
-// no log was growing, and for which the listings before and after it show the same files.
+// captureFiles opens the files under root as they were at one instant. It looks for an instant at
+// which no log was growing, and accepts that instant if the directory listings before and after it
+// show the same files.
 func captureFiles(ctx context.Context, root string, skip func(name string) bool) (*capture, error) {
 	c := &capture{root: root, skip: skip}
 	err := c.findConsistentView(ctx)
@@ -106,8 +108,9 @@ func (c *capture) findConsistentView(ctx context.Context) error {
 		"try again when the load is lower", c.root)
 }
 
-// collectLogEnds reads the end positions of all logs until two consecutive passes agree. Between
-// those two passes, all logs ended at these positions at the same time.
+// collectLogEnds reads the end positions of all logs until two consecutive passes agree. No log
+// grew between those two passes, so there was an instant at which all logs had exactly these end
+// positions.
 func (c *capture) collectLogEnds(ctx context.Context) error {
 	for grew := true; grew; {
 		if err := ctx.Err(); err != nil {
@@ -131,8 +134,9 @@ func (c *capture) collectLogEnds(ctx context.Context) error {
 
 // checkPartialRecords examines each log in which some bytes followed the last complete record.
 // Those bytes are harmless if they are a record that was still being written, or a torn record from
-// a crash. If they do not become a complete record in time, it checks the rest of the segment, and
-// fails if the bytes are corruption that hides later records.
+// a crash. If they do not become a complete record within partialRecordTimeout, the rest of the
+// segment is checked. checkPartialRecords fails if the bytes turn out to be corruption that hides
+// later records.
 func (c *capture) checkPartialRecords(ctx context.Context) error {
 	for _, captured := range c.files {
 		for start := time.Now(); captured.partialRecord; {
@@ -205,7 +209,7 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 	}
 	for _, e := range entries {
 		name := path.Join(relativeDir, e.Name())
-		// Follow links, because a directory may be on another disk.
+		// Follow symbolic links, because a directory might be linked to another disk.
 		info, err := os.Stat(filepath.Join(dir, e.Name()))
 		switch {
 		case err != nil: // handled below
@@ -228,8 +232,8 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 	return nil
 }
 
-// reuse adds a file from the previous listing if it is unchanged, and reports whether it did. Only
-// the last segment of a log may have changed its size.
+// reuse copies a file from the previous listing to this one if the file is unchanged, and reports
+// whether it did. The last segment of a log counts as unchanged even if it has grown.
 func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool {
 	captured := l.previous[name]
 	unchanged := captured != nil && os.SameFile(captured.info, info) &&

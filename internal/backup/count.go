@@ -17,9 +17,9 @@ import (
 // Kind is the type of an Item.
 type Kind string
 
-// The kinds of items. A Counter receives all files first, and then one log after another. For each
-// log it receives a snapshot, if the log was trimmed, and then the slots in order. The slots may
-// include some that the snapshot already covers.
+// The kinds of items. A Counter receives all files first, and then one log after another. If a log
+// was trimmed, the Counter receives its snapshot first. The log's slots follow in order, and can
+// include slots that the snapshot already covers.
 const (
 	File     Kind = "file"
 	Snapshot Kind = "snapshot"
@@ -99,8 +99,8 @@ func Commands(item Item) ([]sharedlog.Command, error) {
 }
 
 // serviceCount receives the items of one service. It verifies that no slot is missing, and passes
-// the items to the service's Counter. It also keeps generic counts, in case there is no Counter or
-// it fails.
+// the items to the service's Counter. It also counts records and files itself, for the case that
+// there is no Counter or the Counter fails.
 type serviceCount struct {
 	counter Counter // nil if there is none
 	failure error   // the counter's first error
@@ -137,8 +137,8 @@ func errMissingSlot(log string, slot uint64) error {
 	return fmt.Errorf("%w: slot %d of the log %s is missing", sharedlog.ErrDamaged, slot, log)
 }
 
-// summary ends the count and returns its text. It must always be called, because a Counter may have
-// started a process that has to be waited for.
+// summary ends the count and returns the text for the report. Always call it, even after an error,
+// because a Counter might have started a process that must be waited for.
 func (t *serviceCount) summary() string {
 	generic := []string{Count(t.records, "record")}
 	if t.files > 0 {
@@ -190,8 +190,8 @@ func (g *guardedCounter) Add(item Item) (err error) {
 	return g.counter.Add(item)
 }
 
-// Summary calls the wrapped Counter even after a failure, because its Summary may delete temporary
-// files.
+// Summary calls the wrapped Counter's Summary even after a failure, because that method might have
+// to delete temporary files.
 func (g *guardedCounter) Summary() (summary string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

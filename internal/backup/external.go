@@ -8,9 +8,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// externalStores lists the services that can keep data in an external system. Each entry has the
-// variable that selects such a system when it is set to a URL, and the word for that data in a
-// warning.
+// externalStores lists the services that can keep data in an external system. A service does so if
+// the entry's variable is set to a URL. The entry's noun is what a warning calls that data.
 var externalStores = map[string]struct{ variable, noun string }{
 	"logs":   {"STORAGE", "bucket"},
 	"photos": {"STORAGE", "bucket"},

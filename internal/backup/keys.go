@@ -19,13 +19,13 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// maxKeyBytes limits the size of the value that a key in an archive can have. No store accepts a
-// larger value.
+// maxValueBytes limits the size of a value in an archive. No store accepts a larger value.
 const maxValueBytes = 4 << 20
 
-// splitKey splits a key such as shard-0/slot/00000000000000000007 into the name of a log, a part
-// (such as slotPart) and the rest. The log's name is "" if the key does not belong to a log. A
-// setting is stored as a log whose name has two elements, settings/<setting>.
+// splitKey splits a key into the name of a log, a part and the rest. For example,
+// shard-0/slot/00000000000000000007 has the log "shard-0" and the part "slot". All results are ""
+// if the key does not belong to a log. A setting is stored as a log whose name has two elements,
+// settings/<setting>.
 func splitKey(key string) (log, part, rest string) {
 	elements := strings.Split(key, "/")
 	nameElements := 1
@@ -50,7 +50,7 @@ type stagedLog struct {
 	bounds         sharedlog.Bounds
 	objects        []string       // the keys of the objects, without the log's name
 	damageErr      error          // reported only if this log is restored
-	firstValueHash sharedlog.Hash // tells logs with the same name apart
+	firstValueHash sharedlog.Hash // distinguishes different logs that have the same name
 }
 
 // keyStager writes the keys of an archive to the staging directory. It handles one log at a time,
@@ -79,7 +79,7 @@ func (w *keyStager) add(service, key string, body io.Reader) error {
 		w.unpacked.ids[service], err = store.MarkerID(value)
 		return err
 	case strings.HasPrefix(log, store.MarkerLog("")), part == ownerPart:
-		return nil // earlier versions backed up these bookkeeping keys, which are not data
+		return nil // these keys are bookkeeping and not data; only earlier versions backed them up
 	case log == store.ShardsLog:
 		w.unpacked.shards[service] = string(value)
 	}
@@ -95,8 +95,8 @@ func (w *keyStager) add(service, key string, body io.Reader) error {
 	return w.addNumbered(part, rest, value)
 }
 
-// addNumbered stages a key that ends in a slot number. That is either a slot, or a floor, which
-// records the first slot that remains after a trim.
+// addNumbered stages a key that ends in a slot number. Such a key is either a slot or a floor. A
+// floor records the first slot that remains after the log was trimmed.
 func (w *keyStager) addNumbered(part, digits string, value []byte) error {
 	log := w.log
 	number, err := strconv.ParseUint(digits, 10, 64)

@@ -75,7 +75,8 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 		return "", errors.New("move needs the new store, either as its only argument or in NEW_STORE; " +
 			"use a value of STORE, such as postgres://HOST/DATABASE or file")
 	}
-	// Each setting of the target comes from its NEW_ variable, or else from the current store's.
+	// Each setting of the target comes from the variable with the prefix NEW_. If that is unset,
+	// the target uses the same value as the current store.
 	target := store.Where(serve.Env(store.Vars, func(name string) string {
 		if name == "STORE" {
 			return args[0]
@@ -98,8 +99,8 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 	return target, nil
 }
 
-// planMoves plans the move of each service that has data in STORE. The caller must close the moves,
-// also after an error.
+// planMoves plans the move of each service that has data in STORE. The caller must close the
+// returned moves, even if there is an error.
 func (p dataLocation) planMoves(
 	ctx context.Context, target string, warnings io.Writer,
 ) (moves []serviceMove, err error) {
@@ -163,9 +164,9 @@ func (p dataLocation) servicesToMove(target string, warnings io.Writer) (service
 	return services, nil
 }
 
-// shouldMove reports whether the named subdirectory of the gateway's DATA_DIR belongs to a service
-// of the same name that uses STORE. The subdirectory need not exist. It writes a warning to notes
-// if the user has to move some data separately.
+// shouldMove reports whether a subdirectory of the gateway's DATA_DIR should be moved. That is the
+// case if it belongs to the service of the same name, and that service uses STORE. The subdirectory
+// need not exist. If the user has to move some data separately, shouldMove writes a warning.
 func (p dataLocation) shouldMove(name, target string, warnings io.Writer) (bool, error) {
 	path := p.dirOf(name)
 	if store.IsMoving(path) {
@@ -193,7 +194,7 @@ func (p dataLocation) shouldMove(name, target string, warnings io.Writer) (bool,
 	switch {
 	case dir.InSharedStore():
 		return true, nil
-	case !dir.InFiles(): // there is no local trace, but the shared store might have data
+	case !dir.InFiles(): // the directory shows no data, but the shared store might have some
 		return p.isShared && slices.Contains(p.services, name), nil
 	case !store.UsesStore(dir, name):
 		return false, nil
@@ -204,8 +205,8 @@ func (p dataLocation) shouldMove(name, target string, warnings io.Writer) (bool,
 	return true, nil
 }
 
-// copyAll copies the data of all services. Only then does it fence their sources, which marks them
-// as moved so that the services do not start on them.
+// copyAll copies the data of all services. After all copies have succeeded, it fences the sources.
+// Fencing marks a source as moved, so that no service starts with the old data.
 func copyAll(ctx context.Context, moves []serviceMove, c *terminal.Command) error {
 	for _, m := range moves {
 		if err := m.Begin(ctx); err != nil {
@@ -249,8 +250,8 @@ func unfenceAll(ctx context.Context, moves []serviceMove) (err error) {
 	return err
 }
 
-// switchAll detaches all services from their sources before it lets any of them start on the
-// target.
+// switchAll switches all services to the target. It detaches every service from its source before
+// it allows any service to start with the target.
 func switchAll(ctx context.Context, moves []serviceMove) error {
 	for _, m := range moves {
 		if err := m.Seal(ctx); err != nil {

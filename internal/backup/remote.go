@@ -16,14 +16,15 @@ import (
 	"dongne/internal/terminal"
 )
 
-// countCommand is an internal command of the services. The gateway does not contain their code, so
-// it counts a service's data by running that service's executable with this command. The child
-// process reads the items from standard input, as a tar stream with the names <kind>/<slot>/<name>,
-// and writes the summary to standard output.
+// countCommand is an internal command of the services. The gateway does not contain the services'
+// code, so it counts a service's data by running that service's executable with this command. The
+// child process reads the items from standard input, as a tar stream whose entries are named
+// <kind>/<slot>/<name>. It writes the summary to standard output.
 const countCommand = "backup-count"
 
-// countedServices are the services that support countCommand. The gateway does not try any other
-// executable, because one that ignores its arguments would start serving.
+// countedServices are the services that support countCommand. The gateway does not try the command
+// on any other executable, because an executable that ignores its arguments would start serving
+// requests.
 var countedServices = []string{"auth", "chat", "geo", "logs", "pay", "search"}
 
 // remoteCounter is a Counter in another process.

@@ -74,7 +74,8 @@ type restorePlan struct {
 }
 
 // serviceCopy is the part of a restore that writes the settings and logs of one service to its
-// store. A service needs no serviceCopy if its logs are files in the backup and remain files.
+// store. A service needs no serviceCopy if its logs are files in the backup and are also restored
+// as files.
 type serviceCopy struct {
 	*store.Restore
 	service string
@@ -89,8 +90,8 @@ func (plan *restorePlan) close() {
 }
 
 // write copies the settings and logs to the new store, and removes the old store's files from the
-// staged directory. It removes them first if the source is a shared store, and last if the source
-// is files, because those files are then what it copies from.
+// staged directory. If the backup came from a shared store, it removes those files before copying.
+// Otherwise it removes them afterward, because they are the source of the copy.
 func (c *serviceCopy) write(ctx context.Context) error {
 	if c.source.Shared {
 		if err := c.removeStoreFiles(); err != nil {
@@ -166,8 +167,9 @@ func (p dataLocation) planRestore(
 	return nil
 }
 
-// openFileSources prepares to restore a backup of files into a shared store. For each service that
-// uses STORE, the settings and logs go to the store. All other files go to DATA_DIR.
+// openFileSources prepares the restore for the case that the backup contains only files, and the
+// target is a shared store. For each service that uses STORE, the settings and logs go to the
+// store. All other files go to DATA_DIR.
 func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s *stage) error {
 	entries, err := os.ReadDir(s.files())
 	if err != nil {
@@ -199,8 +201,8 @@ func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s 
 	return nil
 }
 
-// logsBelongInStore reports whether the directory at path has logs in files that the service will
-// look for in STORE.
+// logsBelongInStore reports whether the directory at path contains logs that must be copied to
+// STORE, because the service will look for them there.
 func (p dataLocation) logsBelongInStore(service, path string) (bool, error) {
 	if !slices.Contains(p.services, service) {
 		// The directory might belong to a service that was removed, or be a copy such as pay.old.
@@ -247,8 +249,8 @@ func checkLogsIncluded(logs map[string][]*stagedLog, s *stage) error {
 	return nil
 }
 
-// apply writes the data. It marks all services in a shared store as incomplete before it writes the
-// first log, and as complete after everything is in place.
+// apply writes the data. Before it writes the first log, it marks every service's data in the
+// shared store as incomplete. It marks the data as complete only after everything is in place.
 func (plan *restorePlan) apply(ctx context.Context, s *stage) error {
 	for _, c := range plan.copies {
 		if err := c.Begin(ctx); err != nil {

@@ -35,11 +35,12 @@ var snapshotName = regexp.MustCompile(`^\d{20}\.snapshot$`)
 type fileLog struct {
 	name                string
 	segments, snapshots []*capturedFile // oldest first
-	floor               *capturedFile   // nil unless the log was trimmed
+	floor               *capturedFile   // records where the log starts; nil unless it was trimmed
 }
 
-// run scans the files. If the service has data in a shared store, run also writes that data to the
-// archive while scanning it, so that it is fetched only once.
+// run scans the files. If the service has data in a shared store, run also scans that data. It
+// writes the data to the archive at the same time, so that the data is fetched from the store only
+// once.
 func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Writer) error {
 	logs := s.fileLogs()
 	for _, captured := range s.files {
@@ -58,7 +59,8 @@ func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Write
 	return s.writeShared(ctx, shared, archive)
 }
 
-// fileLogs returns the directories that have segments.
+// fileLogs returns the service's logs that are stored in files. Every directory that contains a
+// segment is such a log.
 func (s *scan) fileLogs() (logs []*fileLog) {
 	byName := map[string]*fileLog{}
 	for _, captured := range s.files {
@@ -97,6 +99,7 @@ func (s *scan) scanFile(captured *capturedFile, logs []*fileLog, shared *store.S
 		captured.omit = shared != nil // a restore writes a new marker for the new store
 	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(captured):
 		captured.omit = true // the snapshot might be newer than the log in the backup
+	// Chat can rebuild its snapshot, so a damaged one is left out of the backup.
 	case s.service == "chat" && name == "snapshot":
 		intact, err := endsWithOwnHash(captured)
 		if err != nil {
@@ -151,9 +154,9 @@ func (s *scan) scanFileLog(ctx context.Context, log *fileLog) error {
 	return nil
 }
 
-// scanSnapshotFile verifies the newest snapshot of a log in files. If that snapshot is damaged but
-// all slots are still on disk, it leaves the snapshots and the floor out of the backup, as if the
-// log had never had a snapshot.
+// scanSnapshotFile verifies the newest snapshot of a log that is stored in files. If that snapshot
+// is damaged but all slots are still on disk, the backup omits the log's snapshots and its floor
+// file. The restored log then looks as if it had never had a snapshot.
 func (s *scan) scanSnapshotFile(log *fileLog) error {
 	if len(log.snapshots) == 0 {
 		return nil
@@ -164,7 +167,7 @@ func (s *scan) scanSnapshotFile(log *fileLog) error {
 		err = head.Verify(newest.file, newest.size)
 	}
 	if err == nil && log.floor != nil {
-		// The segments must go back to the first slot after the snapshot.
+		// The oldest segment must start no later than the first slot after the snapshot.
 		if path.Base(log.segments[0].name) > fmt.Sprintf("%020d.log", head.Slot+1) {
 			return errMissingSlot(log.name, head.Slot+1)
 		}

@@ -85,9 +85,9 @@ func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 }
 
 // serviceIn returns the service whose data is in the named subdirectory of the gateway's DATA_DIR.
-// The service usually has the same name as the subdirectory, but a second process of pay might use
-// data/p2. If such a directory was used with a shared store, serviceIn fails unless STORE selects
-// that store.
+// The service usually has the same name as the subdirectory, but not always. For example, a second
+// process of pay might use the subdirectory p2. If a directory with such a different name was used
+// with a shared store, serviceIn fails unless STORE selects that store.
 func (p dataLocation) serviceIn(ctx context.Context, name string) (string, error) {
 	path := filepath.Join(p.dir, name)
 	owner, err := store.OwnerOf(path)
@@ -124,8 +124,8 @@ func (p dataLocation) checkGatewayDirectory() error {
 	return err
 }
 
-// sharedSource returns the store of a service that has data in a shared store, and nil for any
-// other service.
+// sharedSource returns the shared store that has a service's data, or nil if the service has no
+// data in a shared store.
 func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.Store, error) {
 	path := p.dirOf(service)
 	dir, err := store.ReadDirectory(path, service)
@@ -139,7 +139,7 @@ func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.
 	// Some of the gateway's services, such as geo, always use files, regardless of STORE.
 	ignoresStore := p.service == "" && p.isShared && dir.InFiles()
 	if ignoresStore {
-		path = "" // check the store without comparing it with the directory
+		path = "" // with an empty path, store.Open does not compare the store with the directory
 	}
 	s, err := store.Open(p.storeURL, path, service)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// The staging directory is a subdirectory of the target, with the name store.RestoringName. No
-// service starts while it exists. It contains:
+// The staging directory is a subdirectory of the restore's target directory, and is named
+// store.RestoringName. No service starts while the staging directory exists. It contains:
 //
 //	LOCK     held with flock by the running restore
 //	id       random; stays the same when an interrupted restore is run again
@@ -88,7 +88,8 @@ func (s *stage) reset() error {
 	return os.WriteFile(filepath.Join(s.dir, idName), []byte(s.id), 0o600)
 }
 
-// movedNames returns the entries of the target that an interrupted restore has put there.
+// movedNames returns the names of the entries that an interrupted restore has moved into the
+// target.
 func (s *stage) movedNames() []string {
 	list, _ := os.ReadFile(filepath.Join(s.dir, movedName)) // absent until the first move
 	return strings.FieldsFunc(string(list), func(r rune) bool { return r == 0 })
@@ -147,8 +148,8 @@ func (s *stage) moveIn(from string) error {
 // before deleting it, so that a crash cannot leave a staging directory that has lost its ID or its
 // list of moved names.
 func (s *stage) finish() error {
-	// This directory can exist already. If an earlier restore was killed in this function, a later
-	// backup has included the leftover directory.
+	// The ".done" directory can exist already. If an earlier restore was killed in this function,
+	// it left that directory behind, and a later backup included it.
 	done := s.dir + ".done"
 	if err := errors.Join(s.reset(), os.RemoveAll(done)); err != nil {
 		return err
@@ -163,7 +164,7 @@ func (s *stage) finish() error {
 // abandon ends a restore that was rejected before it wrote anything outside the staging directory.
 func (s *stage) abandon() error {
 	if s.resumed {
-		return s.reset() // the earlier attempt is still incomplete
+		return s.reset() // an interrupted attempt is still incomplete, so the directory must stay
 	}
 	if err := os.RemoveAll(s.dir); err != nil || !s.createdTarget {
 		return err

@@ -25,7 +25,8 @@ type unpackedArchive struct {
 	foreignKeys int
 }
 
-// unpack reads an archive to its end, so that it is verified, and stages what this restore needs.
+// unpack reads an archive and writes the parts that this restore needs to the staging directory. It
+// always reads to the end, so that the entire archive is verified.
 func (p dataLocation) unpack(
 	ctx context.Context, archive io.Reader, s *stage,
 ) (u *unpackedArchive, err error) {
@@ -46,8 +47,10 @@ func (p dataLocation) unpack(
 		case !filepath.IsLocal(name) || kind != filesDir && kind != keysDir:
 			err = fmt.Errorf("the backup has an unexpected entry %q", header.Name)
 		case kind == keysDir:
-			err = keys.add(service, key, content) // other services' keys are needed too; see assignLogs
-		case slices.Contains(strings.Split(name, "/"), lostFound): // earlier versions backed it up; skip it
+			// Stage the keys of all services, because an old archive can list a log under the wrong
+			// service.
+			err = keys.add(service, key, content)
+		case slices.Contains(strings.Split(name, "/"), lostFound): // skip it; earlier versions backed it up
 		case p.service == "" || p.service == service:
 			u.files++
 			err = extract(s.files(), name, header, content)

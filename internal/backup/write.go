@@ -66,8 +66,8 @@ func backup(ctx context.Context, p dataLocation, c *terminal.Command, args []str
 	return err
 }
 
-// write writes an archive to out and a summary of its content to report. It returns the archive's
-// hash.
+// write writes an archive to out, and a summary of the archive's content to the writer report. It
+// returns the archive's hash.
 func (p dataLocation) write(
 	ctx context.Context, out io.Writer, public hpke.PublicKey, report io.Writer,
 ) (hash string, err error) {

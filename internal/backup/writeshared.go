@@ -9,7 +9,8 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// The path elements that follow the name of a log in its keys, in the order of an archive.
+// A key has the form <log>/<part>/<rest>. These are the parts, in the order in which they appear in
+// an archive.
 const (
 	basePart      = "base"
 	floorPart     = "floor"
@@ -47,8 +48,8 @@ func (s *scan) writeShared(ctx context.Context, source *store.Source, archive *t
 			return err
 		}
 	}
-	// Write the logs that have a snapshot first, before a running service can trim the slots that
-	// the backup still needs.
+	// Write the logs that have a snapshot first. A running service can trim those logs at any time,
+	// which would delete slots that the backup still needs.
 	for _, withSnapshot := range []bool{true, false} {
 		for _, log := range source.Logs {
 			if withSnapshot != (log.Snapshot != nil) {
@@ -95,7 +96,7 @@ func (s *scan) writeSharedLog(
 	return export(snapshotsPart, log.Snapshot)
 }
 
-// addBlob counts a snapshot or a base, unless it is nil.
+// addBlob counts a snapshot or a base as the given item. It does nothing if blob is nil.
 func (s *scan) addBlob(ctx context.Context, item Item, blob *store.Blob) {
 	if blob == nil {
 		return
