@@ -45,7 +45,9 @@ type archiveWriter struct {
 	archiveHash hash.Hash // the SHA-256 of everything written to out
 	bytes       int64     // written to out so far
 	chunks      chunkCipher
-	buffer      []byte // up to one chunk; a full chunk waits here until it is known whether it is the last
+	// buffer holds up to one chunk of plaintext. A full chunk stays here until more data arrives
+	// or Close is called, because the last chunk must be marked as such.
+	buffer []byte
 }
 
 // A chunkCipher encrypts or decrypts the chunks of one archive, in order.

@@ -202,7 +202,8 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		}
 	}
 	if dirInfo != nil {
-		reused := l.reuse(relativeDir+"/", dirInfo, false)
+		const isLastSegment = false
+		reused := l.reuse(relativeDir+"/", dirInfo, isLastSegment)
 		if !reused {
 			l.files = append(l.files, &capturedFile{name: relativeDir + "/", info: dirInfo})
 		}
