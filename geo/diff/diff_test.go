@@ -19,8 +19,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// width is the side of one square in a picture, about 11 m.
-const width = 1000
+// squareWidth is the side of one square in a picture, about 11 m.
+const squareWidth = 1000
 
 // draw builds a coverage from a picture. Each letter in the picture is a square of land, and is the
 // ID of the finest region that owns it. A space is a square without a region.
@@ -53,14 +53,14 @@ func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 	}
 	a, err := plane.Arrange(squares(picture, all[0]))
 	testcheck.NoError(t, err)
-	label := make([]int32, len(a.Faces))
+	owners := make([]int32, len(a.Faces))
 	for i, f := range a.Faces {
-		label[i] = region.None
+		owners[i] = region.None
 		if len(f.Areas) > 0 {
-			label[i] = f.Areas[0]
+			owners[i] = f.Areas[0]
 		}
 	}
-	c, err := outline.Coverage(a, label, all...)
+	c, err := outline.Coverage(a, owners, all...)
 	testcheck.NoError(t, err)
 	return c
 }
@@ -71,10 +71,10 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 			if letter == ' ' {
 				continue
 			}
-			x, y := int32(x*width), int32(y*width)
+			x, y := int32(x*squareWidth), int32(y*squareWidth)
 			ring := []plane.Point{
-				{X: x, Y: y}, {X: x + width, Y: y}, {X: x + width, Y: y + width},
-				{X: x, Y: y + width}, {X: x, Y: y},
+				{X: x, Y: y}, {X: x + squareWidth, Y: y}, {X: x + squareWidth, Y: y + squareWidth},
+				{X: x, Y: y + squareWidth}, {X: x, Y: y},
 			}
 			lines = append(lines, plane.Line{Points: ring, Area: l.Find(string(letter))})
 		}
@@ -83,7 +83,7 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 }
 
 // squareArea is the area of one square, in square meters.
-var squareArea = math.Pow(width/plane.Unit*math.Pi/180*6371008.8, 2)
+var squareArea = math.Pow(squareWidth/plane.Unit*math.Pi/180*6371008.8, 2)
 
 func TestCompare(t *testing.T) {
 	before := draw(t, "aabb\naabb\ncddd\ncdee",

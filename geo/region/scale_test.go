@@ -28,10 +28,10 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 				region.Region{ID: fmt.Sprintf("%05d", i), Parent: region.None})
 			left, right := int32(i), int32((i+rays-1)%rays)
 			spoke := []plane.Point{plane.At(127, 37), rim(i)}
-			crust := []plane.Point{rim(i), rim(i + 1)}
+			outerBorder := []plane.Point{rim(i), rim(i + 1)}
 			arcs = append(arcs,
 				region.Arc{Points: spoke, Zooms: []uint8{0, 0}, Left: left, Right: right},
-				region.Arc{Points: crust, Zooms: []uint8{0, 0}, Left: left, Right: region.None})
+				region.Arc{Points: outerBorder, Zooms: []uint8{0, 0}, Left: left, Right: region.None})
 		}
 		_, err := region.New(arcs, layers)
 		return err
