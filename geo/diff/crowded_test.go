@@ -11,6 +11,7 @@ import (
 
 // If borders cross too often to compute their overlay, no land counts as shared.
 func TestOverlayOfCrowdedBordersSharesNothing(t *testing.T) {
+	// The old regions are vertical strips, and the new regions are horizontal strips across them.
 	const strips = 1200
 	var lines []plane.Line
 	for i := range int32(2 * strips) {

@@ -19,14 +19,14 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// squareWidth is the side of one square in a picture, about 11 m.
+// squareWidth is the side of one square in a picture, in grid units. It is about 11 m.
 const squareWidth = 1000
 
 // draw builds a coverage from a picture. Each letter in the picture is a square of land, and is the
 // ID of the finest region that owns it. A space is a square without a region.
 //
-// Each layer is written like "neighbourhood: a=Apple<x b=Berry<x", where a is an ID, Apple is a
-// name, and x is the parent's ID.
+// Each layer is written like "neighbourhood: a=Apple<x b=Berry<x". The layer's name is followed by
+// its regions, each as ID=NAME<PARENT_ID. The name and the parent are optional.
 func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 	t.Helper()
 	var all []region.Layer
@@ -102,6 +102,7 @@ func TestCompare(t *testing.T) {
 			{Place: Place{"c", "Cherry"}, Before: 2 * squareArea, After: 4 * squareArea},
 			{Place: Place{"d", "Date"}, Before: 4 * squareArea, After: squareArea},
 		},
+		// Each Share lists From, To, the share of From's area, and the square meters.
 		Crosswalk: []Share{
 			{"d", "c", 0.5, 2 * squareArea}, {"d", "d", 0.25, squareArea}, {"d", "f", 0.25, squareArea},
 			{"e", "g", 1, 2 * squareArea},
@@ -129,6 +130,7 @@ func TestCompare(t *testing.T) {
 // TestCompareRenamedLayer checks that renaming a layer does not count as reassigning land.
 func TestCompareRenamedLayer(t *testing.T) {
 	before := draw(t, "aabb", "neighbourhood: a b")
+	// Each key is the expected share of reassigned land.
 	for want, after := range map[float64]*region.Coverage{
 		0:    draw(t, "aabb", "district: a b"),
 		0.25: draw(t, "aaab", "district: a<x b<x", "province: x"),
@@ -174,7 +176,8 @@ func TestCompareRecodedParent(t *testing.T) {
 	}
 }
 
-// TestCrosswalkMatchesCountedSquares compares random pictures square by square.
+// TestCrosswalkMatchesCountedSquares draws two random pictures. It compares their crosswalk with
+// one that it computes by counting the squares for each pair of old and new letters.
 func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 	const side, letters = 6, " abcd"
 	for seed := range uint64(testsize.Fewer(200)) {
@@ -214,9 +217,9 @@ func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 	}
 }
 
-// TestCompareRedrawn changes every border slightly. Only the region that changed far more must be
-// listed as reshaped. A region with a new ID, its old name and roughly its old place must be listed
-// as recoded.
+// TestCompareRedrawn changes every region slightly, and region d far more. Only d must be listed as
+// reshaped. Region y gets the new ID z but keeps its name and roughly its place, so it must be
+// listed as recoded.
 func TestCompareRedrawn(t *testing.T) {
 	names := "neighbourhood:"
 	var rows []string

@@ -62,10 +62,11 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 				if zooms[i][j] > 0 {
 					removed++
 				}
-				zooms[i][j] = 1 // for the control below
+				zooms[i][j] = 1 // hide every interior point at zoom 0, for the control below
 			}
 		}
-		// As a control, removing all interior points must usually break the topology.
+		// As a control, check that checkTopology can fail. Removing all interior points must
+		// usually break the topology.
 		if checkTopology(faces, arcsAtZoom(arcs, zooms, 0)) != nil {
 			controlFailures++
 		}
@@ -91,8 +92,10 @@ func TestZoomOf(t *testing.T) {
 	}
 }
 
-// TestSimplifiedBordersStayClose checks that at every zoom level nearly all points are within half
-// a pixel of the simplified border, all are within two pixels, and many points are removed.
+// TestSimplifiedBordersStayClose checks three things across all zoom levels:
+//   - Nearly all original points are within half a pixel of the simplified border.
+//   - All original points are within two pixels of it.
+//   - Many points are removed.
 func TestSimplifiedBordersStayClose(t *testing.T) {
 	arcs, _ := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), max(2, testsize.Fewer(4)), 200)
 	zooms := outline.Zooms(arcs)

@@ -105,7 +105,7 @@ func joinEdges(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
 	return arcs
 }
 
-// A face describes one boundary cycle, which has the face on its left.
+// A face is one cycle of arcs, and stands for the area on the left of that cycle.
 type face struct {
 	Arcs    []int // ^i means arc i in reverse
 	Outside bool  // the cycle is an outer boundary, or encloses no area
@@ -166,8 +166,8 @@ func nextArc(arcs []plane.Arc, i int) int {
 	return best
 }
 
-// comesFirstClockwise reports whether a ray from the center reaches p before q, if it first points
-// at start and then rotates clockwise.
+// comesFirstClockwise reports whether a rotating ray reaches p before q. The ray has its origin at
+// center, initially passes through start, and rotates clockwise.
 func comesFirstClockwise(center, start, p, q plane.Point) bool {
 	left := func(p plane.Point) bool { // the ray reaches the left half last
 		o := plane.Orient(center, start, p)

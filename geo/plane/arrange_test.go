@@ -16,7 +16,8 @@ import (
 const smallGrid = 8
 
 // randomLines usually returns a few polylines and polygons, most of which cross themselves.
-// Sometimes it returns many triangles, most of which are disjoint.
+// Sometimes it returns many triangles instead, most of which are disjoint. Each line's Area is
+// between -1 (NoArea) and 2.
 func randomLines(r *rand.Rand, size int32) []Line {
 	if r.IntN(16) == 0 {
 		return randomTriangles(r, size)
@@ -149,6 +150,7 @@ func TestArrangeFarApart(t *testing.T) {
 	}
 }
 
+// countComponents returns the number of connected groups of edges.
 func countComponents(a *Arrangement) int {
 	component := make([]int, len(a.Points))
 	for i := range component {
@@ -168,8 +170,8 @@ func countComponents(a *Arrangement) int {
 	return count
 }
 
-// A probe is a location right next to an edge. On a small grid, no other edge or point can be
-// between the two.
+// A probe is a location right next to an edge. On a small grid, it is so close that no other edge
+// or point can be between the probe and its edge.
 type probe struct{ x, y float64 }
 
 // probeBeside returns a probe to the left of the edge pq if side is 1, or to its right if side is
@@ -265,8 +267,8 @@ func TestFacesWithinLoops(t *testing.T) {
 	}
 }
 
-// isMovedBySnapping reports whether a line passes through the pixel of a point that is not exactly
-// on it.
+// isMovedBySnapping reports whether a line passes through the pixel of one of the points without
+// passing exactly through that point.
 func isMovedBySnapping(l Line, points []Point) bool {
 	for i := 1; i < len(l.Points); i++ {
 		s := newSegment(l.Points[i-1], l.Points[i], 0)

@@ -8,7 +8,7 @@ import (
 )
 
 // gridCountry returns the rings of side×side regions. Each border appears twice, once for each
-// neighbor. For unequalPercent of the borders, the second copy differs slightly.
+// adjacent region. The two copies differ slightly for the given percentage of the borders.
 func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 	r := rand.New(rand.NewPCG(3, 0))
 	const width = 1_000_000
@@ -20,7 +20,8 @@ func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 			})
 		}
 	}
-	border := func(a, b Point) []Point { // border returns a rough line from a toward b, without b itself.
+	// border returns a rough line from a toward b, without b itself.
+	border := func(a, b Point) []Point {
 		points := []Point{a}
 		for i := 1; i < edgesPerSide; i++ {
 			fraction := float64(i) / float64(edgesPerSide)

@@ -45,6 +45,7 @@ func TestBordersJoinEdgesBetweenJunctions(t *testing.T) {
 			}
 			isLoop := first == end
 			startsAtSmallest := slices.MinFunc(arc.Points, Point.Compare) == first
+			// A point with exactly two edges is not a junction, so only a loop can end there.
 			badStart := degree[first] == 2 && !(isLoop && startsAtSmallest)
 			badEnd := degree[end] == 2 && !isLoop
 			if badStart || badEnd {

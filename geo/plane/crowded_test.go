@@ -10,8 +10,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// TestArrangeCrowded checks that a random scribble and too many overlapping areas are rejected, and
-// that the error names the scribble.
+// TestArrangeCrowded checks that Arrange rejects two inputs: a line of random points (a scribble),
+// and too many nested areas. The first error must identify the scribble's line.
 func TestArrangeCrowded(t *testing.T) {
 	r := rand.New(rand.NewPCG(4, 0))
 	lines := gridCountry(10, 10, 0)

@@ -17,8 +17,9 @@ type interval struct {
 	openFrom, openTo bool
 }
 
-// restrictToPixel considers one coordinate of a segment, which runs from start to end. It narrows
-// the interval to the part where that coordinate is in [at-0.5, at+0.5).
+// restrictToPixel narrows the interval along one axis. On that axis, the segment runs from start to
+// end, and the pixel covers [at-0.5, at+0.5). The interval keeps only the part of the segment that
+// is in the pixel's range.
 func (s *interval) restrictToPixel(start, end, at int32) {
 	low := new(big.Rat).Sub(fraction(2*int64(at)-1, 2), fraction(int64(start), 1))
 	high := new(big.Rat).Add(low, fraction(1, 1))
@@ -56,7 +57,7 @@ func intersectsPixelExactly(s segment, p Point) bool {
 const (
 	onSmallGrid = iota
 	anywhere
-	nearCorner // of the plane, where overflows are most likely
+	nearCorner // near a corner of the plane, where overflows are most likely
 )
 
 // randomPoint returns a random point in the area that the mode selects.
@@ -74,12 +75,13 @@ func TestIntersectsPixelMatchesRationals(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
 	count := 0
 	for i := range testsize.Fewer(60_000) {
+		// i%3 cycles through the modes of randomPoint.
 		s := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		if s.from == s.to {
 			continue
 		}
 		p := randomPoint(r, i%3)
-		if i%3 != onSmallGrid { // a random point would never hit, so move it near the line
+		if i%3 != onSmallGrid { // a random point would never be hit, so move p near the segment
 			along := r.Float64()
 			p.X = s.from.X + int32(along*(float64(s.to.X)-float64(s.from.X))) + r.Int32N(3) - 1
 			p.Y = s.from.Y + int32(along*(float64(s.to.Y)-float64(s.from.Y))) + r.Int32N(3) - 1
@@ -103,6 +105,7 @@ func TestCrossingIsOnBothSegments(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
 	count := 0
 	for i := range testsize.Fewer(60_000) {
+		// i%3 cycles through the modes of randomPoint.
 		a := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		b := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		if !a.crosses(&b) {

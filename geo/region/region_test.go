@@ -33,8 +33,8 @@ func (q *patchGrid) owner(x, y int) int32 {
 	return q.owners[y*q.columns+x]
 }
 
-// newPatchGrid returns a random patchGrid. Each corner is displaced by at most a quarter of a
-// patch, so no edges cross.
+// newPatchGrid returns a random patchGrid whose patches are about width units wide. Each corner is
+// displaced by at most a quarter of that width, so no edges cross.
 func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, width int32) *patchGrid {
 	t.Helper()
 	q := &patchGrid{columns: columns, rows: rows}
@@ -73,6 +73,7 @@ func newPatchGrid(t *testing.T, rng *rand.Rand, columns, rows, regions int, widt
 	q.joinArcs(rng)
 	rng.Shuffle(len(q.arcs), func(i, j int) { q.arcs[i], q.arcs[j] = q.arcs[j], q.arcs[i] })
 	layers := []region.Layer{{Name: "patch"}, {Name: "half"}}
+	// A third of the regions are in each of the two halves, and the last third has no parent.
 	for i := range regions {
 		layers[0].Regions = append(layers[0].Regions, region.Region{
 			ID: fmt.Sprintf("p%03d", i), Parent: int32(i % 3),
@@ -127,8 +128,8 @@ func (q *patchGrid) joinArcs(rng *rand.Rand) {
 }
 
 // locateExactly finds the region of p by ray casting with rational numbers. A point on a border is
-// treated as if it were moved slightly east, and a much smaller distance north. The test fails if
-// two regions contain p.
+// treated as if it were moved slightly east, and then north by a much smaller distance. The test
+// fails if two regions contain p.
 func (q *patchGrid) locateExactly(t *testing.T, p plane.Point) int32 {
 	t.Helper()
 	odd := map[int32]bool{}
@@ -174,8 +175,8 @@ func forRandomGrids(t *testing.T, test func(t *testing.T, rng *rand.Rand, q *pat
 	}
 }
 
-// TestLocateMatchesRayCasting checks vertices, edge midpoints, points next to those, and other
-// points. DONGNE_SEEDS sets the number of grids.
+// TestLocateMatchesRayCasting locates the vertices, the midpoints of the edges, points right next
+// to both of those, and some arbitrary points. DONGNE_SEEDS sets the number of grids.
 func TestLocateMatchesRayCasting(t *testing.T) {
 	forRandomGrids(t, func(t *testing.T, rng *rand.Rand, q *patchGrid) {
 		var points []plane.Point

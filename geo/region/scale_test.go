@@ -14,7 +14,7 @@ import (
 )
 
 // TestTooDenseBordersAreRejected uses regions that all meet in one point, like the slices of a pie.
-// Without a limit, the lookup grid for a 1 MB file of them would need gigabytes.
+// Without a limit, the lookup grid for a 1 MB file of such regions would need gigabytes.
 func TestTooDenseBordersAreRejected(t *testing.T) {
 	buildPie := func(rays int) error {
 		var arcs []region.Arc

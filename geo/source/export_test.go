@@ -4,8 +4,8 @@ import (
 	"io"
 )
 
-// Read reads one file, as package build does for a single level. For TopoJSON, it reads the object
-// with the most features.
+// Read reads one file, as package build does when there are no separate files for coarser layers.
+// For TopoJSON, it reads the object with the most features.
 func Read(in io.Reader, o Options) (*Data, *Report, error) {
 	sets, err := Scan(in, o, nil)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"dongne/geo/source"
 )
 
-// table returns one feature per row. The names of the columns, and the values in a row, are
-// separated by spaces.
+// table returns GeoJSON with one feature per row. The string columns lists the property names, and
+// each row lists their values. Both are separated by spaces.
 func table(columns string, rows ...string) string {
 	var properties []string
 	for _, row := range rows {
@@ -25,7 +25,8 @@ func table(columns string, rows ...string) string {
 }
 
 func TestGuessKey(t *testing.T) {
-	// islands moves each triangle's western corner, so that it no longer touches its neighbor.
+	// islands moves the western corners of the second and third triangle of a table, so that they
+	// no longer touch their neighbors.
 	islands := strings.NewReplacer("[1,0],[2,0],[2,1],[1,0]", "[1.5,0],[2,0],[2,1],[1.5,0]",
 		"[2,0],[3,0],[3,1],[2,0]", "[2.5,0],[3,0],[3,1],[2.5,0]").Replace
 	for _, test := range []struct {
@@ -69,7 +70,8 @@ func TestGuessKey(t *testing.T) {
 
 func TestDeriveID(t *testing.T) {
 	taken := map[string]bool{}
-	for _, want := range []string{"a~u4pruyd", "a~u4pruyd-2"} { // the usual example of a geohash
+	// The location is the usual example of a geohash. The second call finds the first ID taken.
+	for _, want := range []string{"a~u4pruyd", "a~u4pruyd-2"} {
 		got := source.DeriveID("a", plane.At(10.40744, 57.64911), taken)
 		if base, derived := source.CutDerivedID(got); got != want || base != "a" || !derived {
 			t.Errorf("DeriveID = %s with the base %s, want %s", got, base, want)

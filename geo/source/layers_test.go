@@ -26,8 +26,9 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 	for _, test := range []struct {
 		name, file string
 		options    source.Options
-		// want has the layer names and then the regions, separated by semicolons. A region is the
-		// "ID name" of each of its places, from finest to coarsest.
+		// want lists the layer names and then each region, separated by semicolons. A region is
+		// written as its places from finest to coarsest, and each place as "ID name". For example,
+		// "block,town; 1 A, 7 B" is the block A (ID 1) in the town B (ID 7).
 		want  string
 		kinds string // the expected findings, as kind:count
 	}{
@@ -184,6 +185,8 @@ func TestSwappedOutlierIsReported(t *testing.T) {
 }
 
 func TestReadTopoJSON(t *testing.T) {
+	// The object "parts" is the largest, so the object "whole" is skipped. Feature c refers to arc
+	// 7, which does not exist.
 	objects := `"objects":{"whole":{"type":"Polygon","arcs":[[1,2]]},"parts":{"type":"GeometryCollection","geometries":[
 		{"type":"Polygon","id":"a","properties":{"name":"A"},"arcs":[[0,1]]},
 		{"type":"MultiPolygon","id":"b","properties":{"name":"B"},"arcs":[[[-1,2]]]},

@@ -10,8 +10,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestLonLatMatchesPROJ checks that results are within a centimeter of PROJ 9.1 (gdaltransform
-// -s_srs OGC:CRS84).
+// TestLonLatMatchesPROJ checks that LonLat agrees with the PROJ library to within a centimeter. The
+// values of x and y were computed from lon and lat with PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).
 func TestLonLatMatchesPROJ(t *testing.T) {
 	for _, test := range []struct {
 		code           int
@@ -58,8 +58,8 @@ const seoulWKT = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_18
 	`PRIMEM["Greenwich",0.0],UNIT["Degree",0.0174532925199433]],PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",200000.0],` +
 	`PARAMETER["False_Northing",500000.0],PARAMETER["Central_Meridian",127.0028902777778],PARAMETER["Scale_Factor",1.0],PARAMETER["Latitude_Of_Origin",38.0],UNIT["Meter",1.0]]`
 
-// TestParseCRS checks that the .prj file from Korea's statistics office is equivalent to EPSG:5174,
-// and that the error for an invalid or unsupported system says what is wrong.
+// TestParseCRS checks that the .prj file from Korea's statistics office is equivalent to EPSG:5174.
+// It also checks that the error for an invalid or unsupported system says what is wrong.
 func TestParseCRS(t *testing.T) {
 	for _, text := range []string{
 		seoulWKT, strings.ReplaceAll(strings.ToLower(seoulWKT), ",", " ,\n "), "epsg:5174", "5174",

@@ -132,6 +132,7 @@ func ringsIntersect(rings [][]plane.Point) bool {
 			for s := range r + 1 {
 				other := rings[s]
 				for k := range len(other) - 1 {
+					// Within one ring, compare each pair of edges once, and skip adjacent edges.
 					if n := len(ring) - 1; r == s && (k >= i || k == i-1 || i == n-1 && k == 0) {
 						continue
 					}
@@ -157,10 +158,12 @@ func distinctRings(rings [][]plane.Point) (all [][]plane.Point) {
 	return all
 }
 
-// TestRepairedRingsCoverIntendedArea generates arbitrary rings on a small grid, where every defect
-// occurs. After the repair, the region must contain exactly the points that are in a polygon's
-// shell and in none of its holes, or in a hole outside its shell (an island). If rings intersect,
-// the intended area is unclear, so the test checks only the report.
+// TestRepairedRingsCoverIntendedArea generates arbitrary rings on a small grid, where every kind of
+// defect occurs. After the repair, the region must contain exactly these points:
+//   - the points that are in a polygon's shell and in none of its holes
+//   - the points in a hole that is outside its shell, because such a hole is an island
+//
+// If rings intersect, the intended area is unclear, so the test checks only the report.
 func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	corner := rapid.Custom(func(t *rapid.T) plane.Point {
 		return plane.Point{
@@ -208,7 +211,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 			return
 		}
 		checked++
-		for x := int32(371); x < 21_000; x += 1000 { // the odd offsets avoid every possible edge
+		// These offsets keep the sample points off every possible edge.
+		for x := int32(371); x < 21_000; x += 1000 {
 			for y := int32(137); y < 21_000; y += 1000 {
 				p := plane.Point{X: x, Y: y}
 				want := slices.ContainsFunc(polygons, func(rings [][]plane.Point) bool {

@@ -61,7 +61,8 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 		squareJSON = `[[0,0],[9,0],[9,9],[0,9],[0,0]]`
 		holeJSON   = `[[2,2],[2,4],[4,4],[4,2],[2,2]]`
 	)
-	// In each case, want is the result of formatRings, and kinds is the result of findingCounts.
+	// In each case, want lists the repaired rings in the form "lon lat, lon lat | next ring". kinds
+	// lists the expected findings in the form "kind:count".
 	for _, test := range []struct{ name, coordinates, want, kinds string }{
 		{"valid", `[` + squareJSON + `]`, square, ""},
 		{"height", `[[[0,0,1],[9,0,1],[9,9,1,2],[0,9,1],[0,0,1]]]`, square, ""},
@@ -174,7 +175,8 @@ func TestRingAroundPoleCoversThePole(t *testing.T) {
 	}
 }
 
-// covers reports whether an odd number of the rings of some polygon surrounds a point.
+// covers reports whether any of the polygons contains p. A polygon contains p if an odd number of
+// its rings surround p.
 func covers(polygons [][][]plane.Point, p plane.Point) bool {
 	return slices.ContainsFunc(polygons, func(rings [][]plane.Point) (in bool) {
 		for _, ring := range rings {
@@ -227,6 +229,7 @@ func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 		return `{"type":"FeatureCollection","crs":{"type":"name"},"features":[` + strings.Join(features, ",") + `]}`
 	}
 	for name, text := range map[string]string{
+		// The name is the CP949 encoding of 새빛동, decoded as Latin-1 by mistake.
 		"as Latin-1": strings.ReplaceAll(collection(all), "새빛동", "»õºûµ¿"),
 		"collection": collection(all),
 		"type last": "{ \"features\" : [\n" + strings.Join(all, " ,\r\n") +

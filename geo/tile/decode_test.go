@@ -197,6 +197,7 @@ func decodeRings(packed []byte) (rings [][]point, err error) {
 			return nil, fmt.Errorf("MoveTo has %d points (error: %v), want 1", len(ring), err)
 		}
 		ring = append(ring, readCommand(2, 2)...)
+		// 7|1<<3 is ClosePath with a count of 1.
 		if len(words) == 0 || words[0] != 7|1<<3 {
 			return nil, fmt.Errorf("a ring is not closed: %v", err)
 		}

@@ -53,6 +53,7 @@ func parseGeometry(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 // the format of the numbers.
 func TestGeoJSONMatchesCoverage(t *testing.T) {
 	c := sharedCountry()
+	// This matches a trailing zero, a trailing decimal point, or more than seven decimals.
 	extraDigits := regexp.MustCompile(`\.\d*0[],]|\.[],]|\.\d{8}`)
 	for layer, l := range c.Layers() {
 		for i := range l.Regions {

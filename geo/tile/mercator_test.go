@@ -7,8 +7,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// TestMercatorYIsAccurate allows an error of 2 mm at the equator's scale, at all latitudes that
-// tiles cover.
+// TestMercatorYIsAccurate checks all latitudes that tiles cover. It allows an error of 2 mm on a
+// map that is as wide as the equator (40,075,017 m).
 func TestMercatorYIsAccurate(t *testing.T) {
 	for y := int32(-85.1 * plane.Unit); y < 85.1*plane.Unit; y += 99_991 {
 		want := math.Asinh(math.Tan(float64(y)*(math.Pi/180/plane.Unit))) / (2 * math.Pi)

@@ -19,10 +19,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// testCountry returns a synthetic coverage with two layers. It has a square country, whose lakes
-// belong to its first region, and a sea region that fills the rest of the plane. Each 2×2 group of
-// regions is a district. The sea and the regions in holes have no district. The last region has no
-// land.
+// testCountry returns a synthetic coverage with a layer of neighborhoods and a layer of districts.
+//   - The neighborhoods form a square country. All lakes belong to the first neighborhood.
+//   - One more neighborhood is the sea, which fills the rest of the plane.
+//   - The last neighborhood has no land.
+//   - Each 2×2 group in the country's grid is a district. The sea and the neighborhoods that fill
+//     holes have no district.
 func testCountry(side, points int) *region.Coverage {
 	arcs, seaNumber := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), side, points)
 	simplified := make([]region.Arc, len(arcs))
@@ -65,6 +67,7 @@ func testCountry(side, points int) *region.Coverage {
 
 var sharedCountry = sync.OnceValue(func() *region.Coverage { return testCountry(20, testsize.Fewer(100)) })
 
+// The range of coordinates in a tile, including its buffer.
 const (
 	bufferMin = -64
 	bufferMax = 4096 + 64
@@ -147,8 +150,9 @@ func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 	return all
 }
 
-// TestNeighborsMatch checks that every edge of a region is also an edge of its neighbor. The sea's
-// outer border is outside these tiles.
+// TestNeighborsMatch checks that every edge of a region is also an edge of an adjacent region, in
+// the opposite direction. The sea's outer border has no adjacent region, but it is outside the
+// tested tiles.
 func TestNeighborsMatch(t *testing.T) {
 	c := sharedCountry()
 	r := rand.New(rand.NewPCG(3, 4))
@@ -196,7 +200,7 @@ func TestTilesMatch(t *testing.T) {
 }
 
 // TestAntimeridian uses an island that spans the antimeridian. The tiles on both sides must have
-// the same edges in their buffers, even at zoom 0, where they are the same tile.
+// the same edges in their buffers. That also applies at zoom 0, where one tile is on both sides.
 func TestAntimeridian(t *testing.T) {
 	west, east := int32(plane.MaxX), int32(plane.MinX)
 	part := func(a, b, c plane.Point) region.Arc {
@@ -224,10 +228,10 @@ func TestAntimeridian(t *testing.T) {
 	}
 }
 
-// edgesInOverlap returns the edges in the area where a tile overlaps its neighbor at
-// neighborOffset, except those along a buffer's boundary. The given edges belong to the tile at
-// ownerOffset, which is either zero or neighborOffset. The result is in the first tile's
-// coordinates.
+// edgesInOverlap returns the edges in the area where the buffers of two adjacent tiles overlap. It
+// omits edges along a buffer's boundary. neighborOffset is the position of the second tile relative
+// to the first, in tiles. ownerOffset selects the tile that the given edges come from: zero for the
+// first, or neighborOffset for the second. The result is in the first tile's coordinates.
 func edgesInOverlap(edges map[edge]int, neighborOffset, ownerOffset point) map[edge]int {
 	found := map[edge]int{}
 	west, north := bufferMin+4096*neighborOffset.x, bufferMin+4096*neighborOffset.y
@@ -290,6 +294,7 @@ func featuresAt(layers []mvtLayer, name string, p point) (ids []uint64) {
 			for _, ring := range f.rings {
 				for i, a := range ring {
 					b := ring[(i+1)%len(ring)]
+					// Even-odd rule: count the edges that cross the ray from p to the east.
 					if (a.y <= p.y) != (b.y <= p.y) &&
 						(p.x-a.x)*(b.y-a.y)*(b.y-a.y) < (b.x-a.x)*(p.y-a.y)*(b.y-a.y) {
 						in = !in
@@ -306,6 +311,7 @@ func featuresAt(layers []mvtLayer, name string, p point) (ids []uint64) {
 
 func TestAttributes(t *testing.T) {
 	c := sharedCountry()
+	// The tile 5/27/12 shows the country.
 	for i, l := range decodedTile(t, c, 5, 27, 12) {
 		want := c.Layers()[i]
 		if l.name != want.Name {
@@ -322,6 +328,7 @@ func TestAttributes(t *testing.T) {
 			}
 		}
 	}
+	// The tile 5/3/3 is far from the country, so it has no district.
 	if got := encode(t, c, []int{1}, 5, 3, 3); len(got) > 0 {
 		t.Errorf("a tile without land has %d bytes, want 0", len(got))
 	}

@@ -22,8 +22,9 @@ func isInside(e edge, p point) bool {
 		(p.x-e.from.x)*(p.x-e.to.x)+(p.y-e.from.y)*(p.y-e.to.y) < 0
 }
 
-// checkRings compares all pairs of edges. Rings may touch each other only at corners, and a ring
-// must not touch itself. GDAL checks the remaining rules in test/e2e.
+// checkRings returns an error if the rings of a feature are invalid. Rings are allowed to touch
+// each other only at corners, and a ring must not touch itself. The remaining validity rules are
+// checked with GDAL in test/e2e.
 func checkRings(rings [][]point) error {
 	var all []edge
 	for _, ring := range rings {

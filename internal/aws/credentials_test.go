@@ -13,8 +13,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// fakeProvider acts as both STS and a container credentials endpoint. It issues new keys for every
-// request that has the current token.
+// fakeProvider acts as both the Security Token Service (STS) and a container credentials endpoint.
+// It issues new keys for every request that has the current token.
 type fakeProvider struct {
 	token    string
 	lifetime time.Duration
@@ -51,8 +51,8 @@ func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		expires, p.issued)
 }
 
-// Keys are cached, and refreshed before they expire with the token that is in the file at that
-// time. If a refresh fails, the old keys are used until they expire.
+// Keys are cached, and are refreshed before they expire. Each refresh reads the token file again.
+// If a refresh fails, the old keys are used until they expire.
 func TestTemporaryKeysAreRefreshed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	provider := &fakeProvider{}
@@ -71,7 +71,7 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 		c, err := Environment(func(name string) string { return env[name] })
 		testcheck.NoError(t, err)
 		// wantKeys expects keys with the given ID. If id is empty, it expects an error that does
-		// not reveal the token.
+		// not reveal the token. All tokens in this test start with "hush".
 		wantKeys := func(step, id string) {
 			t.Helper()
 			k, err := c.Keys(t.Context())
@@ -102,8 +102,9 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 	}
 }
 
-// Environment uses only providers that the variables select. Its errors name the wrong variable,
-// but never contain a secret ("hush").
+// Environment uses only the providers that the variables select. Its errors name the invalid
+// variable, but never contain a secret, which is "hush" in these cases. The table maps an
+// environment to a part of the expected error, or to "" if the environment is valid.
 func TestEnvironmentValidatesVariables(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "are not set",

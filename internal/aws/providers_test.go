@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestProxy only selects proxies, and sends nothing.
+// TestProxy checks which URLs would use a proxy. It sends no requests.
 func TestProxy(t *testing.T) {
 	for target, want := range map[string]bool{
 		"https://store.test/":  true,
@@ -43,7 +43,8 @@ func TestProxy(t *testing.T) {
 	}
 }
 
-// TestContainerURL only compares strings, and sends nothing.
+// TestContainerURL checks which URL the variables select, and sends no requests. An empty want
+// means that containerURL must fail.
 func TestContainerURL(t *testing.T) {
 	for _, test := range []struct{ relative, full, want string }{
 		{"/v2/credentials/id", "", "http://169.254.170.2/v2/credentials/id"},
@@ -60,6 +61,7 @@ func TestContainerURL(t *testing.T) {
 	}
 }
 
+// The path of the ECS credentials is a secret ("hush"), so it must not appear in an error.
 func TestECSCredentialsAndErrors(t *testing.T) {
 	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/abort/hush" {

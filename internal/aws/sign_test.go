@@ -10,7 +10,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// The examples that AWS publishes with their signatures:
+// This test uses the example requests and signatures that AWS publishes at
 // https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
 func TestSignPublishedExamples(t *testing.T) {
 	example := aws.Keys{ID: "AKIAIOSFODNN7EXAMPLE", Secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"}
@@ -50,8 +50,8 @@ func TestSignPublishedExamples(t *testing.T) {
 	}
 }
 
-// This is the request post-vanilla from Amazon's signing test suite. Unlike S3, other services need
-// no header with the body's hash.
+// This test uses the request named post-vanilla from Amazon's signing test suite. Unlike S3, other
+// services do not require a header with the body's hash.
 func TestSignOtherService(t *testing.T) {
 	request, err := http.NewRequest("POST", "https://example.amazonaws.com/", nil)
 	testcheck.NoError(t, err)

@@ -76,19 +76,22 @@ func tempDirWith(t *testing.T, files map[string]string) (dir string) {
 	return dir
 }
 
-// testGateway returns the commands of a gateway that has no executables of its services.
+// testGateway returns the backup commands of a gateway with the given services. The gateway cannot
+// find their executables, so its backups report only generic counts.
 func testGateway(services ...string) *terminal.Set {
 	find := func(context.Context, string) (string, func(), error) { return "", nil, fs.ErrNotExist }
 	return gatewayCommands([]serve.Var{{Name: "DATA_DIR"}}, services, find)
 }
 
-// The test backs up all services, and restores all or one of them, with and without encryption. A
-// restore fails and leaves nothing behind if the backup has the wrong hash or the target has data.
+// The test backs up all services. It then restores all of them from a plain backup, and one of them
+// from an encrypted backup. A restore must fail and leave nothing behind if the backup has the
+// wrong hash or the target has data.
 func TestBackupAndRestoreCommands(t *testing.T) {
 	files := map[string]string{
 		"logins.json": "{}", "geo/today": "land",
 		"geo/deep/er/file": strings.Repeat("x", 3*chunkBytes), "pay/empty": "",
 	}
+	// A backup must exclude the cache directory "programs" and the lock file.
 	withExcluded := map[string]string{"programs/CACHEDIR.TAG": "", "programs/pay": "built", "pay/LOCK": "17"}
 	for name, text := range files {
 		withExcluded[name] = text
@@ -146,7 +149,7 @@ func TestRestoreKeepsCacheDirectory(t *testing.T) {
 
 var must = testcheck.NoError
 
-// mustBackUp runs the command backup, which must succeed. Its output is the archive.
+// mustBackUp runs the backup command, which must succeed. The result's stdout is the archive.
 func mustBackUp(t *testing.T, set *terminal.Set) result {
 	t.Helper()
 	return runCommand(t, set, nil, "backup", "-").wantSuccess(t)
@@ -171,7 +174,7 @@ func openStore(t *testing.T, storeURL, dir, service string) *store.Store {
 	return s
 }
 
-// openLog opens a log in the store that STORE names, until the test ends.
+// openLog opens a log in the store that STORE names. The log is closed when the test ends.
 func openLog(t *testing.T, service, name string) store.Log {
 	t.Helper()
 	log, _, err := openStore(t, os.Getenv("STORE"), t.TempDir(), service).Log(t.Context(), name)
@@ -180,7 +183,8 @@ func openLog(t *testing.T, service, name string) store.Log {
 	return log
 }
 
-// withoutStore returns the commands of a service that has only files.
+// withoutStore returns the backup commands of a service that has no variable STORE, and therefore
+// stores everything in files.
 func withoutStore(service string) *terminal.Set {
 	return serviceCommands(service, serve.Common(service, 1), nil)
 }

@@ -83,9 +83,9 @@ func testBackupRejectsDamagedLog(t *testing.T) {
 	mustBackUp(t, geo)
 }
 
-// The logs are written in turn, so at any instant their lengths do not increase from the first log
-// to the last, and differ by at most one. A capture must have that property, and its logs must open
-// without repair.
+// The logs are written in turn. At any instant, no log is therefore longer than an earlier log, and
+// the first log is at most one slot longer than the last. A capture must have the same property,
+// and its logs must open without repair.
 func TestCaptureIsConsistentUnderWrites(t *testing.T) {
 	dir, stop := t.TempDir(), make(chan struct{})
 	var group sync.WaitGroup

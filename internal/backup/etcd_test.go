@@ -28,7 +28,7 @@ import (
 
 func newEtcd(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
 
-// keysUnder returns all keys under a prefix of the etcd.
+// keysUnder returns all keys under a prefix in the etcd server at storeURL.
 func keysUnder(t *testing.T, storeURL, prefix string) []string {
 	t.Helper()
 	cluster, _ := openStore(t, storeURL, "", "any").Etcd()
@@ -52,7 +52,9 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 	}
 }
 
-// A gateway can restore every backup that it makes, whatever else is in its directory.
+// A gateway can restore every backup that it makes, whatever else is in its directory. Here the
+// directory also has the data of pay, which this gateway does not contain, and a file that belongs
+// to no service.
 func TestRemovedServiceIsRestored(t *testing.T) {
 	etcd, dir := newEtcd(t), tempDirWith(t, map[string]string{"my notes/today": "text"})
 	for _, service := range []string{"chat", "pay"} {
@@ -124,8 +126,9 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 	}
 }
 
-// interruptingProxy returns the URL of a proxy in front of an etcd server. When write request
-// number interruptAt arrives, counting from 1, the proxy calls interrupt and drops the request.
+// interruptingProxy returns the URL of a proxy in front of an etcd server. The proxy counts write
+// requests, starting at 1. When the count reaches interruptAt, it calls interrupt and drops that
+// request.
 func interruptingProxy(t *testing.T, etcd string, interruptAt int64, interrupt func()) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(etcd, "etcd://")})
 	var writes atomic.Int64
@@ -186,8 +189,8 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 	}
 }
 
-// A second restore removes the logs that an incomplete restore has written. The first restore then
-// cannot write any more.
+// A second restore removes the logs that an incomplete first restore has written. After that, the
+// first restore must not be able to write anything more.
 func TestRestoreTakesOver(t *testing.T) {
 	etcd, other := newEtcd(t), t.TempDir()
 	archive := backUpChatAndPay(t, etcd)
@@ -251,8 +254,9 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		wantFailure(t, "lacks the data of pay")
 }
 
-// Two logs are written in turn while a backup runs. The backup must read both at the same revision
-// of etcd, so after a restore under an empty prefix their ends are at most one slot apart.
+// Two logs are written in turn while a backup runs. The backup must read both logs at the same
+// revision of etcd. The test restores it under an unused prefix, and checks that the two logs end
+// at most one slot apart.
 func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	etcd, pay := newEtcd(t), standalone("pay")
 	t.Setenv("DATA_DIR", filepath.Join(t.TempDir(), "data"))
@@ -308,8 +312,8 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	}
 }
 
-// A restore brings back both a service's journal in etcd and its own files. The files that pay
-// derives from its log are left out.
+// A restore brings back both a service's journal in etcd and the service's local files. The backup
+// omits pay's local files, because pay derives them from its log.
 func TestRestoreOfFilesAndEtcdTogether(t *testing.T) {
 	services := []string{"pay", "photos"}
 	useEnvironment(t, newEtcd(t),
@@ -343,6 +347,7 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // the real pay service has this directory
 			must(t, err)
 		}
+		// None of these is etcd+"/town", the store that has pay's data.
 		for _, storeURL := range []string{"", etcd, etcd + "/city", empty + "/town"} {
 			useEnvironment(t, storeURL, pay)
 			runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "STORE")
@@ -385,6 +390,7 @@ func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
 	if !strings.Contains(backup.stderr, "00000000000000000002-0 is damaged") {
 		t.Errorf("the backup reports %q, want a warning about the damaged snapshot", backup.stderr)
 	}
+	// With this floor, the log counts as trimmed, so the damaged snapshot is now essential.
 	must(t, shard.Put(t.Context(), "floor/00000000000000000002", nil))
 	runCommand(t, standalone("notes"), nil, "backup", "-").wantFailure(t, "its log was trimmed")
 }

@@ -35,6 +35,7 @@ func TestMoveArguments(t *testing.T) {
 	mustRun(t, "file", dir, "pay", "a")
 	runCommand(t, testGateway("pay"), nil, "move", etcd).wantFailure(t, "run `pay move`")
 	t.Setenv("NEW_STORE", etcd)
+	// It is an error to specify the new store both as an argument and in NEW_STORE.
 	runCommand(t, pay, nil, "move", etcd).wantFailure(t, "needs the new store")
 	report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout
 	if !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
@@ -67,6 +68,7 @@ func TestMoveInstallation(t *testing.T) {
 		// The second run of the same command finds that the data has been copied already.
 		for _, want := range []string{" verified in ", " already copied to "} {
 			moved := runCommand(t, dongne, nil, "move", pair[1]).wantSuccess(t)
+			// Two services are moved, pay and photos, so the text must appear twice.
 			if strings.Count(moved.stdout, want) != 2 ||
 				!strings.Contains(moved.stderr, "pay.old is another directory") {
 				t.Errorf("the move to %s reports\n%s%s\nwant %q twice, and a warning about pay.old",

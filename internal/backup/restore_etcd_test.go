@@ -41,7 +41,7 @@ func writeTrimmed(t *testing.T, dir string, floor uint64) {
 	must(t, engine.Trim(floor))
 }
 
-// backUpFiles returns a gateway's backup of a directory in files.
+// backUpFiles runs a gateway's backup of dir with STORE=file, and returns the archive.
 func backUpFiles(t *testing.T, dir string) string {
 	t.Helper()
 	useEnvironment(t, "file", dir)
@@ -73,6 +73,7 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	if !strings.Contains(report, "pay: 2 records (2 slots, ") || !strings.Contains(report, `"town/pay"`) {
 		t.Errorf("the restore reports\n%s\nwant two records of pay under town/pay", report)
 	}
+	// Reduce the original files to those that must remain local. The other files move to etcd.
 	maps.DeleteFunc(before, func(name, _ string) bool {
 		moved := strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/journal/")
 		return filepath.Base(name) == lockName || moved && name != "pay/store.json"
@@ -90,6 +91,7 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	if _, err := openLog(t, "pay", "shard-0").Get(t.Context(), 2); !errors.Is(err, sharedlog.ErrTrimmed) {
 		t.Errorf("Get of a trimmed slot returned %v, want ErrTrimmed", err)
 	}
+	// Setting returns the stored value if there is one, and ignores the proposed "2".
 	if got, err := openStore(t, etcd, "", "pay").Setting(t.Context(), "shards", "2"); got != "1" {
 		t.Errorf("Setting(shards) = %q, %v; want \"1\"", got, err)
 	}
@@ -103,6 +105,7 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 
 func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
 	etcd := newEtcd(t)
+	// Each key is a part of the expected error, and its function prepares the data that causes it.
 	for want, prepare := range map[string]func(dir string){
 		"journal of reviews: slot 1 has 2097152 bytes": func(dir string) {
 			writeSlot(t, dir, "reviews", "journal", make([]byte, 2<<20))
@@ -145,8 +148,9 @@ func TestInterruptedRestoreOfFiles(t *testing.T) {
 			}
 			return
 		}
-		// Start pay in the restore's directory and, as on another machine, in an empty one. The second
-		// start can notice the restore only after the restore's first write has reached etcd.
+		// Start pay in the restore's directory. Also start it in an empty directory, as on another
+		// machine. There, pay can notice the restore only through etcd, so skip that case if the
+		// restore was interrupted at its first write.
 		dirs := []string{dir, t.TempDir()}
 		for _, dir := range dirs[:min(write, 2)] {
 			_, err := runService(t, etcd+prefix, dir, "pay")

@@ -27,7 +27,8 @@ func useEnvironment(t *testing.T, storeURL, dir string) {
 	t.Setenv("DATA_DIR", dir)
 }
 
-// runService starts a service with one log, appends items, takes a snapshot and returns all items.
+// runService simulates one run of a service that has a single log. It appends the given items,
+// takes a snapshot, and returns all items in the log, separated by spaces.
 func runService(t *testing.T, storeURL, dir, service string, items ...string) (string, error) {
 	t.Helper()
 	s := openStore(t, storeURL, dir, service)
@@ -63,7 +64,8 @@ func mustRun(t *testing.T, storeURL, dir, service string, items ...string) strin
 	return all
 }
 
-// backUpChatAndPay returns a gateway's backup of two services that use the same log name.
+// backUpChatAndPay returns a gateway's backup of chat and pay, which use the same log name. Each
+// log has two items: the service's name and "second".
 func backUpChatAndPay(t *testing.T, storeURL string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -80,13 +82,13 @@ func TestLostAndFoundIsIgnored(t *testing.T) {
 	if strings.Contains(backup.stderr, "lost+found") {
 		t.Errorf("the backup reports lost+found:\n%s", backup.stderr)
 	}
-	var earlier bytes.Buffer // earlier versions saved the directory
+	var earlier bytes.Buffer // an archive as earlier versions wrote it, with lost+found
 	writer, err := newArchiveWriter(&earlier, nil)
 	must(t, err)
 	content := tar.NewWriter(writer)
 	for _, name := range []string{"files/geo/a", "files/lost+found/#12"} {
 		err = errors.Join(err, content.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: 1}))
-		io.WriteString(content, "b") // Close reports a failure
+		io.WriteString(content, "b") // if this fails, Close returns the error
 	}
 	must(t, errors.Join(err, content.Close(), writer.Close()))
 	for _, archive := range []string{backup.stdout, earlier.String()} {
@@ -109,7 +111,8 @@ func TestLeftoverOfCompletedRestore(t *testing.T) {
 
 func TestInterruptedRestoreIntoFiles(t *testing.T) {
 	archive := backUpChatAndPay(t, "file")
-	// The process was killed after it had moved chat into place, and before pay.
+	// Simulate a restore that was killed after it had moved chat into place, but before it moved
+	// pay.
 	dir := tempDirWith(t, map[string]string{
 		".restoring/moved": "chat\x00pay", ".restoring/files/pay/half": "", "chat/old": "",
 	})

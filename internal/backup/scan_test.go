@@ -24,6 +24,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		err = errors.Join(shorten(log), os.Truncate(log.SnapshotFile(), 123), log.Close())
 		must(t, err)
 	}
+	// Trim only records the floor, so all slots are still on disk and the snapshot is not needed.
 	writeWithDamagedSnapshot(t, func(log *filelog.Log) error { return log.Trim(2) })
 	backup := mustBackUp(t, standalone("pay"))
 	if !strings.Contains(backup.stderr, "00000000000000000002.snapshot is damaged") {
@@ -39,6 +40,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		t.Errorf("pay has the items %q, want \"a b\"", got)
 	}
 
+	// Purge deletes the trimmed slots, so the backup cannot do without the snapshot.
 	writeWithDamagedSnapshot(t, func(log *filelog.Log) error { return errors.Join(log.Trim(3), log.Purge()) })
 	runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "its log was trimmed")
 }
@@ -50,7 +52,7 @@ func TestBackupWithoutOldestSegment(t *testing.T) {
 		mustRun(t, "file", dir, "pay", "a", "b")
 		log, _, err := filelog.Open(filepath.Join(dir, "shard-0"), filelog.Options{SegmentBytes: 1})
 		must(t, err)
-		enginetest.MustCreate(t, log, 3, []byte("c")) // each in a segment of its own
+		enginetest.MustCreate(t, log, 3, []byte("c")) // each of these two slots gets its own segment
 		enginetest.MustCreate(t, log, 4, []byte("d"))
 		oldest := 1
 		if trimmed {
@@ -65,7 +67,7 @@ func TestBackupWithoutOldestSegment(t *testing.T) {
 	}
 }
 
-// panickingCounter simulates a service that finds an entry from a later version.
+// panickingCounter simulates a service that panics on a log entry from a later version.
 type panickingCounter struct{}
 
 func (panickingCounter) Add(Item) error           { panic("unknown entry") }
