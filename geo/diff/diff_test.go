@@ -121,8 +121,8 @@ func TestCompare(t *testing.T) {
 			{"y", "x", 1. / 6, squareArea}, {"y", "z", 5. / 6, 5 * squareArea},
 		},
 	}}}
-	if diff := cmp.Diff(want, Compare(before, after), cmpopts.EquateApprox(0.01, 0),
-		cmpopts.IgnoreUnexported(Layer{}, Shape{})); diff != "" {
+	options := cmp.Options{cmpopts.EquateApprox(0.01, 0), cmpopts.IgnoreUnexported(Layer{}, Shape{})}
+	if diff := cmp.Diff(want, Compare(before, after), options); diff != "" {
 		t.Errorf("Compare mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -210,8 +210,10 @@ func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 		before, after := draw(t, pictures[0], "block: a b c d"), draw(t, pictures[1], "block: a b c d")
 		got := Compare(before, after).Layers[0].Crosswalk
 		byID := cmpopts.SortSlices(func(s, t Share) bool { return s.From+"<"+s.To < t.From+"<"+t.To })
-		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0.01, 0),
-			cmpopts.IgnoreUnexported(Layer{}, Shape{}), byID); diff != "" {
+		options := cmp.Options{
+			cmpopts.EquateApprox(0.01, 0), cmpopts.IgnoreUnexported(Layer{}, Shape{}), byID,
+		}
+		if diff := cmp.Diff(want, got, options); diff != "" {
 			t.Fatalf("seed %d, %q: mismatch (-want +got):\n%s", seed, pictures, diff)
 		}
 	}
@@ -238,8 +240,8 @@ func TestCompareRedrawn(t *testing.T) {
 	if len(l.Reshaped) != 1 || l.Reshaped[0].ID != "d" {
 		t.Errorf("Reshaped = %v, want only d", l.Reshaped)
 	}
-	if want := []Change{{Place{"z", "y동"}, "y", "z"}}; !slices.Equal(l.Recoded, want) ||
-		len(l.Added)+len(l.Removed) > 0 {
+	want := []Change{{Place: Place{"z", "y동"}, From: "y", To: "z"}}
+	if !slices.Equal(l.Recoded, want) || len(l.Added)+len(l.Removed) > 0 {
 		t.Errorf("Recoded = %v, Added = %v, Removed = %v; want only y recoded to z",
 			l.Recoded, l.Added, l.Removed)
 	}

@@ -138,8 +138,11 @@ func distance(p plane.Point, line []plane.Point) float64 {
 }
 
 func TestClosedArcKeepsFourPoints(t *testing.T) {
-	square := plane.Arc{Points: []plane.Point{{X: 0, Y: 0}, {X: 9, Y: 0}, {X: 9, Y: 9}, {X: 0, Y: 9}, {X: 0, Y: 0}}}
-	if got := len(arcsAtZoom([]plane.Arc{square}, outline.Zooms([]plane.Arc{square}), 0)[0].Points); got != 4 {
+	square := []plane.Arc{{
+		Points: []plane.Point{{X: 0, Y: 0}, {X: 9, Y: 0}, {X: 9, Y: 9}, {X: 0, Y: 9}, {X: 0, Y: 0}},
+	}}
+	simplified := arcsAtZoom(square, outline.Zooms(square), 0)
+	if got := len(simplified[0].Points); got != 4 {
 		t.Errorf("a small island has %d points at zoom 0, want 4", got)
 	}
 	if got := outline.Zooms(nil); len(got) != 0 {

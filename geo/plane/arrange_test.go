@@ -132,7 +132,8 @@ func TestArrangeFarApart(t *testing.T) {
 		for i := range int32(3) {
 			l := Line{Area: i}
 			for range 8 {
-				l.Points = append(l.Points, randomPoint(r, anywhere+r.IntN(2))) // or nearCorner
+				mode := anywhere + r.IntN(2) // anywhere or nearCorner
+				l.Points = append(l.Points, randomPoint(r, mode))
 			}
 			l.Points = append(l.Points, l.Points[0])
 			lines = append(lines, l)
@@ -177,7 +178,10 @@ type probe struct{ x, y float64 }
 // probeBeside returns a probe to the left of the edge pq if side is 1, or to its right if side is
 // -1.
 func probeBeside(p, q Point, side float64) probe {
-	const offset, middle = 1e-4, 0.5123 // not exactly 0.5, so that no grid point is directly above or below
+	const offset = 1e-4
+	// The probe is not exactly halfway along the edge, so that no grid point is directly above or
+	// below it.
+	const middle = 0.5123
 	dx, dy := float64(q.X-p.X), float64(q.Y-p.Y)
 	return probe{float64(p.X) + dx*middle - side*offset*dy, float64(p.Y) + dy*middle + side*offset*dx}
 }
@@ -239,10 +243,10 @@ func TestFacesMatchRayCasting(t *testing.T) {
 			for side, face := range map[float64]int32{1: e.Left, -1: e.Right} {
 				s := probeBeside(a.Points[e.From], a.Points[e.To], side)
 				if got := faceAt(a, s); got != face {
-					t.Errorf("beside %v: face %d, want %d", e, got, face)
+					t.Errorf("beside the edge %v: faceAt = %d, want the edge's face %d", e, got, face)
 				}
 				if want := areasAt(lines, s); isUnmoved && !slices.Equal(a.Faces[face].Areas, want) {
-					t.Errorf("beside %v: areas %v, want %v", e, a.Faces[face].Areas, want)
+					t.Errorf("beside the edge %v: the face has the areas %v, want %v", e, a.Faces[face].Areas, want)
 				}
 			}
 		}
@@ -257,9 +261,13 @@ func TestFacesMatchRayCasting(t *testing.T) {
 func TestFacesWithinLoops(t *testing.T) {
 	loops := []Point{{0, 0}, {9, 0}, {9, 9}, {0, 9}, {0, 2}, {6, 2}, {6, 6}, {2, 6}, {2, 0}, {0, 0}}
 	hole := []Point{{3, 3}, {4, 3}, {4, 4}, {3, 4}, {3, 3}}
-	a := mustArrange(t, []Line{{loops, 0}, {hole, 0}})
+	a := mustArrange(t, []Line{{Points: loops, Area: 0}, {Points: hole, Area: 0}})
 	for s, want := range map[probe][]int32{
-		{7.5, 7.5}: {0}, {5.5, 5.5}: {0}, {1.5, 1.5}: nil, {3.5, 3.5}: nil, {9.5, 9.5}: nil,
+		{7.5, 7.5}: {0}, // the line winds around it once
+		{5.5, 5.5}: {0}, // the line winds around it twice
+		{1.5, 1.5}: nil, // outside the line
+		{3.5, 3.5}: nil, // in the hole
+		{9.5, 9.5}: nil, // outside the line
 	} {
 		if got := a.Faces[faceAt(a, s)].Areas; !slices.Equal(got, want) {
 			t.Errorf("at %v: areas %v, want %v", s, got, want)

@@ -82,9 +82,15 @@ func ponds(count, side int) (lines []Line) {
 
 func BenchmarkArrange(b *testing.B) {
 	for _, c := range []struct {
-		name           string
-		unequal, ponds int
-	}{{"equal", 0, 0}, {"tenth-unequal", 10, 0}, {"all-unequal", 100, 0}, {"ponds", 0, 10_000}} {
+		name    string
+		unequal int // the percentage of borders whose two copies differ
+		ponds   int
+	}{
+		{name: "equal"},
+		{name: "tenth-unequal", unequal: 10},
+		{name: "all-unequal", unequal: 100},
+		{name: "ponds", ponds: 10_000},
+	} {
 		b.Run(c.name, func(b *testing.B) {
 			lines, segments := append(gridCountry(59, 50, c.unequal), ponds(c.ponds, 59)...), 0
 			for _, l := range lines {

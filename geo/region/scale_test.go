@@ -39,8 +39,9 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 	if err := buildPie(300); err != nil {
 		t.Errorf("New with 300 regions that meet in one point = %v, want no error", err)
 	}
-	if err := buildPie(3000); err == nil ||
-		!strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
+	err := buildPie(3000)
+	const want = "too many borders run close to each other, for example at 12" // about 127° E
+	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("New with 3,000 regions that meet in one point = %v, want an error about close borders",
 			err)
 	}
@@ -57,8 +58,8 @@ func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 		arcs = append(arcs, region.Arc{Points: ring, Zooms: make([]uint8, len(ring)), Left: left, Right: right})
 	}
 	for i := range int32(islands) {
-		addSquare(1000*i, 400, 0, region.None)
-		addSquare(1000*i+200, 100, region.None, 0)
+		addSquare(1000*i, 400, 0, region.None)     // an island of region 0
+		addSquare(1000*i+200, 100, region.None, 0) // its lake
 	}
 	layers := []region.Layer{{Name: "land", Regions: []region.Region{{ID: "a", Parent: region.None}}}}
 	allocations := testing.AllocsPerRun(1, func() {

@@ -30,8 +30,9 @@ func TestGuessKey(t *testing.T) {
 	islands := strings.NewReplacer("[1,0],[2,0],[2,1],[1,0]", "[1.5,0],[2,0],[2,1],[1.5,0]",
 		"[2,0],[3,0],[3,1],[2,0]", "[2.5,0],[3,0],[3,1],[2.5,0]").Replace
 	for _, test := range []struct {
-		name, file, want string // want is the guessed ID property, or ID:NAME
-		regions          int
+		name, file string
+		want       string // the guessed properties, as ID or ID:NAME
+		regions    int    // the expected number of regions
 	}{
 		{"ward number", table("Zone_No Ward_No Zone_Name", "I 7 North", "I 3 North", "II 1 South"),
 			"Ward_No:Zone_Name", 3},
@@ -62,7 +63,7 @@ func TestGuessKey(t *testing.T) {
 		data, report := read(t, test.file, source.Options{})
 		want := "the layers are neighbourhood=" + test.want
 		if got := report.Findings[0].Text(); got != want || len(data.Regions) != test.regions {
-			t.Errorf("%s: %s, %d regions; want %s, %d",
+			t.Errorf("%s: Read reports %q and returns %d regions, want %q and %d",
 				test.name, got, len(data.Regions), want, test.regions)
 		}
 	}

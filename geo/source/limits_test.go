@@ -8,9 +8,9 @@ import (
 // TestPropertyBytesAreLimited checks the limit that keeps a small compressed file with huge
 // properties from using all memory.
 func TestPropertyBytesAreLimited(t *testing.T) {
-	r := reader{
-		scanner: newBytesScanner(nil), limitUsage: &limitUsage{propertyBytes: maxPropertyBytes - featureBytes - 20},
-	}
+	// Leave room for one feature with 20 bytes of properties.
+	usage := &limitUsage{propertyBytes: maxPropertyBytes - featureBytes - 20}
+	r := reader{scanner: newBytesScanner(nil), limitUsage: usage}
 	f := feature{properties: `{"name":"새빛동"}`}
 	r.retainFeature(&f, nil, nil)
 	if r.err != nil {

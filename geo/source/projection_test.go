@@ -47,7 +47,9 @@ func TestLonLatMatchesPROJ(t *testing.T) {
 		s, err := source.ParseCRS(fmt.Sprintf("urn:ogc:def:crs:EPSG::%d", test.code))
 		testcheck.NoError(t, err)
 		lon, lat := s.LonLat(test.x, test.y)
-		if off := math.Hypot((lon-test.lon)*math.Cos(test.lat*math.Pi/180), lat-test.lat) * 111_195; off > 0.01 {
+		const metersPerDegree = 111_195
+		off := math.Hypot((lon-test.lon)*math.Cos(test.lat*math.Pi/180), lat-test.lat) * metersPerDegree
+		if off > 0.01 {
 			t.Errorf("EPSG:%d: LonLat = %v, %v; want %v, %v (off by %.3f m)",
 				test.code, lon, lat, test.lon, test.lat, off)
 		}

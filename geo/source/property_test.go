@@ -196,7 +196,10 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 		rings := slices.Concat(land...)
 		reported := report.Counts["self-intersection"]+report.Counts["touching-hole"]+
 			report.Counts["overlapping-parts"] > 0
-		if meet := ringsIntersect(rings); reported && !meet || len(rings) == 1 && meet && !reported {
+		meet := ringsIntersect(rings)
+		isFalseReport := reported && !meet
+		isMissingReport := len(rings) == 1 && meet && !reported
+		if isFalseReport || isMissingReport {
 			t.Fatalf("findings %v do not match the intersections of the rings %v", report.Findings, rings)
 		}
 		for _, r := range rings {
@@ -243,7 +246,8 @@ func TestTangledRingIsDroppedQuickly(t *testing.T) {
 		ring[i] = plane.Point{X: r.Int32N(plane.MaxX), Y: r.Int32N(plane.MaxY)}
 	}
 	text := fmt.Sprintf(`{"type":"Polygon","coordinates":[%s]}`, positionsJSON(append(ring, ring[0])))
-	if data, report := read(t, text, source.Options{}); report.Counts["tangled"] != 1 || len(data.Regions) > 0 {
+	data, report := read(t, text, source.Options{})
+	if report.Counts["tangled"] != 1 || len(data.Regions) > 0 {
 		t.Errorf("Read = %d regions, finding counts %v; want no region and one tangled finding",
 			len(data.Regions), report.Counts)
 	}

@@ -108,9 +108,9 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 				return l, fmt.Errorf("a value is not a single string (error: %v)", err)
 			}
 			values = append(values, string(value[0].bytes))
-		case 5:
+		case 5: // extent
 			extent = f.value
-		case 15:
+		case 15: // version
 			version = f.value
 		}
 	}
@@ -135,9 +135,9 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 	kind := uint64(0)
 	for _, part := range all {
 		switch part.number {
-		case 1:
+		case 1: // id
 			f.id = part.value
-		case 2:
+		case 2: // tags, which are pairs of indexes into keys and values
 			tags, err := parsePacked(part.bytes)
 			if err != nil || len(tags)%2 != 0 {
 				return f, fmt.Errorf("got %d tags and the error %v, want an even number", len(tags), err)
@@ -149,9 +149,9 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 				}
 				f.attributes[keys[tags[i]]] = values[tags[i+1]]
 			}
-		case 3:
+		case 3: // geometry type
 			kind = part.value
-		case 4:
+		case 4: // geometry
 			if f.rings, err = decodeRings(part.bytes); err != nil {
 				return f, err
 			}
@@ -192,11 +192,11 @@ func decodeRings(packed []byte) (rings [][]point, err error) {
 		return points
 	}
 	for len(words) > 0 && err == nil {
-		ring := readCommand(1, 1)
+		ring := readCommand(1, 1) // MoveTo
 		if len(ring) != 1 {
 			return nil, fmt.Errorf("MoveTo has %d points (error: %v), want 1", len(ring), err)
 		}
-		ring = append(ring, readCommand(2, 2)...)
+		ring = append(ring, readCommand(2, 2)...) // LineTo, with at least two points
 		// 7|1<<3 is ClosePath with a count of 1.
 		if len(words) == 0 || words[0] != 7|1<<3 {
 			return nil, fmt.Errorf("a ring is not closed: %v", err)

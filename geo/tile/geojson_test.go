@@ -87,7 +87,8 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 		}
 	}
 	// The last region has no land. The "x" checks that GeoJSON appends to its argument.
-	if got := string(tile.GeoJSON([]byte("x"), c, 0, int32(len(c.Layers()[0].Regions)-1), 0)); got != "xnull" {
+	lastRegion := int32(len(c.Layers()[0].Regions) - 1)
+	if got := string(tile.GeoJSON([]byte("x"), c, 0, lastRegion, 0)); got != "xnull" {
 		t.Errorf("GeoJSON of a region without land = %s, want xnull", got)
 	}
 }

@@ -185,7 +185,8 @@ func TestTilesMatch(t *testing.T) {
 				next := decodedTile(t, c, z, (x+offset.x)%(1<<z), y+offset.y)
 				for i := range min(len(here), len(next)) {
 					want := edgesInOverlap(countEdges(t, &here[i]), offset, point{})
-					if diff := cmp.Diff(want, edgesInOverlap(countEdges(t, &next[i]), offset, offset)); diff != "" {
+					got := edgesInOverlap(countEdges(t, &next[i]), offset, offset)
+					if diff := cmp.Diff(want, got); diff != "" {
 						t.Fatalf("tile %d/%d/%d and its neighbor at offset %v have different edges:\n%s",
 							z, x, y, offset, diff)
 					}

@@ -89,7 +89,7 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 		wantKeys("first", "id1")
 		wantKeys("cached", "id1")
 		provider.token = "hush2"
-		advanceClock(56 * time.Minute)
+		advanceClock(56 * time.Minute) // the keys expire in four minutes, so a refresh is due
 		wantKeys("the refresh fails with the old token", "id1")
 		os.WriteFile(file, []byte("hush2\n"), 0o600)
 		wantKeys("no immediate retry", "id1")

@@ -56,7 +56,7 @@ func TestContainerURL(t *testing.T) {
 		env := variables{relativeURI: test.relative, "AWS_CONTAINER_CREDENTIALS_FULL_URI": test.full}
 		got, err := containerURL(env.get, ecsEndpoint)
 		if got != test.want || (err != nil) != (test.want == "") {
-			t.Errorf("containerURL for %+v = %q, %v", test, got, err)
+			t.Errorf("containerURL for %+v = %q, %v; want %q", test, got, err, test.want)
 		}
 	}
 }
@@ -84,10 +84,10 @@ func TestECSCredentialsAndErrors(t *testing.T) {
 		t.Errorf("Keys() = %+v, %v; want the agent's keys", keys, err)
 	}
 	if _, err := fetch("/other"); err == nil || !strings.Contains(err.Error(), "returned 404") {
-		t.Errorf("with an unknown path: %v, want the status", err)
+		t.Errorf("Keys() with an unknown path returned %v, want an error with the status 404", err)
 	}
 	if _, err := fetch("/abort/hush"); err == nil || strings.Contains(err.Error(), "hush") {
-		t.Errorf("without a response: %v, want an error without the path", err)
+		t.Errorf("Keys() with an aborted connection returned %v, want an error without the path", err)
 	}
 }
 

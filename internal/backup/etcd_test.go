@@ -121,7 +121,7 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 			t.Errorf("keys under %s (-before +after):\n%s", c.prefix, diff)
 		}
 		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("the directory exists after %q: %v", c.want, err)
+			t.Errorf("after the error %q, Stat of the target directory returned %v, want ErrNotExist", c.want, err)
 		}
 	}
 }
@@ -206,7 +206,7 @@ func TestRestoreTakesOver(t *testing.T) {
 	useEnvironment(t, etcd+"/new", t.TempDir())
 	restoreFrom(t, standalone("pay"), archive).wantSuccess(t)
 	if first.Copy(t.Context()) == nil || first.Complete(t.Context()) == nil {
-		t.Error("the first restore can still write")
+		t.Error("Copy or Complete of the first restore succeeded after the second restore, want errors")
 	}
 	if got, err := openStore(t, etcd+"/new", "", "pay").Setting(t.Context(), "stale", "new"); got != "new" {
 		t.Errorf("Setting() = %q, %v; want \"new\", because the first restore's value was removed", got, err)
@@ -222,9 +222,10 @@ func TestRestoreReleasedBackups(t *testing.T) {
 	etcd := newEtcd(t)
 	dongne := testGateway("auth", "chat", "geo", "logs", "pay", "search")
 	for name, c := range map[string]struct {
-		commands         *terminal.Set
-		storeURL, backup string
-		want             []string
+		commands *terminal.Set
+		storeURL string   // the target of the restore
+		backup   string   // selects the file testdata/69627d4-<backup>.backup
+		want     []string // the summary that a backup of the restored data prints
 	}{
 		"one prefix":      {dongne, etcd + "/a", "prefix", []string{"auth: 1 record", "pay: 3 records, 1 file"}},
 		"one prefix, pay": {standalone("pay"), etcd + "/b", "prefix", []string{"pay: 3 records, 1 file"}},

@@ -63,7 +63,7 @@ func TestMoveInstallation(t *testing.T) {
 		return files
 	}
 	before, dongne := otherFiles(), testGateway("auth", "geo", "logs", "pay")
-	for _, pair := range [][2]string{{"file", etcd}, {etcd, "file"}} {
+	for _, pair := range [][2]string{{"file", etcd}, {etcd, "file"}} { // the old and the new store
 		useEnvironment(t, pair[0], dir)
 		// The second run of the same command finds that the data has been copied already.
 		for _, want := range []string{" verified in ", " already copied to "} {

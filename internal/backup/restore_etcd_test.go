@@ -78,7 +78,8 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 		moved := strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/journal/")
 		return filepath.Base(name) == lockName || moved && name != "pay/store.json"
 	})
-	if diff := cmp.Diff(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(readTree(t, dir)))); diff != "" {
+	wantNames, gotNames := slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(readTree(t, dir)))
+	if diff := cmp.Diff(wantNames, gotNames); diff != "" {
 		t.Errorf("local files (-want +got):\n%s", diff)
 	}
 	if _, err := runService(t, "file", filepath.Join(dir, "pay"), "pay"); err == nil {
@@ -125,7 +126,7 @@ func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
 			t.Errorf("after the error %q, etcd has the keys %q, want none", want, keys)
 		}
 		if _, err := os.Stat(target); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("the directory exists after %q: %v", want, err)
+			t.Errorf("after the error %q, Stat of the target directory returned %v, want ErrNotExist", want, err)
 		}
 	}
 }
