@@ -67,7 +67,7 @@ function panBy(dx, dy) {
   view.y -= dy / worldSizePx();
 }
 
-// zoomAround sets the zoom, and pans so that the map stays in place at the position (x, y).
+// zoomAround sets the zoom. It also pans, so that the place under the position (x, y) stays there.
 function zoomAround(z, x, y) {
   const before = pointAt(x, y);
   view.z = clampZoom(z);
@@ -76,7 +76,8 @@ function zoomAround(z, x, y) {
   view.y += before.y - after.y;
 }
 
-// zoomBy animates a change of the zoom. The remaining difference decays exponentially.
+// zoomBy animates a zoom by the given number of levels, around the position (x, y). The difference
+// from the final zoom decays exponentially.
 function zoomBy(levels, x = map.clientWidth / 2, y = map.clientHeight / 2) {
   const decayMs = 75;
   const finalZoom = clampZoom((targetZoom ?? view.z) + levels);
@@ -102,17 +103,18 @@ function glide(speedX, speedY) {
   });
 }
 
-// flightPath returns the path between two views that looks shortest, which zooms out, pans and
-// zooms back in. The views have the widths w0 and w1, and the given distance between their centers.
-// The result has a function at(progress), where progress runs from 0 to 1. That function returns
-// the share of the distance covered so far, and the view's width.
+// flightPath returns the path between two views that looks shortest to the user. Such a path zooms
+// out, pans, and zooms back in. The views have the widths w0 and w1, and the given distance between
+// their centers. The result has a function at(progress), where progress runs from 0 to 1. That
+// function returns the share of the distance covered so far, and the view's width.
 //
 // The formulas and their symbols are from van Wijk and Nuij (2003), "Smooth and efficient zooming
 // and panning".
 function flightPath(w0, w1, distance) {
   const rho = 1.3; // a larger value zooms out farther
   if (distance < 1e-3 * Math.min(w0, w1)) {
-    // The general formula divides by the distance, so only zoom.
+    // The general formula divides by the distance, which is nearly 0 here. Zoom at a constant rate
+    // instead.
     return {
       length: Math.abs(Math.log(w1 / w0)) / rho,
       at: (progress) => ({ share: progress, width: w0 * (w1 / w0) ** progress }),
@@ -133,7 +135,7 @@ function flightPath(w0, w1, distance) {
   return { length, at };
 }
 
-// flyToBox animates the view until it shows a box. It does nothing while the map is empty.
+// flyToBox animates the view until it shows a box. It does nothing if no dataset is loaded.
 function flyToBox(box) {
   if (!dataset) return;
   const from = { ...view };

@@ -14,7 +14,7 @@ const changeColors = {
 };
 
 // loadChanges compares a dataset with the one before it in the timeline, and returns the element
-// that lists the changes. It also switches the map to the dataset's tiles.
+// that lists the changes. It also switches the map to the tiles of the given version.
 async function loadChanges(version, { items, timeline }) {
   const { valid_from: validFrom } = items.find((item) => item.version === version);
   const previous = timeline.findLast(
@@ -35,7 +35,8 @@ async function loadChanges(version, { items, timeline }) {
   return make('div', {}, hint(summary), sections);
 }
 
-// layerSection lists the changed regions of one layer, and highlights them when it is opened.
+// layerSection returns a collapsible section that lists the changed regions of one layer. Opening
+// the section highlights those regions on the map.
 function layerSection(layerDiff, previousDate) {
   const { layer, crosswalk } = layerDiff;
   const changes = Object.keys(changeColors).flatMap((kind) =>
@@ -76,14 +77,15 @@ function layerSection(layerDiff, previousDate) {
   return section;
 }
 
-// isSignificant is false for a region whose area hardly changed. Only a reshaped region reports its
-// areas. The default values make the result true for every other kind of change.
+// isSignificant returns false for a reshaped region whose area hardly changed. Other kinds of
+// changes have no areas, and the default values make the result true for them.
 function isSignificant({ before_metres2: before = 0, after_metres2: after = 1 }) {
   return Math.abs(after - before) > minListedShare * before;
 }
 
-// landTransfers returns the crosswalk entries that say where an added region's land came from, or
-// where any other region's land went. The largest is first.
+// landTransfers returns a region's entries in the crosswalk, the table of how much land moved
+// between regions. For an added region, they say where its land came from. For any other region,
+// they say where its land went. The largest transfer is first.
 function landTransfers({ id, kind }, crosswalk) {
   return crosswalk
     .filter(({ from, to, share }) => from && to && share > minListedShare)
@@ -103,9 +105,9 @@ function describeChange(change, crosswalk) {
   return landTransfers(change, crosswalk).map(describeTransfer).join(', ');
 }
 
-// flyToChange moves the map to a changed region. It looks the region up in the previous dataset,
-// because the new one might not be active. An added region does not exist there, so it uses the
-// region that most of its land came from.
+// flyToChange moves the map to a changed region. It fetches the region's shape from the previous
+// dataset, because the new dataset might not be active. An added region is not in the previous
+// dataset, so the map moves to the region that most of its land came from.
 async function flyToChange(change, { layer, crosswalk }, previousDate) {
   let previousID = change.id;
   if (change.kind === 'added') previousID = landTransfers(change, crosswalk)[0]?.from;

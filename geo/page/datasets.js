@@ -12,8 +12,8 @@ let buildPollTimer = 0;
 // /datasets.
 let expanded = {};
 
-// The version whose activation was just rejected because it changes too much. The next attempt to
-// activate it is forced.
+// The version whose activation was just rejected because it differs too much from the previous
+// dataset. The next attempt to activate this version skips that check.
 let rejectedVersion = '';
 
 async function showDatasets() {
@@ -55,12 +55,12 @@ function pollBuild(id) {
 // changeDatasets sends a request that changes the datasets, and then reloads the map and the list.
 async function changeDatasets(method, path, options) {
   await request(method, path, options);
-  if (dataset) dataset.at = null; // matches no route, so showRoute loads the dataset again
+  if (dataset) dataset.at = null; // null matches no route, so showRoute reloads the dataset
   await showRoute();
 }
 
-// uploadCard returns the form for uploading a file. If there are no datasets, it also offers a
-// sample.
+// uploadCard returns the form for uploading a file. If offerSample is true, the form also has a
+// button that creates a sample dataset.
 function uploadCard(offerSample) {
   const dateInput = make('input', { type: 'date' });
   const fileInput = make('input', { type: 'file', hidden: true });
@@ -117,7 +117,7 @@ function buildHistoryCard(runs) {
 }
 
 // datasetCard returns the card for one dataset. If the dataset's report or list of changes is open,
-// the argument details is that element.
+// details is the element that shows it.
 function datasetCard(item, { timeline, runs }, details) {
   const { version, valid_from: validFrom, active } = item;
   const isInTimeline = timeline.some((entry) => entry.version === version);
@@ -187,6 +187,6 @@ function deactivateButton({ version, undo: canRollBack }, timeline) {
 
 function deleteDataset(version, fileName) {
   if (!confirm(t('confirmDelete', fileName || version))) return;
-  expanded = {}; // the open details may belong to this dataset
+  expanded = {}; // the open report or list of changes might belong to this dataset
   showingErrors(() => changeDatasets('DELETE', 'datasets/' + version));
 }

@@ -2,9 +2,9 @@
 // Lengths whose names end in Px are CSS pixels. The canvas itself uses device pixels.
 'use strict';
 
-const idleAfterMs = 120; // when the view is still for this long, tiles are rendered for its zoom
-const renderBudgetMs = 8; // per frame, for tiles that already have an image
-const maxFrameMs = 50; // a longer gap between frames does not advance animations any further
+const idleAfterMs = 120; // the view counts as idle once it has been still for this long
+const renderBudgetMs = 8; // the time per frame for rendering outdated tile images again
+const maxFrameMs = 50; // one frame advances an animation by at most this much
 
 const map = $('map');
 const mapContext = map.getContext('2d', { alpha: false });
@@ -26,8 +26,8 @@ let lastMoveTime = 0;
 const worldSizePx = () => tileSizePx * 2 ** view.z;
 
 // layerScale returns the width of a layer's typical region at the current zoom, as a multiple of
-// its style's minRegionPx. At 1 the layer's borders start to fade in, and at 3 they are fully
-// visible.
+// layer.style.minRegionPx. The layer's borders start to fade in at a scale of 1, and are fully
+// visible at 3.
 const layerScale = (layer) => (layer.regionSize * worldSizePx()) / layer.style.minRegionPx;
 
 // selectableLayer returns the layer in which the pointer selects regions. It is the finest one
@@ -95,8 +95,8 @@ function drawFrame(now) {
   loadVisibleLabels(tiles);
 }
 
-// currentViewport returns the size of the world and the canvas's offset in it, in device pixels.
-// The offset is rounded to keep lines sharp.
+// currentViewport returns the width of the world map, and the position of the canvas's top left
+// corner on that map. All are in device pixels. The position is rounded to keep lines sharp.
 function currentViewport() {
   const worldSize = worldSizePx() * pixelRatio;
   return {
@@ -149,8 +149,8 @@ function drawPlaceholders(visibleTiles, viewport) {
   for (const tile of tiles) mapContext.drawImage(tile.image, ...tileRect(tile, viewport));
 }
 
-// drawHighlights fills and outlines the highlighted regions. The fill fades out as a layer's
-// regions grow on the screen, until only the outline remains.
+// drawHighlights fills and outlines the highlighted regions. The fill fades out as the user zooms
+// in and a layer's regions become large, until only the outline remains.
 function drawHighlights(visibleTiles, viewport) {
   const fillOpacity = {};
   for (const { name, regionSize } of dataset.layers) {

@@ -10,8 +10,9 @@ const pointers = new Map(); // the positions of the pressed pointers, by ID
 let draggedPx = 0;
 let dragSpeed = { x: 0, y: 0, time: 0 }; // pixels per millisecond, as of the last movement
 
-// currentGesture returns the center of the pressed pointers, and the radius of a pinch. The radius
-// is 1 for a single pointer, so that dragging does not zoom.
+// currentGesture returns the center of the pressed pointers, and the radius of a pinch gesture. The
+// zoom follows changes of the radius. For a single pointer the radius is always 1, so that dragging
+// does not zoom.
 function currentGesture() {
   const positions = [...pointers.values()];
   const mean = (axis) =>
@@ -135,7 +136,8 @@ function regionAt(x, y) {
   return null;
 }
 
-// setHovered highlights a region and shows its name next to the scale bar. null clears both.
+// setHovered highlights a region and shows its name next to the scale bar. Pass null to remove the
+// highlight and the name.
 function setHovered(region) {
   if (hovered?.id === region?.id && hovered?.layer === region?.layer) return;
   hovered = region && { ...region, fill: 'ink', alpha: 0.07, stroke: 'ink', strokePx: 1.3 };

@@ -5,7 +5,7 @@ const labelFadeMs = 160;
 const labelMarginPx = 90; // a label this far outside the canvas may still reach into it
 const minLabeledRegionPx = 22;
 const maxLabeledRegionPx = 900;
-const minRegionToLabelRatio = 0.62; // a label may be somewhat wider than its region
+const minRegionToLabelRatio = 0.62; // lets a label be somewhat wider than its region
 
 const layerShowsLabels = (layer) => layerScale(layer) > 1.5;
 
@@ -19,8 +19,9 @@ function loadVisibleLabels(tiles) {
   }
 }
 
-// drawLabels draws the labels that have space, and returns whether all have finished fading. The
-// selected region gets its space first, followed by the layers from the coarsest to the finest.
+// drawLabels draws each label that does not overlap one that was placed earlier. It places the
+// selected region's label first, and then the layers from the coarsest to the finest. It returns
+// true if all labels have finished fading in or out.
 function drawLabels(viewport, elapsedMs) {
   const occupied = []; // the boxes of the labels that have been placed
   let isDone = true;
@@ -70,8 +71,8 @@ function setLabelStyle({ weight, sizePx, font, color }) {
   mapContext.fillStyle = theme[color];
 }
 
-// labelBox returns the padded space that a label needs on the canvas, or null if it is out of view.
-// It measures the text with the canvas's current font.
+// labelBox returns the padded box that a label needs on the canvas, or null if the label is out of
+// view. It measures the text with the canvas's current font.
 function labelBox(label, style, viewport) {
   const center = toCanvas(label, viewport);
   const x = Math.round(center.x);

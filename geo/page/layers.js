@@ -39,9 +39,9 @@ const layerStyles = [
 ];
 const districtStyle = layerStyles[1];
 
-// loadDataset sets the variable dataset to the one that is active on the given date, or today if
-// the date is ''. It changes nothing if the timeline is empty, or if today was requested and no
-// dataset is active. It throws if the date is before the first dataset.
+// loadDataset loads the dataset that is active on the given date into the global variable dataset.
+// The date '' means today. loadDataset changes nothing if the timeline is empty, or if today was
+// requested and no dataset is active. It throws if the date is before the first dataset.
 async function loadDataset(at) {
   const { items, timeline } = await getJSON('datasets');
   const activeToday = items.find(({ active }) => active);
@@ -59,14 +59,15 @@ async function loadDataset(at) {
     ...layerNames.map((name, i) => loadLayer(name, finestRank - i, at)),
   ]);
 
-  // All layers cover the same land, so their region sizes follow from their region counts.
+  // All layers cover the same land, so the typical width of a layer's regions can be computed from
+  // their number.
   const coarsest = layers.at(-1);
   for (const layer of layers) {
     layer.regionSize = coarsest.regionSize * Math.sqrt(coarsest.regionCount / layer.regionCount);
   }
 
-  // The new labels were projected while seamX (see projection.js) was still set for the previous
-  // dataset. Move them back, and reset the seam.
+  // The new labels were projected with the previous dataset's seamX (see projection.js), which can
+  // have added 1 to their x. Undo that, and reset the seam.
   const labels = layers.flatMap((layer) => [...layer.labelsByParent.values()].flat());
   for (const label of labels) label.x %= 1;
   seamX = 0;
@@ -81,8 +82,9 @@ async function loadDataset(at) {
   dataset = { at, version, tileVersion: version, box, maxZoom: tileJSON.maxzoom, layers };
 }
 
-// moveSeam moves the seam from the antimeridian to the middle of the widest gap between labels, and
-// updates the labels and the box. It does nothing if that gap is less than half of the world.
+// moveSeam moves the seam, the meridian at which the map is cut, away from the land. The new seam
+// is in the middle of the widest gap between labels. moveSeam updates the labels and the box to
+// match. It does nothing if that gap is less than half of the world.
 function moveSeam(box, labels) {
   const xs = labels.map(({ x }) => x).sort((a, b) => a - b);
   const gaps = xs.map((x, i) => (xs[i + 1] ?? xs[0] + 1) - x);
@@ -98,7 +100,8 @@ function moveSeam(box, labels) {
 // all regions, labelsByParent has their labels under the key ''. Otherwise it starts empty, and
 // loadLabels fills it as the user zooms in.
 async function loadLayer(name, rank, at) {
-  const limit = rank > 2 ? 1 : regionsPerPage; // layers finer than neighborhoods are too large
+  // Layers that are finer than neighborhoods have too many regions to load here.
+  const limit = rank > 2 ? 1 : regionsPerPage;
   const { items, next } = await getJSON('regions', { layer: name, at, limit });
   const labels = items.map(newLabel);
   const totalArea = labels.reduce((sum, label) => sum + label.size ** 2, 0);
@@ -148,8 +151,9 @@ function newLabel({ layer, id, name, lon, lat, area_km2: km2 }) {
   };
 }
 
-// loadLabels fetches the labels of a layer's regions inside one parent region, unless that was done
-// before. It sorts large regions first, because the earlier label wins when two overlap.
+// loadLabels fetches the labels of a layer's regions inside one parent region, unless they were
+// fetched before. It sorts them by descending region size, because the earlier label is drawn when
+// two overlap.
 async function loadLabels(layer, parent) {
   if (layer.labelsByParent.has(parent)) return;
   const labels = [];

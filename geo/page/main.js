@@ -2,8 +2,8 @@
 // at showRoute in route.js for the panel, and at drawFrame in draw.js for the map.
 'use strict';
 
-// focusTarget returns the element to which a key moves the focus, if any. The / key goes to the
-// search field, and the arrow keys move through the search form or a list.
+// focusTarget returns the element to which a key press moves the focus, if any. The "/" key moves
+// it to the search field, and the arrow keys move it through the search form or a list.
 function focusTarget({ key, target }) {
   if (key === '/' && !target.closest('input')) return $('query');
   const step = { ArrowDown: 1, ArrowUp: -1 }[key];
@@ -37,7 +37,7 @@ async function startPage() {
   fillMarkup(t);
   readTheme();
   readRoute();
-  await getJSON('whoami'); // first, because it redirects a user who must log in
+  await getJSON('whoami'); // comes first, because it redirects a user who must log in
   await showRoute({ moveMap: !location.hash });
 }
 

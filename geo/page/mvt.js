@@ -23,7 +23,8 @@ class ProtobufReader {
     }
   }
 
-  // readZigzag reads a signed number, for which 0, 1, 2, 3 encode 0, -1, 1, -2.
+  // readZigzag reads a signed number in zigzag encoding, where the varints 0, 1, 2, 3 stand for 0,
+  // -1, 1, -2.
   readZigzag() {
     const n = this.readVarint();
     return n % 2 ? -(n + 1) / 2 : n / 2;
@@ -64,9 +65,10 @@ class ProtobufReader {
 // decodeTile returns an object that maps each layer's name to a Map of its regions by ID. A region
 // has the feature's properties, and its outline as a Path2D in tile coordinates.
 //
-// A region that crosses the antimeridian is cut there, but the cut must not look like a border. For
-// each tile edge on the antimeridian, hiddenEdges maps its x to an x outside the tile. Segments
-// that run along such an edge are moved out there, where they are not visible.
+// A region that crosses the antimeridian is cut there, but the cut must not look like a border.
+// hiddenEdges therefore lists the tile's edges that are on the antimeridian. It maps the x of each
+// such edge to an x outside the tile. A segment that runs along the edge is moved to that outer x,
+// where it is not visible.
 function decodeTile(bytes, hiddenEdges) {
   const reader = new ProtobufReader(bytes);
   const layers = {};

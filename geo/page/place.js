@@ -17,7 +17,7 @@ const standardProperties = [
 ];
 
 let pinLookup = null; // the response of GET /lookup for the pin
-let neighborDepth = 1; // how many borders may lie between the region and a listed neighbor
+let neighborDepth = 1; // a listed neighbor is at most this many borders away
 
 // selectPoint puts the pin at a point, and selects the region that contains it.
 function selectPoint(point) {
@@ -118,11 +118,12 @@ function showOverview() {
   );
 }
 
-// regionCard describes a region. lookup.regions are the regions that contain the pin, or the
-// region's label if there is no pin, from the finest to the coarsest.
+// regionCard returns the card that describes a region. lookup.regions lists the regions that
+// contain the pin, from the finest to the coarsest. If there is no pin, it lists those that contain
+// the region's label point.
 function regionCard(region, lookup) {
-  // Without a pin, the breadcrumbs end at the selected region. Any finer regions in the lookup just
-  // happen to contain its label.
+  // Without a pin, the breadcrumbs end at the selected region. Finer regions are in the lookup only
+  // because they happen to contain the selected region's label point.
   const finest = pinLookup ? 0 : lookup.regions.findIndex(({ layer }) => layer === region.layer);
   const breadcrumb = ({ layer, id, name }) => {
     const node = button(name || id, () => navigate({ layer, region: id }));

@@ -5,9 +5,9 @@
 
 const equatorMeters = 40_075_017;
 
-// The seam is the x at which the map's west edge cuts the world. It is 0, the antimeridian, unless
-// the dataset crosses that line. Then x runs from seamX to seamX + 1, so that the land stays in one
-// piece.
+// The seam is the x at which the world is cut to form the map's west edge. It is normally 0, the
+// antimeridian. If the dataset crosses the antimeridian, the seam is moved and x runs from seamX to
+// seamX + 1, so that the land stays in one piece.
 let seamX = 0;
 
 const clamp = (value, low, high) => Math.min(Math.max(value, low), high);

@@ -1,5 +1,5 @@
-// Keeps the page's state in the URL, so that it can be bookmarked and shared. The query has the
-// route, and the fragment has the view as #zoom/lat/lon.
+// Keeps the page's state in the URL, so that the page can be bookmarked and shared. The URL's query
+// holds the route, which is what the panel shows. Its fragment holds the view as #zoom/lat/lon.
 'use strict';
 
 // The parameters of the URL's query. A missing parameter is ''.

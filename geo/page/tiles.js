@@ -1,15 +1,15 @@
 // Fetches and caches vector tiles, and renders each one into an image.
 'use strict';
 
-const tileSizePx = 512; // at the tile's own zoom
+const tileSizePx = 512; // a tile's width when the view has the tile's zoom level
 const maxCachedTiles = 300; // in addition to the tiles in view
-const maxCachedImages = 40; // the number of those tiles that keep their image
+const maxCachedImages = 40; // how many tiles out of view keep their rendered image
 
 const tileCache = new Map(); // by URL, from the least to the most recently used
 
 // getTile returns a tile from the cache, or adds an empty one. If the map continues east of the
-// antimeridian, x can be 2^z or more. Such a tile has the data of column x - 2^z. The fragment #x
-// in its URL gives it its own key in the cache.
+// antimeridian, x can be 2^z or more. Such a tile has the same data as the tile in column x - 2^z,
+// so its URL ends in the fragment "#" + x to give it a separate key in the cache.
 function getTile(z, x, y) {
   const url = `tiles/${dataset.tileVersion}/all/${z}/${x % 2 ** z}/${y}.mvt#${x}`;
   const tile = tileCache.get(url) ?? {
@@ -32,7 +32,8 @@ function tilesInView() {
   const z = clamp(Math.round(view.z), 0, dataset.maxZoom);
   const tilesPerSide = 2 ** z;
 
-  // tileIndex returns the row or column of a coordinate, on an axis from origin to origin + 1.
+  // tileIndex returns the row or column of the tile that contains a world coordinate. The result is
+  // limited to the tiles between origin and origin + 1.
   const tileIndex = (coordinate, origin) => {
     const first = Math.floor(origin * tilesPerSide);
     const last = Math.ceil((origin + 1) * tilesPerSide) - 1;

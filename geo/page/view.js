@@ -1,4 +1,4 @@
-// Formats and elements that the parts of the side panel share.
+// Formatting functions and element builders that all parts of the side panel share.
 'use strict';
 
 const maxListRows = 200;
@@ -38,8 +38,8 @@ function rowList(items, describeRow) {
   );
 }
 
-// rowNode returns a row with a text, a detail under it and a note on the right. While the row has
-// the pointer or the focus, the map highlights its region.
+// rowNode returns a list row. The row shows text, with detail below it and note on the right. While
+// the row is hovered or focused, the map highlights the row's region.
 function rowNode({ text, detail, note = '', noteClass = '', region = null, onSelect }) {
   const row = button('', onSelect);
   row.append(
