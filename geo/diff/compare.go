@@ -114,7 +114,7 @@ func compareLayer(before, after *layerView, pieces []piece, recodedParents map[s
 		case oldPlace.ID == newPlace.ID:
 			kept[p.before] = p.squareMeters
 		case !stillExists && !existed && p.squareMeters > requiredShare(oldPlace, newPlace)*largerArea:
-			l.Recoded = append(l.Recoded, Change{Place: newPlace, From: oldPlace.ID, To: newPlace.ID})
+			l.Recoded = append(l.Recoded, Change{newPlace, oldPlace.ID, newPlace.ID})
 			recoded[oldPlace.ID], recoded[newPlace.ID] = true, true
 		}
 	}

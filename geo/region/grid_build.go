@@ -182,7 +182,7 @@ func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 			until := uint32(min(next, int64(high)))
 			pieces = append(pieces, piece{
 				cell: row*b.columns + column,
-				wall: wall{low: low, count: until - low, edge: w.edge, eastRegion: w.eastRegion},
+				wall: wall{low, until - low, w.edge, w.eastRegion},
 			})
 			low = until
 		}

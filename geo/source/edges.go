@@ -111,8 +111,8 @@ func (e *edgeIndex) compareRuns(a, b int, visit func(i, k int, crosses bool)) {
 		}
 		for k := max(b*edgesPerRun, i+1); k < min(b*edgesPerRun+edgesPerRun, last); k++ {
 			s, t := e.points[k], e.points[k+1]
-			if e.ringOf[k] != e.ringOf[k+1] || e.areAdjacent(i, k) ||
-				!segmentBox(p, q).Intersects(segmentBox(s, t)) {
+			if e.ringOf[k] != e.ringOf[k+1] || !segmentBox(p, q).Intersects(segmentBox(s, t)) ||
+				e.areAdjacent(i, k) {
 				continue
 			}
 			// A product is negative if one edge's endpoints are on opposite sides of the other edge.

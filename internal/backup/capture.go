@@ -202,8 +202,7 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		}
 	}
 	if dirInfo != nil {
-		const isLastSegment = false
-		reused := l.reuse(relativeDir+"/", dirInfo, isLastSegment)
+		reused := l.reuse(relativeDir+"/", dirInfo, false) // a directory is not a last segment
 		if !reused {
 			l.files = append(l.files, &capturedFile{name: relativeDir + "/", info: dirInfo})
 		}
