@@ -246,7 +246,8 @@ func TestFacesMatchRayCasting(t *testing.T) {
 					t.Errorf("beside the edge %v: faceAt = %d, want the edge's face %d", e, got, face)
 				}
 				if want := areasAt(lines, s); isUnmoved && !slices.Equal(a.Faces[face].Areas, want) {
-					t.Errorf("beside the edge %v: the face has the areas %v, want %v", e, a.Faces[face].Areas, want)
+					t.Errorf("beside the edge %v: the face has the areas %v, want %v",
+						e, a.Faces[face].Areas, want)
 				}
 			}
 		}

@@ -87,7 +87,8 @@ func sumMoments(moments []moment, arcs Ring) moment {
 // roughDoubledArea shows how many times it has overflowed.
 func (m *moment) doubledArea() float64 {
 	const wrap = 1 << 64
-	return float64(m.exactDoubledArea) + wrap*math.Round((m.roughDoubledArea-float64(m.exactDoubledArea))/wrap)
+	return float64(m.exactDoubledArea) +
+		wrap*math.Round((m.roughDoubledArea-float64(m.exactDoubledArea))/wrap)
 }
 
 // clampToBox returns the point of b that is nearest to (x, y). It is needed because rounding errors

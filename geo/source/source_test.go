@@ -138,7 +138,8 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 			}
 			data, report := read(t, strings.Join(all, "\n"), source.Options{})
 			if len(data.Regions) != 3 {
-				t.Fatalf("Read returned %d regions, want 3; findings: %v", len(data.Regions), report.Findings)
+				t.Fatalf("Read returned %d regions, want 3; findings: %v",
+					len(data.Regions), report.Findings)
 			}
 			sortByID(data)
 			if diff := cmp.Diff(test.want, formatRings(data.Regions[0].Polygons)); diff != "" {

@@ -121,7 +121,8 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 			t.Errorf("keys under %s (-before +after):\n%s", c.prefix, diff)
 		}
 		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("after the error %q, Stat of the target directory returned %v, want ErrNotExist", c.want, err)
+			t.Errorf("after the error %q, Stat of the target directory returned %v, want ErrNotExist",
+				c.want, err)
 		}
 	}
 }

@@ -126,7 +126,8 @@ func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
 			t.Errorf("after the error %q, etcd has the keys %q, want none", want, keys)
 		}
 		if _, err := os.Stat(target); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("after the error %q, Stat of the target directory returned %v, want ErrNotExist", want, err)
+			t.Errorf("after the error %q, Stat of the target directory returned %v, want ErrNotExist",
+				want, err)
 		}
 	}
 }
