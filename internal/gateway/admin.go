@@ -83,9 +83,10 @@ func (a *Admin) operatorOnly(handle operatorHandler) serve.Handler {
 	}
 }
 
-// parseChangeRequest returns the author, ID and precondition of a change. The precondition is the
-// stamp in If-Match, which must still be the stamp of the setting's latest change. It returns a 400
-// problem if If-Match or Idempotency-Key is malformed.
+// parseChangeRequest returns the author, ID and precondition of a change. If the request has an
+// If-Match header, the precondition is that the setting's latest change still has the stamp
+// (version) in that header. parseChangeRequest returns a 400 problem if If-Match or Idempotency-Key
+// is malformed.
 func parseChangeRequest(r *http.Request, operator string) (control.Request, error) {
 	req := control.Request{By: operator}
 	key, err := serve.IdempotencyKey(r)
@@ -98,6 +99,7 @@ func parseChangeRequest(r *http.Request, operator string) (control.Request, erro
 		if err != nil {
 			return req, serve.Problem(http.StatusBadRequest, "if-match-invalid", "If-Match: %v", err)
 		}
+		// The zero stamp requires that the setting has never been changed.
 		req.Expect, req.Unset = stamp, stamp.IsZero()
 	}
 	return req, nil

@@ -12,8 +12,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// suggestedPages lists the pages that the welcome text suggests. It shows the first maxSuggestions
-// that exist. accountHint is shown only if there are sample users.
+// suggestedPages lists the pages that the welcome text can suggest. The text shows at most
+// maxSuggestions pages, and skips those whose service is not enabled. It includes accountHint only
+// if there are sample users.
 var suggestedPages = []struct{ service, description, accountHint string }{
 	{"chat", "rooms and messages", "; the account minji has a room with junho"},
 	{"geo", "a map of the neighborhoods", ""},
@@ -118,7 +119,8 @@ func (d *Development) logIn(ctx context.Context) []*demoUser {
 	return users
 }
 
-// logOut ends the sessions of logIn, which would otherwise appear on the users' account pages.
+// logOut ends the sessions that logIn has started. They would otherwise appear on the users'
+// account pages.
 func (d *Development) logOut(ctx context.Context, users []*demoUser) {
 	for _, user := range users {
 		if user.token == "" {

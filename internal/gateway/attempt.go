@@ -84,9 +84,11 @@ func (req *proxyRequest) run() error {
 }
 
 // pickTarget returns the target for the next attempt, or nil if all targets are unreachable. It
-// prefers healthier targets, then untried ones, and then the order of req.targets. If a canary
-// release has chosen its candidate, that is the first target, and picking another one counts as a
-// failure of the candidate.
+// picks the healthiest target. Among equally healthy targets, it picks the first one that has not
+// been tried.
+//
+// If a canary release has routed the request to its candidate (the new version), the candidate is
+// the first target. Picking any other target then counts as a failure of the candidate.
 func (req *proxyRequest) pickTarget(now time.Time) *target {
 	var best *target
 	bestRank := unreachable
@@ -266,13 +268,15 @@ func (req *proxyRequest) rejectCircuitOpen() error {
 // Unless the client caused the failure, that is a 504 problem after a timeout and otherwise a 502.
 func (req *proxyRequest) attemptError(err error) error {
 	latency := time.Since(req.start)
-	// This check is first because net/http also cancels the context when reading the body fails.
+	// Check for a read error before checking the context, because net/http also cancels the context
+	// when reading the body fails.
 	if readErr := req.upload.readError(); readErr != nil {
 		return readErr // the body was too large, too slow or incomplete
 	}
 	if req.r.Context().Err() != nil {
-		// The client disconnected or lost access, which is not the upstream's fault. The latency
-		// still counts, because it may be the only sign of a candidate that hangs.
+		// The client disconnected or lost access, which is not the upstream's fault. The latency is
+		// still reported to the canary release. If the new version hangs until its clients give up,
+		// a high latency is the only sign of that.
 		const failed = false
 		req.reportToCanary(failed, latency)
 		return err
@@ -286,8 +290,8 @@ func (req *proxyRequest) attemptError(err error) error {
 	return req.withOutcome(problem.Because(err))
 }
 
-// withOutcome sets a problem's outcome, which shows the client whether its write can have taken
-// effect. The outcome is "unknown" if the request may have reached an upstream, and otherwise
+// withOutcome sets a problem's outcome, which tells the client whether its write might have taken
+// effect. The outcome is "unknown" if the request might have reached an upstream, and otherwise
 // "not_applied".
 func (req *proxyRequest) withOutcome(problem *serve.Error) error {
 	if req.sent {

@@ -39,10 +39,10 @@ type Backend struct {
 	Replicas []*url.URL // the configured URLs after the first
 
 	info specInfo // read from Spec
-	// operations parses Spec on first use, because only retries and writes to replicas need the
-	// result.
+	// operations returns the operations in Spec. It parses Spec on the first call, because the
+	// result is needed only to retry a request or to choose the replica for a write.
 	operations func() []operation
-	supervised bool // no URL is set, so the gateway starts the service unless it is Off
+	supervised bool // no URL is configured, so the gateway starts the service unless Off is set
 	transport  http.RoundTripper
 	inFlight   atomic.Int64 // the number of proxied requests, not counting streams
 
@@ -51,7 +51,7 @@ type Backend struct {
 	state   State    // guarded by mu
 }
 
-// NewBackend returns the service in a directory of the module. It has no address yet.
+// NewBackend returns a Backend without an address for the service whose main package is in dir.
 func NewBackend(dir string, spec []byte) *Backend {
 	return &Backend{
 		Name:       path.Base(dir),
@@ -98,9 +98,9 @@ func (e *notReadyError) Error() string { return e.message }
 // Unwrap returns the cause.
 func (e *notReadyError) Unwrap() error { return e.cause }
 
-// Ready returns nil if /ready succeeds on at least one of the service's replicas. The argument
-// primary is nil unless a canary release has moved the service to that URL, in which case only that
-// URL is checked. The error message is safe to show to any caller.
+// Ready returns nil if /ready succeeds on at least one of the service's replicas. If a canary
+// release has moved the service to another URL, pass that URL as primary, and Ready checks only
+// that URL. Otherwise pass nil. The error message is safe to show to any caller.
 func (b *Backend) Ready(ctx context.Context, primary *url.URL) error {
 	if primary != nil {
 		return b.probe(ctx, primary)

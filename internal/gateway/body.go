@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// maxReadWait limits how long awaitRead waits. A read that has caused the request's context to be
-// canceled returns almost immediately, so there is no need to wait longer.
+// maxReadWait limits how long awaitRead waits. awaitRead only needs to wait for a read that is
+// already failing, and such a read returns almost immediately.
 const maxReadWait = time.Second
 
-// prepareBody buffers a small request body, so that a retry can send it again. A body that is
-// larger or has an unknown length becomes an upload. It fails if the declared length exceeds the
-// route's limit, or if a small body cannot be read.
+// prepareBody buffers a small request body, so that a retry can send it again. If the body is
+// larger or has an unknown length, prepareBody sets req.upload, which streams the body. prepareBody
+// fails if the declared length exceeds the route's limit, or if a small body cannot be read.
 //
-// If the client waits for 100 Continue, net/http sends that on the first read of the body. Such a
-// body becomes an upload too, so that it is not read until the upstream asks for it.
+// If the client waits for 100 Continue, net/http sends that response on the first read of the body.
+// Such a body is streamed too, so that it is not read until the upstream asks for it.
 func (req *proxyRequest) prepareBody() error {
 	length := req.r.ContentLength
 	if length > req.proxy.MaxBodyBytes {
@@ -90,8 +90,9 @@ func (t *responseTimer) stop() bool {
 }
 
 // An upload is a request body that is streamed to the upstream, possibly by another goroutine. It
-// records a read error, so that the gateway does not blame the upstream for it. All methods except
-// Read and newReader accept a nil upload, which stands for a buffered body.
+// records any error in reading from the client, so that the gateway does not blame the upstream for
+// that error. A nil *upload stands for a buffered body, and supports all methods except Read and
+// newReader.
 type upload struct {
 	io.ReadCloser
 	timer  *responseTimer
@@ -144,8 +145,9 @@ func (u *upload) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// An uploadReader is one attempt's access to an upload. The goroutine that sends the body may
-// outlive its attempt, so rewind revokes the reader before it can take bytes from the next attempt.
+// An uploadReader is the reader through which one attempt reads an upload. The goroutine that sends
+// the body might outlive its attempt. Before a retry, rewind therefore revokes the old reader, so
+// that the goroutine cannot consume bytes that the next attempt needs.
 type uploadReader struct {
 	upload *upload
 	state  atomic.Int32
@@ -167,7 +169,7 @@ func (r *uploadReader) Read(p []byte) (int, error) {
 	return r.upload.Read(p)
 }
 
-// newReader returns the body for an attempt. Before any further attempt, rewind must succeed.
+// newReader returns the body for an attempt. Call it again only after a successful rewind.
 func (u *upload) newReader() io.Reader {
 	if u.isSaved() {
 		return bytes.NewReader(u.saved)
@@ -261,7 +263,7 @@ func (b *responseBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// Buffered returns the number of bytes that can be read without waiting. See isBuffered.
+// Buffered returns the number of bytes that can be read without waiting for the upstream.
 func (b *responseBody) Buffered() int {
 	if inner, ok := b.ReadCloser.(interface{ Buffered() int }); ok {
 		return inner.Buffered()

@@ -68,17 +68,18 @@ func lockBuildDir(dir string) (release func(), err error) {
 	return release, err
 }
 
-// LocateBinaries returns the directory that contains the binaries of the services, which are given
-// as directories of the module. In a checkout with Go installed, it builds them under dataDir.
-// Otherwise they must be next to the gateway's executable. An error names variables such as
-// CHAT_URL, because a service with a configured URL needs no binary.
+// LocateBinaries returns the directory that contains the services' binaries. Each element of
+// services is the directory of a main package, relative to the module. In a checkout with Go
+// installed, LocateBinaries builds the binaries under dataDir. Otherwise they must be next to the
+// gateway's executable. The error message mentions variables such as CHAT_URL, because setting a
+// service's URL avoids the need for its binary.
 func LocateBinaries(ctx context.Context, dataDir string, services []string, log *slog.Logger,
 	console *Console) (binDir string, err error) {
 	variables := make([]string, len(services))
 	for i, s := range services {
 		variables[i] = Variable(path.Base(s))
 	}
-	runtime.LockOSThread() // see goCommand
+	runtime.LockOSThread() // goCommand requires a locked thread
 	defer runtime.UnlockOSThread()
 	// This command succeeds only in a checkout with Go installed.
 	output, listErr := goCommand(ctx, "list", "-m", module).CombinedOutput()
@@ -107,9 +108,10 @@ func LocateBinaries(ctx context.Context, dataDir string, services []string, log 
 	return binDir, nil
 }
 
-// findInstalled returns the directory of the gateway's executable, if it also contains the same
-// version of each service. "go install ./..." and "go build -o bin/ ./..." create such a directory.
-// Otherwise the error describes the first binary that is missing or does not match.
+// findInstalled returns the directory of the gateway's executable. That directory must also contain
+// a binary for each service, with the same version as the gateway. "go install ./..." and "go build
+// -o bin/ ./..." create such a directory. The error describes the first binary that is missing or
+// does not match.
 func findInstalled(services []string) (dir string, err error) {
 	executable, err := os.Executable()
 	if err == nil {
@@ -207,9 +209,10 @@ func importPaths(module string, services []string) (paths []string) {
 	return paths
 }
 
-// goCommand returns a go command that runs in its own process group. Canceling ctx therefore also
-// stops the compilers that it has started, and Ctrl-C reaches it only through ctx. As with
-// subprocess.Exec, the caller must stay locked to its OS thread until the command exits.
+// goCommand returns a go command that runs in its own process group. Canceling ctx signals the
+// entire group, and so also stops the compilers that the command has started. Ctrl-C does not reach
+// the group directly. The calling goroutine must stay locked to its OS thread until the command
+// exits, because Linux signals the command when the thread that started it exits.
 func goCommand(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.SysProcAttr = subprocess.OwnGroup()

@@ -20,16 +20,16 @@ const StandaloneExample = "examples/minimal"
 // A Catalog lists the services that the gateway knows.
 type Catalog struct {
 	Spec     []byte     // the gateway's own openapi.yaml
-	Backends []*Backend // without addresses; ReadConfig sets them
+	Backends []*Backend // they have no addresses until ReadConfig sets them
 }
 
-// Discover returns a service for each directory of embedded that contains an openapi.yaml. If
-// workDir is a checkout of this module, it adds the services under examples/. Those are not
-// embedded, because users may delete them. An example whose name is invalid or already in use is
-// skipped.
+// Discover returns a service for each directory in the embedded file system that contains an
+// openapi.yaml. If workDir is a checkout of this module, Discover adds the services under
+// examples/. The examples are not embedded, because users may delete them. An example whose name is
+// invalid or already in use is skipped.
 func Discover(embedded, workDir fs.FS) Catalog {
 	var c Catalog
-	c.Spec, _ = fs.ReadFile(embedded, "openapi.yaml") // without it, Open logs a warning
+	c.Spec, _ = fs.ReadFile(embedded, "openapi.yaml") // Open logs a warning if the file is missing
 	c.Backends = readBackends(embedded, "*/openapi.yaml")
 	goMod, _ := fs.ReadFile(workDir, "go.mod")
 	if !slices.Contains(strings.Split(string(goMod), "\n"), "module "+module) {

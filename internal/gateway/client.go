@@ -31,7 +31,7 @@ func newTransport() *http.Transport {
 	}
 }
 
-// fetch sends a GET request; see send.
+// fetch sends a GET request, and returns the response and at most maxBytes of its body.
 func fetch(ctx context.Context, transport http.RoundTripper, target *url.URL, header http.Header,
 	maxBytes int64) (*http.Response, []byte, error) {
 	return send(ctx, transport, http.MethodGet, target.String(), header, nil, maxBytes)

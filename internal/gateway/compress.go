@@ -99,8 +99,8 @@ func varyOnEncoding(h http.Header) {
 	}
 }
 
-// gzipTag returns the ETag for the compressed form of a response. A weak tag is valid for both
-// forms, so it is returned unchanged.
+// gzipTag returns the ETag for the compressed form of a response. A weak tag (W/"...") is valid for
+// the compressed and the uncompressed form, so it is returned unchanged.
 func gzipTag(tag string) string {
 	if strings.HasPrefix(tag, `"`) && strings.HasSuffix(tag, `"`) && len(tag) > 1 {
 		return tag[:len(tag)-1] + gzipTagSuffix

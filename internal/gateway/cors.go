@@ -15,9 +15,10 @@ import (
 // This file implements CORS for routes (https://fetch.spec.whatwg.org/#http-cors-protocol).
 //
 // Cookies and saved passwords are ambient credentials: the browser adds them to a request from any
-// page. So the gateway accepts writes with them only from its own pages and from the origins that
-// the route lists. A page must add a bearer token itself, so a request with a token, or without
-// credentials, can do no more than any other HTTP client could.
+// page. The gateway therefore accepts writes with such credentials only from its own pages and from
+// the origins that the route lists. Other requests need no such protection. A browser never adds a
+// bearer token automatically, so a page that sends a token, or no credentials, can do no more than
+// any other HTTP client could.
 
 const (
 	anyOrigin        = "*"
@@ -64,7 +65,8 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCred
 		setCORSHeaders(w.Header(), r, listed)
 		markSameOrigin(r)
 	case sendsToken && p.Name == authName:
-		// Like markSameOrigin, but keep Origin, which auth needs for its own CORS policy.
+		// Let the request pass auth's check for cross-origin writes. Origin stays unchanged,
+		// because auth needs it for its own CORS policy.
 		r.Header.Set("Sec-Fetch-Site", "same-origin")
 	case sendsToken && p.Backend != nil:
 		markSameOrigin(r) // a service would reject a cross-origin write even with a token
@@ -76,10 +78,11 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCred
 	return nil
 }
 
-// allowsOrigin reports whether an unlisted origin may use a route without ambient credentials. Any
-// origin may if the route lists "*". Pages on localhost also may, if the gateway verifies tokens
-// and only this machine can reach it. That rule does not apply to an app that allows anonymous
-// callers, because such an app might have its own CORS policy.
+// allowsOrigin reports whether an origin that the route does not list may send requests without
+// cookies or saved passwords. If the route lists "*", every origin is allowed. Pages on localhost
+// are also allowed, if the gateway verifies tokens and only this machine can reach the gateway. The
+// rule for localhost does not apply to an app that allows anonymous callers, because such an app
+// might have its own CORS policy.
 func (rt *Router) allowsOrigin(p *Proxy, origin string) bool {
 	if slices.Contains(p.Origins, anyOrigin) {
 		return true
@@ -104,9 +107,10 @@ func isCrossOrigin(r *http.Request) bool {
 	return true
 }
 
-// isOpenIDForm reports whether an app or a login provider has posted one of the forms of OpenID
-// Connect to auth. Such a post needs no session, but the browser adds the session cookies if the
-// sender is on the same site, which would get the post rejected as a cross-origin write.
+// isOpenIDForm reports whether the request is an OpenID Connect form that an app or a login
+// provider has posted to auth. Such a request needs no session. However, the browser adds the
+// session cookies if the sender is on the same site. Unless the cookies are removed, the gateway
+// would reject the request as a cross-origin write.
 func isOpenIDForm(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/auth/authorize", "/auth/logout", "/auth/login/callback":
@@ -135,7 +139,8 @@ func markSameOrigin(r *http.Request) {
 // request, it also selects handlePreflight as the handler.
 func setCORSHeaders(h http.Header, r *http.Request, allowCredentials bool) {
 	h.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
-	// This sends no header, but respond drops an upstream's header if its key is already present.
+	// A nil value sends no header. It keeps the upstream from allowing credentials, because
+	// proxyRequest.respond drops every upstream header whose key is already in h.
 	h["Access-Control-Allow-Credentials"] = nil
 	if allowCredentials {
 		h.Set("Access-Control-Allow-Credentials", "true")

@@ -47,9 +47,10 @@ func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser
 	return err
 }
 
-// demoFile is next to the openapi.yaml of the service that provides the home page. It lists POST
-// requests that the sample users send at the first start, so that the page has content. Each line
-// has a login, a path and a JSON body. In a path, $2 stands for the ID in the response to line 2.
+// demoFile is the name of a file in the directory of the service that provides the home page. The
+// file lists POST requests that the sample users send at the first start, so that the page has
+// content. Each line has a login, a path and a JSON body. In a path, $2 stands for the ID in the
+// response to line 2.
 const demoFile = "demo.txt"
 
 var idReference = regexp.MustCompile(`\$[0-9]+`)

@@ -34,7 +34,7 @@ type Development struct {
 	Chat       *Backend   // nil if there is no chat
 	Geo        *Backend   // provides the regions for search; nil if there is no geo
 	Supervised []*Backend // the services to run
-	LogsURL    *url.URL   // the destination of log lines; if nil, the supervised logs service, if any
+	LogsURL    *url.URL   // receives log lines; defaults to the supervised logs service, if any
 	LogsKey    string     // the ingest key for LogsURL; generated if it is empty
 	Console    *Console
 

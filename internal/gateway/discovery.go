@@ -11,7 +11,8 @@ import (
 // not start with /auth/, and needs a route of its own.
 const metadataPattern = "GET /.well-known/oauth-authorization-server/{path...}"
 
-// serveMetadata forwards a metadata request to auth. It returns a 404 problem if auth has no route.
+// serveMetadata forwards a metadata request to auth. It returns a 404 problem if the gateway has no
+// route to auth.
 func (rt *Router) serveMetadata(w http.ResponseWriter, r *http.Request) error {
 	auth := rt.Proxy(authName)
 	if auth == nil {

@@ -61,9 +61,9 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 }
 
 // allowsPlayMoney reports whether this is certainly a developer's machine, where pay may run with
-// PLAY_MONEY. That is so if the gateway has built the services from a checkout, uses the sample
-// users, and has no setting that suggests remote clients. The sample users are not enough, because
-// an installed package creates them too.
+// PLAY_MONEY. It requires that the gateway has built the services from a checkout, uses the sample
+// users, and has no setting that suggests remote clients. Sample users alone do not indicate a
+// developer's machine, because an installed package creates them too.
 func (d *Development) allowsPlayMoney() bool {
 	builtDir, err := filepath.Abs(filepath.Join(d.Dir, programsDir))
 	if err != nil || d.binDir != builtDir || len(d.logins) == 0 {
@@ -89,9 +89,10 @@ func joinList(a, b string) string {
 func clientID(b *Backend) string {
 	switch b.Name {
 	case "chat", "pay", "photos":
-		// These services had no client at commit 69627d4, so a user may have signed up with a login
-		// such as dongne-pay. Auth does not start if a client's ID is also a user's. Logins are
-		// always in lower case, so the capital letter avoids that conflict.
+		// In older versions (commit 69627d4), these services had no OAuth client, so a user might
+		// have signed up with a login such as dongne-pay. Auth refuses to start if a client's ID is
+		// also a user's ID. Logins are always in lower case, so the capital letter avoids that
+		// conflict.
 		return "Dongne-" + b.Name
 	}
 	return "dongne-" + b.Name

@@ -17,7 +17,7 @@ func FindExecutable(ctx context.Context, service string) (path string, release f
 	if installErr == nil {
 		return filepath.Join(dir, service), func() {}, nil
 	}
-	runtime.LockOSThread() // see goCommand
+	runtime.LockOSThread() // goCommand requires a locked thread
 	defer runtime.UnlockOSThread()
 	if goCommand(ctx, "list", "-m", module).Run() != nil {
 		return "", nil, installErr

@@ -56,7 +56,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	isStream := response.StatusCode == http.StatusSwitchingProtocols || isEventStream(response)
 	watch := req.accessWatch()
 	if isStream && req.proxy.Backend != nil {
-		watch.cancelStart() // closeOnShutdown lets the service send a last event first
+		watch.cancelStart() // closeOnShutdown handles lost access, and allows a last event
 	} else {
 		watch.start()
 		watch.abortAtTokenExpiry(response, isStream || req.proxy.GRPC)
@@ -68,7 +68,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 		return req.writeStream(response, protocol)
 	}
 	if req.proxy.GRPC {
-		req.removeInFlight() // startCall has counted it as a stream
+		req.removeInFlight() // a gRPC call is a stream, and streams do not count as in flight
 	}
 	response.Body = &responseBody{response.Body, req, failed, latency}
 	useGzip := req.negotiateGzip(response)

@@ -59,7 +59,7 @@ import (
 	"dongne/internal/verify"
 )
 
-// The endpoints that other gateways call through package peer.
+// The patterns of the endpoints that other gateways call, using package peer.
 const (
 	gossipPattern  = "POST /gossip"
 	processPattern = "POST /peer/" + processQueryName

@@ -37,8 +37,9 @@ const (
 	unreachable
 )
 
-// An endpoint is the circuit breaker for one upstream of a route. Health checks detect when an
-// unreachable upstream has recovered, so no client request has to be risked to find out.
+// An endpoint is the circuit breaker for one upstream of a route. While the upstream is
+// unreachable, it gets no client requests, and background health checks detect when it has
+// recovered.
 type endpoint struct {
 	url *url.URL
 
@@ -51,13 +52,14 @@ type endpoint struct {
 	monitored      bool      // Proxy.monitor is running
 	everUnhealthy  bool
 
-	// These fields track the writes to shared logs; see writer.go.
+	// These fields track the upstream's responses to requests that write to a shared log. An
+	// upstream has stalled if it fails such a write or responds too slowly; see writer.go.
 	stallsAt     time.Time     // when the process stalled, or when it will stall without a response
 	writeLatency time.Duration // the highest recent latency; it decays with every faster write
 }
 
-// upstreamName returns the key of an upstream's endpoint. It includes the path, because two
-// releases may differ only in their paths on one host.
+// upstreamName returns the key of an upstream in Proxy.endpoints. The key includes the URL's path,
+// because two versions of a service might run on the same host under different paths.
 func upstreamName(base *url.URL) string { return base.Host + strings.TrimSuffix(base.Path, "/") }
 
 // endpointFor returns the endpoint of an upstream, and creates it if necessary.
@@ -74,10 +76,10 @@ func (p *Proxy) endpointFor(base *url.URL) *endpoint {
 	return e
 }
 
-// evictEndpoint removes one unmonitored endpoint if the route has maxEndpoints, which happens as
-// old releases accumulate. It prefers a healthy endpoint. If the evicted endpoint is still in use,
-// it is recreated as healthy, so evicting an unhealthy one would lose information. The caller must
-// hold p.mu.
+// evictEndpoint removes one unmonitored endpoint if the route already has maxEndpoints endpoints.
+// That can happen after many releases, each of which adds an upstream. evictEndpoint prefers a
+// healthy endpoint, because an evicted endpoint that is still in use is recreated as healthy. The
+// caller must hold p.mu.
 func (p *Proxy) evictEndpoint() {
 	if len(p.endpoints) < maxEndpoints {
 		return
@@ -185,9 +187,9 @@ func (e *endpoint) recordCheck(err error, isReplica bool, now time.Time) bool {
 	return true
 }
 
-// monitor checks an upstream every checkInterval until the upstream accepts a connection. If
-// isReplica is set, it continues until the proxy is closed, and requests the route's HealthPath if
-// there is one.
+// monitor checks an upstream every checkInterval. Normally it returns as soon as the upstream
+// accepts a connection. If isReplica is set, it runs until the proxy is closed, and each check
+// requests the route's HealthPath, if there is one.
 func (p *Proxy) monitor(e *endpoint, isReplica bool) {
 	path := ""
 	if isReplica {

@@ -11,9 +11,10 @@ import (
 	"dongne/internal/yaml"
 )
 
-// An Idempotency-Key makes a retry safe only if the service implements it, and a client can send
-// the header to any service. So the gateway trusts the key only for operations whose OpenAPI spec
-// declares it as a parameter.
+// An Idempotency-Key header makes a retry safe only if the service uses the key to detect
+// duplicates. A client can send the header to any service, including one that ignores it. The
+// gateway therefore trusts the key only for operations whose OpenAPI spec declares the header as a
+// parameter.
 
 // pathVariable matches a variable such as {id} in a path that regexp.QuoteMeta has escaped.
 var pathVariable = regexp.MustCompile(`\\\{[^/]*?\\\}`)
@@ -64,8 +65,8 @@ func declaresKey(spec *openapi.Document, owner *yaml.Node) bool {
 	return false
 }
 
-// deduplicates reports whether the request has an Idempotency-Key that the route's service
-// implements.
+// deduplicates reports whether the route's service would recognize a duplicate of the request. The
+// request must have an Idempotency-Key, and its operation must declare that header.
 func (p *Proxy) deduplicates(r *http.Request) bool {
 	if p.Backend == nil || r.Header.Get("Idempotency-Key") == "" {
 		return false

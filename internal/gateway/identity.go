@@ -40,8 +40,9 @@ func (p *Proxy) isThirdParty() bool {
 // audience returns the audience of the upstream tokens for the route's app.
 func (p *Proxy) audience() string { return identity.AppAudience + p.Name }
 
-// applySession is like Router.applySession, but also uses the session if the request has an app's
-// own credentials in Authorization.
+// applySession replaces a request's session cookies with a bearer token, and reports whether it
+// added a token. If Authorization already holds an app's own credentials, applySession still adds
+// the token, and moves those credentials to appAuthorizationHeader.
 func (p *Proxy) applySession(w http.ResponseWriter, r *http.Request) (byCookie bool, err error) {
 	appCredentials := r.Header["Authorization"]
 	hasBoth := len(appCredentials) > 0 && len(r.Header["Cookie"]) > 0
@@ -61,9 +62,9 @@ func (p *Proxy) applySession(w http.ResponseWriter, r *http.Request) (byCookie b
 // identify returns the caller, or the zero Identity for an anonymous request, and sets the identity
 // headers for the upstream. It returns a problem if the caller may not use the route.
 //
-// An invalid token is accepted in only two cases: if the gateway does not verify tokens for the
-// route, and on auth's route, where OAuth clients and legacy systems send other kinds of
-// credentials.
+// A request with an invalid token is let through as anonymous in only two cases. The first is that
+// the gateway does not verify tokens for the route. The second is that the route leads to auth, to
+// which OAuth clients and legacy systems send other kinds of credentials.
 func (p *Proxy) identify(w http.ResponseWriter, r *http.Request) (serve.Identity, error) {
 	// Reject a token that was issued for another app even with AuthNone, because the app might
 	// verify tokens itself without checking their audience.
@@ -100,9 +101,10 @@ func (p *Proxy) hasStreamTicket(r *http.Request) bool {
 		r.URL.Query().Has("ticket")
 }
 
-// admit checks a verified caller against the route's groups, and adds the route's identity headers
-// to the request, except for empty ones. In development mode, callers have no claims, and all of
-// them are admitted.
+// admit returns an error if a verified caller may not use the route, for example because they are
+// in none of its groups. Otherwise it adds the route's identity headers to the request, and omits
+// headers whose value is empty. In development mode, callers have no claims, and all of them are
+// admitted.
 func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	caller := identity.Caller{User: verified.User}
 	if verified.Claims != nil {
@@ -137,9 +139,9 @@ func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	return nil
 }
 
-// serviceAcceptsKey reports whether a limited API key with these scopes is forwarded to the route's
-// service, which checks the scopes itself. A route that requires a login forwards the key only if
-// one of its scopes is meant for that service.
+// serviceAcceptsKey reports whether the gateway forwards an API key that is limited to the given
+// scopes. It forwards such a key only to dongne's services, which check the scopes themselves. If
+// the route requires a login, one of the scopes must also be meant for that service.
 func (p *Proxy) serviceAcceptsKey(scopes []string) bool {
 	forService := func(scope string) bool {
 		return scope == AdminScope || strings.HasPrefix(scope, p.Name+":")

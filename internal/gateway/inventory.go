@@ -32,8 +32,9 @@ type InventoryItem struct {
 }
 
 // An inventory lists the processes of this gateway, its peers and the services. It queries the
-// services with the operator's token, which they verify themselves. It queries other gateways with
-// PEER_SECRET, because they may use a different auth.
+// services with the operator's token, which the services verify themselves. It signs its queries to
+// other gateways with PEER_SECRET instead, because those gateways might use a different auth
+// service.
 type inventory struct {
 	self     serve.Process
 	addr     atomic.Value // the URL that this gateway listens on, as a string
@@ -94,9 +95,10 @@ func markDifferentBuilds(items []InventoryItem) {
 	}
 }
 
-// upstreams returns the addresses of a service's processes. The first is nil while the service is
-// down. It includes a release's primary and candidate, so that operators can check the candidate's
-// build before it gets requests.
+// upstreams returns the addresses of a service's processes. The first address is nil while the
+// service is down. The list includes both versions of a canary release: the current one (the
+// primary) and the new one (the candidate). Operators can therefore check the candidate's build
+// before it gets requests.
 func (i *inventory) upstreams(b *Backend) []*url.URL {
 	first, _ := b.Address()
 	addresses := append([]*url.URL{first}, b.Replicas...)
@@ -138,9 +140,9 @@ func (i *inventory) queryPeer(ctx context.Context, name string) InventoryItem {
 }
 
 // newInventoryItem builds an item from the body or the error of a process query. If the query
-// failed, it records the reason and uses the details in the public /health instead. An older
-// version provides only those, and so does a service that uses a different auth and therefore
-// rejects the operator's token.
+// failed, newInventoryItem records the reason, and takes the details from the public /health
+// endpoint instead. The query fails if the process is too old to support it, or if the process uses
+// a different auth service and therefore rejects the operator's token.
 func newInventoryItem(
 	ctx context.Context, transport http.RoundTripper, service string, address *url.URL,
 	body []byte, err error,

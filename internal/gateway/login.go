@@ -21,13 +21,14 @@ const (
 	// loginPageName is the path of the login page, relative to the start page.
 	loginPageName = "login"
 
-	// loginAPIPrefix is where the login page finds auth's endpoints. It exists on every host, because
-	// an app's host has no route to auth.
+	// loginAPIPrefix is the path prefix under which the login page calls auth's endpoints. The
+	// gateway serves this prefix on every host, because an app's host has no route to auth.
 	loginAPIPrefix = ownPrefix + "/auth/"
 )
 
 // loginEndpoints lists the endpoints of auth that exist under loginAPIPrefix. They are all public.
-// The rest of auth is left out, so that an app's scripts cannot use the visitor's session there.
+// Auth's other endpoints are left out, so that an app's scripts cannot call them with the visitor's
+// session.
 var loginEndpoints = []string{
 	"GET login/ways", "POST login", "POST login/code", "POST login/by-code", "POST login/providers/*",
 	"POST signup", "POST invitations/accept", "POST password/forgotten", "POST password/reset",
@@ -47,10 +48,11 @@ func (s *Sessions) redirectToLogin(w http.ResponseWriter, r *http.Request, authE
 	return nil
 }
 
-// serveLoginAPI handles the requests of the login page. It handles POST session itself, because the
-// session cookies depend on the host. It forwards the requests in loginEndpoints to auth, without
-// any credentials. A login with a password skips the checks of auth's route, so that operators can
-// log in while that route is switched off.
+// serveLoginAPI handles the requests of the login page. It handles "POST session", which sets the
+// session cookies, without forwarding it, because the cookies depend on the host. It forwards the
+// requests in loginEndpoints to auth, without cookies or an Authorization header. The requests for
+// a password login skip checkAuthRoute, so that operators can log in while auth's route is switched
+// off.
 func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	s := rt.Sessions
 	endpoint := r.PathValue("endpoint")

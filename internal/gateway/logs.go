@@ -44,7 +44,7 @@ func (d *Development) startLogsProxy(logs *Backend) error {
 	return nil
 }
 
-// Supervise runs the services until ctx is canceled. It stops the logs service last, so that it
+// Supervise runs the services until ctx is canceled. The logs service is stopped last, so that it
 // receives the other services' final lines.
 func (d *Development) Supervise(ctx context.Context) error {
 	i := slices.IndexFunc(d.supervisors, func(s *Supervisor) bool { return s.Backend.Name == logsName })

@@ -20,9 +20,9 @@ const ownPrefix = "/gateway"
 // call the admin API.
 var appHostPaths = []string{"/" + loginPageName, "/logout", "/whoami"}
 
-// loginMethodsPath is auth's public list of login methods. It has this path on an app's host too,
-// so that the app's pages can offer the methods. It is the only path outside ownPrefix that the
-// gateway takes away from such an app.
+// loginMethodsPath is the path of auth's public list of login methods. The gateway also serves this
+// path on an app's host, so that the app's pages can offer the methods. On such a host, it is the
+// only path outside ownPrefix that is not forwarded to the app.
 const loginMethodsPath = "/auth/login/ways"
 
 // appHostHomePattern is the pattern of /gateway/ on an app's host, which redirects to the login.
@@ -69,8 +69,9 @@ func (rt *Router) hostFor(header string) (host *virtualHost, isDefault bool) {
 }
 
 // match returns the proxy for a request, or nil if the gateway handles the request itself. It
-// adjusts r.URL for that handler, for example by removing ownPrefix. It returns an *edge.Refusal or
-// a 400 problem for an ambiguous path, and errNoPath if nothing matches.
+// adjusts r.URL for whichever handler gets the request, for example by removing ownPrefix. It
+// returns an *edge.Refusal or a 400 problem for an ambiguous path, and errNoPath if nothing
+// matches.
 func (rt *Router) match(r *http.Request) (*Proxy, error) {
 	host, isDefault := rt.hostFor(r.Host)
 	path, err := edge.Path(r.Method, r.RequestURI)

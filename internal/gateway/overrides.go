@@ -2,9 +2,10 @@ package gateway
 
 import "dongne/internal/serve"
 
-// overrides lists the variables that several services read but that may need a different value in
-// each. The services that the gateway starts inherit one environment, so each of these variables
-// can also be set with a service's prefix. For example, SEARCH_ENGINE sets ENGINE for search only.
+// overrides lists the variables that several services read, but that might need a different value
+// for each service. All services that the gateway starts inherit the same environment. To give one
+// service its own value, prefix the variable with the service's name. For example, SEARCH_ENGINE
+// sets ENGINE only for the search service.
 var overrides = []struct{ service, variable string }{
 	{"search", "ENGINE"},
 	{"photos", "ENGINE"},

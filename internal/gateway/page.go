@@ -47,9 +47,10 @@ func newPages(rt *Router, otherProvider bool) *pages {
 	return p
 }
 
-// serveStart handles GET /. If a service provides a home page, it redirects logged-in users there,
-// and a visitor's browser to the login page. Operators, other anonymous clients and URLs with a
-// query, such as /?services, get the start page.
+// serveStart handles GET /, and normally serves the start page. If a service provides a home page,
+// serveStart instead redirects logged-in users to that page, and anonymous browsers to the login
+// page. It never redirects operators, anonymous clients that are not browsers, or a URL with a
+// query, such as /?services.
 func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
 	// Pages that were written for earlier releases link to /?next=URL for a login.
 	if p.hasLogin && r.URL.Query().Has("next") {
@@ -76,10 +77,12 @@ func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// serveLogin handles GET /login. If the gateway has no login to offer, it serves the start page,
-// which explains how to authenticate. On an app's host that shares its session with the issuer's
-// host, it redirects to the login page on the issuer's host. If the user will land on a service's
-// home page after the login, the login page shows that service's summary.
+// serveLogin handles GET /login, and normally serves the login page. If the user will land on a
+// service's home page after the login, the login page shows that service's summary.
+//
+// If the gateway has no login to offer, serveLogin serves the start page, which explains how to
+// authenticate. If the request is for an app's host that shares its session cookies with auth's
+// public host, serveLogin redirects to the login page on auth's host.
 func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	if !p.hasLogin {
 		return p.start(w, r)

@@ -47,7 +47,7 @@ func startProgress(
 	if console.terminalOut == nil {
 		return p
 	}
-	existing := p.countBinaries(time.Time{}) // of any age
+	existing := p.countBinaries(time.Time{}) // the zero time counts binaries of any age
 	if existing < len(services) {            // the first build, which is slow
 		p.announce()
 		args := []string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}

@@ -54,7 +54,7 @@ type Proxy struct {
 }
 
 // newProxy returns the proxy for a route. The backend is the service with the route's name, or nil.
-// It is ignored if the route has its own upstream.
+// The backend is ignored if the route has its own upstream.
 func newProxy(ctx context.Context, route Route, router *Router, backend *Backend) *Proxy {
 	p := &Proxy{
 		Route:     route,
@@ -149,10 +149,10 @@ func (p *Proxy) switchedOff(r *http.Request) error {
 	return withOutcome(r, "not_applied", problem.RetryAfter(retryAfter))
 }
 
-// fallbackLocation returns the request's URL on the fallback, or "" if the request must be proxied
-// instead of redirected. Only GET and HEAD are redirected. If the fallback is a CDN, its own
-// request after a cache miss is proxied, because a redirect back to the CDN would loop. Such a
-// request has the header CDN-Loop (RFC 8586).
+// fallbackLocation returns the URL on the fallback to which the request is redirected, or "" if the
+// request must be proxied instead. Only GET and HEAD are redirected. If the fallback is a CDN, it
+// sends requests to the gateway after a cache miss, with the header CDN-Loop (RFC 8586). Those
+// requests are proxied, because a redirect back to the CDN would loop.
 func (p *Proxy) fallbackLocation(r *http.Request, d control.Decision) string {
 	base := cmp.Or(d.Upstream, p.Fallback)
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -221,9 +221,10 @@ func (p *Proxy) forward(req *proxyRequest) error {
 	return req.run()
 }
 
-// selectTargets returns the upstreams that a request may be sent to, in order of preference. A
-// request for a canary candidate falls back to the primary, and then to the route's fallback.
-// Replicas take turns, except for writes to a shared log. It returns a 503 problem if there is no
+// selectTargets returns the upstreams that a request may be sent to, in order of preference. If a
+// canary release has chosen its candidate (the new version), the order is the candidate, the
+// primary (the current version), and the route's fallback. Replicas take turns at being first, but
+// writes to a shared log prefer one replica. selectTargets returns a 503 problem if there is no
 // upstream.
 func (p *Proxy) selectTargets(r *http.Request, d control.Decision) ([]target, *serve.Error) {
 	switch {
@@ -303,10 +304,10 @@ func (p *Proxy) defaultUpstream() (*url.URL, *serve.Error) {
 	return address, nil
 }
 
-// startShadow sends a copy of the request to the side of a strangler migration (the legacy system
-// or the new one) that does not serve it, so that the two responses can be compared. It returns nil
-// if the request is not selected for a comparison, its body is not buffered, or that side has no
-// address.
+// startShadow sends a copy of the request during a strangler migration, which moves a route from a
+// legacy system to a new one. The copy goes to whichever system does not serve the request, so that
+// the two responses can be compared. startShadow returns nil if the request is not selected for a
+// comparison, its body is not buffered, or that system has no address.
 func (p *Proxy) startShadow(req *proxyRequest) *shadow.Call {
 	if !req.decision.Shadowed || req.upload != nil {
 		return nil

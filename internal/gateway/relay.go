@@ -44,8 +44,8 @@ type Relay struct {
 }
 
 // NewRelay returns a Relay that writes the lines of a service to out. Lines that are not JSON get
-// the given level and the current time. The callback may be nil. Otherwise it is called with the
-// address in each line whose message is "listening".
+// the given level and the current time. For each line whose message is "listening", the Relay
+// passes the line's address to the callback, unless the callback is nil.
 func NewRelay(out *Lines, service, level string, listening func(addr string)) *Relay {
 	return &Relay{
 		out:       out,
@@ -56,7 +56,8 @@ func NewRelay(out *Lines, service, level string, listening func(addr string)) *R
 	}
 }
 
-// Write relays the complete lines in p and buffers the rest. It fails only if the output does.
+// Write relays the complete lines in p and buffers the rest. It fails only if writing to the output
+// fails.
 func (r *Relay) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

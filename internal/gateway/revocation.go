@@ -35,9 +35,10 @@ var (
 		"auth could not confirm the user's groups")
 )
 
-// An accessWatch aborts a request when its caller loses access. It is also the context of the
-// client's request, so the gateway treats the abort like a client that disconnected, and not like a
-// failed upstream. An anonymous caller has a nil watch, whose methods do nothing.
+// An accessWatch aborts a request when its caller loses access. The watch also serves as the
+// context of the client's request. An abort therefore looks like a client that disconnected, and
+// does not count as a failure of the upstream. An anonymous caller has a nil watch, whose methods
+// do nothing.
 type accessWatch struct {
 	context.Context
 	cancel      context.CancelCauseFunc
@@ -146,12 +147,14 @@ func (w *accessWatch) watchGroups() {
 	}
 }
 
-// abortAtTokenExpiry arranges for a response to be aborted when the caller's token expires, if the
-// token has no session. The gateway has no way to check the owner of such a token after that time.
+// abortAtTokenExpiry arranges for a response to be aborted when the caller's token expires. It
+// applies only to a token without a session, because the gateway cannot check whether the owner of
+// such a token still has access after the expiry.
 //
-// On a route without groups, a response that is not a stream is allowed to finish in two cases.
-// Either its length is known, or the token is from auth. Auth issues tokens without a session to
-// services, which have no user that could be disabled.
+// On a route without groups, a response that is not a stream is allowed to finish in two cases:
+//   - The response's length is known.
+//   - The token is from auth. Auth issues tokens without a session to services, and a service has
+//     no user account that could be disabled.
 func (w *accessWatch) abortAtTokenExpiry(response *http.Response, isStream bool) {
 	if w == nil || w.claims.Session != "" {
 		return
@@ -165,8 +168,8 @@ func (w *accessWatch) abortAtTokenExpiry(response *http.Response, isStream bool)
 	}
 }
 
-// inGroup reports whether a session is active and a new token for it would have one of the groups.
-// It fails if auth is unavailable or too old to support the query.
+// inGroup reports whether a session is active and its user is currently in one of the groups. It
+// fails if auth is unavailable or too old to support the query.
 func (s *Sessions) inGroup(ctx context.Context, sessionID string, groups []string) (bool, error) {
 	query := url.Values{"group": groups}
 	path := "/revocations/sessions/" + url.PathEscape(sessionID) + "?" + query.Encode()

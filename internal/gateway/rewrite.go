@@ -77,8 +77,9 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 	rewrite := httputil.ProxyRequest{In: in, Out: out}
 	rewrite.SetURL(base)
 
-	// Copy the headers that the gateway has set from the client's request again. If the client
-	// listed them in Connection, removeHopByHop has deleted them from the outgoing request.
+	// The gateway has set the following headers on the client's request. Copy them to the outgoing
+	// request again, because removeHopByHop has deleted any that the client listed in its
+	// Connection header.
 	h := out.Header
 	h["X-Forwarded-For"] = in.Header["X-Forwarded-For"]
 	h["X-Forwarded-Proto"] = in.Header["X-Forwarded-Proto"]
@@ -130,10 +131,10 @@ func (p *Proxy) rewriteResponse(response *http.Response, base *url.URL) {
 	}
 }
 
-// rewriteLocation returns the gateway's path for a Location that points to the upstream, with the
-// query and fragment unchanged. base is the upstream's URL, and out is the request that it received.
-// Any other Location, such as a relative path, a URL of another route or the custom scheme of a
-// mobile app, is returned as it is.
+// rewriteLocation rewrites the value of a Location header. If the value points to the upstream, the
+// result is the matching path on the gateway, with the same query and fragment. Any other value is
+// returned unchanged, such as a relative path, a URL of another route or a URL with a mobile app's
+// custom scheme. base is the upstream's URL, and out is the request that the upstream received.
 func (p *Proxy) rewriteLocation(value string, out *http.Request, base *url.URL) string {
 	location, err := url.Parse(value)
 	if err != nil {
@@ -172,10 +173,11 @@ func (p *Proxy) rewriteLocation(value string, out *http.Request, base *url.URL) 
 	return path
 }
 
-// hasPrefixFromApp reports whether an app has already added X-Forwarded-Prefix to a path in its
-// response. It also returns true for an app's path that only happens to start with the route's
-// name. It returns false for dongne's services, which never add the prefix and often have such
-// paths, as in /photos/photos/ID.
+// hasPrefixFromApp reports whether an app has already added the route's prefix, which it gets in
+// X-Forwarded-Prefix, to a path in its response. An app's path that only happens to start with the
+// route's name gives true as well. For dongne's services, the result is always false. They never
+// add the prefix, and their own paths often start with their name, such as /photos/ID in the photos
+// service.
 func (p *Proxy) hasPrefixFromApp(path string) bool {
 	return p.Upstream != nil && hasPathPrefix(path, "/"+p.Name)
 }

@@ -67,7 +67,8 @@ type Route struct {
 	Groups []string
 	// Identity lists the attributes of the caller that the upstream receives as headers.
 	Identity []identity.Attribute
-	// PassToken forwards the Authorization header. See Proxy.exchangeCredential.
+	// PassToken forwards the Authorization header. An app may get a token that is issued for it
+	// instead of the caller's token; see Proxy.exchangeCredential.
 	PassToken bool
 	// PassTokenSet is true if the ROUTES file sets pass_token, on the route or in the defaults.
 	PassTokenSet bool
@@ -134,8 +135,8 @@ func defaultRoute() Route {
 	}
 }
 
-// withName returns the route with its name, its default path, and the settings that other settings
-// imply.
+// withName returns a copy of the route with the given name. It also fills in the default path, and
+// adjusts the settings that depend on other settings.
 func (r Route) withName(name string) Route {
 	r.Name = name
 	switch {

@@ -18,8 +18,8 @@ import (
 	"dongne/internal/session"
 )
 
-// maxRateKeys is the number of keys that the rate limiter can track. A table of this size uses 24
-// MB.
+// maxRateKeys is the number of keys that the rate limiter can track. For this many keys, the
+// limiter's table uses 24 MB.
 const maxRateKeys = 1_000_000
 
 // refreshPolicy limits session refreshes per client address, to slow down the guessing of refresh
@@ -76,7 +76,8 @@ func (rt *Router) openProxies(ctx context.Context, routes []Route, backends []*B
 }
 
 // policyName returns the name of a route's i-th rate limit in the RateLimit-Policy header, such as
-// "chat.subject". If an earlier limit has the same key, the window is appended: "chat.subject.60s".
+// "chat.subject". If an earlier limit of the route has the same value of By, the window is appended
+// to keep the names apart: "chat.subject.60s".
 func policyName(route Route, i int) string {
 	rate := route.Rates[i]
 	name := route.Name + "." + string(rate.By)
@@ -135,7 +136,9 @@ func (rt *Router) Guard(w http.ResponseWriter, r *http.Request) error {
 	return rt.guardRoute(w, r, proxy)
 }
 
-// GuardAdmin is like Guard, but for ADMIN_ADDR, which serves only the gateway's own endpoints.
+// GuardAdmin runs before the handler of every request on ADMIN_ADDR. It checks and cleans the
+// request as Guard does, but matches no route, because that address serves only the gateway's own
+// endpoints.
 func (rt *Router) GuardAdmin(w http.ResponseWriter, r *http.Request) error {
 	if err := checkSyntax(r); err != nil {
 		return toProblem(w, err)
@@ -231,7 +234,8 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 }
 
 // applySession replaces a request's session cookies with a bearer token, and reports whether it
-// added a token. It fails in the same cases as session.Manager.SetBearer.
+// added a token. It fails if the session needs a refresh that cannot be made now, for example
+// because auth is down.
 func (rt *Router) applySession(w http.ResponseWriter, r *http.Request) (byCookie bool, err error) {
 	if rt.Sessions.Verify == nil {
 		session.Strip(r.Header)

@@ -11,9 +11,9 @@ import (
 const authName = "auth"
 
 // selectRoutes reads the ROUTES file at path, sets Off on the services that will not be served, and
-// returns the remaining routes. A service is off if the file disables it. If the user has named
-// services on the command line, every service that is not in neededServices is off too.
-// selectRoutes fails if the file is invalid, or if a named service is unknown or disabled.
+// returns the remaining routes. A service is off if the file disables it. If the user has requested
+// services on the command line, only auth, those services and their dependencies stay on.
+// selectRoutes fails if the file is invalid, or if a requested service is unknown or disabled.
 func selectRoutes(backends []*Backend, requested []string, path string) ([]Route, error) {
 	var available []string
 	for _, b := range backends {

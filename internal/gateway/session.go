@@ -117,20 +117,21 @@ func (s *Sessions) requestTokens(r *http.Request, refreshToken string) (session.
 	return tokens, nil
 }
 
-// browserHeader returns the header of a request to auth on behalf of a browser. Auth throttles by
-// the browser's address, and shows that and the user agent in the list of sessions.
+// browserHeader returns the header of a request to auth on behalf of a browser. Auth uses the
+// browser's address for rate limits, and shows the address and the user agent in the list of
+// sessions.
 func browserHeader(r *http.Request) http.Header {
 	return http.Header{"X-Forwarded-For": {clientAddress(r)}, "User-Agent": {r.UserAgent()}}
 }
 
-// post sends a POST request to auth. See Sessions.send for the results.
+// post sends a POST request to auth, and returns the response's status and body.
 func (s *Sessions) post(ctx context.Context, path string, header http.Header,
 	contentType, body string) (int, []byte, error) {
 	header.Set("Content-Type", contentType)
 	return s.send(ctx, http.MethodPost, path, header, []byte(body))
 }
 
-// get sends a GET request to auth, with authTimeout. See Sessions.send for the results.
+// get sends a GET request to auth with authTimeout, and returns the response's status and body.
 func (s *Sessions) get(ctx context.Context, path string, header http.Header) (int, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, authTimeout)
 	defer cancel()
