@@ -70,7 +70,12 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	if req.proxy.GRPC {
 		req.removeInFlight() // a gRPC call is a stream, and streams do not count as in flight
 	}
-	response.Body = &responseBody{response.Body, req, failed, latency}
+	response.Body = &responseBody{
+		ReadCloser: response.Body,
+		request:    req,
+		failed:     failed,
+		latency:    latency,
+	}
 	useGzip := req.negotiateGzip(response)
 	return req.writeResponse(response, useGzip)
 }
