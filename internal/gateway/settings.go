@@ -91,16 +91,18 @@ func (c *Config) readPeers() {
 	var err error
 	c.peers.URLs, err = peer.Parse(c.env.String("PEERS"), c.peers.Self)
 	if err := cmp.Or(err, c.peers.Check()); err != nil {
-		// Package peer starts its messages with the variable's name, and calls GATEWAY_ID by the
-		// name that it has in the services, NODE_ID.
+		// Each error message of package peer starts with the name of the invalid variable and a
+		// colon. That package uses the name NODE_ID for the setting that the gateway calls
+		// GATEWAY_ID.
 		message := strings.ReplaceAll(err.Error(), "NODE_ID", "GATEWAY_ID")
 		name, _, _ := strings.Cut(message, ":")
 		c.env.Check(name, errors.New(message))
 	}
 }
 
-// locateBackends gives each service the URLs in its variable. It adds an auth that runs elsewhere
-// even if the catalog has none, because the gateway needs it to verify tokens.
+// locateBackends sets each service's addresses from its variable, such as CHAT_URL. If the catalog
+// has no auth service, locateBackends adds one that is switched off, because the gateway still
+// needs AUTH_URL to verify tokens.
 func (c *Config) locateBackends() {
 	otherProvider := c.env.String("AUDIENCE") != "" // AUTH_URL is then the other provider's issuer URL
 	if !otherProvider && findBackend(c.backends, authName) == nil {
@@ -150,7 +152,8 @@ func (c *Config) scheme() string {
 // CheckResources fails if one of the gateway's ports is taken or DATA_DIR is not writable. Call it
 // before the services are built, which takes minutes the first time.
 func (c *Config) CheckResources() error {
-	// Each key is the start of the error message if its address is not available.
+	// Each value is an address to test. Its key is the start of the error message if that address
+	// is not available.
 	addrs := map[string]string{
 		"HOST and PORT": net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT")),
 		"ADMIN_ADDR: want a free host:port, or off": c.adminAddr,

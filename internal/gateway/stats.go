@@ -19,8 +19,9 @@ type stats struct {
 	latency     [latencyBuckets]atomic.Uint64
 }
 
-// latencyBuckets is the size of the latency histogram. It has four buckets for each power of two of
-// microseconds, so a quantile is accurate to within a fifth of its reported value.
+// latencyBuckets is the size of the latency histogram. Each doubling of the latency, measured in
+// microseconds, spans four buckets. A quantile is therefore accurate to within a fifth of its
+// reported value.
 const latencyBuckets = 4 * 32
 
 // latencyBucket returns the index of the histogram bucket for a latency.

@@ -37,18 +37,20 @@ type RouteStatus struct {
 	Strangler *control.Strangler `json:"strangler,omitempty"`
 	Stats     *Snapshot          `json:"stats,omitempty"`
 	Troubles  []TroubledRequest  `json:"troubles,omitempty"` // newest first
-	// By upstream, if its breaker has ever opened.
+	// Breakers maps an upstream to the state of its circuit breaker, "open" or "closed". It omits
+	// breakers that have never opened.
 	Breakers map[string]string         `json:"breakers,omitempty"`
 	Shadow   map[string]uint64         `json:"shadow,omitempty"` // comparisons by outcome
 	Examples []shadow.Example          `json:"examples,omitempty"`
 	Stamps   map[string]string         `json:"stamps,omitempty"` // the current values for If-Match
 	Sides    map[string]control.Counts `json:"sides,omitempty"`  // a canary release's recent results
-	// Whether Sides calls for an automatic rollback.
+	// Verdict shows whether the results in Sides call for an automatic rollback.
 	Verdict control.Verdict `json:"verdict,omitempty"`
 }
 
-// Status handles GET /status, which returns a RouteStatus for each route. With Accept:
-// text/event-stream, it sends the list every second and whenever an operator changes a route.
+// Status handles GET /status, which returns a RouteStatus for each route. If the request accepts
+// text/event-stream, Status streams the list instead, and sends it every second and whenever an
+// operator changes a route.
 func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
 	forOperator := false
 	if len(r.Header["Authorization"]) > 0 {
@@ -157,7 +159,7 @@ func (a *Admin) Ready(ctx context.Context) error {
 	return cmp.Or(a.prober.results(ctx)...)
 }
 
-// A prober checks the readiness of all services. Callers share a result for probeInterval.
+// A prober checks the readiness of all services. It reuses the results for probeInterval.
 type prober struct {
 	proxies []*Proxy
 

@@ -22,8 +22,9 @@ const (
 	readyPollInterval    = 50 * time.Millisecond
 	backoffResetAfter    = time.Minute // a process that ran this long resets the restart backoff
 
-	// maxAuthStarts is how many times auth may exit before it has ever listened. The attempts take
-	// a few seconds, in which a previous process can release its port and its files.
+	// maxAuthStarts is the number of times that the gateway starts auth before it gives up, if auth
+	// has never listened. The attempts take a few seconds, which gives a previous auth process time
+	// to release its port and its files.
 	maxAuthStarts = 5
 
 	// killTimeout is the time from SIGTERM to SIGKILL. It is slightly longer than a service's own
@@ -92,9 +93,9 @@ type Supervisor struct {
 // sends SIGTERM, and SIGKILL after killTimeout. It returns once the process has exited, with an
 // error if that exit was not clean.
 //
-// The other services wait for auth, so Run stops the gateway with serve.Abort if auth cannot start
-// at all. Once auth has listened, the other services are running, so from then on auth is always
-// restarted.
+// The other services wait for auth when they start. If auth fails maxAuthStarts times without ever
+// listening, Run therefore stops the gateway with serve.Abort. Once auth has listened, the other
+// services are running, so from then on auth is always restarted.
 func (s *Supervisor) Run(ctx context.Context) error {
 	// The kernel kills the child when this thread exits; see subprocess.Exec.
 	runtime.LockOSThread()

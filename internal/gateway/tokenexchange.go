@@ -40,10 +40,11 @@ func (rt *Router) warnAboutTokens(logger *slog.Logger) {
 }
 
 // exchangeCredential replaces the caller's token or API key with an upstream token if the request
-// goes to a third-party app. An upstream token cannot administer auth, obtain other tokens or open
-// another app. If the exchange fails, it returns a problem, and the request must not be sent.
+// goes to a third-party app. An upstream token is issued for that app. It cannot be used to
+// administer auth, to obtain other tokens or to access another app. If the exchange fails,
+// exchangeCredential returns a problem, and the request must not be sent.
 //
-// It checks only the first Authorization header, because package edge rejects a second one.
+// Only the first Authorization header is checked, because package edge rejects a request with two.
 func (p *Proxy) exchangeCredential(r *http.Request, targets []target) *serve.Error {
 	forwardsToken := (p.PassToken || p.Auth == AuthNone) && r.Header[appAuthorizationHeader] == nil
 	if !forwardsToken || !p.isThirdParty() || !slices.ContainsFunc(targets, target.getsIdentity) {
@@ -63,7 +64,7 @@ func (p *Proxy) exchangeCredential(r *http.Request, targets []target) *serve.Err
 	case err != nil:
 		return errTokenRejected.Because(err)
 	case claims.Actor != "":
-		return nil // it is already an upstream token, and identify has rejected other apps' tokens
+		return nil // already an upstream token; Proxy.identify has checked its audience
 	}
 	upstreamToken, err := sessions.upstreamToken(r.Context(), credential, p.audience())
 	if errors.Is(err, errTokenRejected) {

@@ -9,15 +9,16 @@ import (
 	"dongne/internal/chatlayout"
 )
 
-// Processes that write to one shared log compete for its slots, so several writers are slower than
-// a single one. The gateway therefore sends all writes for a log to one process. This only affects
-// speed, because any process can still write. Gateways may thus prefer different processes, and
-// need not coordinate when they change their choice.
+// Processes that write to one shared log compete for its next position, so several writers are
+// slower than a single one. The gateway therefore sends all writes for a log to one process. This
+// only affects speed, because any process can still write. It is therefore harmless if gateways
+// prefer different processes, and they need not coordinate when they change their choice.
 
 const (
-	// stallTimeout is the minimum time for which a process may leave all of its writes without a
-	// response before it counts as stalled. Readiness checks are not enough, because they need up
-	// to a second to notice a hang, and might never notice that the process has lost its store.
+	// stallTimeout is the minimum time that a process gets to respond to a write. If it responds to
+	// none of its writes in time, it counts as stalled, and writes go to another process. Readiness
+	// checks are not enough, because they need up to a second to notice a hang, and might never
+	// notice that the process has lost its store.
 	stallTimeout = 250 * time.Millisecond
 
 	// stallDuration is how long a process counts as stalled, unless it completes a write earlier.
@@ -26,9 +27,9 @@ const (
 
 const chatName = "chat"
 
-// selectLog returns the number of the shared log that a request writes to. That is the shard for
-// chat, and 0 for all other services. ok is false if the request should be balanced round-robin
-// instead.
+// selectLog returns the number of the shared log that a request writes to. For chat, that is the
+// number of the room's shard. For all other services, it is 0. ok is false if the request should be
+// balanced round-robin instead.
 func (p *Proxy) selectLog(r *http.Request) (log int, ok bool) {
 	if p.Backend == nil || isReadOnly(r.Method) {
 		return 0, false
@@ -72,8 +73,9 @@ func (e *endpoint) isStalled(now time.Time) bool {
 	return !now.Before(e.stallsAt) && now.Sub(e.stallsAt) < stallDuration
 }
 
-// startWrite sets a deadline for the process's next response, unless an earlier write has set one.
-// A process that is just slow gets more time, because a second writer would slow it down further.
+// startWrite sets the deadline by which the process must respond to avoid a stall, unless an
+// earlier write has already set one. If the process's recent writes were slow, it gets more time,
+// because moving writes to a second process would slow it down further.
 func (e *endpoint) startWrite(now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -82,8 +84,8 @@ func (e *endpoint) startWrite(now time.Time) {
 	}
 }
 
-// finishWrite records the response to a write. A server error stalls the process immediately, and
-// any other status ends a stall.
+// finishWrite records the response to a write. A 5xx status marks the process as stalled
+// immediately, and any other status ends a stall.
 func (e *endpoint) finishWrite(status int, start, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -20,9 +20,9 @@ import "time"
 // starts again, so the nodes converge after a partition heals.
 //
 // Node.Ready runs steps 1, 3 and 4, and Node.Receive runs steps 2 and 5. The first three steps only
-// set flags on a peer, so that step 4 can put everything that is due into a single message. Below,
-// a call that is followed by a comment with a file name is an optimization from that file. You can
-// skip those calls on a first reading.
+// set flags on a peer, so that step 4 can put everything that is due into a single message. Some
+// calls below are marked with a file name, such as pacing.go. They are optimizations that the named
+// file explains, and you can skip them on a first reading.
 
 // scheduleDigest is step 1. Once per tick, it picks the next peer in turn to receive our vector.
 func (n *Node) scheduleDigest(now time.Duration) {
@@ -46,9 +46,9 @@ func (n *Node) scheduleDigest(now time.Duration) {
 // compareVectors is step 2. After p has sent its vector, it schedules a repair if p lacks entries
 // that we have, and a request if p has entries that we lack.
 func (n *Node) compareVectors(now time.Duration, p *peer, m Message) {
-	// A digest may predate a push that is still in flight, so it is compared with what we had a
-	// moment ago. If the peer asks, or answers our request, its vector is compared with everything
-	// that we have.
+	// The peer might have sent a digest while one of our pushes was still on its way. We therefore
+	// compare a digest with the entries that we had a moment ago. If the message is an ask or an
+	// answer, we compare its vector with everything that we have.
 	expected := n.settled
 	if m.Ask || m.Answer {
 		expected = n.have
@@ -61,7 +61,8 @@ func (n *Node) compareVectors(now time.Duration, p *peer, m Message) {
 	}
 }
 
-// requestMissing is step 3. When the wait is over, it asks p for the entries that we still lack.
+// requestMissing is step 3. Once p.requestAt has passed, it asks p for the entries that we still
+// lack.
 func (n *Node) requestMissing(now time.Duration, p *peer) {
 	if now < p.requestAt {
 		return
@@ -98,7 +99,8 @@ func (n *Node) buildMessage(now time.Duration, p *peer, push push) (Message, boo
 	return m, hasContent
 }
 
-// addEntries adds entries to m. In a repair, these are all entries that come after p's vector.
+// addEntries adds the entries of the push to m. If a repair is due, it adds the entries that p's
+// vector lacks, as many as fit.
 func (n *Node) addEntries(now time.Duration, p *peer, push push, m *Message) {
 	after := Vector{}         // for each origin to send, the last sequence number to skip
 	push.addTo(after, now, p) // push.go

@@ -72,8 +72,9 @@ func (n *Node) holdBack(e Entry, relay bool) {
 	}
 }
 
-// releaseHeld accepts the held entries that were waiting for the newly accepted ones, and appends
-// them to that list.
+// releaseHeld accepts the held entries whose dependencies are now satisfied. The argument lists the
+// entries that have just been accepted, and releaseHeld returns it with the released entries
+// appended.
 func (n *Node) releaseHeld(accepted []Entry) []Entry {
 	progress := len(accepted) > 0
 	for progress {
@@ -98,15 +99,15 @@ func (h *heldEntries) deleteFunc(del func(Entry) bool) {
 	}
 }
 
-// readEntries reads entries from Storage. For each origin in the given vector, it reads the entries
-// that follow the vector's sequence number. It returns them in causal order, so the receiver can
-// accept them even if the list is cut short. The result more is true if maxBytes was too small for
-// all of them.
+// readEntries reads entries from Storage. For each origin in the vector after, it reads the entries
+// that follow that origin's sequence number. It returns them in causal order, so the receiver can
+// accept them even if the list is cut short. The second result is true if maxBytes was too small
+// for all of the entries.
 func (n *Node) readEntries(after Vector, maxBytes int) (entries []Entry, more bool) {
 	if len(after) == 0 {
 		return nil, false
 	}
-	cursor := Vector{} // what the receiver will have of the origins that we send
+	cursor := Vector{} // for each origin that we send, the last entry that the receiver will have
 	for origin, seq := range after {
 		if seq < n.have[origin] {
 			cursor[origin] = seq
@@ -141,8 +142,9 @@ func (n *Node) readEntries(after Vector, maxBytes int) (entries []Entry, more bo
 	return entries, false
 }
 
-// coversDeps reports whether cursor covers deps. It assumes that the receiver has all entries of
-// the origins that cursor omits.
+// coversDeps reports whether the receiver will have all entries in deps, given that it will have
+// the entries in cursor. If cursor omits an origin, the receiver is assumed to have all entries of
+// that origin.
 func coversDeps(cursor, deps Vector) bool {
 	for origin, needed := range deps {
 		if seq, listed := cursor[origin]; listed && seq < needed {

@@ -75,6 +75,7 @@ func (m Message) AppendBinary(b []byte) []byte {
 
 func (m Message) flags() byte {
 	var flags byte
+	// The list is in the order of the constants flagAsk to flagVector.
 	for i, set := range []bool{m.Ask, m.Answer, m.Relay, m.Hub, m.HasHash, m.Vector != nil} {
 		if set {
 			flags |= 1 << i
@@ -106,8 +107,8 @@ func ParseEntry(b []byte) (Entry, error) {
 }
 
 // ParseMessage decodes the output of Message.AppendBinary. It rejects any other input, with an
-// error that includes the offset. The entries' Data share memory with b, and it allocates at most a
-// small multiple of len(b).
+// error that includes the offset. Each entry's Data shares memory with b. ParseMessage allocates at
+// most a small multiple of len(b).
 func ParseMessage(b []byte) (Message, error) {
 	r := wire.NewStrictReader(b)
 	m := readMessage(r)

@@ -86,7 +86,8 @@ func (o Origin) Compare(other Origin) int {
 
 func (o Origin) isZero() bool { return o == Origin{} }
 
-// ValidName returns an error unless name has 1 to 64 letters, digits, '-', '_' and '.'.
+// ValidName returns an error unless name has 1 to 64 characters, each of which is an ASCII letter,
+// a digit, '-', '_' or '.'.
 func ValidName(name string) error {
 	if name == "" || len(name) > maxNameBytes {
 		return fmt.Errorf("gossip: a node name must have 1 to %d bytes, not %d", maxNameBytes, len(name))

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// This file is the Hub topology. Every other node, a spoke, uploads its new entries to the hub, and
-// the hub sends them to all nodes in batches. Each batch includes the hub's vector, so it also
-// acknowledges uploads and serves as a digest.
+// This file implements the Hub topology. One node is the hub, and all other nodes are spokes. A
+// spoke uploads its new entries to the hub, and the hub sends them to all nodes in batches. Each
+// batch includes the hub's vector, so a batch also acknowledges uploads and serves as a digest.
 //
 // There is no election. Each node picks its hub on its own, and any node that receives an upload
 // forwards it, so it is harmless if nodes disagree. suspicion.go replaces a hub that has failed.
 
-// Hub returns this node's current hub: the first node by name that it does not suspect.
+// Hub returns this node's current hub. That is the first node, in the order of their names, that
+// this node does not suspect of having failed.
 func (n *Node) Hub() string {
 	for _, name := range n.names {
 		if name == n.self || n.byName[name].suspectedAt == never {
@@ -55,8 +56,9 @@ type upload struct {
 }
 
 // nextUploadAt returns the time at which to send an upload so that it reaches the hub just before
-// the hub's next batch. It predicts the next two batches from the time of the last one. If the
-// entries were queued after both, the hub is idle, and the upload waits only for Profile.Delay.
+// the hub's next batch. From the time of the last batch, it predicts the next two. If our entries
+// were queued too late for both predicted batches, the hub must be idle, because neither batch has
+// arrived. The upload then waits only for Profile.Delay.
 func (n *Node) nextUploadAt() time.Duration {
 	uploadAt := n.batchHeardAt + n.profile.HubInterval - n.profile.Lead
 	for range 2 {
@@ -101,7 +103,8 @@ func (n *Node) recordUploadAck(now time.Duration, p *peer) {
 	}
 }
 
-// retryUpload queues the unacknowledged entries again, backdated so that they are already due.
+// retryUpload queues the unacknowledged entries again. It moves their queue time into the past, so
+// that they are due immediately.
 func (n *Node) retryUpload(now time.Duration) {
 	n.unpushed[n.own] = n.upload.ackedSeq
 	n.unpushedSince = min(n.unpushedSince, now-max(n.profile.Delay, n.profile.HubInterval))

@@ -7,9 +7,10 @@ import (
 
 // This file makes sure that a sequence number never identifies two different entries.
 //
-// After a restart, a node cannot tell whether its storage is complete or an old backup. It
-// continues its log only after every peer has confirmed that it has no later entries of that log.
-// If the node must append before then, it starts a new log under a new incarnation number.
+// After a restart, a node cannot tell whether its storage is complete or an old backup. The node
+// therefore continues its log only after every peer has confirmed that the peer has no later
+// entries of that log. If the node must append before then, it starts a new log under a new
+// incarnation number.
 
 // maxRetired is how many earlier processes of a peer are remembered, to reject their messages.
 const maxRetired = 4
@@ -36,8 +37,9 @@ func (n *Node) needsConfirmation(p *peer) bool { return !n.unconfirmed.isZero() 
 // every vector permanently.
 func (n *Node) AwaitingConfirmation() bool { return !n.unconfirmed.isZero() && n.own.isZero() }
 
-// recordConfirmation marks p as confirmed if m has its vector, or a hash that matches ours, and was
-// sent after p heard from this process.
+// recordConfirmation marks p as confirmed if m shows which entries p has. For that, m must contain
+// p's vector, or a hash that matches our own vector. Also, p must have sent m after it had heard
+// from this process, because an older message might be outdated.
 func (n *Node) recordConfirmation(p *peer, m Message) {
 	hasVector := m.Vector != nil || m.HasHash && m.Hash == n.have.Hash()
 	if hasVector && m.Heard == n.incarnation {
@@ -74,9 +76,11 @@ func (n *Node) startNewLog() {
 	clear(n.listedDeps)
 }
 
-// heardIncarnation returns the value of Message.Heard for a message to p. By echoing p's
-// incarnation, we prove that our vector was taken after p started. It returns 0 while entries from
-// p are pending, because our vector omits them, and p must not treat that vector as a confirmation.
+// heardIncarnation returns the value of Message.Heard for a message to p. That is normally p's
+// incarnation. Echoing it proves that we read our vector after p's current process had started, so
+// p can use the vector to confirm its restored log. The result is 0 while we have accepted entries
+// from p's log that are not persisted yet. Our vector omits those entries, so p must not treat it
+// as a confirmation.
 func (n *Node) heardIncarnation(p *peer) uint64 {
 	for _, e := range n.pending {
 		if e.origin.Node == p.name {
@@ -119,8 +123,9 @@ func (n *Node) detectRollback(m Message) {
 }
 
 // isRetired reports whether sender is the incarnation of an earlier process of p. Messages can
-// arrive out of order, so the process that we consider current might actually be the old one. If it
-// has been silent for maxWaitTicks, we therefore accept the retired incarnations again.
+// arrive out of order, so the process that we consider current might actually be the old one. If
+// that process has been silent for maxWaitTicks, isRetired therefore returns false, which lets a
+// retired incarnation become current again.
 func (n *Node) isRetired(now time.Duration, p *peer, sender uint64) bool {
 	return slices.Contains(p.retired, sender) && now < p.heardAt+maxWaitTicks*n.profile.Tick
 }

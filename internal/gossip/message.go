@@ -12,11 +12,11 @@ type Message struct {
 	Hash    uint64
 	HasHash bool
 
-	// See hub.go.
+	// These flags are used only in the Hub topology; see hub.go.
 	Relay bool // asks the receiver, as the sender's hub, to forward the entries to all nodes
 	Hub   bool // this message is a hub's batch
 
-	// See incarnation.go.
+	// These numbers let nodes detect each other's restarts; see incarnation.go.
 	Sender uint64 // the incarnation of the sending process
 	Heard  uint64 // the receiver's incarnation that the sender last heard from, or 0
 }

@@ -44,35 +44,36 @@ type Node struct {
 	have     Vector         // the persisted entries; no others are sent or listed in a digest
 	accepted Vector         // the persisted and the pending entries
 	pending  []pendingEntry // accepted but not yet persisted, in order
-	// The numbers of entries that this process has accepted and persisted. Discard makes them equal.
+	// These fields count the entries that this process has accepted and persisted. Discard sets
+	// persistedCount to acceptedCount.
 	acceptedCount, persistedCount uint64
 
-	// antientropy.go
+	// These fields schedule digests and requests; see antientropy.go.
 	nextTickAt    time.Duration
 	digestOrder   []int // indexes into peers; the first gets the next digest
 	lastRequestAt time.Duration
 
-	// push.go
+	// These fields are the queue of entries to push; see push.go.
 	unpushed      Vector        // for each origin, the last entry that needs no push
-	unpushedSince time.Duration // when the oldest of them was queued, or never
+	unpushedSince time.Duration // when the oldest unpushed entry was queued, or never
 
-	// hub.go
+	// These fields are for the Hub topology; see hub.go.
 	relaying     bool          // unpushed includes entries that a spoke asked us to forward
 	batchSentAt  time.Duration // when we last sent a batch as the hub
 	batchHeardAt time.Duration // when we last received a hub's batch
 	upload       upload
 
-	// causal.go
+	// These fields keep entries in causal order; see causal.go.
 	held       heldEntries
 	listedDeps Vector // the dependencies that our log's earlier entries already list
 
-	// pacing.go
+	// These fields limit how much anti-entropy sends; see pacing.go.
 	settled      Vector // a copy of the have vector that is at least Profile.Settle old
 	settling     Vector // the copy that replaces settled at nextSettleAt
 	nextSettleAt time.Duration
 	source       source
 
-	// incarnation.go
+	// These fields prevent the reuse of sequence numbers; see incarnation.go.
 	own             Origin // the log that Append continues; if zero, Append starts a new one
 	unconfirmed     Origin // our restored log, until all peers have confirmed that it is complete
 	startedLogs     uint64 // how many incarnations this process has tried
@@ -120,8 +121,9 @@ func New(c Config) *Node {
 	return n
 }
 
-// Append accepts a new entry in this node's own log. The entry is not sent until Persisted reports
-// it. The caller must not modify data afterwards. Append panics if data exceeds MaxDataBytes.
+// Append accepts a new entry in this node's own log. The entry is not sent until the driver has
+// stored it and called Persisted. The caller must not modify data afterwards. Append panics if data
+// exceeds MaxDataBytes.
 func (n *Node) Append(now time.Duration, data []byte) Entry {
 	if len(data) > MaxDataBytes {
 		panic(fmt.Sprintf("gossip: cannot append %d bytes; the limit is %d", len(data), MaxDataBytes))
@@ -179,9 +181,9 @@ func (n *Node) accept(e Entry, f forwarding) {
 
 func (n *Node) hasAccepted(e Entry) bool { return e.Seq <= n.accepted[e.Origin] }
 
-// Persisted reports that the next count accepted entries, in the order in which Append and Receive
-// returned them, are durable in Storage. The node may now send them. Persisted panics if fewer than
-// count entries are pending.
+// Persisted tells the node that the oldest count pending entries are now durable in Storage, so the
+// node may send them. Entries are pending in the order in which Append and Receive returned them.
+// Persisted panics if fewer than count entries are pending.
 func (n *Node) Persisted(now time.Duration, count int) {
 	n.advanceSettled(now)
 	if count > len(n.pending) {

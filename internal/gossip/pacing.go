@@ -5,8 +5,8 @@ import "time"
 // This file limits how much anti-entropy sends. A node that is far behind should receive each
 // missing entry about once, from one peer, at a rate that the link can carry.
 
-// The payload of a repair starts at initialWindowBytes, and varies between minWindowBytes and
-// Profile.MessageBytes.
+// The window is the payload limit of a repair message. It starts at initialWindowBytes, and varies
+// between minWindowBytes and Profile.MessageBytes.
 const (
 	initialWindowBytes = 64 << 10
 	minWindowBytes     = 8 << 10
@@ -133,9 +133,9 @@ func (t *transfer) isCatchingUp(now time.Duration) bool {
 	return t.inFlight != nil && t.hasMore && now < t.probeAt
 }
 
-// A source is the receiving side of a repair: the peer that is sending us a long run of missing
-// entries. While it is active, our digests carry only a hash, because any other peer that saw our
-// vector would send the same entries.
+// A source tracks the peer that is sending us a long repair, which takes several messages. While a
+// source is active, our digests carry only a hash, because any other peer that saw our vector would
+// send the same entries.
 type source struct {
 	peer        *peer
 	heardAt     time.Duration // when its last message with entries arrived
@@ -149,8 +149,9 @@ func (s *source) isOtherThan(now time.Duration, p *peer) bool {
 	return s.isActive(now) && p != s.peer
 }
 
-// update makes the sender of m the active source, extends the time for which it is active, or ends
-// that time. hasNew reports whether m had entries that we lacked.
+// update records a message with entries, and ignores it if another peer is the active source. If m
+// announces more entries, its sender becomes or stays the active source. Otherwise, the source
+// stops being active. hasNew is true if m had entries that we lacked.
 func (s *source) update(now time.Duration, from *peer, m Message, hasNew bool, profile Profile) {
 	if len(m.Entries) == 0 || s.isOtherThan(now, from) {
 		return

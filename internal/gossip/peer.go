@@ -10,21 +10,21 @@ type peer struct {
 	name string
 	have Vector // the entries that the peer is known to have persisted
 
-	// The contents of the next message to the peer.
+	// These fields determine the contents of the next message to the peer.
 	vectorDue bool // our vector
 	repairDue bool // the entries that it lacks
 	askDue    bool // a request for its vector, and for the entries that we lack
 	reply     pendingReply
 	requestAt time.Duration // when to ask, if we still lack entries by then; never if we lack none
 
-	isNeighbor bool     // topology.go
-	transfer   transfer // pacing.go
+	isNeighbor bool     // the peer gets our pushes in the Tree topology
+	transfer   transfer // the repair that we are sending to the peer
 
-	// suspicion.go
+	// These fields detect a failed hub; see suspicion.go.
 	heardAt     time.Duration
 	suspectedAt time.Duration // never if the peer is not suspected
 
-	// incarnation.go
+	// These fields track the peer's restarts; see incarnation.go.
 	incarnation uint64   // identifies its current process; 0 until its first message
 	retired     []uint64 // its earlier incarnations, whose delayed messages are rejected
 	confirmed   bool     // it has sent its vector since it heard from this process
@@ -73,9 +73,10 @@ func (n *Node) nextPeer() *peer {
 	return n.peers[next]
 }
 
-// recordVector updates p.have from the vector or hash in m. If the hash differs from our own, it
-// schedules a reply, so that p can compare the full vectors. A node that is catching up does not
-// reply, because it would send only its hash, and two such nodes would never stop replying.
+// recordVector updates p.have from the vector or hash in m. If the hash differs from our own,
+// recordVector schedules a reply, so that p can compare the full vectors. It schedules no reply
+// while we are receiving a long repair. In that state our reply would contain only a hash too, and
+// two such nodes would never stop replying to each other.
 func (n *Node) recordVector(now time.Duration, p *peer, m Message) {
 	// Keep the size bounded if the peer sends ever more origins.
 	if len(p.have)+len(m.Vector) > 2*maxOrigins {
@@ -101,8 +102,9 @@ func (n *Node) recordEntries(p *peer, m Message) {
 	}
 }
 
-// replyIfAsked schedules a reply if m asks for one, or if m is an upload that no batch of ours will
-// acknowledge. hasNew is whether m had entries that we lacked.
+// replyIfAsked schedules a reply if m asks for one. It also replies to an upload if we have nothing
+// to relay, because we then send no batch that would acknowledge the upload. hasNew is true if m
+// had entries that we lacked.
 func (n *Node) replyIfAsked(now time.Duration, p *peer, m Message, hasNew bool) {
 	if m.Ask || m.Relay && !n.hasEntriesToRelay() {
 		n.scheduleReply(p)

@@ -7,13 +7,13 @@ import "time"
 type Profile struct {
 	// Tick is the interval at which a node sends a digest to one peer.
 	Tick time.Duration
-	// Settle is how long an entry may be in flight. A digest that lacks a newer entry causes no
-	// repair.
+	// Settle is the time that a pushed entry gets to arrive. If a peer's digest lacks only entries
+	// that are younger than this, no repair is sent.
 	Settle time.Duration
 	// Pull is how long a node waits before it requests entries that it saw in a peer's vector.
 	Pull time.Duration
-	// MessageBytes limits the payload of a message, but one entry always fits. The default is
-	// 512 KiB.
+	// MessageBytes limits the payload of a message. A single entry is sent even if it is larger.
+	// The default is 512 KiB.
 	MessageBytes int
 
 	// Topology determines which peers get a push.

@@ -76,9 +76,10 @@ func (n *Node) clearUnpushed() {
 	n.relaying = false
 }
 
-// addTo adds the part of the push that p needs to the given vector, which holds the last sequence
-// number to skip for each origin. A peer that is catching up could not accept a direct push yet, so
-// it gets the entries later, as part of its repair.
+// addTo adds the part of the push that p needs to the vector after, which holds the last sequence
+// number to skip for each origin. It adds nothing for a direct push to a peer that is in the middle
+// of a long repair. That peer still lacks earlier entries and could not accept the new ones, so it
+// gets them later, as part of the repair.
 func (push push) addTo(after Vector, now time.Duration, p *peer) {
 	if push.kind == pushDirect && p.transfer.isCatchingUp(now) {
 		return

@@ -8,9 +8,9 @@ import (
 // Storage holds the entries that a Node sends. The driver writes accepted entries to it, and then
 // calls Persisted.
 type Storage interface {
-	// Entries returns consecutive entries of o, starting at sequence number after+1, or none if
-	// that entry is not stored. It may stop early, and it exceeds maxBytes of payload only to
-	// return a single entry.
+	// Entries returns consecutive entries of origin o, starting at sequence number after+1. It
+	// returns none if that first entry is not stored, and it is allowed to return fewer than would
+	// fit. The total payload may exceed maxBytes only if the result is a single entry.
 	Entries(o Origin, after uint64, maxBytes int) []Entry
 }
 

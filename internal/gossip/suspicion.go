@@ -7,8 +7,8 @@ import "time"
 // costs messages, because anti-entropy still runs with suspected peers.
 
 // minSuspicionPeriods is the minimum time for which a peer stays suspected, in multiples of
-// Profile.Suspicion. Any message from a peer would otherwise clear the suspicion, and a hub that
-// can send but not receive would be tried again for every entry.
+// Profile.Suspicion. Without this minimum, any message from the peer would clear the suspicion. A
+// hub that can send but not receive would then be tried again for every entry.
 const minSuspicionPeriods = 8
 
 // uploadDeadline returns when the outstanding upload times out, or never if there is none.

@@ -22,15 +22,16 @@ const (
 // An Action is the kind of a release [Step].
 type Action string
 
-// The actions, with the phase transitions that they cause. Any operator may use Lock, Rollback and
-// Reset. The other actions require the route's lock.
+// The actions. Each comment shows the phases in which the action is allowed, and after the arrow
+// the resulting phase. Any operator may use Lock, Rollback and Reset. Only the operator who holds
+// the route's lock may use the other actions.
 const (
 	Lock     Action = "lock"   // idle → locked
 	Stage    Action = "stage"  // locked, staged → staged
 	Weigh    Action = "canary" // staged, canary, all → canary, with a weight
 	Complete Action = "all"    // canary → all
-	// Unlock returns to idle. From the phase all, it makes the candidate the new primary. From
-	// locked or staged, it changes nothing else.
+	// Unlock releases the lock and returns to the phase Idle. In the phase All, it also makes the
+	// candidate the new primary. In the phases Locked and Staged, the primary stays the same.
 	Unlock Action = "unlock"
 	// Rollback aborts a release in any phase, and returns to idle. If the phase is already idle, it
 	// restores the primary that the last release replaced.
@@ -38,7 +39,8 @@ const (
 	Reset    Action = "reset" // idle → idle, restoring the route's configured upstream
 )
 
-// A Canary is the state of a route's canary release. The zero value is idle.
+// A Canary is the state of a route's canary release, which gradually moves requests from the
+// current upstream (the primary) to a new one (the candidate). The zero value is idle.
 type Canary struct {
 	Phase  Phase  `json:"phase"`
 	Holder string `json:"holder,omitempty"` // the operator who holds the lock
@@ -51,8 +53,8 @@ type Canary struct {
 	// that assigns callers to the candidate.
 	Release uint64 `json:"release,omitempty,string"`
 	Guard   Guard  `json:"guard"`
-	// Released is true if the last release was promoted and can still be undone. Previous is then
-	// the primary that it replaced, which a rollback in the phase Idle restores.
+	// Released is true if the last release has made its candidate the primary, and can still be
+	// undone. Previous is then the former primary. A rollback in the phase Idle restores Previous.
 	Released bool   `json:"released,omitempty"`
 	Previous string `json:"previous,omitempty"`
 	// RolledBack is the reason why the last release was rolled back, or empty if it was not.

@@ -10,11 +10,11 @@
 //
 // A register holds one kind of setting for one route. A change is an [Entry], which contains the
 // register's complete new value, the operator, the time and the request ID. The entry with the
-// highest [Stamp] wins. A stamp is a hybrid logical time plus the name of the node that issued it
-// (Kulkarni et al., "Logical Physical Clocks", 2014), so a change always outranks the changes that
-// its gateway had already received, even if the clocks disagree. Applying entries is commutative
-// and idempotent, so [State] does not depend on their order. It is a map of last-writer-wins
-// registers (Shapiro et al., "Conflict-free Replicated Data Types", 2011).
+// highest [Stamp] wins. A stamp consists of a hybrid logical time (Kulkarni et al., "Logical
+// Physical Clocks", 2014) and the name of the node that issued the stamp. A new change therefore
+// outranks all changes that its gateway has already received, even if the clocks disagree. Applying
+// entries is commutative and idempotent, so [State] does not depend on their order. A State is a
+// map of last-writer-wins registers (Shapiro et al., "Conflict-free Replicated Data Types", 2011).
 //
 // # Network partitions
 //
@@ -38,16 +38,16 @@
 //     and the candidate.
 //
 // The last two choices use a salted hash of the caller's user ID, or of the address of an anonymous
-// client. A caller who has moved to the new side therefore stays there while its weight grows. The
-// share of callers deviates from the weight like a series of coin tosses: for 10,000 callers, the
-// standard deviation is at most 0.5 percentage points. The share of requests can deviate more if
-// some callers send many more requests than the rest.
+// client. A caller who has moved to the new side therefore stays there while that side's weight
+// grows. Because the hash is effectively random, the share of callers on a side differs slightly
+// from the weight. For 10,000 callers, the standard deviation is at most 0.5 percentage points. The
+// share of requests can differ more if some callers send many more requests than the rest.
 //
 // # Older gateways
 //
 // A gateway stores and forwards entries from newer gateways even if it does not understand them. It
-// treats an unknown switch mode as "on". For example, it continues to serve a route that newer
-// gateways redirect to a CDN.
+// treats an unknown switch mode as "on". For example, a gateway that predates the mode "redirect"
+// continues to serve a route that newer gateways redirect to a CDN.
 //
 // # Automatic rollback
 //
@@ -58,11 +58,15 @@
 //
 // # Storage
 //
-// The directory holds a log of package filelog, which is snapshotted and trimmed. Each command in a
-// slot of that log is a gossip.Entry, whose data is either an Entry as JSON or empty. A node
-// retains the newest entry of each register, every entry that a peer may still need, and the newest
-// 1,000 entries for the audit log (superseded ones without their values). Of any other entry, the
-// node stores only the sequence number, so a peer that requests it gets an entry without data.
+// A node's directory holds a log in the format of package filelog. The node regularly writes a
+// snapshot and trims the log. Each command in that log is a gossip.Entry, whose data is either
+// empty or an Entry as JSON. A node retains these entries:
+//   - The newest entry of each register.
+//   - Every entry that a peer might still need.
+//   - The newest 1,000 entries, for the audit log. Superseded ones lose their values.
+//
+// For any other entry, the node stores only the sequence number. A peer that requests such an entry
+// gets it without data.
 package control
 
 import (
@@ -121,7 +125,7 @@ const (
 // A Stamp is a hybrid logical timestamp that orders all changes. The zero Stamp precedes every
 // change.
 type Stamp struct {
-	Wall  int64  // Unix milliseconds; never less than in an already known stamp
+	Wall  int64  // Unix milliseconds; at least the Wall of every stamp that the node knew
 	Count uint64 // orders the changes with the same Wall
 	Node  string // the node that issued the stamp
 }
@@ -194,8 +198,9 @@ type Entry struct {
 	Value json.RawMessage `json:"value,omitempty"`
 }
 
-// compare orders entries by stamp, and then by content so that all nodes agree. Different entries
-// can have the same stamp if a node lost its disk and its clock was set back.
+// compare orders entries by stamp. It breaks a tie by content, so that all nodes choose the same
+// order. Different entries can have the same stamp if a node lost its disk and its clock was set
+// back.
 func (e Entry) compare(other Entry) int {
 	if c := e.Stamp.Compare(other.Stamp); c != 0 {
 		return c
@@ -247,8 +252,9 @@ func decodeEntry(data []byte) (Entry, error) {
 // A Request identifies the operator who makes a change, and holds the change's precondition.
 type Request struct {
 	By string // the operator's name, 1 to 128 bytes
-	// ID is the request ID for the audit log. If a canary step repeats the ID of the register's
-	// current entry, that entry is returned, so that a client can retry after a lost response.
+	// ID is the request ID for the audit log. It also lets a client retry a canary step after a
+	// lost response. If a step has the same ID as the register's current entry, Node.Step returns
+	// that entry and changes nothing.
 	ID string
 	// Expect is the stamp that the register must have. If it is zero and Unset is false, the change
 	// is unconditional.

@@ -74,8 +74,8 @@ const (
 	Fail    Verdict = "fail"    // the gateway is about to roll back
 )
 
-// verdict assesses the recent requests. requestsAtWeight is the number of requests that the less
-// busy side has had at the current weight.
+// verdict assesses the recent requests. requestsAtWeight counts the requests since the current
+// weight was set. It is the primary's or the candidate's count, whichever is lower.
 func (g Guard) verdict(primary, candidate *sample, requestsAtWeight uint64) Verdict {
 	switch {
 	case g.rollbackReason(primary, candidate) != "":

@@ -14,8 +14,9 @@ import (
 const (
 	snapshotVersion = 1
 	// maxRetained and maxRetainedBytes limit the entries that are retained for unreachable peers.
-	// Above these limits, a superseded entry is dropped even if a peer has not yet acknowledged it
-	// and the entry that replaced it. That peer then receives only the newer entry.
+	// Normally, a superseded entry is retained until every peer has both that entry and a newer one
+	// for the same register. Above these limits, it is dropped without waiting. A peer that returns
+	// later then receives only the newer entry.
 	maxRetained        = 16_384
 	maxRetainedBytes   = 64 << 20
 	compactStep        = 256 // the minimum number of new entries between compactions
@@ -28,9 +29,9 @@ type retainedEntry struct {
 	entry Entry
 }
 
-// A history is this node's copy of every gossip origin's log, and implements gossip.Storage. It
-// records the length of each log, but retains the data of only some entries. Entries returns the
-// remaining ones without data.
+// A history is this node's copy of the gossip logs of all gateways, and implements gossip.Storage.
+// It records the length of each log, but retains the data of only some entries. For an entry whose
+// data is not retained, the method Entries returns an entry without data.
 type history struct {
 	state         State
 	vector        gossip.Vector
@@ -48,8 +49,9 @@ func newHistory() *history {
 	}
 }
 
-// add appends the next entry of an origin. It returns the decoded entry, and whether that is now
-// its register's current value. It fails if the entry is out of order or invalid.
+// add appends the next entry to its origin's log. It returns the decoded entry, and reports whether
+// that entry now provides its register's current value. It fails if the entry is out of order or
+// invalid.
 func (h *history) add(g gossip.Entry) (e Entry, isCurrent bool, err error) {
 	if g.Seq != h.vector[g.Origin]+1 {
 		return e, false, fmt.Errorf("control: entry %d of %v does not follow entry %d",
@@ -96,9 +98,9 @@ func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.
 	return entries
 }
 
-// compact drops obsolete entries. An obsolete entry that is still in the audit log only loses its
-// value. compact does nothing until enough entries have accumulated. stableVector returns the
-// vector of the entries that every peer has acknowledged.
+// compact drops the entries whose values are no longer needed. If such an entry is still in the
+// audit log, compact removes only its value. compact does nothing until enough entries have
+// accumulated. stableVector must return the vector of the entries that every peer has acknowledged.
 func (h *history) compact(stableVector func() gossip.Vector) {
 	if h.retainedCount < h.compactAt && h.retainedBytes < maxRetainedBytes {
 		return

@@ -20,7 +20,8 @@ func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	prepared := make([]sharedlog.Prepared[result], len(requests))
-	// These are the registers that this slot changes. Further local changes to them must wait.
+	// changed holds the registers that this slot changes. A further local change to one of them
+	// must wait for a later slot.
 	changed := map[register]bool{}
 	for i, req := range requests {
 		if req.message != nil {
@@ -125,7 +126,7 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 }
 
 // publish makes the newly applied entries visible. It rebuilds the changed routes in the table,
-// wakes the rollback check, and lets gossip forward the entries.
+// triggers the check for automatic rollbacks, and allows gossip to send the entries to the peers.
 func (m machine) publish(changedRoutes map[string]bool, entryCount int) {
 	if newest := m.history.state.Newest(); m.clock.Compare(newest) < 0 {
 		m.clock = newest

@@ -125,8 +125,8 @@ func (n *Node) start(ctx context.Context) {
 	n.live.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 }
 
-// Close stops the exchange with the peers and closes the log. Acknowledged changes are on disk, and
-// peers that have not received them get them after the next Open.
+// Close stops the exchange with the peers and closes the log. All acknowledged changes are on disk.
+// A peer that has not received them yet gets them after the next Open.
 func (n *Node) Close() error {
 	n.stop()
 	n.loops.Wait()
@@ -159,7 +159,8 @@ func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch)
 }
 
 // Step performs a step of a route's release. The returned entry's value is the resulting Canary as
-// JSON. It fails like SetSwitch, or with ErrStep or ErrLocked.
+// JSON. The error wraps ErrInvalid, ErrRoute, ErrChanged, ErrStep or ErrLocked, or is a
+// *sharedlog.Error.
 func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry, error) {
 	next := func(value json.RawMessage, random uint64) (any, error) {
 		c, err := decodeValue[Canary](value)
@@ -182,7 +183,8 @@ func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry
 }
 
 // SetStrangler sets a route's strangler, or removes it if s is zero. The returned entry's value is
-// the Strangler as JSON. It fails like SetSwitch.
+// the Strangler as JSON. The error wraps ErrInvalid, ErrRoute or ErrChanged, or is a
+// *sharedlog.Error.
 func (n *Node) SetStrangler(ctx context.Context, route string, r Request, s Strangler) (Entry, error) {
 	// Validate s now. The salt is chosen later, when the current value is known.
 	if _, err := s.normalize(Strangler{}, 0); err != nil {
@@ -266,7 +268,8 @@ func (n *Node) Verdict(route string) Verdict {
 	if r.outcomes == nil {
 		return ""
 	}
-	// Read the totals before the window, so that the window includes all of these requests.
+	// Read the totals before the window of recent results. Otherwise, requestsAtWeight could count
+	// requests whose results are missing from the window.
 	total := r.outcomes.requests()
 	requestsAtWeight := min(total[primarySide]-r.requestsBeforeWeight[primarySide],
 		total[candidateSide]-r.requestsBeforeWeight[candidateSide])

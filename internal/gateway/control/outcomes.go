@@ -8,8 +8,8 @@ import (
 
 const (
 	outcomeShards = 8 // reduces contention for cache lines
-	// outcomeWindow is the minimum period whose requests the guard compares. With enough requests,
-	// the window covers between one and two such periods.
+	// outcomeWindow is the minimum length of the window of recent requests that the guard compares.
+	// With enough requests, the window is between one and two times this long.
 	outcomeWindow = 30 * time.Second
 )
 
@@ -79,8 +79,9 @@ func (o *outcomes) requests() [numSides]uint64 {
 	return [numSides]uint64{total[primarySide].requests(), total[candidateSide].requests()}
 }
 
-// window returns the recent samples of both sides. The start of the window advances only when both
-// sides have had minSamples requests since the newer checkpoint.
+// window returns the recent samples of the primary and the candidate, which cover the time since
+// the older checkpoint. It takes a new checkpoint and drops the older one only if outcomeWindow has
+// passed since the newer checkpoint, and both sides have had minSamples requests in that time.
 func (o *outcomes) window(now time.Time, minSamples uint64) [numSides]sample {
 	total := o.total()
 	o.mu.Lock()

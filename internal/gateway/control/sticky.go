@@ -6,9 +6,10 @@ import (
 )
 
 // hashKey hashes a user ID or a client address with a salt. The result is uniform over 64 bits, and
-// must be the same on every gateway and in every release. It uses FNV-1a, which is fast for short
-// keys, followed by mix to improve FNV's weak high bits. The hash need not be cryptographic,
-// because a caller gains nothing by choosing a side.
+// must be the same on every gateway and in every version of the gateway. It uses FNV-1a, which is
+// fast for short keys, and then calls mix to improve FNV's weak high bits. The hash need not be
+// cryptographic, because it only selects the upstream that serves a caller, and a caller gains
+// nothing by influencing that choice.
 func hashKey(salt uint64, key string) uint64 {
 	h := 0xcbf29ce484222325 ^ mix(salt)
 	for i := range len(key) {

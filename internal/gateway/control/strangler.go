@@ -20,9 +20,9 @@ type Strangler struct {
 	Salt uint64 `json:"salt,omitempty,string"`
 }
 
-// normalize validates the strangler, rounds its weight and sets its salt. The salt is taken from
-// the old strangler, which s replaces. If that has no salt, the random number becomes the salt. The
-// error wraps ErrInvalid.
+// normalize validates the strangler, and returns a copy with a rounded weight and a salt. The copy
+// keeps the salt of old, which is the strangler that s replaces. If old has no salt, the argument
+// random becomes the salt. The error wraps ErrInvalid.
 func (s Strangler) normalize(old Strangler, random uint64) (Strangler, error) {
 	if s == (Strangler{}) {
 		return s, nil

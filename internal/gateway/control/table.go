@@ -66,8 +66,8 @@ const (
 type Decision struct {
 	Mode Mode
 	Side Side
-	// Upstream is the target in the modes On, Over and Redirect. Nil selects the route's configured
-	// upstream in mode On, and its configured fallback in the other two.
+	// Upstream is the target in the modes On, Over and Redirect. If it is nil, mode On uses the
+	// route's configured upstream, and Over and Redirect use the route's configured fallback.
 	Upstream *url.URL
 	// Shadowed is true if a copy of the request goes to Shadow. A nil Shadow selects the route's
 	// configured upstream.
@@ -93,8 +93,9 @@ func (r *Route) Decide(now time.Time, key string) Decision {
 	return r.Unswitched(key)
 }
 
-// Unswitched is like Decide, but ignores the kill switch. It is for requests that a redirect does
-// not apply to.
+// Unswitched returns the destination of a request according to the strangler and the canary
+// release, and ignores the kill switch. Use it if the switch is in mode Redirect, but the request
+// must not be redirected.
 func (r *Route) Unswitched(key string) Decision {
 	if r.legacy == nil {
 		return r.decideCanary(key)
@@ -158,8 +159,8 @@ func (d Decision) ServeStatic(w http.ResponseWriter) {
 	w.Write(d.route.staticBody)
 }
 
-// Redirects reports whether a decision whose Mode is Redirect applies to path, which is relative to
-// the route's prefix.
+// Redirects reports whether the switch redirects the given path, which is relative to the route's
+// prefix. Call it only if d.Mode is Redirect.
 func (d Decision) Redirects(path string) bool { return strings.HasPrefix(path, d.route.Switch.Path) }
 
 // withRoute returns a copy of the table in which the named route is rebuilt from s.

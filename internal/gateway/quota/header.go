@@ -25,14 +25,14 @@ func policyItem(p Policy) string {
 }
 
 // SetHeader sets the RateLimit-Policy and RateLimit headers from the results of Take, with one item
-// for each check, in order. It returns the longest wait among the policies that rejected the
-// request, for Retry-After.
+// for each check, in order. It returns the value for Retry-After, which is the longest wait among
+// the policies that rejected the request.
 //
-// In RateLimit, the parameter r is the number of requests that may follow immediately. The
-// parameter t is the number of seconds that r requests take at the policy's rate, rounded up. A
-// client that divides r by t therefore never gets more than the policy's rate, a risk that the
-// draft warns about. If r is 0, t is the time until the next request is allowed, so Retry-After is
-// never shorter than the t of a policy that rejected the request.
+// In RateLimit, the parameter r is the number of requests that the client may send immediately. The
+// parameter t is the number of seconds that r requests take at the policy's rate, rounded up. The
+// draft warns that clients might derive their rate by dividing r by t. With this t, that quotient
+// never exceeds the policy's rate. If r is 0, t is the time until the next request is allowed, so
+// Retry-After is never shorter than the t of a policy that rejected the request.
 func (l *Limiter) SetHeader(header map[string][]string, checks []Check,
 	results []Result) (wait time.Duration) {
 	policies := make([]byte, 0, 256) // a constant size keeps the buffers on the stack

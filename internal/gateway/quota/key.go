@@ -40,7 +40,8 @@ func (l *Limiter) AddressKey(addr netip.Addr) Key {
 	}
 	s := newSipState([2]uint64{l.secret[0], l.secret[1] ^ kind})
 	s.writeWord(word)
-	// The message has 8 bytes, so the last word contains only the length.
+	// SipHash's last word has the message's length in its top byte. The message is exactly 8 bytes
+	// long, so no other bytes are left for that word.
 	return Key(s.finish(8 << 56))
 }
 

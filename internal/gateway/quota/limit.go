@@ -4,10 +4,11 @@
 //
 // # Algorithm
 //
-// A Limiter applies package limit's algorithm, GCRA, to every [Policy] and [Key]. It stores their
-// state in a table of fixed size, because clients can invent any number of keys. A policy's
-// interval is Window/Requests. The interval is rounded to the nanosecond and is at least a
-// microsecond, so a rate is wrong by at most 0.05%.
+// A Limiter applies the generic cell rate algorithm (GCRA) from package limit to every pair of a
+// [Policy] and a [Key]. Each pair has an allowance of up to Burst requests, which refills by one
+// request per interval. The interval is Window/Requests. It is rounded to the nanosecond and is at
+// least a microsecond, so a rate is wrong by at most 0.05%. The allowances are stored in a table of
+// fixed size, because clients can invent any number of keys.
 //
 // # Several policies on one request
 //
@@ -23,16 +24,16 @@
 // 4 entries, and each set is one cache line. An entry becomes free when its allowance has refilled,
 // which is at most Burst intervals after the key's last request.
 //
-// If all 8 entries are in use, a new key evicts the entry that has the largest fraction of its
-// burst left. A flood of new keys with one request each therefore evicts mostly its own keys. A new
-// key starts with a full allowance, so that legitimate clients do not pay for a flood. A key that
-// is being rejected is evicted only if the 7 other keys in its sets have used up their allowances
-// too. An attacker cannot find keys that share those sets, because the position depends on a secret
-// hash.
+// If all 8 entries in a new key's two sets are in use, the new key evicts the entry that has the
+// largest fraction of its burst left. In a flood of new keys with one request each, those keys
+// therefore mostly evict each other. A new key starts with a full allowance, so that legitimate
+// clients are not rejected because of a flood. A key whose allowance is used up is evicted only if
+// the 7 other keys have used up their allowances too. An attacker cannot find keys that share those
+// sets, because the position depends on a secret hash.
 //
-// Evicted counts the keys that were evicted before their allowances had refilled. That can happen
-// by chance even within the table's capacity. In a measurement with a million active keys in a
-// table for a million, 0.1% too many requests were allowed.
+// [Limiter.Evicted] counts the keys that were evicted before their allowances had refilled. That
+// can happen by chance even within the table's capacity. In a measurement with a million active
+// keys and a capacity of a million, the Limiter allowed 0.1% too many requests.
 //
 // An entry identifies its key by its position and 56 bits of the hash. Among 1,000,000 keys, the
 // probability of any collision is about 10⁻⁵.
@@ -289,9 +290,9 @@ func (l *Limiter) store(loc *location, elapsed int64) {
 	*e = entry{loc.tag, loc.fullAt}
 }
 
-// chooseVictim returns the entry to use for a new key. It prefers a free entry in the set that has
-// more of them. If both sets are full, it returns the entry that has used the smallest fraction of
-// its policy's burst.
+// chooseVictim returns the entry to use for a new key. It prefers a free entry, and takes it from
+// whichever set has more free entries. If both sets are full, it returns the entry that has used
+// the smallest fraction of its policy's burst.
 func (l *Limiter) chooseVictim(first, second *set, elapsed int64) *entry {
 	a, freeA := findFree(first, elapsed)
 	b, freeB := findFree(second, elapsed)
@@ -325,8 +326,9 @@ func findFree(ways *set, elapsed int64) (*entry, int) {
 	return found, n
 }
 
-// lessUsed reports whether a has used a smaller fraction of its policy's burst than b. It compares
-// the fractions by cross-multiplying in 128 bits.
+// lessUsed reports whether a has used a smaller fraction of its policy's burst than b. That
+// fraction is (fullAt - elapsed) / refillNanos. To avoid the division, lessUsed cross-multiplies in
+// 128 bits. The low byte of a tag is the index of the entry's policy.
 func (l *Limiter) lessUsed(a, b *entry, elapsed int64) bool {
 	aHigh, aLow := bits.Mul64(uint64(a.fullAt-elapsed), uint64(l.rules[b.tag&0xff].refillNanos))
 	bHigh, bLow := bits.Mul64(uint64(b.fullAt-elapsed), uint64(l.rules[a.tag&0xff].refillNanos))

@@ -1,7 +1,8 @@
 // Package shadow compares the responses of two upstreams, such as a monolith and the service that
-// will replace it. The client gets the primary's response. A copy of the request goes to the shadow
-// upstream, whose response is compared and then discarded. Only GET, HEAD and OPTIONS requests are
-// shadowed. Start reading at [Shadow.Begin], which returns the [Call] for one request.
+// will replace it. The client gets the response from one of them, the primary. A copy of the
+// request goes to the other, the shadow, whose response is compared and then discarded. Only GET,
+// HEAD and OPTIONS requests are shadowed. Start reading at [Shadow.Begin], which returns the [Call]
+// for one request.
 //
 // Shadowing never delays or fails the real request. Each shadow request needs one of a fixed number
 // of workers, and is dropped and counted if all of them are busy. A worker is busy until the shadow
@@ -16,9 +17,9 @@
 // and the order of members is ignored. Other bodies are compared byte by byte. A gzip body is
 // decompressed first.
 //
-// The bodies are not compared if one is too large, truncated or a stream, or if they differ and one
-// has a content encoding other than gzip. If the status and headers match, the [Outcome] is then
-// Uncompared.
+// The bodies are not compared if either is too large, is truncated or is a stream. They are also
+// not compared if their bytes differ and either has a content encoding other than gzip. In these
+// cases, the [Outcome] is Uncompared, unless the statuses or headers differ.
 //
 // # Results
 //
@@ -145,8 +146,8 @@ type Request struct {
 }
 
 // Begin starts a shadow request without blocking. The caller must call RecordPrimary or Abandon on
-// the result, and it is always correct to defer Abandon. Begin returns nil, which is a valid Call,
-// if the method is not shadowed, no worker is free or the Shadow is closed.
+// the result, and it is always correct to defer Abandon. Begin returns nil if the method is not
+// shadowed, no worker is free or the Shadow is closed. The methods of a nil Call do nothing.
 func (s *Shadow) Begin(r Request) *Call {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
 		return nil

@@ -22,7 +22,8 @@ type heldBody struct {
 	released bool
 }
 
-// holdBody returns a copy of r with a heldBody if r expects 100 Continue, and otherwise r and nil.
+// holdBody returns a copy of r whose body is a heldBody, together with that body. If r does not
+// expect 100 Continue, holdBody returns r unchanged and a nil heldBody.
 func holdBody(r *http.Request) (*http.Request, *heldBody) {
 	expect := r.Header["Expect"]
 	if !hasBody(r) || len(expect) == 0 || !strings.EqualFold(expect[0], "100-continue") {

@@ -254,9 +254,10 @@ var alreadySent = func() chan error {
 	return c
 }()
 
-// send writes a request. A held or large body is written in the background. The returned channel
-// becomes ready when the body is no longer in use. The channel is nil if the write failed in a way
-// that rules out a response.
+// send writes a request. It writes in the background if the body is large, or if isHeld is set,
+// which means that the body waits for 100 Continue. The returned channel becomes ready when the
+// body is no longer in use. The channel is nil if the write failed in a way that rules out a
+// response.
 func (c *conn) send(r *http.Request, isHeld bool) (<-chan error, error) {
 	write := func() error {
 		if err := r.Write(c.w); err != nil {
@@ -278,9 +279,9 @@ func (c *conn) send(r *http.Request, isHeld bool) (<-chan error, error) {
 	return done, nil
 }
 
-// receive reads the header of the final response, and skips 1xx responses other than 101. It
-// releases a held body that the service wants. As with exchange, the bool is true if receive failed
-// before the first byte of a response arrived.
+// receive reads the header of the final response, and skips 1xx responses other than 101. If the
+// service asks for a held request body, receive allows that body to be sent. The bool result is
+// true if receive failed before the first byte of a response arrived.
 func (c *conn) receive(r *http.Request, held *heldBody) (*http.Response, bool, error) {
 	c.readLimit = maxHeaderBytes
 	if _, err := c.r.Peek(1); err != nil {

@@ -41,10 +41,10 @@ func (p *Pool) getTransport() *http.Transport {
 	return p.transport
 }
 
-// A pipedBody is a request body whose Read is interrupted by Close and by the request's context.
-// While net/http's HTTP/2 client waits in Read, it ignores the context and cannot finish the
-// request. Without the pipe, a client that sends nothing would keep a canceled or finished stream
-// open.
+// A pipedBody passes a request body through a pipe, so that Close or the cancellation of the
+// request's context can interrupt a Read. While net/http's HTTP/2 client waits in Read, it ignores
+// the context and cannot finish the request. Without the pipe, a client of the gateway that stops
+// sending its body would keep a canceled or finished stream open.
 type pipedBody struct {
 	*io.PipeReader
 	startCopy func()
