@@ -157,7 +157,7 @@ func ParseStamp(text string) (Stamp, error) {
 	// Parse errors are caught below, by comparing s.String() with text.
 	wallMillis, _ := strconv.ParseInt(wall, 10, 64)
 	counter, _ := strconv.ParseUint(count, 10, 64)
-	s := Stamp{wallMillis, counter, node}
+	s := Stamp{Wall: wallMillis, Count: counter, Node: node}
 	inRange := 0 <= s.Wall && s.Wall <= maxStampWall && s.Count <= maxStampCount
 	if !inRange || node == "" || s.String() != text {
 		return Stamp{}, fmt.Errorf("%w: %.100q is not a valid stamp", ErrInvalid, text)
