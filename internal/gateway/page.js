@@ -3,6 +3,7 @@ let isOperator = false;
 const rows = new Map(); // the elements of each route, by name
 
 // Texts from the servers, such as a service's summary or why it is down, are not translated.
+// An array value holds the English and the Korean text, for a key that is not itself displayed.
 const korean = {
   Services: '서비스 목록',
   'This page is for developers and operators. It shows the state of each service.':
@@ -78,8 +79,9 @@ translateMarkup(t);
 
 // ---- User ----
 
-// Without auth, or with another identity provider, this page is also served at /login. It then shows
-// only how to authenticate, because an app's host has no status endpoint.
+// Without auth, or with another identity provider, this page is also served at /login. There it
+// shows only how to authenticate. It hides the routes, because /login also exists on the hosts of
+// apps, where the status endpoint is not available.
 const atLoginPath = location.pathname.endsWith('/login');
 for (const id of ['about', 'routes', 'more']) $(id).hidden = atLoginPath;
 
@@ -95,7 +97,8 @@ async function loadUser() {
 
 // ---- Routes ----
 
-// If an app has the path /, this page is at /gateway/, one level below the services.
+// If an app has the path /, this page is served at /gateway/. Links to the services must then go up
+// one level.
 const rootPath = /\/gateway\/\w*$/.test(location.pathname) ? '../' : '';
 if (rootPath) $('log-in-link').search = '?next=/gateway/';
 
@@ -279,7 +282,8 @@ async function pollInventory() {
     if (response?.status === 404) return; // stop, because only ADMIN_ADDR serves the inventory
     const text = response?.ok ? await response.text().catch(() => '') : '';
     if (text && text !== inventory) {
-      // Replace the table only after a change, because that collapses any expanded settings.
+      // Replace the table only if the data has changed, because a new table collapses the
+      // settings that the user has expanded.
       inventory = text;
       $('inventory').replaceChildren(
         $('inventory').tHead,
