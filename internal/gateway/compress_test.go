@@ -36,7 +36,7 @@ func TestGzipNegotiation(t *testing.T) {
 		})
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "plain": target},
 			routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
-		const page, gz = "/chat/page?Content-Type=text/html", "br, GZIP;q=0.5"
+		const page, acceptGzip = "/chat/page?Content-Type=text/html", "br, GZIP;q=0.5"
 		for _, c := range []struct {
 			path, accept string // the request's path and Accept-Encoding
 			condition    string // an If-* request header
@@ -46,36 +46,36 @@ func TestGzipNegotiation(t *testing.T) {
 			tag    string // the response's ETag
 			seen   string // the condition's ETag as the upstream received it
 		}{
-			{path: page, accept: gz, zipped: true, vary: true},
-			{path: "/chat/long?Content-Type=application/geo%2Bjson", accept: gz, zipped: true, vary: true},
+			{path: page, accept: acceptGzip, zipped: true, vary: true},
+			{path: "/chat/long?Content-Type=application/geo%2Bjson", accept: acceptGzip, zipped: true, vary: true},
 			{path: page, accept: "*", zipped: true, vary: true},
 			{path: page, accept: "gzip;q=0, *", vary: true},
 			{path: page, accept: "br", vary: true},
-			{path: "/chat/short?Content-Type=text/html", accept: gz},
-			{path: "/chat/long?Content-Type=image/png", accept: gz},
-			{path: page + "&Content-Encoding=br", accept: gz},
-			{path: page + "&Cache-Control=no-transform,max-age%3D1", accept: gz},
-			{path: "/plain/page?Content-Type=text/html", accept: gz},
+			{path: "/chat/short?Content-Type=text/html", accept: acceptGzip},
+			{path: "/chat/long?Content-Type=image/png", accept: acceptGzip},
+			{path: page + "&Content-Encoding=br", accept: acceptGzip},
+			{path: page + "&Cache-Control=no-transform,max-age%3D1", accept: acceptGzip},
+			{path: "/plain/page?Content-Type=text/html", accept: acceptGzip},
 			{
-				path: page + `&Etag="v7"&Vary=accept-encoding`, accept: gz,
+				path: page + `&Etag="v7"&Vary=accept-encoding`, accept: acceptGzip,
 				zipped: true, vary: true, tag: `"v7~gzip"`,
 			},
-			{path: page + `&Etag=W/"v7"`, accept: gz, zipped: true, vary: true, tag: `W/"v7"`},
+			{path: page + `&Etag=W/"v7"`, accept: acceptGzip, zipped: true, vary: true, tag: `W/"v7"`},
 			{path: page + `&Etag="v7"`, accept: "identity", vary: true, tag: `"v7"`},
 			{ // 304 Not Modified
-				path: page + `&Etag="v7"`, accept: gz, condition: `If-None-Match: "v7~gzip"`,
+				path: page + `&Etag="v7"`, accept: acceptGzip, condition: `If-None-Match: "v7~gzip"`,
 				vary: true, tag: `"v7~gzip"`, seen: `"v7"`,
 			},
 			{ // 304 Not Modified
-				path: page + `&Etag="v7"`, accept: gz, condition: `If-None-Match: "v7"`,
+				path: page + `&Etag="v7"`, accept: acceptGzip, condition: `If-None-Match: "v7"`,
 				tag: `"v7"`, seen: `"v7"`,
 			},
 			{
-				path: page + `&Etag="v8"`, accept: gz, condition: `If-Match: "v7~gzip"`,
+				path: page + `&Etag="v8"`, accept: acceptGzip, condition: `If-Match: "v7~gzip"`,
 				zipped: true, vary: true, tag: `"v8~gzip"`, seen: `"v7"`,
 			},
 			{
-				path: page + `&Etag="v7"`, accept: gz, condition: `If-Range: "v7~gzip"`,
+				path: page + `&Etag="v7"`, accept: acceptGzip, condition: `If-Range: "v7~gzip"`,
 				zipped: true, vary: true, tag: `"v7~gzip"`, seen: `"v7~gzip"`,
 			},
 		} {

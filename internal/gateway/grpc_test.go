@@ -29,11 +29,11 @@ func startWithGRPC(t *testWorld, extraFields string, handler http.HandlerFunc) *
 
 // startCall starts a call over plain HTTP/2, and sends its first bytes. It returns when the response
 // header has arrived.
-func (g *testGateway) startCall(token, first string) (*http.Response, *io.PipeWriter) {
+func (g *testGateway) startCall(token, firstBytes string) (*http.Response, *io.PipeWriter) {
 	g.t.Helper()
 	body, send := io.Pipe()
 	g.t.Cleanup(func() { send.Close() })
-	go io.WriteString(send, first)
+	go io.WriteString(send, firstBytes)
 	r, _ := http.NewRequest("POST", "http://"+g.addr+"/test.Service/Method", body)
 	r.Header.Set("Content-Type", "application/grpc")
 	if token != "" {

@@ -69,7 +69,7 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 		})
 		for _, c := range []struct {
 			method, path string
-			arrivals     int
+			wantArrivals int
 		}{
 			{"POST", "/shop/block", 2},
 			{"POST", "/shop/flow/17?x=1", 2},
@@ -84,8 +84,8 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 		} {
 			s.script(0) // drop the connection once
 			g.Do(c.method, c.path, "{}", "Idempotency-Key", "k")
-			if got := len(s.receivedBodies()); got != c.arrivals {
-				t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.arrivals)
+			if got := len(s.receivedBodies()); got != c.wantArrivals {
+				t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.wantArrivals)
 			}
 			s.script()
 			g.Get(c.path) // a success, so that the circuit stays closed
