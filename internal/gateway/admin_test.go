@@ -64,7 +64,7 @@ func chatResponses(callers []servetest.Client) (all []string) {
 	return all
 }
 
-// changeUnderLoad makes a change while all callers send requests to chat, and passes every reply to
+// changeUnderLoad calls change while all callers send requests to chat. It passes every reply to
 // checkReply.
 func changeUnderLoad(callers []servetest.Client, change func(), checkReply func(*servetest.Reply)) {
 	var wg sync.WaitGroup
@@ -112,7 +112,9 @@ func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 func TestInvalidChangesAreRejected(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, ""))
+		// An empty ETag requires that the switch has never been set.
 		g.changeRoute("PUT", "chat/switch", `{"mode":"on"}`, "If-Match", `""`)
+		// The second route is chat. The next change makes this stamp stale.
 		staleStamp := `"` + g.status()[1].Stamps["switch"] + `"`
 		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", staleStamp)
 		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
@@ -181,8 +183,8 @@ func TestSwitchModes(t *testing.T) {
 	})
 }
 
-// A switch applies from the next request. Concurrent requests see either the old mode or the new
-// one.
+// A change of the switch applies from the next request. Concurrent requests see either the old mode
+// or the new one.
 func TestSwitchIsAtomicUnderLoad(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const cdn = "https://cdn.example.com"
@@ -214,9 +216,9 @@ func TestSwitchIsAtomicUnderLoad(t *testing.T) {
 	})
 }
 
-// A release goes through every step under load, and is rolled back from each. No request fails.
-// Between two steps, each caller stays on one side, and no caller leaves the candidate while its
-// weight grows.
+// The test runs a release under load up to each of its steps in turn, and then rolls it back. No
+// request may fail. Between two steps, each caller stays on one side, and no caller leaves the
+// candidate while its weight grows.
 func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, "primary"))
@@ -276,6 +278,8 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 // The primary's callers notice nothing, even if the candidate is only another path on the same
 // host.
 func TestBadCandidateIsRolledBack(t *testing.T) {
+	// Each key is the path of a candidate and determines how it fails. Each value is a part of the
+	// expected reason for the rollback.
 	reasonsByCandidate := map[string]string{
 		"dead":   "failed",
 		"500":    "failed",
@@ -344,6 +348,7 @@ func TestStatusShowsGuardVerdict(t *testing.T) {
 		callAll()
 		wantVerdict("with a good candidate", control.Pass)
 		g.changeRoute("POST", "chat/canary", `{"do":"canary","weight":60}`)
+		// Changing another setting of the route must not affect the verdict.
 		g.changeRoute("PUT", "chat/switch", `{"mode":"on"}`)
 		wantVerdict("at a new weight", control.Pending)
 		callAll()

@@ -226,9 +226,10 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return 1, nil
 }
 
-// No matter how the upstreams fail, three invariants hold. A POST or PATCH arrives at most once, no
-// client waits longer than the timeout, and a circuit closes within a second after an upstream has
-// recovered.
+// No matter how the upstreams fail, three invariants hold:
+//   - A POST or PATCH arrives at most once.
+//   - No client waits longer than the timeout.
+//   - A circuit closes within a second after an upstream has recovered.
 func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 	const timeout = 3 * time.Second
 	for seed := range uint64(testsize.Fewer(160)) {
@@ -285,6 +286,7 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 						status, code, respondedAt := forwardRequest(proxy, r)
 						summary := fmt.Sprintf("seed %d: %s %s (key %v) returned %d %s",
 							seed, method, path, keyed, status, code)
+						// For a streamed body, the timeout starts at the end of the body.
 						if body != nil {
 							start = body.eofAt // zero if the response started before the body ended
 						}

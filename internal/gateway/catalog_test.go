@@ -15,6 +15,7 @@ import (
 
 func TestDiscover(t *testing.T) {
 	embedded := fstest.MapFS{"openapi.yaml": {}, "my_pay/openapi.yaml": {}, "chat/openapi.yaml": {}}
+	// The examples are discovered only if go.mod declares this module.
 	for goMod, want := range map[string]string{
 		"module " + module + "\n": "[chat my_pay desk]",
 		"module other\n":          "[chat my_pay]",

@@ -34,7 +34,7 @@ main.go:1
 	}
 	var summaries strings.Builder
 	for line := range strings.Lines(screen.String()) {
-		if len(line) > 9 && line[2] == ':' && line[5] == ':' { // remove the timestamp
+		if len(line) > 9 && line[2] == ':' && line[5] == ':' { // remove the timestamp, "15:04:05 "
 			line = line[9:]
 		}
 		summaries.WriteString(line)

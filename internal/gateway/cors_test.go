@@ -29,9 +29,9 @@ func corsSummary(reply *servetest.Reply) string {
 	return strings.Join(parts, " ")
 }
 
-// startWithCORSRoutes runs a gateway with a service and with routes that allow different origins.
-// The route "named" lists partnerOrigin, "all" lists "*", and "own" lists none. The apps behind
-// those routes allow every origin themselves.
+// startWithCORSRoutes runs a gateway with the chat service and three apps, whose routes allow
+// different origins. The routes "chat" and "named" list partnerOrigin, "all" lists "*", and "own"
+// lists none. The apps' own CORS headers allow every origin.
 func startWithCORSRoutes(t *testWorld, host string) *testGateway {
 	permissive := startService(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
@@ -98,7 +98,7 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 		}{
 			{"POST", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
 			{"GET", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
-			// The page can read the error.
+			// The 401 has CORS headers too, so that the page can read the error.
 			{"POST", "/named/", partnerOrigin, nil, 401, partnerOrigin + " true"},
 			{"POST", "/named/", foreignOrigin, cookie, 403, ""},
 			{"POST", "/all/", foreignOrigin, cookie, 403, ""},
@@ -144,8 +144,8 @@ func TestAllowedRequestLooksSameOriginToService(t *testing.T) {
 	})
 }
 
-// A form that another site posts, such as a payment page, has no session cookies. It reaches the
-// app through a route that requires no login.
+// If another site, such as a payment provider, posts a form, the browser sends no session cookies.
+// The form can still reach the app through a route that requires no login.
 func TestCrossSiteFormReachesPublicRoute(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		shop := startService(t, func(w http.ResponseWriter, r *http.Request) {

@@ -10,7 +10,8 @@ import (
 // reference is then only at /gateway/docs.
 func TestAppRouteTakesPriorityOverDocs(t *testing.T) {
 	const page = "<title>API reference</title>"
-	// In each case, want is a part of the response to /docs, and path is where the reference is.
+	// In each case, want is a part of the response to /docs, and path is the announced path of the
+	// API reference. UPSTREAM stands for the route's "upstream" field.
 	for _, c := range []struct{ route, want, path string }{
 		{`"shop": {UPSTREAM}`, page, "/docs"},
 		{`"docs": {UPSTREAM, "host": "docs.example.com"}`, page, "/docs"},

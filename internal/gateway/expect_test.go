@@ -11,8 +11,8 @@ import (
 
 const expectContinue = "Expect: 100-continue"
 
-// bodyHeaders declare a body that could be buffered, one that is too large for that, and one with
-// an unknown length.
+// bodyHeaders declare three kinds of request body: one that is small enough to be buffered, one
+// that is too large to be buffered, and one with an unknown length.
 var bodyHeaders = []string{"Content-Length: 5", "Content-Length: 900000", "Transfer-Encoding: chunked"}
 
 // echoExpectAndBody responds with the request's Expect header and body.
@@ -153,6 +153,8 @@ func TestExpectContinue(t *testing.T) {
 				"odd":  rejectsExpect,
 			},
 		})
+		// In each case, want is the response body, and wait is the time until the gateway sends 100
+		// Continue. echoExpectAndBody puts the quoted Expect header before the request body.
 		for _, c := range []struct {
 			path, want string
 			wait       time.Duration

@@ -145,7 +145,7 @@ func (a *fakeAuth) mint(user string, lifetime time.Duration, scope ...string) st
 	return a.sign(user, lifetime, scope...)
 }
 
-// sign is like mint, but the caller must hold a.mu.
+// sign returns an access token for the session s_<user>. The caller must hold a.mu.
 func (a *fakeAuth) sign(user string, lifetime time.Duration, scope ...string) string {
 	a.serial++
 	now := time.Now()
@@ -177,7 +177,8 @@ func (a *fakeAuth) claimsOf(raw string) token.Claims {
 	return *claims
 }
 
-// limitedKey returns the access token of minji's API key that is limited to a scope.
+// limitedKey returns the access token for an API key of minji. The key is limited to the given
+// scope.
 func (a *fakeAuth) limitedKey(scope string) string {
 	claims := a.claimsOf(a.mint("minji", time.Hour, scope))
 	claims.Audience = []string{token.LimitedAudience}

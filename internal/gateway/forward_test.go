@@ -56,7 +56,7 @@ func TestAddHeadersDoesNotAppendInPlace(t *testing.T) {
 func TestRelayFastPath(t *testing.T) {
 	for _, line := range []string{`{"time":"x","msg":"request","user":"민지"}`, `{"a":1}`} {
 		fast, _ := relayOutput(line + "\n")
-		// The space forces the slow path.
+		// A space after the opening brace forces the slow path.
 		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n")
 		if !isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
 			t.Errorf("%s: isOrdinaryJSON = %v, output = %q; want true and %q",

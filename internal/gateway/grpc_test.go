@@ -16,7 +16,7 @@ func plainHTTP2() *http.Protocols {
 }
 
 // startWithGRPC runs a gateway with a gRPC route to a server that accepts only HTTP/2. extraFields
-// is empty, or has further JSON fields for the route with a leading comma.
+// is appended to the route's JSON fields, so it must be empty or start with a comma.
 func startWithGRPC(t *testWorld, extraFields string, handler http.HandlerFunc) *testGateway {
 	listener := t.network.Listen()
 	server := &http.Server{Handler: handler, Protocols: plainHTTP2()}
@@ -27,8 +27,9 @@ func startWithGRPC(t *testWorld, extraFields string, handler http.HandlerFunc) *
 	return startGateway(t, gatewaySetup{routes: routes})
 }
 
-// startCall starts a call over plain HTTP/2, and sends its first bytes. It returns when the response
-// header has arrived.
+// startCall starts a gRPC call over plain HTTP/2, and sends firstBytes as the start of the request
+// body. Once the response header has arrived, it returns the response and a writer for the rest of
+// the request body. An empty token makes the call anonymous.
 func (g *testGateway) startCall(token, firstBytes string) (*http.Response, *io.PipeWriter) {
 	g.t.Helper()
 	body, send := io.Pipe()

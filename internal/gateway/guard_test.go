@@ -103,6 +103,9 @@ func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
 
 // X-Forwarded-For and X-Forwarded-Proto are used only if they are from a trusted proxy.
 func TestGuardTrustsOnlyConfiguredProxies(t *testing.T) {
+	// Each case has the value of TRUSTED_PROXIES, the client's X-Forwarded-For and
+	// X-Forwarded-Proto, and the headers that the service receives. The client connects from
+	// 127.0.0.1.
 	for _, c := range []struct{ trusted, forwarded, proto, want string }{
 		{"", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
 		{"10.0.0.0/8", "6.6.6.6", "https", "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"},
@@ -134,14 +137,18 @@ func TestTraceContextIsPropagated(t *testing.T) {
 			continues bool   // the service gets the same trace ID
 			state     string // the Tracestate values that the service gets
 		}{
+			// Valid headers continue the trace. A Traceparent is version-trace-parent-flags.
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Tracestate: a=1",
 				"Tracestate: b=2"}, true, `["a=1,b=2"]`},
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-00"}, true, "[]"},
+			// An unknown version is allowed to have more fields.
 			{[]string{"Traceparent: cc-" + id + "-" + parent + "-01-more"}, true, "[]"},
+			// The version ff is invalid, and so are uppercase digits and IDs of all zeros.
 			{[]string{"Traceparent: ff-" + id + "-" + parent + "-01", "Tracestate: a=1"}, false, "[]"},
 			{[]string{"Traceparent: 00-" + strings.ToUpper(id) + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Traceparent: 00-" + strings.Repeat("0", 32) + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Traceparent: 00-" + id + "-" + strings.Repeat("0", 16) + "-01"}, false, "[]"},
+			// The header is repeated or missing.
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01",
 				"Traceparent: 00-" + id + "-" + parent + "-01"}, false, "[]"},
 			{[]string{"Tracestate: a=1"}, false, "[]"},

@@ -157,7 +157,8 @@ func startWithChat(t *testWorld, target *url.URL) *testGateway {
 	return startGateway(t, gatewaySetup{targets: targets{"chat": target}, routes: noRateLimits})
 }
 
-// listenOn makes a service use l instead of the socket that serve.Run opens. It returns l's address.
+// listenOn makes a service use the given listener instead of the socket that serve.Run opens. It
+// returns the listener's address.
 func listenOn(l net.Listener, s *serve.Service) string {
 	wrap := s.Listener
 	s.Listener = func(socket net.Listener) (net.Listener, error) {
@@ -245,7 +246,7 @@ func headerEchoService(t *testWorld) *url.URL {
 	})
 }
 
-// A rawConn is a connection on which a test speaks HTTP itself.
+// A rawConn is a connection on which a test writes and reads HTTP messages directly.
 type rawConn struct {
 	net.Conn
 	in *bufio.Reader

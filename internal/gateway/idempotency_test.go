@@ -67,6 +67,7 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 			specs:   stringMap{"shop": keyedSpec},
 			routes:  fmt.Sprintf(`{"routes":{"app":{"upstream":%q}}}`, s.url),
 		})
+		// A request arrives twice if the gateway retries it, and otherwise once.
 		for _, c := range []struct {
 			method, path string
 			wantArrivals int
@@ -94,7 +95,7 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 }
 
 // The fixture is the spec that the "new" command generated in release 69627d4. The generated
-// service ignores Idempotency-Key, so a retry would create a duplicate.
+// service ignores Idempotency-Key, so retrying a POST would create a duplicate item.
 func TestReleasedTemplateIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		spec, err := os.ReadFile("testdata/template-69627d4.yaml")
@@ -112,6 +113,9 @@ func TestReleasedTemplateIsNotRetried(t *testing.T) {
 	})
 }
 
+// The candidate and the primary each drop the connection after they have read the request. A PUT is
+// then retried at the fallback. A POST is not, because the fallback could not recognize the
+// Idempotency-Key.
 func TestKeyedRetryAvoidsFallback(t *testing.T) {
 	for _, c := range []struct {
 		method   string

@@ -72,6 +72,9 @@ func TestIdentityHeaders(t *testing.T) {
 		}
 		t.wantCount("/userinfo", 1)
 		const name, email = "X-Auth-Request-Preferred-Username: ", "X-Auth-Request-Email: "
+		// Each key is auth's response to /userinfo, and each value is the name and e-mail headers
+		// that the app receives. A username that looks like an e-mail address is passed on only if
+		// it matches the trusted address.
 		for profile, want := range map[string]string{
 			`{"preferred_username":"junho","name":"root","email":"a@b.c","email_verified":false}`: name + "junho\r\n",
 			`{"preferred_username":"junho","email":"a@b.c"}`:                                      name + "junho\r\n",
@@ -90,8 +93,8 @@ func TestIdentityHeaders(t *testing.T) {
 	})
 }
 
-// A limited API key is passed on to a service, which checks its scopes. If the gateway authorizes
-// the request instead, one of the key's scopes must apply to the route.
+// A limited API key is passed on to a service, which checks the key's scopes. If the gateway
+// authorizes the request instead, one of the key's scopes must apply to the route.
 func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app, seen := recordingService(t)

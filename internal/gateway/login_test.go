@@ -44,6 +44,8 @@ func TestCookieDomain(t *testing.T) {
 			targets: targets{"chat": headerEchoService(t)},
 			env:     stringMap{"COOKIE_DOMAIN": "example.com", "TRUSTED_PROXIES": "127.0.0.1"},
 		})
+		// In each case, domain and prefix are the cookies' Domain attribute and name prefix, and
+		// next is the redirect after the login.
 		for _, c := range []struct{ host, domain, prefix, next string }{
 			{"login.example.com:8443", "example.com", "__Secure-", "https://app.example.com/"},
 			{"localhost", "", "__Host-", "/"},
@@ -110,8 +112,8 @@ func TestLoginAPIObeysRoute(t *testing.T) {
 	})
 }
 
-// If auth's route requires a login, the endpoints of the login page must not let a visitor sign up
-// anyway.
+// If auth's route requires a login, a visitor must not be able to bypass that rule by signing up
+// through the login page's endpoints.
 func TestLoginAPIWithPrivateAuth(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{routes: `{"defaults":{"auth":"required"}}`})

@@ -164,6 +164,7 @@ func TestClientOfExternalAuth(t *testing.T) {
 // With SEED, the sample users do not exist, so the gateway must not log in as them or print them.
 func TestSeedReplacesSampleLogins(t *testing.T) {
 	auth := newTestBackend("auth", "")
+	// Each key is a value of SEED, and each value is whether the sample users must exist.
 	for seed, want := range map[string]bool{"": true, "[]": false, `[{"login":"admin"}]`: false} {
 		d := &Development{Dir: t.TempDir(), Auth: auth, Supervised: []*Backend{auth},
 			Environ: []string{"SEED=" + seed}}
@@ -247,7 +248,8 @@ func TestAnnounceOmitsWrongPassword(t *testing.T) {
 	})
 }
 
-// The passwords are created once. The fixture was written by release 69627d4.
+// DevLogins generates the passwords only at its first call. It also reads the file that release
+// 69627d4 wrote, which is the fixture.
 func TestDevLogins(t *testing.T) {
 	released, err := os.ReadFile("testdata/logins-69627d4.json")
 	check(t, err)

@@ -72,8 +72,8 @@ func TestRawPaths(t *testing.T) {
 	})
 }
 
-// A route either has its own host, or gets the paths that no other route or gateway endpoint
-// matches.
+// A route can have its own host. A route with the path "/" gets the paths that no other route and
+// no endpoint of the gateway matches.
 func TestMatchByHostAndPath(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		upstreamField := func(name string) string { return `"upstream":"` + uriEchoService(t, name) + `"` }

@@ -29,8 +29,8 @@ func TestHomePage(t *testing.T) {
 	})
 }
 
-// The login page receives the URL in the "next" parameter only if the session will be valid at that
-// URL.
+// The login page receives the URL from the "next" parameter, to which it redirects after the login.
+// The gateway drops that URL unless the session will be valid there.
 func TestLoginPage(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const routes = `{"routes":{"shop":{"upstream":%q,"host":"shop.localhost"}}}`
@@ -49,7 +49,8 @@ func TestLoginPage(t *testing.T) {
 	})
 }
 
-// The login page shows the summary of the home page's service only if the login leads to that page.
+// The login page shows the summary of the service that provides the home page, but only if the user
+// will land on that page after the login.
 func TestLoginPageSummary(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const info = "info:\n  x-home: true\n  summary: A market\n  x-summary-ko: 장터\n"

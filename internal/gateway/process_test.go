@@ -138,11 +138,14 @@ func TestCheckExecutable(t *testing.T) {
 		{path, info.Path, info, ""},
 		{path, "dongne/chat", info, path + " was built from package " + info.Path},
 		{path, info.Path, withVersion("v1.2.3"), path + " has version "},
+		// A different commit or platform is rejected.
 		{path, info.Path, withVersion(info.Main.Version, debug.BuildSetting{Key: "vcs.revision", Value: "1234"}),
 			path + " has version "},
 		{path, info.Path, withVersion(info.Main.Version, debug.BuildSetting{Key: "GOARCH", Value: "none"}),
 			path + " has version "},
+		// Other build settings do not matter.
 		{path, info.Path, withVersion(info.Main.Version, debug.BuildSetting{Key: "-trimpath", Value: "true"}), ""},
+		// The file is missing, or is not executable.
 		{path + "x", info.Path, info, path + "x"},
 		{notExecutable, info.Path, info, notExecutable},
 		{"process_test.go", info.Path, info, "process_test.go"},

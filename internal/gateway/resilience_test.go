@@ -119,6 +119,8 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 			attempts, status         int    // the expected number of attempts, and the client's status
 			want                     string // a part of the response body, or the problem's outcome
 		}{
+			// The columns are the name, the request (method, path, body and key), the service's
+			// statuses, and the expected attempts, status and text.
 			{"GET after a 503", "GET", "/chat/", "", "", []int{503}, 2, 200, "answer 200"},
 			{"GET after a broken connection", "GET", "/chat/", "", "", []int{0}, 2, 200, "answer 200"},
 			{"GET that fails every attempt", "GET", "/chat/", "", "", []int{503, 502, 503}, 3, 503, "answer 503"},
@@ -203,8 +205,9 @@ func TestIncompleteUploadIsNotUpstreamFailure(t *testing.T) {
 	})
 }
 
-// Failures on one path never block a route with a single upstream. If the upstream accepts no
-// connections, the circuit opens, and it closes again after the upstream recovers.
+// If a route has a single upstream, failures on one path never block the other paths. If the
+// upstream accepts no connections, the circuit opens, and it closes again after the upstream
+// recovers.
 func TestCircuitOpensOnlyForUnreachableUpstream(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {

@@ -43,8 +43,9 @@ func stallingService(t *testWorld) (*url.URL, *atomic.Int64) {
 	}), &pending
 }
 
-// startEndlessRequest starts a request of the given kind. The returned function checks that the
-// response was aborted, or that it has the given status if it had not started yet.
+// startEndlessRequest starts a request of the given kind, which is a key of endlessResponses. The
+// returned function checks that the response was aborted. A long poll has not started its response,
+// so for that kind, the function checks that the client gets the given status instead.
 func startEndlessRequest(g *testGateway, route, kind, credential string) (wantAborted func(status int)) {
 	request := "GET /" + route + "/" + kind
 	switch kind {
@@ -121,6 +122,7 @@ func TestUploadEndsWithSession(t *testing.T) {
 	})
 }
 
+// A logout revokes the session of its own request, but must not be aborted because of that.
 func TestLogoutGetsItsResponse(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})
@@ -144,9 +146,10 @@ type neverRevoked struct{ serve.Verifier }
 func (neverRevoked) AfterRevoked(*token.Claims, func()) func() { return func() {} }
 func (neverRevoked) Age() time.Duration                        { return 0 }
 
-// timeUntilAbort watches a response whose token expires after 5 minutes. It returns the time until
-// the response is aborted, or 0 if that does not happen within a day. A nil auth stands for another
-// identity provider, and a length of -1 for an unknown Content-Length.
+// timeUntilAbort watches a response to a caller whose token expires after 5 minutes. It returns the
+// time until the response is aborted, or 0 if that does not happen within a day. If auth is nil,
+// the token is from another identity provider. length is the response's Content-Length, or -1 if
+// that is unknown.
 func timeUntilAbort(
 	t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool,
 ) time.Duration {

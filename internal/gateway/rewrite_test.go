@@ -74,6 +74,8 @@ func TestPrefixIsAddedOnce(t *testing.T) {
 	"base": {"upstream":"%[1]s/base"},
 	"site": {"upstream":%[1]q,"host":"site.test"},
 	"api": {"upstream":%[1]q,"host":"site.test","path":"/api/"}}}`, app)})
+		// In each case, route is the request's host and the route's name. location is the Location
+		// that the app sends, and want is the one that the client gets.
 		for _, c := range []struct{ route, location, want string }{
 			{"gw.test/shop", "/cart", "/shop/cart"},
 			{"gw.test/shop", "/shopping", "/shop/shopping"},

@@ -12,8 +12,8 @@ func TestSelectRoutes(t *testing.T) {
 	routesDisabling := func(services string) string {
 		return routesFile(t, `{"routes": {"`+strings.ReplaceAll(services, " ", `": false, "`)+`": false}}`)
 	}
-	// These 122 routes and the 6 services have two rate limits each, which is one too many in
-	// total.
+	// These 122 routes and the 6 services have two rate limits each. The total of 256 is one more
+	// than the maximum.
 	manyRates := `{"routes":{"a":{"upstream":"http://a"}`
 	for i := range 121 {
 		manyRates += fmt.Sprintf(`,"a%d":{"upstream":"http://a"}`, i)

@@ -158,6 +158,8 @@ func TestCookiesBecomeToken(t *testing.T) {
 		cookie := g.logIn()
 		access := strings.TrimPrefix(strings.Split(cookie, "; ")[0], accessCookie+"=")
 		bearer, minji := "Authorization: Bearer "+access+"\r\n", "X-Auth-Request-User: minji\r\n"
+		// Each case has the client's Cookie header, the headers that the service receives, and the
+		// response's Vary header.
 		for _, c := range []struct{ cookies, want, vary string }{
 			{cookie, bearer + minji, "Cookie"},
 			{cookie + `; theme="dark"; odd=a,b c` + "\r\nCookie: x=y",
@@ -233,8 +235,8 @@ func TestCookiesAreClearedOnlyIfAuthRejectsRefresh(t *testing.T) {
 	})
 }
 
-// The cookies of an earlier release are renamed, unless they may belong to another installation on
-// the same host.
+// Cookies with the names that an earlier release used are renamed, unless they might belong to
+// another installation on the same host.
 func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, headerEchoService(t))

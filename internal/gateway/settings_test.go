@@ -85,6 +85,8 @@ func TestURLOfServiceWithHyphen(t *testing.T) {
 // it.
 func TestAuthSelection(t *testing.T) {
 	noRoute := "ROUTES=" + routesFile(t, `{"routes":{"auth":false}}`)
+	// In each case, service is the only service in the catalog. want shows whether the gateway has
+	// an auth, the numbers of routes and of services to start, and optionally the issuer URL.
 	for _, c := range []struct{ service, environ, want string }{
 		{"auth", "PORT=8080", "auth true, 1 routes, 1 to start, http://127.0.0.1:8080/auth"},
 		{"auth", "HOST=0.0.0.0", "auth true, 1 routes, 1 to start, http://127.0.0.1/auth"},
