@@ -82,10 +82,10 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 		serve        func(c net.Conn, r *bufio.Reader)
 		dials        int // the expected number of connection attempts
 	}{
-		{"connecting hangs", "POST", 2 * timeout, silent, 3},
-		{"each response is late", "PUT", 0, late503, 2},
-		{"no response", "PUT", 0, silent, 1},
-		{"connecting is slow", "POST", time.Second, silent, 1},
+		{name: "connecting hangs", method: "POST", dialTime: 2 * timeout, serve: silent, dials: 3},
+		{name: "each response is late", method: "PUT", serve: late503, dials: 2},
+		{name: "no response", method: "PUT", serve: silent, dials: 1},
+		{name: "connecting is slow", method: "POST", dialTime: time.Second, serve: silent, dials: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

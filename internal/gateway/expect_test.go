@@ -188,9 +188,9 @@ func TestExpectContinueRetries(t *testing.T) {
 		status     int
 		want       string
 	}{
-		{"large and unread", large, false, 200, `"100-continue" ` + large},
-		{"small and read", "hello", true, 200, `"" hello`},
-		{"large and read", large, true, 503, ""},
+		{name: "large and unread", body: large, status: 200, want: `"100-continue" ` + large},
+		{name: "small and read", body: "hello", readFirst: true, status: 200, want: `"" hello`},
+		{name: "large and read", body: large, readFirst: true, status: 503},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, func(t *testWorld) {

@@ -105,7 +105,7 @@ func TestReleasedTemplateIsNotRetried(t *testing.T) {
 			targets: targets{"reviews": s.url},
 			specs:   stringMap{"reviews": string(spec)},
 		})
-		s.script(0)
+		s.script(0) // drop the connection once
 		g.Post("/reviews/items", `{"text":"once"}`, "Idempotency-Key", "k").Want(502)
 		if got := len(s.receivedBodies()); got != 1 {
 			t.Errorf("the request arrived %d times, want once", got)

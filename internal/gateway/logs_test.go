@@ -50,38 +50,51 @@ func TestServiceEnvironment(t *testing.T) {
 		"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET",
 		"GEO_URL", "DEMO", "GATEWAY_URL", "MORE",
 	}
-	// In each case, want has the value of each variable in the list above, joined with single
-	// spaces. An empty value therefore shows as an additional space.
 	for _, c := range []struct {
-		environ string
-		b       *Backend
-		auth    string
-		geo     string
-		want    string
+		environ         string // the gateway's environment
+		b               *Backend
+		authURL, geoURL string
+		want            stringMap // the variables that differ from the common values below
 	}{
-		{"MORE=1 PEER_SECRET=s", auth, "", "",
-			"1 data/auth  http://g/auth http://l key     http://127.0.0.1:8080 1"},
-		{"ISSUER=http://i PEER_SECRET=s", auth, "", "",
-			"1 data/auth  http://i http://l key     http://127.0.0.1:8080 "},
-		{"LOGS_URL=x LOGS_KEY=y", chat, "http://a", "",
-			"1 data/chat http://a  http://l key     http://127.0.0.1:8080 "},
-		{"", logs, "http://a", "", "1 data/logs http://a  http://l key key    http://127.0.0.1:8080 "},
-		{"INGEST_KEYS=k1,k2", logs, "http://a", "",
-			"1 data/logs http://a  http://l key key,k1,k2    http://127.0.0.1:8080 "},
-		{"", geo, "http://a", "", "1 data/geo http://a  http://l key    true http://127.0.0.1:8080 "},
-		{"DEMO=false", geo, "http://a", "", "1 data/geo http://a  http://l key    false http://127.0.0.1:8080 "},
-		{"GATEWAY_URL=https://g", chat, "http://a", "", "1 data/chat http://a  http://l key     https://g "},
-		{"GEO_URL=x", search, "http://a", "http://b",
-			"1 data/search http://a  http://l key   http://b  http://127.0.0.1:8080 "},
+		{
+			environ: "MORE=1 PEER_SECRET=s", b: auth,
+			want: stringMap{"ISSUER": "http://g/auth", "MORE": "1"},
+		},
+		{environ: "ISSUER=http://i PEER_SECRET=s", b: auth, want: stringMap{"ISSUER": "http://i"}},
+		{environ: "LOGS_URL=x LOGS_KEY=y", b: chat, authURL: "http://a"},
+		{b: logs, authURL: "http://a", want: stringMap{"INGEST_KEYS": "key"}},
+		{
+			environ: "INGEST_KEYS=k1,k2", b: logs, authURL: "http://a",
+			want: stringMap{"INGEST_KEYS": "key,k1,k2"},
+		},
+		{b: geo, authURL: "http://a", want: stringMap{"DEMO": "true"}},
+		{environ: "DEMO=false", b: geo, authURL: "http://a", want: stringMap{"DEMO": "false"}},
+		{
+			environ: "GATEWAY_URL=https://g", b: chat, authURL: "http://a",
+			want: stringMap{"GATEWAY_URL": "https://g"},
+		},
+		{environ: "GEO_URL=x", b: search, authURL: "http://a", geoURL: "http://b"},
 	} {
 		d.Environ = strings.Fields(c.environ)
-		env := d.environment(c.b, "1", c.auth, c.geo)
-		var got []string
-		for _, name := range names {
-			got = append(got, lookupEnv(env, name))
+		env := d.environment(c.b, "1", c.authURL, c.geoURL)
+		// A variable that is in neither this map nor c.want must be empty.
+		common := stringMap{
+			"PORT":        "1",
+			"DATA_DIR":    "data/" + c.b.Name,
+			"AUTH_URL":    c.authURL,
+			"GEO_URL":     c.geoURL,
+			"LOGS_URL":    "http://l",
+			"LOGS_KEY":    "key",
+			"GATEWAY_URL": "http://127.0.0.1:8080",
 		}
-		if diff := cmp.Diff(c.want, strings.Join(got, " ")); diff != "" {
-			t.Errorf("with %q, the environment of %s for %v (-want +got):\n%s", c.environ, c.b.Name, names, diff)
+		for _, name := range names {
+			want, differs := c.want[name]
+			if !differs {
+				want = common[name]
+			}
+			if got := lookupEnv(env, name); got != want {
+				t.Errorf("with %q, %s gets %s=%q, want %q", c.environ, c.b.Name, name, got, want)
+			}
 		}
 	}
 }

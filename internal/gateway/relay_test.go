@@ -111,10 +111,10 @@ func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 		whole, addrs := relayOutput(in)
 		got, gotAddrs := relayOutput(append(pieces, rest)...)
 		if diff := cmp.Diff(whole, got); diff != "" {
-			t.Fatalf("in pieces %q the output differs:\n%s", pieces, diff)
+			t.Fatalf("the output changes if the input is written as %q (-whole +pieces):\n%s", pieces, diff)
 		}
 		if diff := cmp.Diff(addrs, gotAddrs); diff != "" {
-			t.Fatalf("in pieces %q the addresses differ:\n%s", pieces, diff)
+			t.Fatalf("the addresses change if the input is written as %q (-whole +pieces):\n%s", pieces, diff)
 		}
 		for line := range strings.Lines(whole) {
 			var object struct{ Service string }

@@ -317,7 +317,8 @@ func TestEvictionDuringHealthCheck(t *testing.T) {
 		proxy.endpoints[strconv.Itoa(i)] = checked
 	}
 	var check sync.WaitGroup
-	check.Go(func() { checked.recordCheck(nil, true, time.Now()) })
+	const isReplica = true
+	check.Go(func() { checked.recordCheck(nil, isReplica, time.Now()) })
 	proxy.endpointFor(&url.URL{Host: "new"})
 	check.Wait()
 	if got, want := len(proxy.endpoints), maxEndpoints+1; got != want {

@@ -138,7 +138,7 @@ func TestInvalidSpecIsWarning(t *testing.T) {
 	check(t, err)
 	check(t, g.Close())
 	if !regexp.MustCompile(`"WARN".*shop/openapi.yaml: line 3: `).MatchString(log.String()) {
-		t.Errorf("the log has no warning:\n%s", &log)
+		t.Errorf("want a warning about line 3 of shop/openapi.yaml in the log:\n%s", &log)
 	}
 	spec := string(g.Service.OpenAPI)
 	if g.router.Proxy("shop") == nil || strings.Contains(spec, "shop") || !strings.Contains(spec, "/geo/stream") {
