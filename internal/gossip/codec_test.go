@@ -123,7 +123,7 @@ func TestVectorCoversAndMerge(t *testing.T) {
 
 func TestParseMessageRejectsMalformedInput(t *testing.T) {
 	good := Message{Sender: 1, Vector: Vector{{"n1", 1}: 1},
-		Entries: []Entry{{Origin{"n1", 1}, 1, Vector{}, []byte("x")}}}.AppendBinary(nil)
+		Entries: []Entry{{Origin: Origin{"n1", 1}, Seq: 1, Deps: Vector{}, Data: []byte("x")}}}.AppendBinary(nil)
 	for length := range good {
 		if _, err := ParseMessage(good[:length]); err == nil || !strings.Contains(err.Error(), "offset") {
 			t.Errorf("ParseMessage of the first %d of %d bytes: error %v, want one with an offset",
@@ -142,7 +142,7 @@ func TestParseMessageRejectsMalformedInput(t *testing.T) {
 			"offset 2: varint is not in its shortest form"},
 		"huge count": {huge, "cannot fit"},
 		"self dependency": {Message{Sender: 1,
-			Entries: []Entry{{Origin{"n1", 1}, 1, Vector{{"n1", 1}: 1}, nil}}}.AppendBinary(nil),
+			Entries: []Entry{{Origin: Origin{"n1", 1}, Seq: 1, Deps: Vector{{"n1", 1}: 1}}}}.AppendBinary(nil),
 			"depends on itself"},
 	} {
 		if _, err := ParseMessage(c.data); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -158,7 +158,7 @@ const storedMessage = "\x019\a\bc\x00\x00\x00\x00\x00\x00\x00\x02\x02n1\x01\xac\
 func TestStoredMessage(t *testing.T) {
 	m := Message{Sender: 7, Heard: 8, Ask: true, Hub: true, HasHash: true, Hash: 99,
 		Vector:  Vector{{"n1", 1}: 300, {"n2", 9}: 1},
-		Entries: []Entry{{Origin{"n1", 1}, 2, Vector{{"n2", 9}: 1}, []byte("hello")}}}
+		Entries: []Entry{{Origin: Origin{"n1", 1}, Seq: 2, Deps: Vector{{"n2", 9}: 1}, Data: []byte("hello")}}}
 	if got := m.AppendBinary(nil); string(got) != storedMessage {
 		t.Errorf("AppendBinary() = %q, want %q", got, storedMessage)
 	}

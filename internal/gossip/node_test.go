@@ -254,7 +254,7 @@ func TestRollbackIsDetected(t *testing.T) {
 func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 	c := newCluster(2, LAN)
 	n := c.nodes["n0"]
-	entry := func(seq uint64) []Entry { return []Entry{{Origin{"n1", 1}, seq, Vector{}, []byte("x")}} }
+	entry := func(seq uint64) []Entry { return []Entry{{Origin: Origin{"n1", 1}, Seq: seq, Deps: Vector{}, Data: []byte("x")}} }
 	if got := n.Receive(0, "stranger", Message{Sender: 1, Entries: entry(1)}); got != nil {
 		t.Errorf("Receive from an unknown node = %v, want no entries", got)
 	}
@@ -271,22 +271,22 @@ func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	n := newCluster(3, LAN).nodes["n0"]
 	a, b := Origin{"n1", 1}, Origin{"n2", 1}
-	effect := Entry{b, 1, Vector{a: 2}, []byte("effect")}
+	effect := Entry{Origin: b, Seq: 1, Deps: Vector{a: 2}, Data: []byte("effect")}
 	if got := n.Receive(0, "n2", Message{Sender: 1, Entries: []Entry{effect, effect}}); got != nil {
 		t.Errorf("Receive of an entry before its dependencies = %v, want no entries", got)
 	}
-	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, 2, Vector{}, nil}}})
-	got := n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, 1, Vector{}, nil}}})
+	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 2, Deps: Vector{}}}})
+	got := n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 1, Deps: Vector{}}}})
 	if len(got) != 3 || got[0].Seq != 1 || got[1].Seq != 2 || got[2].Origin != b {
 		t.Errorf("Receive = %v, want causes, then effect", got)
 	}
 	for seq := uint64(10); seq < 10+2*maxHeldEntries; seq++ {
-		n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, seq, Vector{}, make([]byte, 100)}}})
+		n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: seq, Deps: Vector{}, Data: make([]byte, 100)}}})
 	}
 	if s := n.Stats(); s.HeldNow != maxHeldEntries || s.Dropped != maxHeldEntries || s.Duplicates != 1 {
 		t.Errorf("Stats() = %+v, want %d held, as many dropped, 1 duplicate", s, maxHeldEntries)
 	}
-	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{a, 5000, Vector{}, make([]byte, maxHeldBytes)}}})
+	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 5000, Deps: Vector{}, Data: make([]byte, maxHeldBytes)}}})
 	if s := n.Stats(); s.HeldNow != 1 {
 		t.Errorf("%d entries are held after one that fills the buffer, want 1", s.HeldNow)
 	}
@@ -354,7 +354,7 @@ func TestNoConfirmationWhileEntriesArePending(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)
 	n1 := c.nodes["n1"]
-	pending := n1.Receive(c.now, "n0", Message{Sender: 1, Entries: []Entry{{Origin{"n0", 1}, 1, Vector{}, nil}}})
+	pending := n1.Receive(c.now, "n0", Message{Sender: 1, Entries: []Entry{{Origin: Origin{"n0", 1}, Seq: 1, Deps: Vector{}}}})
 	n1.Receive(c.now, "n0", Message{Sender: 2, Vector: Vector{}})
 	heard := func() uint64 {
 		t.Helper()

@@ -10,9 +10,9 @@ func TestMemoryStorage(t *testing.T) {
 	var s MemoryStorage
 	a, b := Origin{"a", 1}, Origin{"b", 1}
 	for seq := uint64(1); seq <= 4; seq++ {
-		s.Append(Entry{a, seq, Vector{}, []byte("1234")})
+		s.Append(Entry{Origin: a, Seq: seq, Deps: Vector{}, Data: []byte("1234")})
 	}
-	s.Append(Entry{b, 1, Vector{}, nil})
+	s.Append(Entry{Origin: b, Seq: 1, Deps: Vector{}})
 	seqs := func(entries []Entry) (out []uint64) {
 		for _, e := range entries {
 			out = append(out, e.Seq)
@@ -39,6 +39,6 @@ func TestMemoryStorage(t *testing.T) {
 		t.Errorf("after Trim: %d entries, Vector() mismatch (-want +got):\n%s", s.Len(), diff)
 	}
 	s.Trim(Vector{a: 1})
-	s.Append(Entry{a, 5, Vector{}, nil})
+	s.Append(Entry{Origin: a, Seq: 5, Deps: Vector{}})
 	check(3, 100, 4, 5)
 }

@@ -422,7 +422,7 @@ func TestRejectedChanges(t *testing.T) {
 	n := c.node("n1")
 	ctx := t.Context()
 	lock := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1"}, step(Lock)))
-	retry := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{1, 0, "n1"}}, step(Lock)))
+	retry := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{Wall: 1, Count: 0, Node: "n1"}}, step(Lock)))
 	if retry.Stamp != lock.Stamp {
 		t.Errorf("the retry returned the stamp %v, want the original %v", retry.Stamp, lock.Stamp)
 	}

@@ -77,7 +77,7 @@ func TestApplyIsCommutativeAndIdempotent(t *testing.T) {
 func TestAuditKeepsTheNewest(t *testing.T) {
 	s := &State{}
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(2 * MaxAuditEntries) {
-		s.Apply(Entry{Stamp: Stamp{int64(i + 1), 0, "n1"}, Route: "chat", Kind: KindSwitch, Value: []byte("1")})
+		s.Apply(Entry{Stamp: Stamp{Wall: int64(i + 1), Count: 0, Node: "n1"}, Route: "chat", Kind: KindSwitch, Value: []byte("1")})
 	}
 	audit := s.Audit(2 * MaxAuditEntries)
 	if len(audit) != MaxAuditEntries || audit[0].Stamp.Wall != 2*MaxAuditEntries ||
@@ -116,7 +116,7 @@ func TestStampOrderAndParsing(t *testing.T) {
 }
 
 func TestDecodeEntry(t *testing.T) {
-	e := Entry{Stamp: Stamp{5, 1, "n1"}, At: time.UnixMilli(5).UTC(), By: "ana", RequestID: "r1",
+	e := Entry{Stamp: Stamp{Wall: 5, Count: 1, Node: "n1"}, At: time.UnixMilli(5).UTC(), By: "ana", RequestID: "r1",
 		Route: "chat", Kind: "of a newer gateway",
 		What: "something", Value: []byte(`{"a":1}`)}
 	if got, err := decodeEntry(e.encode()); err != nil || cmp.Diff(e, got) != "" {

@@ -40,7 +40,7 @@ func benchTake(b *testing.B, keys, policies int) {
 			k = (k + 0x9e3779b1) % keys
 			key := l.AddressKey(ipv6(k))
 			for p := range checks {
-				checks[p] = Check{p, key}
+				checks[p] = Check{Policy: p, Key: key}
 			}
 			if policies > 2 {
 				checks[2].Key = 1

@@ -13,7 +13,7 @@ func TestSetHeader(t *testing.T) {
 		Policy{Name: "default", Requests: 100, Window: time.Minute},
 		Policy{Name: "login", Requests: 10, Window: time.Hour, Burst: 3},
 		Policy{Name: "route", Requests: 50, Window: time.Second})
-	checks := []Check{{0, 1}, {1, 2}}
+	checks := []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 2}}
 	results := make([]Result, 2)
 	wants := []http.Header{
 		{"Ratelimit": {`"default";r=99;t=60, "login";r=2;t=720`}},
@@ -38,7 +38,7 @@ func TestRetryAfterIsTheLongestWait(t *testing.T) {
 		Policy{Name: "short", Requests: 1, Window: 10 * time.Second},
 		Policy{Name: "long", Requests: 1, Window: time.Minute},
 		Policy{Name: "free", Requests: 1, Window: time.Hour, Burst: 2})
-	checks := []Check{{0, 1}, {1, 1}, {2, 1}}
+	checks := []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 1}, {Policy: 2, Key: 1}}
 	results := make([]Result, 3)
 	l.Take(epoch, checks, results)
 	l.Take(epoch.Add(100*time.Millisecond), checks, results)

@@ -112,7 +112,7 @@ var drawSteps = rapid.Custom(func(t *rapid.T) []step {
 		s := step{wait: unit * time.Duration(rapid.IntRange(0, 10).Draw(t, "units"))}
 		for policy := range threePolicies {
 			if rapid.Bool().Draw(t, "checked") {
-				s.checks = append(s.checks, Check{policy, Key(rapid.Uint64Range(1, 3).Draw(t, "key"))})
+				s.checks = append(s.checks, Check{Policy: policy, Key: Key(rapid.Uint64Range(1, 3).Draw(t, "key"))})
 			}
 		}
 		return s
@@ -200,12 +200,12 @@ func ipv6(n int) netip.Addr {
 func flood(limiter taker, limited, newKeys int) (leaked int) {
 	var result [1]Result
 	for k := range limited {
-		for limiter.Take(epoch, []Check{{0, Key(k)}}, result[:]) {
+		for limiter.Take(epoch, []Check{{Policy: 0, Key: Key(k)}}, result[:]) {
 		}
 	}
 	for n := range newKeys {
-		limiter.Take(epoch, []Check{{0, Key(1<<32 + n)}}, result[:])
-		if n%16 == 0 && limiter.Take(epoch, []Check{{0, Key(n / 16 % limited)}}, result[:]) {
+		limiter.Take(epoch, []Check{{Policy: 0, Key: Key(1<<32 + n)}}, result[:])
+		if n%16 == 0 && limiter.Take(epoch, []Check{{Policy: 0, Key: Key(n / 16 % limited)}}, result[:]) {
 			leaked++
 		}
 	}
@@ -276,7 +276,7 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 		for next.hashForPolicy(policy)>>56 != 0 {
 			next++
 		}
-		return Check{policy, next}
+		return Check{Policy: policy, Key: next}
 	}
 	leastUsed := inFirstShard(1) // uses 1 of 3 requests, while the others use 2 of 4
 	l.Take1(epoch, 1, leastUsed.Key)
@@ -317,7 +317,7 @@ func TestConcurrentTakesRespectBursts(t *testing.T) {
 			var results [3]Result
 			for range 4000 {
 				key := rng.Uint64N(4)
-				checks := []Check{{0, Key(key)}, {1, Key(key / 2)}, {2, 7}}
+				checks := []Check{{Policy: 0, Key: Key(key)}, {Policy: 1, Key: Key(key / 2)}, {Policy: 2, Key: 7}}
 				rng.Shuffle(3, func(i, j int) { checks[i], checks[j] = checks[j], checks[i] })
 				if l.Take(epoch, checks, results[:]) {
 					passed[key].Add(1)
@@ -352,7 +352,7 @@ func TestTakeAllocatesNothing(t *testing.T) {
 func TestTakePanicsOnMisuse(t *testing.T) {
 	l := newLimiter(10, threePolicies...)
 	for name, checks := range map[string][]Check{
-		"too many": make([]Check, MaxChecks+1), "twice": {{1, 1}, {1, 2}}, "unknown": {{3, 1}},
+		"too many": make([]Check, MaxChecks+1), "twice": {{Policy: 1, Key: 1}, {Policy: 1, Key: 2}}, "unknown": {{Policy: 3, Key: 1}},
 	} {
 		func() {
 			defer func() {
@@ -369,7 +369,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 				t.Error("too few results: Take returned, want a panic")
 			}
 		}()
-		l.Take(epoch, []Check{{0, 1}, {1, 1}}, make([]Result, 1))
+		l.Take(epoch, []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 1}}, make([]Result, 1))
 	}()
 	if got := l.Take1(epoch, 1, 1); got.Remaining != 1 { // hangs if a panic left a lock held
 		t.Errorf("after a panic: %+v, want 1 remaining of 2", got)
