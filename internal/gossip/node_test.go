@@ -9,15 +9,15 @@ import (
 
 // cluster is a minimal driver. It runs nodes over a reliable network with a constant latency.
 type cluster struct {
-	now       time.Duration
-	latency   time.Duration
-	names     []string
-	nodes     map[string]*Node
-	stores    map[string]*MemoryStorage
-	delivered map[string][]Entry
-	inFlight  []packet
-	sent      int
-	isCut     func(from, to string) bool
+	now           time.Duration
+	latency       time.Duration
+	names         []string
+	nodes         map[string]*Node
+	stores        map[string]*MemoryStorage
+	delivered     map[string][]Entry
+	inFlight      []packet
+	sent          int
+	dropsMessages func(from, to string) bool
 }
 
 type packet struct {
@@ -28,11 +28,11 @@ type packet struct {
 
 func newCluster(size int, profile Profile) *cluster {
 	c := &cluster{
-		latency:   10 * time.Millisecond,
-		nodes:     map[string]*Node{},
-		stores:    map[string]*MemoryStorage{},
-		delivered: map[string][]Entry{},
-		isCut:     func(string, string) bool { return false },
+		latency:       10 * time.Millisecond,
+		nodes:         map[string]*Node{},
+		stores:        map[string]*MemoryStorage{},
+		delivered:     map[string][]Entry{},
+		dropsMessages: func(string, string) bool { return false },
 	}
 	for i := range size {
 		c.names = append(c.names, fmt.Sprintf("n%d", i))
@@ -86,7 +86,7 @@ func (c *cluster) run(d time.Duration) {
 			}
 			for _, e := range c.nodes[name].Ready(c.now) {
 				c.sent++
-				if !c.isCut(name, e.To) {
+				if !c.dropsMessages(name, e.To) {
 					c.inFlight = append(c.inFlight, packet{
 						at: c.now + c.latency, from: name, to: e.To, data: e.Message.AppendBinary(nil),
 					})
@@ -197,12 +197,12 @@ func TestRestoredLogIsContinuedOnceConfirmed(t *testing.T) {
 	}
 	c.run(time.Second)
 	c.start("n0", LAN, 3)
-	c.isCut = func(from, to string) bool { return from == "n2" && to == "n0" }
+	c.dropsMessages = func(from, to string) bool { return from == "n2" && to == "n0" }
 	c.run(time.Second)
 	if e := c.append("n0", "3"); e.Origin == first.Origin || e.Seq != 1 {
 		t.Errorf("without n2's confirmation, Append = %s:%d, want a new incarnation", e.Origin, e.Seq)
 	}
-	c.isCut = func(string, string) bool { return false }
+	c.dropsMessages = func(string, string) bool { return false }
 	c.run(2 * time.Second)
 	if err := c.checkConverged(); err != nil {
 		t.Error(err)
@@ -254,7 +254,9 @@ func TestRollbackIsDetected(t *testing.T) {
 func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 	c := newCluster(2, LAN)
 	n := c.nodes["n0"]
-	entry := func(seq uint64) []Entry { return []Entry{{Origin: Origin{"n1", 1}, Seq: seq, Deps: Vector{}, Data: []byte("x")}} }
+	entry := func(seq uint64) []Entry {
+		return []Entry{{Origin: Origin{"n1", 1}, Seq: seq, Deps: Vector{}, Data: []byte("x")}}
+	}
 	if got := n.Receive(0, "stranger", Message{Sender: 1, Entries: entry(1)}); got != nil {
 		t.Errorf("Receive from an unknown node = %v, want no entries", got)
 	}
@@ -271,8 +273,8 @@ func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	n := newCluster(3, LAN).nodes["n0"]
 	a, b := Origin{"n1", 1}, Origin{"n2", 1}
-	effect := Entry{Origin: b, Seq: 1, Deps: Vector{a: 2}, Data: []byte("effect")}
-	if got := n.Receive(0, "n2", Message{Sender: 1, Entries: []Entry{effect, effect}}); got != nil {
+	dependent := Entry{Origin: b, Seq: 1, Deps: Vector{a: 2}, Data: []byte("effect")}
+	if got := n.Receive(0, "n2", Message{Sender: 1, Entries: []Entry{dependent, dependent}}); got != nil {
 		t.Errorf("Receive of an entry before its dependencies = %v, want no entries", got)
 	}
 	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 2, Deps: Vector{}}}})
@@ -298,12 +300,12 @@ func TestRepairInSmallMessages(t *testing.T) {
 	profile := LAN
 	profile.MessageBytes = 600
 	c := newCluster(3, profile)
-	c.isCut = func(from, to string) bool { return from == "n2" || to == "n2" }
+	c.dropsMessages = func(from, to string) bool { return from == "n2" || to == "n2" }
 	for i := range 400 {
 		c.append(c.names[i%2], "a payload of some bytes")
 		c.run(15 * time.Millisecond)
 	}
-	c.isCut = func(string, string) bool { return false }
+	c.dropsMessages = func(string, string) bool { return false }
 	c.run(5 * time.Second)
 	if err := c.checkConverged(); err != nil {
 		t.Fatal(err)
@@ -316,7 +318,7 @@ func TestRepairInSmallMessages(t *testing.T) {
 // n0 can send but not receive. The other nodes switch to n1 as their hub, and keep it for a while.
 func TestDeafHubIsReplaced(t *testing.T) {
 	c := newCluster(5, Balanced)
-	c.isCut = func(from, to string) bool { return to == "n0" }
+	c.dropsMessages = func(from, to string) bool { return to == "n0" }
 	c.run(time.Second)
 	for range 20 {
 		c.append("n3", "x")
@@ -330,7 +332,7 @@ func TestDeafHubIsReplaced(t *testing.T) {
 	if a, b := len(c.delivered["n4"]), len(c.delivered["n3"]); a != 40 || b != 40 {
 		t.Errorf("n4 got %d entries, n3 %d, want 40", a, b)
 	}
-	c.isCut = func(string, string) bool { return false }
+	c.dropsMessages = func(string, string) bool { return false }
 	c.run(15 * time.Second)
 	if hub := c.nodes["n3"].Hub(); hub != "n0" {
 		t.Errorf("after the link healed, Hub() on n3 = %s, want n0", hub)

@@ -151,7 +151,7 @@ func TestCandidateShareMatchesWeight(t *testing.T) {
 	const subjects = 10_000
 	salts := testsize.Fewer(40)
 	for _, percent := range []float64{0, 0.01, 1, 5, 12.5, 50, 99, 100} {
-		sum, squares, worst := 0.0, 0.0, 0.0
+		offsetSum, squareSum, worstOffset := 0.0, 0.0, 0.0
 		for salt := range uint64(salts) {
 			r := &Route{
 				Canary: Canary{Release: salt + 1}, candidate: upstreamOrNil(candidateURL),
@@ -164,21 +164,21 @@ func TestCandidateShareMatchesWeight(t *testing.T) {
 				}
 			}
 			offset := 100*float64(count)/subjects - percent
-			sum, squares = sum+offset, squares+offset*offset
+			offsetSum, squareSum = offsetSum+offset, squareSum+offset*offset
 			if salt < 10 {
-				worst = max(worst, math.Abs(offset))
+				worstOffset = max(worstOffset, math.Abs(offset))
 			}
 		}
 		p := percent / 100
 		deviation := 100 * math.Sqrt(p*(1-p)/subjects)
-		if mean := math.Abs(sum / float64(salts)); mean > 4*deviation/math.Sqrt(float64(salts)) {
+		if mean := math.Abs(offsetSum / float64(salts)); mean > 4*deviation/math.Sqrt(float64(salts)) {
 			t.Errorf("weight %v %%: the share is off by %.3f points on average, want no bias", percent, mean)
 		}
-		if got := math.Sqrt(squares / float64(salts)); got > 1.5*deviation {
+		if got := math.Sqrt(squareSum / float64(salts)); got > 1.5*deviation {
 			t.Errorf("weight %v %%: standard deviation %.3f points, want %.3f", percent, got, deviation)
 		}
-		if worst > 1 {
-			t.Errorf("weight %v %%: off by %.2f points, at most 1 is allowed", percent, worst)
+		if worstOffset > 1 {
+			t.Errorf("weight %v %%: off by %.2f points, at most 1 is allowed", percent, worstOffset)
 		}
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"testing"
 )
 
-const childDir = "CONTROL_TEST_DIR"
+const childDirVariable = "CONTROL_TEST_DIR"
 
 // TestChild is the process that TestAcknowledgedChangesSurviveKill kills. It changes a switch in an
 // endless loop, and prints the number of each acknowledged change.
 func TestChild(t *testing.T) {
-	dir := os.Getenv(childDir)
+	dir := os.Getenv(childDirVariable)
 	if dir == "" {
 		return
 	}
@@ -44,7 +44,7 @@ func TestAcknowledgedChangesSurviveKill(t *testing.T) {
 	acked := 0
 	for range 3 {
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$")
-		child.Env = append(os.Environ(), childDir+"="+dir)
+		child.Env = append(os.Environ(), childDirVariable+"="+dir)
 		out, err := child.StdoutPipe()
 		if err != nil {
 			t.Fatal(err)

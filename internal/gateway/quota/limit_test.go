@@ -197,15 +197,15 @@ func ipv6(n int) netip.Addr {
 
 // flood uses up the allowances of some keys, and then sends one request for each of many new keys.
 // It returns how many requests of the limited keys were wrongly allowed during the flood.
-func flood(limiter taker, limited, newKeys int) (leaked int) {
+func flood(limiter taker, limitedKeys, newKeys int) (leaked int) {
 	var result [1]Result
-	for k := range limited {
+	for k := range limitedKeys {
 		for limiter.Take(epoch, []Check{{Policy: 0, Key: Key(k)}}, result[:]) {
 		}
 	}
 	for n := range newKeys {
 		limiter.Take(epoch, []Check{{Policy: 0, Key: Key(1<<32 + n)}}, result[:])
-		if n%16 == 0 && limiter.Take(epoch, []Check{{Policy: 0, Key: Key(n / 16 % limited)}}, result[:]) {
+		if n%16 == 0 && limiter.Take(epoch, []Check{{Policy: 0, Key: Key(n / 16 % limitedKeys)}}, result[:]) {
 			leaked++
 		}
 	}
