@@ -136,6 +136,7 @@ func TestLargeBodies(t *testing.T) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
 			routes: fmt.Sprintf(`{"defaults":{"body_bytes_max":%d}}`, size)})
 		want := digest(pseudorandomBytes(size))
+		// A length of -1 means that the length is unknown.
 		for _, length := range []int64{size, -1} {
 			r := g.Request("POST", "/chat/", pseudorandomBytes(size))
 			r.ContentLength = length
@@ -281,8 +282,8 @@ func TestUpgradeOutlivesToken(t *testing.T) {
 	})
 }
 
-// A supervised service gets streamGrace to close its streams. An external one is not shutting down,
-// so its streams are closed immediately.
+// During a shutdown, a supervised service gets streamGrace to close its streams. An external
+// service is not shutting down and would not close them, so the gateway closes them immediately.
 func TestStreamGrace(t *testing.T) {
 	for supervised, want := range map[bool]time.Duration{true: streamGrace, false: 0} {
 		synctest.Test(t, func(t *testing.T) {
@@ -323,8 +324,8 @@ func TestUnreadStreamEndsWhenClientDisconnects(t *testing.T) {
 	})
 }
 
-// A browser's EventSource cannot send a token. Its ticket reaches chat's stream even if the route
-// requires a login, and never appears in the log.
+// A browser's EventSource cannot send a token, so it sends a ticket in the query. Such a request
+// reaches chat's stream even if the route requires a login. The ticket never appears in the log.
 func TestStreamTicketReachesChatAndIsNotLogged(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := startService(t, func(w http.ResponseWriter, r *http.Request) {

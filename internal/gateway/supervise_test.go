@@ -41,7 +41,8 @@ func (p *fakeProcess) Kill() error {
 }
 
 // withSupervisor runs test with a supervisor in virtual time. It calls onStart to set up each
-// process, numbered from 0.
+// process, numbered from 0. The test receives the supervised Backend, the calls so far ("start",
+// "terminate" or "kill"), and a function that stops the supervisor and returns the result of Run.
 func withSupervisor(t *testing.T, onStart func(n int, p *fakeProcess, listening func(string)) error,
 	test func(b *Backend, calls *[]string, stop func() error)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -224,7 +225,8 @@ func TestSuperviseStopsDuringBackoff(t *testing.T) {
 	})
 }
 
-// A request in flight delays stopping the services, for at most maxInFlightWait. A stream does not.
+// A request in flight delays stopping the services, for at most maxInFlightWait. An open stream
+// causes no delay.
 func TestSuperviseWaitsForRequests(t *testing.T) {
 	for _, c := range []struct {
 		name        string

@@ -58,6 +58,8 @@ func TestTLS(t *testing.T) {
 		g := startGateway(t, gatewaySetup{
 			targets: targets{"chat": headerEchoService(t)}, env: stringMap{"TLS_CERT": cert, "TLS_KEY": key},
 		})
+		// The first round uses the certificate with serial number 1, and then replaces it with
+		// number 2 for the second round.
 		for i, proto := range []string{"HTTP/2.0", "HTTP/1.1"} {
 			g.HTTP.Transport = &http.Transport{DialContext: t.dial,
 				TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: i == 0}

@@ -59,6 +59,7 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 		t.wantCount("exchange", 5)
 		g.Get("/open/", "Authorization", "token "+access)
 		g.wantUpstreamToken(seen)
+		// An app's own credential and a token for one of dongne's services are not exchanged.
 		for path, token := range map[string]string{"/open/": "dk_of_the_app", "/chat/": access} {
 			g.Bearer(token).Get(path).WantBody("ok")
 			if got := <-seen; got != "Bearer "+token {
@@ -68,7 +69,8 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 	})
 }
 
-// An app's token works on its own route and at the services, but never reaches another app.
+// An upstream token that was issued for one app works on that app's route and at dongne's services.
+// It never reaches another app.
 func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, seen := recordingService(t)
@@ -100,6 +102,7 @@ func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 }
 
 func TestWarningAboutDefaultToken(t *testing.T) {
+	// Each value is the number of warnings for the ROUTES file in its key.
 	for routes, want := range map[string]int{
 		`{"routes":{"blog":{"upstream":"http://a"}}}`:                                1,
 		`{"routes":{"blog":{"upstream":"http://a","pass_token":true}}}`:              0,
@@ -160,6 +163,7 @@ func TestFailedExchangeSendsNothing(t *testing.T) {
 	})
 }
 
+// A session cookie is ignored if it holds an upstream token, an OAuth client's token or an API key.
 func TestOnlyLoginTokensCountAsCookies(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, headerEchoService(t))

@@ -24,8 +24,8 @@ func TestResponseBeforeUploadEnds(t *testing.T) {
 	})
 }
 
-// A service's spec sets its body limit, unless ROUTES overrides it. The client writes in the
-// background, so that a failed write cannot hide the rejection.
+// A service's spec sets its body limit, unless ROUTES overrides that limit. The client sends its
+// body in the background, so that it still reads the 413 if the gateway stops reading the body.
 func TestBodyLimitFromSpec(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target := uploadService(t)

@@ -30,8 +30,8 @@ func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
 			routes: fmt.Sprintf(
 				`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b),
 		})
-		// wantServers sends six requests after the next health check, and compares the sorted names
-		// of the servers that respond with its argument.
+		// wantServers waits for the health checks, and then sends six requests. Each letter of want
+		// is the name of the server that must respond to one request, in sorted order.
 		wantServers := func(want string) {
 			t.Helper()
 			advanceTime(4 * checkInterval)

@@ -146,7 +146,8 @@ func TestWritesFollowReadiness(t *testing.T) {
 	})
 }
 
-// A process that has lost its store may still be ready. Its writes fail or get no response.
+// A process that has lost its store might still pass its readiness checks, although its writes fail
+// or get no response. The gateway must then move the writes to another process.
 func TestWritesAvoidStalledProcess(t *testing.T) {
 	reject := func(status int) func(http.ResponseWriter) {
 		return func(w http.ResponseWriter) {
@@ -163,9 +164,11 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 			g.wantReplicas("POST", "/pay/items", want)
 		}
 
+		// A 4xx status does not stall the process.
 		a.onPost.Store(reject(http.StatusConflict))
 		wantWriter("aaa")
 
+		// A 5xx status moves the writes, but not the reads, to process b for stallDuration.
 		a.onPost.Store(reject(http.StatusServiceUnavailable))
 		wantWriter("abbb")
 		g.wantReplicas("GET", "/pay/items", "abc")
@@ -173,6 +176,7 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 		wantWriter("abbb")
 		advanceTime(stallDuration)
 
+		// Writes without a response stall the process until it responds.
 		release := make(chan struct{})
 		a.onPost.Store(func(http.ResponseWriter) { <-release })
 		var waiting sync.WaitGroup
@@ -212,9 +216,11 @@ func TestSlowProcessKeepsItsWrites(t *testing.T) {
 			g.wantReplicas("PUT", "/pay/items", want)
 			slow.Wait()
 		}
+		// The first slow write counts as a stall, because the process has been fast until now.
 		wantSecondWriter("b")
 		g.wantReplicas("PUT", "/pay/items", "aaa") // a few fast writes do not shorten the deadline
 		wantSecondWriter("a")
+		// After many fast writes, the deadline is short again.
 		g.wantReplicas("PUT", "/pay/items", strings.Repeat("a", 50))
 		wantSecondWriter("b")
 	})
@@ -230,6 +236,7 @@ func TestWriteIsRetriedAtNextProcess(t *testing.T) {
 }
 
 func TestChatShardsAreSpread(t *testing.T) {
+	// messages returns the path of the messages of a room in the given shard.
 	messages := func(shard int) string { return fmt.Sprintf("/chat/rooms/010000000000%d/messages", shard) }
 	simulate(t, func(t *testWorld) {
 		replicas := startReplicas(t)
@@ -242,7 +249,7 @@ func TestChatShardsAreSpread(t *testing.T) {
 			g.wantReplicas("POST", messages(shard), want)
 		}
 		g.wantReplicas("POST", "/chat/rooms", "aaa")
-		// An invalid room ID, which chat would reject.
+		// A request with an invalid room ID goes to the writer of shard 0.
 		g.wantReplicas("POST", "/chat/rooms/%ED%95%9C!/messages", "aaa")
 
 		replicas[1].notReady.Store(true)
@@ -284,7 +291,8 @@ func TestCanaryKeepsItsShareOfWrites(t *testing.T) {
 	})
 }
 
-// The services' own specs decide which of their requests stay round-robin.
+// Each service's own spec marks the POST requests that are balanced round-robin. In each case, want
+// lists the replicas that get three such requests.
 func TestRoundRobinOperations(t *testing.T) {
 	for _, test := range []struct{ dir, path, want string }{
 		{"pay", "/transfers:batch", "aaa"},

@@ -73,10 +73,13 @@ func TestRoundTrips(t *testing.T) {
 }
 
 func TestVectorText(t *testing.T) {
+	// Each key of a Vector is a node and its incarnation. In the text, the numbers are in base 36.
 	v := Vector{{"n2", 35}: 3, {"n1", 36}: 1296, {"n.1-a_", 1}: 36, {"n3", 1}: 0}
 	if got, want := v.String(), "n.1-a_.1:10,n1.10:100,n2.z:3"; got != want {
 		t.Errorf("String() = %q, want %q", got, want)
 	}
+	// Each key is an invalid text, and each value is a part of its error. The long numbers that
+	// start with 3w5e are just below and exactly 2^64.
 	for text, want := range map[string]string{
 		"n1":                             "byte 0: expected node",
 		"n1.a":                           "byte 0: expected node",
@@ -130,6 +133,8 @@ func TestParseMessageRejectsMalformedInput(t *testing.T) {
 				length, len(good), err)
 		}
 	}
+	// A message starts with the version, the flags, Sender and Heard. This one continues with a
+	// vector that claims to have 2^60 origins.
 	huge := binary.AppendUvarint([]byte{codecVersion, flagVector, 1, 0}, 1<<60)
 	for name, c := range map[string]struct {
 		data []byte

@@ -44,6 +44,7 @@ func newCluster(size int, profile Profile) *cluster {
 	return c
 }
 
+// start starts or restarts a node, which keeps its storage.
 func (c *cluster) start(name string, profile Profile, incarnation uint64) {
 	c.nodes[name] = New(Config{
 		Self:        name,
@@ -261,6 +262,7 @@ func TestRejectsUnknownAndRetiredSenders(t *testing.T) {
 		t.Errorf("Receive from an unknown node = %v, want no entries", got)
 	}
 	n.Receive(0, "n1", Message{Sender: 1, Entries: entry(3)}) // waits for 1 and 2
+	// A message from a new process retires process 1 and drops its held entry.
 	n.Receive(0, "n1", Message{Sender: 2, Vector: Vector{}})
 	if got := n.Receive(0, "n1", Message{Sender: 1, Entries: entry(1)}); got != nil {
 		t.Errorf("Receive from a retired process = %v, want no entries", got)
@@ -351,7 +353,8 @@ func TestPersistedTooMuchPanics(t *testing.T) {
 	newCluster(2, LAN).nodes["n0"].Persisted(0, 1)
 }
 
-// While n1 has pending entries from n0, its vector must not confirm n0's restored log.
+// While n1 has accepted entries from n0 but not persisted them, its vector omits them. That vector
+// must not confirm n0's restored log, so n1 must send 0 in Message.Heard.
 func TestNoConfirmationWhileEntriesArePending(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A pipe models a link in chat. One message is in flight at a time, and the rest wait in a bounded
-// queue. A message takes the latency plus its transmission time, and is lost if that exceeds
-// pipeTimeout.
+// A pipe models a link between two nodes of the chat service. One message is in flight at a time,
+// and the rest wait in a bounded queue. A message takes the latency plus its transmission time, and
+// is lost if that exceeds pipeTimeout.
 type pipe struct {
 	latency   time.Duration
 	rate      int // bytes per second
@@ -145,8 +145,9 @@ func TestRepairResumes(t *testing.T) {
 	}
 }
 
-// Older versions send more entries whenever they see a vector with a gap. A node therefore answers
-// duplicate entries with its vector only once, and sends only hashes until the repair is complete.
+// Older versions of this package send more entries whenever they see a vector with a gap. A node
+// must therefore not send its vector again if it receives the same part of a repair twice. It sends
+// only hashes until it gets new entries.
 func TestRepairIsAnsweredOnce(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)

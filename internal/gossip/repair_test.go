@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A lagging node receives each missing entry once, even from several peers or over a slow link, and
-// its own new entries are not delayed.
+// A lagging node receives each missing entry about once, even if several peers have the entry or
+// the link is slow. The repair does not delay the lagging node's own new entries.
 func TestRepairSendsOnce(t *testing.T) {
 	for _, test := range []struct {
 		name           string
@@ -29,7 +29,7 @@ func TestRepairSendsOnce(t *testing.T) {
 			c.append("n0", "new, there")
 			own, start := c.append(c.lagging, "new, here"), c.now
 			c.run(t, test.timeout, func() bool { return c.nodes["n0"].Have()[own.Origin] > 0 })
-			// One message may be in flight.
+			// The new entry might have to wait for one message that is already in flight.
 			if elapsed := c.now - start; elapsed > 3*test.link.latency+10*time.Millisecond {
 				t.Errorf("the lagging node's new entry reached n0 after %v, want at most three latencies", elapsed)
 			}

@@ -43,6 +43,7 @@ func TestPhaseTransitions(t *testing.T) {
 		},
 		All: {Phase: All, Primary: "http://a", Holder: "ana", Candidate: "http://b", Release: 1, Weight: 100},
 	}
+	// For each action, want maps the phases in which the action is allowed to the resulting phase.
 	want := map[Action]map[Phase]Phase{
 		Lock:     {Idle: Locked},
 		Stage:    {Locked: Staged, Staged: Staged},
@@ -183,8 +184,9 @@ func TestCandidateShareMatchesWeight(t *testing.T) {
 	}
 }
 
-// findUnstickyKey raises the weight from 0 to 100 for many keys. It describes the first key that
-// leaves the candidate or never reaches it, and returns "" if there is none.
+// findUnstickyKey raises the weight from 0 to 100 for many keys, and calls choose to learn whether
+// a key goes to the candidate. It returns a description of the first key that leaves the candidate
+// or never reaches it, or "" if there is no such key.
 func findUnstickyKey(choose func(salt uint64, percent float64, key string) bool, seed uint64) string {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	weights := []float64{0, 0.5, 1, 5, 10, 33.33, 50, 99.99, 100}
@@ -272,7 +274,7 @@ func TestSwitchValidationAndExpiry(t *testing.T) {
 	}
 }
 
-// A route's decision follows from its three registers.
+// The decision for a request depends on the route's canary release, strangler and kill switch.
 func TestDecide(t *testing.T) {
 	now := time.Unix(1000, 0)
 	route := func(c Canary, s Strangler, sw Switch) *Route {
@@ -295,6 +297,8 @@ func TestDecide(t *testing.T) {
 		upstream string // "" means that Decision.Upstream is nil
 		shadow   string // "-" means that the request is not shadowed, and "" that Decision.Shadow is nil
 	}{
+		// The hosts in the URLs are p for the primary, c for the candidate, f for the fallback, l
+		// for the legacy upstream and n for the new one.
 		"no settings":   {(&Table{}).Route("r"), On, SideOwn, "", "-"},
 		"staged":        {route(canaryAt(Staged, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
 		"canary at 0":   {route(canaryAt(Releasing, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},

@@ -17,8 +17,8 @@ func newSample(requests, failed int, fastLatency, slowLatency time.Duration) *sa
 	return s
 }
 
-// wrongDecisions runs an implementation of Guard.rollbackReason on many scenarios, and returns
-// those that it gets wrong.
+// wrongDecisions runs an implementation of Guard.rollbackReason on many scenarios, and describes
+// the scenarios in which its decision is wrong.
 func wrongDecisions(judge func(g Guard, primary, candidate *sample) string) (wrong []string) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
@@ -27,6 +27,8 @@ func wrongDecisions(judge func(g Guard, primary, candidate *sample) string) (wro
 		primary, candidate *sample
 		rollback           bool
 	}{
+		// The arguments of newSample are the requests, the failures, the usual latency and the p90
+		// latency.
 		{"similar sides", Guard{}, newSample(1000, 10, 5*ms, 30*ms), newSample(1000, 12, 5*ms, 30*ms), false},
 		{"no requests", Guard{}, newSample(0, 0, 0, 0), newSample(0, 0, 0, 0), false},
 		{"errors", Guard{}, newSample(1000, 0, ms, ms), newSample(1000, 60, ms, ms), true},

@@ -99,8 +99,9 @@ func TestCompactionPreservesState(t *testing.T) {
 }
 
 // diffAfterWriterLoss lets a writer compact its history while a peer lags behind. A third node
-// receives only the older entries from the writer, and then the writer is lost. The result is the
-// difference between the states of the two survivors after they have synced.
+// receives only the older entries from the writer, and then the writer is lost. The lagging peer
+// and the third node then sync with each other. The result is the difference between their states,
+// which must be empty.
 func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Vector)) string {
 	generator := newEntryGenerator(2)
 	writer, lagging := newHistory(), newHistory()

@@ -54,7 +54,7 @@ func TestStickinessCheckCatchesMutants(t *testing.T) {
 }
 
 func TestCompactionCheckCatchesMutant(t *testing.T) {
-	// As if every peer had every entry.
+	// This mutant compacts as if every peer had every entry.
 	compactTooEarly := func(h *history, _ gossip.Vector) { h.compact(h.vector.Clone) }
 	if diffAfterWriterLoss(t, compactTooEarly) == "" {
 		t.Error("the mutant that ignores the peers' acknowledgments was not caught")

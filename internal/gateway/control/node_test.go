@@ -422,6 +422,8 @@ func TestRejectedChanges(t *testing.T) {
 	n := c.node("n1")
 	ctx := t.Context()
 	lock := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1"}, step(Lock)))
+	// A retry with the same request ID returns the first result, even if its precondition does not
+	// hold.
 	retry := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{Wall: 1, Count: 0, Node: "n1"}}, step(Lock)))
 	if retry.Stamp != lock.Stamp {
 		t.Errorf("the retry returned the stamp %v, want the original %v", retry.Stamp, lock.Stamp)
@@ -581,7 +583,8 @@ func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 			t.Errorf("%s: %v, want ErrSignature", name, err)
 		}
 	}
-	// A correctly signed but malformed message is rejected entirely.
+	// A correctly signed but malformed message is rejected entirely. The second body is a valid
+	// gossip message, but its only entry has the data {}, which is not a valid Entry.
 	sender := c.peers("n2")
 	for _, body := range []string{"nonsense", "\x01\x00\x05\x00\x01\x0a\x01\x02n2\x05\x01\x00{}"} {
 		err := sender.Send(t.Context(), "n1", []byte(body))
@@ -616,7 +619,7 @@ func TestAbandonedChangeHasNoEffect(t *testing.T) {
 }
 
 // Gateways go through random partitions, restarts and changes. A second after the network heals,
-// each register has its newest acknowledged entry on all of them.
+// every gateway has the newest acknowledged entry of each register.
 func TestGatewaysConverge(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(16)) {
 		synctest.Test(t, func(t *testing.T) { checkConvergence(t, seed) })

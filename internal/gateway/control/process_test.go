@@ -14,8 +14,9 @@ import (
 
 const childDirVariable = "CONTROL_TEST_DIR"
 
-// TestChild is the process that TestAcknowledgedChangesSurviveKill kills. It changes a switch in an
-// endless loop, and prints the number of each acknowledged change.
+// TestChild is not a test. TestAcknowledgedChangesSurviveKill runs it as a child process, and kills
+// that process. TestChild changes a switch in an endless loop, and prints the number of each
+// acknowledged change.
 func TestChild(t *testing.T) {
 	dir := os.Getenv(childDirVariable)
 	if dir == "" {

@@ -106,6 +106,7 @@ func TestStampOrderAndParsing(t *testing.T) {
 			t.Errorf("ParseStamp(%q) = %v, %v, want the original stamp", s, got, err)
 		}
 	}
+	// The last two texts exceed maxStampWall and maxStampCount by one.
 	for _, text := range []string{
 		"1", "1.2", "1.2.", "-1.2.n", "01.2.n", "1.+2.n", "253402300800000.0.n", "1.1099511627777.n",
 	} {

@@ -12,8 +12,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The settings that a gateway at commit aa7bca6 stored are still in effect, callers stay on their
-// sides, and the release can continue. The log has a snapshot and later slots.
+// The fixture is a log that a gateway at commit aa7bca6 wrote, with a snapshot and later slots. Its
+// settings must still take effect, callers must stay on their sides, and the release must be able
+// to continue.
 func TestStoredAa7bca6(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
 
 // If the snapshot is damaged, the node replays the log instead. The log has been trimmed, but its
@@ -108,7 +109,8 @@ func checkStored(t *testing.T, dir string) {
 	}
 }
 
-// Release 69627d4 added redirects. This log also has a snapshot and later slots.
+// The fixture is a log that release 69627d4 wrote, which added the mode Redirect. It has a snapshot
+// and later slots.
 func TestStored69627d4(t *testing.T) {
 	c := newCluster(t, "g1")
 	c.dirs["g1"] = servetest.Stored(t, "testdata/69627d4.tar.gz")

@@ -8,8 +8,8 @@ import (
 )
 
 // BenchmarkTake measures parallel calls of Take, each with a different key. It uses either one
-// policy or the gateway's usual three, of which the last has a single key for all requests. With a
-// million active keys, nearly every check is a cache miss.
+// policy or three (by address, by subject and by route). The policy by route has a single key for
+// all requests. With a million active keys, nearly every check is a CPU cache miss.
 func BenchmarkTake(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		for _, policies := range []int{1, 3} {
@@ -37,6 +37,7 @@ func benchTake(b *testing.B, keys, policies int) {
 		k := int(worker.Add(1)) << 16
 		checks, results := make([]Check, policies), make([]Result, policies)
 		for i := 0; pb.Next(); i++ {
+			// A large odd step scatters the keys.
 			k = (k + 0x9e3779b1) % keys
 			key := l.AddressKey(ipv6(k))
 			for p := range checks {

@@ -15,6 +15,8 @@ func TestSetHeader(t *testing.T) {
 		Policy{Name: "route", Requests: 50, Window: time.Second})
 	checks := []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 2}}
 	results := make([]Result, 2)
+	// In each item, r is the number of remaining requests, and t is a time in seconds. The fourth
+	// request is rejected by "login", so it is charged to neither policy.
 	wants := []http.Header{
 		{"Ratelimit": {`"default";r=99;t=60, "login";r=2;t=720`}},
 		{"Ratelimit": {`"default";r=98;t=59, "login";r=1;t=360`}},

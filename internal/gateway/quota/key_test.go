@@ -40,7 +40,7 @@ func TestAddressKey(t *testing.T) {
 	}
 	seen := map[Key]string{l.Key(""): "no text", l.Key("192.0.2.1"): "a text"}
 	for _, addr := range others {
-		// That address is in the same /64 as "::", so it shares that key.
+		// The address ::c000:201 is in the same /64 as "::", so those two share a key.
 		if other, ok := seen[key(addr)]; ok && addr != "::c000:201" {
 			t.Errorf("%s and %s have the same key, want different ones", other, addr)
 		}

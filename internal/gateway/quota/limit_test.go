@@ -129,8 +129,8 @@ func TestTakeIsExact(t *testing.T) {
 	})
 }
 
-// A key that always exceeds its limit is allowed as often as in the exact model, within 1 %, even
-// if the policy's interval is rounded.
+// A client constantly exceeds its limit. The number of its allowed requests must be within 1% of
+// the exact model's, even if the policy's interval is rounded.
 func TestRoundedRatesAreAccurate(t *testing.T) {
 	const seed = 11
 	for _, p := range []Policy{
@@ -161,8 +161,8 @@ func TestRoundedRatesAreAccurate(t *testing.T) {
 	}
 }
 
-// The table for a million active keys has the expected size. With a limit of two requests per key,
-// at most 1 % too many requests are allowed.
+// The table for a million active keys has the expected size. Each key sends three requests with a
+// limit of two, and evictions let at most 1% too many requests through.
 func TestAccuracyWithAMillionKeys(t *testing.T) {
 	const keys = 1_000_000
 	l := newLimiter(keys, Policy{Name: "address", Requests: 2, Window: time.Hour})
@@ -195,8 +195,9 @@ func ipv6(n int) netip.Addr {
 	})
 }
 
-// flood uses up the allowances of some keys, and then sends one request for each of many new keys.
-// It returns how many requests of the limited keys were wrongly allowed during the flood.
+// flood first uses up the allowances of limitedKeys keys, and then sends one request for each of
+// newKeys other keys. After every 16 new keys, it tries one of the limited keys. It returns how
+// many of those tries were wrongly allowed.
 func flood(limiter taker, limitedKeys, newKeys int) (leaked int) {
 	var result [1]Result
 	for k := range limitedKeys {
@@ -261,7 +262,8 @@ func TestRefilledEntriesAreReused(t *testing.T) {
 	}
 }
 
-// One check may evict the entry of a later check in the same request. Both must still be counted.
+// Storing the key of one check can evict the entry of a later check in the same request. The
+// request must still be charged to both keys.
 func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	l := newLimiter(1,
 		Policy{Name: "four", Requests: 4, Window: time.Hour},
@@ -271,6 +273,8 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 		t.Fatalf("%d sets in a shard, want 2, so that all its keys share them", sets)
 	}
 	next := Key(0)
+	// inFirstShard returns a check with a new key that is stored in shard 0. The top byte of the
+	// hash selects the shard.
 	inFirstShard := func(policy int) Check {
 		next++
 		for next.hashForPolicy(policy)>>56 != 0 {

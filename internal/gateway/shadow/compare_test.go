@@ -38,6 +38,7 @@ func gzipped(text string) string {
 }
 
 func TestCompareJSON(t *testing.T) {
+	// In each case, where is the location of the first difference, or "" if the bodies are equal.
 	for _, c := range []struct{ first, second, where string }{
 		{`{"a":1,"b":[true,null,"x"]}`, " {\"b\" : [ true, null, \"\\u0078\" ], \"a\" : 1 }\n", ""},
 		{`{"n":1}`, `{"n":1.0}`, ""},
@@ -132,7 +133,8 @@ func TestPointerIsBounded(t *testing.T) {
 	}
 }
 
-// randomValue generates a JSON value whose leaves are consecutive numbers, counted in *leaf.
+// randomValue generates a JSON value whose leaves are consecutive numbers. *leaf holds the last
+// number that has been used.
 func randomValue(rng *rand.Rand, depth int, leaf *int) any {
 	switch kind := rng.IntN(3); {
 	case depth == 0 || kind == 0:

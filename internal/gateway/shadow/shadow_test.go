@@ -74,7 +74,8 @@ func runAndCheckCounts(t *testing.T, want map[string]uint64, test func(t *testin
 	})
 }
 
-// proxyResponse records and reads the primary's response like the proxy, and returns the body.
+// proxyResponse passes the primary's response to RecordPrimary and then reads it, as the gateway's
+// proxy does. It returns the body.
 func proxyResponse(t *testing.T, c *Call, r *http.Response) string {
 	t.Helper()
 	c.RecordPrimary(r)
@@ -262,6 +263,7 @@ func TestLargeBodyFreesTheWorker(t *testing.T) {
 	runAndCheckCounts(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
 		r := newResponse(200, "application/json", strings.Repeat("x", 3*maxBodyBytes))
 		s.Begin(newGET(respondWith(200, "{}"))).RecordPrimary(r)
+		// The first read reaches the limit, and the second one exceeds it.
 		for _, running := range []int{1, 0} {
 			if _, err := io.ReadFull(r.Body, make([]byte, maxBodyBytes)); err != nil {
 				t.Error(err)

@@ -157,6 +157,7 @@ func TestDialCancelAndHandshakeErrors(t *testing.T) {
 		if _, err := f.Try("POST", "http://nobody", "x"); !errors.Is(err, ErrNotSent) {
 			t.Errorf("without a service: %v, want ErrNotSent", err)
 		}
+		// The first two connections get no response.
 		f.serveRaw(drain, "", "", "HTTP/1.1 204 No Content\r\n\r\n")
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
@@ -187,6 +188,7 @@ func TestResponseBeforeUploadFinishes(t *testing.T) {
 }
 
 func TestUnusualResponses(t *testing.T) {
+	// In each case, want is a part of the response body or of the error.
 	for _, c := range []struct{ name, response, want string }{
 		{"informational",
 			"HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", "ok"},
