@@ -125,7 +125,7 @@ func TestSuperviseReportsABadExit(t *testing.T) {
 		return nil
 	}, func(_ *Backend, _ *[]string, stop func() error) {
 		if err := stop(); err == nil || err.Error() != "chat: exit status 1" {
-			t.Errorf("error is %v, want the exit status", err)
+			t.Errorf("Run() = %v, want an error with the exit status", err)
 		}
 	})
 }

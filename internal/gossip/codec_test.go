@@ -15,7 +15,8 @@ import (
 var (
 	genOrigin = rapid.Custom(func(t *rapid.T) Origin {
 		return Origin{
-			rapid.StringMatching(`[A-Za-z0-9_.-]{1,64}`).Draw(t, "node"), rapid.Uint64().Draw(t, "incarnation"),
+			Node:        rapid.StringMatching(`[A-Za-z0-9_.-]{1,64}`).Draw(t, "node"),
+			Incarnation: rapid.Uint64().Draw(t, "incarnation"),
 		}
 	})
 	genSeq    = rapid.Uint64Range(1, seqLimit-1)
@@ -23,8 +24,12 @@ var (
 		return Vector(rapid.MapOfN(genOrigin, genSeq, 0, 6).Draw(t, "vector"))
 	})
 	genEntry = rapid.Custom(func(t *rapid.T) Entry {
-		e := Entry{genOrigin.Draw(t, "origin"), genSeq.Draw(t, "seq"), genVector.Draw(t, "deps"),
-			rapid.SliceOf(rapid.Byte()).Draw(t, "data")}
+		e := Entry{
+			Origin: genOrigin.Draw(t, "origin"),
+			Seq:    genSeq.Draw(t, "seq"),
+			Deps:   genVector.Draw(t, "deps"),
+			Data:   rapid.SliceOf(rapid.Byte()).Draw(t, "data"),
+		}
 		delete(e.Deps, e.Origin)
 		return e
 	})

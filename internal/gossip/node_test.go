@@ -152,14 +152,14 @@ func TestNothingIsSentBeforePersisted(t *testing.T) {
 	e := n.Append(c.now, []byte("a"))
 	for _, out := range n.Ready(c.now + time.Hour) {
 		if len(out.Message.Entries) > 0 || out.Message.Vector[e.Origin] > 0 {
-			t.Errorf("Ready before Persisted returned %+v, want no trace of the entry", out)
+			t.Errorf("Ready before Persisted returned %+v, want a message that neither contains nor lists the entry", out)
 		}
 	}
 	c.now += 2 * time.Hour
 	c.persist("n0", e)
 	out := n.Ready(c.now)
 	if len(out) != 1 || len(out[0].Message.Entries) != 1 {
-		t.Errorf("after Persisted: %+v, want the entry", out)
+		t.Errorf("Ready after Persisted returned %+v, want one message with the entry", out)
 	}
 }
 
@@ -282,7 +282,7 @@ func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 2, Deps: Vector{}}}})
 	got := n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 1, Deps: Vector{}}}})
 	if len(got) != 3 || got[0].Seq != 1 || got[1].Seq != 2 || got[2].Origin != b {
-		t.Errorf("Receive = %v, want causes, then effect", got)
+		t.Errorf("Receive = %v, want entries 1 and 2 of n1, and then the entry of n2 that depends on them", got)
 	}
 	for seq := uint64(10); seq < 10+2*maxHeldEntries; seq++ {
 		n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: seq, Deps: Vector{}, Data: make([]byte, 100)}}})

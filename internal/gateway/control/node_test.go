@@ -604,7 +604,7 @@ func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	}
 	p := machine{n}.Prepare(sharedlog.Position{}, []*request{req, req})
 	if len(p[0].Commands) != 1 || !p[1].Later {
-		t.Errorf("Prepare = %+v, want a command, and the second request later", p)
+		t.Errorf("Prepare = %+v, want a command for the first request, and the second one deferred to a later slot", p)
 	}
 	machine{n}.Abandon()
 	if mode(n, "chat") != On || len(n.Audit(10)) != 0 {

@@ -17,8 +17,9 @@ import (
 var genEntry = rapid.Custom(func(t *rapid.T) Entry {
 	e := Entry{
 		Stamp: Stamp{
-			rapid.Int64Range(1, 3).Draw(t, "wall"), rapid.Uint64Range(0, 2).Draw(t, "count"),
-			rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "node"),
+			Wall:  rapid.Int64Range(1, 3).Draw(t, "wall"),
+			Count: rapid.Uint64Range(0, 2).Draw(t, "count"),
+			Node:  rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "node"),
 		},
 		At:    time.UnixMilli(rapid.Int64Range(0, 3).Draw(t, "at")).UTC(),
 		By:    rapid.SampledFrom([]string{"ana", "bo"}).Draw(t, "by"),

@@ -123,7 +123,7 @@ func TestStored69627d4(t *testing.T) {
 		"http://127.0.0.1:36249/old",
 		Canary{Phase: Releasing, Holder: "admin", Candidate: "http://127.0.0.1:36249/v2", Weight: 25,
 			Release: 16469002183644728630},
-		265,
+		265, // the number of audit entries
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("stored state mismatch (-want +got):\n%s", diff)

@@ -332,7 +332,7 @@ func TestConcurrentTakesRespectBursts(t *testing.T) {
 	wg.Wait()
 	got := [4]int64{passed[0].Load(), passed[1].Load(), passed[2].Load(), passed[3].Load()}
 	if got[0]+got[1] != 1500 || got[2]+got[3] != 1500 || max(got[0], got[1], got[2], got[3]) > 1000 {
-		t.Errorf("passed by key: %v, want 1500 of each pair and at most 1000 of each", got)
+		t.Errorf("allowed requests by key = %v, want 1500 for keys 0 and 1 together, 1500 for keys 2 and 3, and at most 1000 per key", got)
 	}
 }
 
@@ -376,7 +376,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 		l.Take(epoch, []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 1}}, make([]Result, 1))
 	}()
 	if got := l.Take1(epoch, 1, 1); got.Remaining != 1 { // hangs if a panic left a lock held
-		t.Errorf("after a panic: %+v, want 1 remaining of 2", got)
+		t.Errorf("Take1 after the panics = %+v, want 1 remaining of 2", got)
 	}
 	if got := l.Take(epoch, nil, nil); !got {
 		t.Error("Take without checks = false, want true")

@@ -204,7 +204,7 @@ func TestUnusualResponses(t *testing.T) {
 			f.serveRaw(nil, c.response)
 			reply, err := f.Try("GET", "/", nil)
 			if got := fmt.Sprint(reply.Body, err); !strings.Contains(got, c.want) {
-				t.Errorf("%s: %s, want %q", c.name, got, c.want)
+				t.Errorf("%s: the body and the error are %s, want them to contain %q", c.name, got, c.want)
 			}
 		})
 	}
