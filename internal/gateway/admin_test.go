@@ -394,7 +394,8 @@ func TestCanarySurvivesRestart(t *testing.T) {
 		g.stop()
 		g = startGateway(t, s)
 		if diff := cmp.Diff(before, chatResponses(g.callers(20))); diff != "" {
-			t.Errorf("the upstreams that the callers reach changed with the restart (-before +after):\n%s", diff)
+			t.Errorf("the upstreams that the callers reach changed with the restart (-before +after):\n%s",
+				diff)
 		}
 		g.Get("/geo/").Want(503)
 		g.changeRoute("POST", "chat/canary", `{"do":"all"}`)

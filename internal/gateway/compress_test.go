@@ -47,7 +47,8 @@ func TestGzipNegotiation(t *testing.T) {
 			seen   string // the condition's ETag as the upstream received it
 		}{
 			{path: page, accept: acceptGzip, zipped: true, vary: true},
-			{path: "/chat/long?Content-Type=application/geo%2Bjson", accept: acceptGzip, zipped: true, vary: true},
+			{path: "/chat/long?Content-Type=application/geo%2Bjson", accept: acceptGzip,
+				zipped: true, vary: true},
 			{path: page, accept: "*", zipped: true, vary: true},
 			{path: page, accept: "gzip;q=0, *", vary: true},
 			{path: page, accept: "br", vary: true},

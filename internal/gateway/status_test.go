@@ -145,7 +145,8 @@ func TestStatusStream(t *testing.T) {
 			event := stream.Next()
 			check(t, json.Unmarshal([]byte(event.Data), &all))
 			if event.Name != "status" || string(all[1].Mode) != mode || time.Since(start) > 0 {
-				t.Errorf("got the event after %v: %+v; want a status event without delay in which chat is %s", time.Since(start), event, mode)
+				t.Errorf("got the event after %v: %+v; want a status event without delay in which chat is %s",
+					time.Since(start), event, mode)
 			}
 		}
 		wantMode("on")

@@ -249,7 +249,7 @@ func TestChatShardsAreSpread(t *testing.T) {
 			g.wantReplicas("POST", messages(shard), want)
 		}
 		g.wantReplicas("POST", "/chat/rooms", "aaa")
-		// A request with an invalid room ID goes to the writer of shard 0.
+		// A request with an invalid room ID is still forwarded, so that chat can reject it.
 		g.wantReplicas("POST", "/chat/rooms/%ED%95%9C!/messages", "aaa")
 
 		replicas[1].notReady.Store(true)

@@ -152,7 +152,8 @@ func TestNothingIsSentBeforePersisted(t *testing.T) {
 	e := n.Append(c.now, []byte("a"))
 	for _, out := range n.Ready(c.now + time.Hour) {
 		if len(out.Message.Entries) > 0 || out.Message.Vector[e.Origin] > 0 {
-			t.Errorf("Ready before Persisted returned %+v, want a message that neither contains nor lists the entry", out)
+			t.Errorf("Ready before Persisted returned %+v, want a message that neither contains nor lists the entry",
+				out)
 		}
 	}
 	c.now += 2 * time.Hour
@@ -285,12 +286,16 @@ func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 		t.Errorf("Receive = %v, want entries 1 and 2 of n1, and then the entry of n2 that depends on them", got)
 	}
 	for seq := uint64(10); seq < 10+2*maxHeldEntries; seq++ {
-		n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: seq, Deps: Vector{}, Data: make([]byte, 100)}}})
+		n.Receive(0, "n1", Message{
+			Sender: 1, Entries: []Entry{{Origin: a, Seq: seq, Deps: Vector{}, Data: make([]byte, 100)}},
+		})
 	}
 	if s := n.Stats(); s.HeldNow != maxHeldEntries || s.Dropped != maxHeldEntries || s.Duplicates != 1 {
 		t.Errorf("Stats() = %+v, want %d held, as many dropped, 1 duplicate", s, maxHeldEntries)
 	}
-	n.Receive(0, "n1", Message{Sender: 1, Entries: []Entry{{Origin: a, Seq: 5000, Deps: Vector{}, Data: make([]byte, maxHeldBytes)}}})
+	n.Receive(0, "n1", Message{
+		Sender: 1, Entries: []Entry{{Origin: a, Seq: 5000, Deps: Vector{}, Data: make([]byte, maxHeldBytes)}},
+	})
 	if s := n.Stats(); s.HeldNow != 1 {
 		t.Errorf("%d entries are held after one that fills the buffer, want 1", s.HeldNow)
 	}
@@ -359,7 +364,9 @@ func TestNoConfirmationWhileEntriesArePending(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)
 	n1 := c.nodes["n1"]
-	pending := n1.Receive(c.now, "n0", Message{Sender: 1, Entries: []Entry{{Origin: Origin{"n0", 1}, Seq: 1, Deps: Vector{}}}})
+	pending := n1.Receive(c.now, "n0", Message{
+		Sender: 1, Entries: []Entry{{Origin: Origin{"n0", 1}, Seq: 1, Deps: Vector{}}},
+	})
 	n1.Receive(c.now, "n0", Message{Sender: 2, Vector: Vector{}})
 	heard := func() uint64 {
 		t.Helper()

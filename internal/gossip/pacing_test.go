@@ -153,7 +153,8 @@ func TestRepairIsAnsweredOnce(t *testing.T) {
 	c.run(time.Second)
 	n := c.nodes["n1"]
 	part := Message{
-		Sender: 1, Ask: true, Vector: Vector{{"n0", 1}: 9}, Entries: []Entry{{Origin: Origin{"n0", 1}, Seq: 1, Deps: Vector{}}},
+		Sender: 1, Ask: true, Vector: Vector{{"n0", 1}: 9},
+		Entries: []Entry{{Origin: Origin{"n0", 1}, Seq: 1, Deps: Vector{}}},
 	}
 	c.persist("n1", n.Receive(c.now, "n0", part)...)
 	if out := n.Ready(c.now); len(out) != 1 || !out[0].Message.Answer || out[0].Message.Vector == nil {

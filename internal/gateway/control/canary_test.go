@@ -280,7 +280,9 @@ func TestDecide(t *testing.T) {
 	route := func(c Canary, s Strangler, sw Switch) *Route {
 		state := &State{}
 		for kind, value := range map[Kind]any{KindCanary: c, KindStrangler: s, KindSwitch: sw} {
-			state.Apply(Entry{Stamp: Stamp{Wall: 1, Count: 0, Node: "n"}, Route: "r", Kind: kind, Value: mustMarshal(value)})
+			state.Apply(Entry{
+				Stamp: Stamp{Wall: 1, Node: "n"}, Route: "r", Kind: kind, Value: mustMarshal(value),
+			})
 		}
 		return (&Table{}).withRoute("r", state, now).Route("r")
 	}

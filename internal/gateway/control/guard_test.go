@@ -112,7 +112,8 @@ func TestOutcomeWindow(t *testing.T) {
 	add(100, primarySide)
 	add(3, candidateSide)
 	if p, c := requestsAfter(10 * outcomeWindow); p != 100 || c != 3 {
-		t.Errorf("the window has %d primary and %d candidate requests, want 100 and 3, because it cannot advance yet", p, c)
+		t.Errorf("the window has %d primary and %d candidate requests, want 100 and 3, because it cannot advance yet",
+			p, c)
 	}
 	add(7, candidateSide)
 	if p, c := requestsAfter(outcomeWindow); p != 100 || c != 10 {
@@ -121,7 +122,8 @@ func TestOutcomeWindow(t *testing.T) {
 	add(20, primarySide)
 	add(20, candidateSide)
 	if p, c := requestsAfter(outcomeWindow - 1); p != 120 || c != 30 {
-		t.Errorf("the window has %d primary and %d candidate requests, want 120 and 30, because the checkpoint is recent", p, c)
+		t.Errorf("the window has %d primary and %d candidate requests, want 120 and 30, because the checkpoint is recent",
+			p, c)
 	}
 	requestsAfter(1)
 	if p, c := requestsAfter(0); p != 20 || c != 20 {

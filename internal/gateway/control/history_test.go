@@ -26,7 +26,7 @@ func newEntryGenerator(seed uint64) *entryGenerator {
 // next returns a switch change from a random node, for one of the given number of routes.
 func (generator *entryGenerator) next(routes int) gossip.Entry {
 	node := []string{"n1", "n2", "n3"}[generator.rng.IntN(3)]
-	generator.clock = Stamp{Wall: generator.clock.Wall + 1, Count: 0, Node: node}
+	generator.clock = Stamp{Wall: generator.clock.Wall + 1, Node: node}
 	o := gossip.Origin{Node: node, Incarnation: 1}
 	generator.vector[o]++
 	e := Entry{

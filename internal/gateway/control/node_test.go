@@ -424,7 +424,8 @@ func TestRejectedChanges(t *testing.T) {
 	lock := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1"}, step(Lock)))
 	// A retry with the same request ID returns the first result, even if its precondition does not
 	// hold.
-	retry := must(t)(n.Step(ctx, "chat", Request{By: "ana", ID: "1", Expect: Stamp{Wall: 1, Count: 0, Node: "n1"}}, step(Lock)))
+	retry := must(t)(n.Step(ctx, "chat",
+		Request{By: "ana", ID: "1", Expect: Stamp{Wall: 1, Node: "n1"}}, step(Lock)))
 	if retry.Stamp != lock.Stamp {
 		t.Errorf("the retry returned the stamp %v, want the original %v", retry.Stamp, lock.Stamp)
 	}
@@ -604,7 +605,8 @@ func TestAbandonedChangeHasNoEffect(t *testing.T) {
 	}
 	p := machine{n}.Prepare(sharedlog.Position{}, []*request{req, req})
 	if len(p[0].Commands) != 1 || !p[1].Later {
-		t.Errorf("Prepare = %+v, want a command for the first request, and the second one deferred to a later slot", p)
+		t.Errorf("Prepare = %+v, want a command for the first request, and the second one deferred to a later slot",
+			p)
 	}
 	machine{n}.Abandon()
 	if mode(n, "chat") != On || len(n.Audit(10)) != 0 {

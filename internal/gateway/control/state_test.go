@@ -78,7 +78,9 @@ func TestApplyIsCommutativeAndIdempotent(t *testing.T) {
 func TestAuditKeepsTheNewest(t *testing.T) {
 	s := &State{}
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(2 * MaxAuditEntries) {
-		s.Apply(Entry{Stamp: Stamp{Wall: int64(i + 1), Count: 0, Node: "n1"}, Route: "chat", Kind: KindSwitch, Value: []byte("1")})
+		s.Apply(Entry{
+			Stamp: Stamp{Wall: int64(i + 1), Node: "n1"}, Route: "chat", Kind: KindSwitch, Value: []byte("1"),
+		})
 	}
 	audit := s.Audit(2 * MaxAuditEntries)
 	if len(audit) != MaxAuditEntries || audit[0].Stamp.Wall != 2*MaxAuditEntries ||

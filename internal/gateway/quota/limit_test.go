@@ -332,7 +332,8 @@ func TestConcurrentTakesRespectBursts(t *testing.T) {
 	wg.Wait()
 	got := [4]int64{passed[0].Load(), passed[1].Load(), passed[2].Load(), passed[3].Load()}
 	if got[0]+got[1] != 1500 || got[2]+got[3] != 1500 || max(got[0], got[1], got[2], got[3]) > 1000 {
-		t.Errorf("allowed requests by key = %v, want 1500 for keys 0 and 1 together, 1500 for keys 2 and 3, and at most 1000 per key", got)
+		t.Errorf("allowed requests by key = %v, want 1500 for keys 0 and 1 together, 1500 for keys 2 and 3, and at most 1000 per key",
+			got)
 	}
 }
 
@@ -356,7 +357,9 @@ func TestTakeAllocatesNothing(t *testing.T) {
 func TestTakePanicsOnMisuse(t *testing.T) {
 	l := newLimiter(10, threePolicies...)
 	for name, checks := range map[string][]Check{
-		"too many": make([]Check, MaxChecks+1), "twice": {{Policy: 1, Key: 1}, {Policy: 1, Key: 2}}, "unknown": {{Policy: 3, Key: 1}},
+		"too many": make([]Check, MaxChecks+1),
+		"twice":    {{Policy: 1, Key: 1}, {Policy: 1, Key: 2}},
+		"unknown":  {{Policy: 3, Key: 1}},
 	} {
 		func() {
 			defer func() {

@@ -91,31 +91,49 @@ func TestCompare(t *testing.T) {
 		"status is compared first": {jsonResponse(`{}`), failed, Status, ""},
 		"different Location": {jsonResponse(`{}`, "Location", `"1"`),
 			jsonResponse(`{}`, "Location", `"2"`), Header, "Location"},
-		"missing Location":     {jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location"},
-		"ignored header":       {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
-		"different media type": {jsonResponse(`{}`), jsonResponse(`{}`, typeField, text), Header, "Content-Type"},
+		"missing Location": {
+			jsonResponse(`{}`, "Location", `"1"`), jsonResponse(`{}`), Header, "Location",
+		},
+		"ignored header": {jsonResponse(`{}`, "Date", "1"), jsonResponse(`{}`, "Date", "2"), Same, ""},
+		"different media type": {
+			jsonResponse(`{}`), jsonResponse(`{}`, typeField, text), Header, "Content-Type",
+		},
 		"equivalent media types": {
 			jsonResponse(`{}`, typeField, "Application/JSON;charset=UTF-8"),
 			jsonResponse(`{ }`, typeField, `application/json; charset="utf-8"`), Same, "",
 		},
-		"problem+json":              {jsonResponse(`{}`, typeField, problem), jsonResponse(`{ }`, typeField, problem), Same, ""},
-		"text is compared as bytes": {jsonResponse(`{}`, typeField, text), jsonResponse(`{ }`, typeField, text), Body, "byte 1"},
-		"text is shorter":           {jsonResponse(`ab`, typeField, text), jsonResponse(`a`, typeField, text), Body, "byte 1"},
-		"primary too large":         {oversized, jsonResponse(`{}`), Uncompared, ""},
-		"shadow too large":          {jsonResponse(`{}`), oversized, Uncompared, ""},
+		"problem+json": {
+			jsonResponse(`{}`, typeField, problem), jsonResponse(`{ }`, typeField, problem), Same, "",
+		},
+		"text is compared as bytes": {
+			jsonResponse(`{}`, typeField, text), jsonResponse(`{ }`, typeField, text), Body, "byte 1",
+		},
+		"text is shorter": {
+			jsonResponse(`ab`, typeField, text), jsonResponse(`a`, typeField, text), Body, "byte 1",
+		},
+		"primary too large": {oversized, jsonResponse(`{}`), Uncompared, ""},
+		"shadow too large":  {jsonResponse(`{}`), oversized, Uncompared, ""},
 		"gzip, equal": {jsonResponse(gzipped(`{"a":1}`), encodingField, zip),
 			jsonResponse(`{ "a":1}`), Same, ""},
 		"gzip, different": {
-			jsonResponse(gzipped(`{"a":1}`), encodingField, zip), jsonResponse(`{"a":2}`, encodingField, "identity"), Body, "/a",
+			jsonResponse(gzipped(`{"a":1}`), encodingField, zip),
+			jsonResponse(`{"a":2}`, encodingField, "identity"), Body, "/a",
 		},
-		"gzip, invalid JSON":  {jsonResponse(gzipped(`{`), encodingField, zip), jsonResponse(`{`), Same, ""},
-		"invalid media types": {jsonResponse(`a`, typeField, "//"), jsonResponse(`a`, typeField, "/"), Header, "Content-Type"},
-		"invalid gzip":        {jsonResponse(`{}`, encodingField, zip), jsonResponse(`{}`), Uncompared, ""},
-		"truncated gzip":      {jsonResponse(gzipped(`{}`)[:20], encodingField, zip), jsonResponse(`{}`), Uncompared, ""},
+		"gzip, invalid JSON": {jsonResponse(gzipped(`{`), encodingField, zip), jsonResponse(`{`), Same, ""},
+		"invalid media types": {
+			jsonResponse(`a`, typeField, "//"), jsonResponse(`a`, typeField, "/"), Header, "Content-Type",
+		},
+		"invalid gzip": {jsonResponse(`{}`, encodingField, zip), jsonResponse(`{}`), Uncompared, ""},
+		"truncated gzip": {
+			jsonResponse(gzipped(`{}`)[:20], encodingField, zip), jsonResponse(`{}`), Uncompared, "",
+		},
 		"gzip bomb": {jsonResponse(gzipped(strings.Repeat(" ", maxBodyBytes+1)), encodingField, zip),
 			jsonResponse(`{}`), Uncompared, ""},
-		"unknown encoding, equal": {jsonResponse(`x`, encodingField, brotli), jsonResponse(`x`, encodingField, brotli), Same, ""},
-		"unknown encoding, different": {jsonResponse(`x`, encodingField, brotli), jsonResponse(`y`, encodingField, brotli),
+		"unknown encoding, equal": {
+			jsonResponse(`x`, encodingField, brotli), jsonResponse(`x`, encodingField, brotli), Same, "",
+		},
+		"unknown encoding, different": {jsonResponse(`x`, encodingField, brotli),
+			jsonResponse(`y`, encodingField, brotli),
 			Uncompared, ""},
 	} {
 		if got, where := compare(c.first, c.second); got != c.want || where != c.where {
