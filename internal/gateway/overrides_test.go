@@ -2,6 +2,8 @@ package gateway
 
 import "testing"
 
+// A variable with a service prefix, such as PAY_SHARDS, overrides the shared variable only for that
+// service.
 func TestOverridesReachOneService(t *testing.T) {
 	d := Development{gatewayBackend: newTestBackend("gateway", ""), Environ: []string{
 		"SEARCH_ENGINE=elasticsearch://cluster/listings", "PHOTOS_ENGINE=go",
