@@ -443,9 +443,9 @@ func (l *Log) locateSlot(slot uint64) (*segment, entry, error) {
 		return s, e, nil
 	}
 	// This is an old segment of a lazy log, which has no index in memory.
-	end := l.segments[i+1].first
+	nextFirst := l.segments[i+1].first
 	l.indexMu.RUnlock() // appends must not wait while an old segment is read
-	e, err := l.oldIndex.find(s, end, slot)
+	e, err := l.oldIndex.find(s, nextFirst, slot)
 	return s, e, err
 }
 
