@@ -32,8 +32,8 @@ type Config struct {
 	Client *http.Client
 }
 
-// Cluster is a client for an etcd cluster. It is safe for concurrent use. Its logs share its
-// connections and its auth token.
+// Cluster is a client for an etcd cluster. It is safe for concurrent use. All logs that are opened
+// from one Cluster share the same connections and auth token.
 type Cluster struct {
 	endpoints []string
 	scheme    string
@@ -79,8 +79,9 @@ func Connect(config Config) (*Cluster, error) {
 	return c, nil
 }
 
-// call sends an idempotent request to each endpoint in turn, until one succeeds. It stops early
-// after sharedlog.ErrRefused, because all endpoints would return that.
+// call sends an idempotent request to each endpoint in turn, until one succeeds. It stops early if
+// an endpoint returns sharedlog.ErrRefused, because the other endpoints would reject the request
+// too.
 func (c *Cluster) call(ctx context.Context, path string, request, reply any) error {
 	body := encode(request)
 	var errs []error
@@ -119,7 +120,8 @@ func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, 
 		return err
 	}
 	err = c.send(ctx, endpoint, path, token, body, reply)
-	// If authentication has just been enabled, our empty token is rejected as ErrRefused.
+	// The token is empty if etcd had authentication disabled when we requested a token. If
+	// authentication has been enabled since then, the request fails with ErrRefused.
 	needsToken := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused)
 	if !needsToken && !errors.Is(err, errToken) {
 		return err
@@ -192,7 +194,8 @@ func (a idleTimeoutReader) Read(p []byte) (int, error) {
 	return a.Reader.Read(p)
 }
 
-// classifyTransportError classifies the error of a request that got no response.
+// classifyTransportError wraps the error of a request that got no response. It adds errHandshake if
+// TLS failed, and errUnsent if dialing failed before the request had any connection.
 func classifyTransportError(err error, connected bool) error {
 	if isHandshakeError(err) {
 		return fmt.Errorf("%w: %w", errHandshake, err)

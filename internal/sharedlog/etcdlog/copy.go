@@ -14,7 +14,7 @@ import (
 const (
 	copyAttempts = 20          // for each request
 	copyPause    = time.Second // between two attempts
-	maxPuts      = 127         // per transaction; --max-txn-ops allows 128, and one more may set the floor
+	maxPuts      = 127         // per transaction; etcd allows 128, and one is reserved for the floor
 	maxPutBytes  = 1 << 20     // per transaction, unless a single slot is larger
 )
 
@@ -51,8 +51,9 @@ func (c *Cluster) Bounds(ctx context.Context, prefixes []string) ([]sharedlog.Bo
 	return all, nil
 }
 
-// CountMissing returns how many slots from first to last a log lacks. etcd counts keys in its
-// in-memory index, without reading their values (rangeKeys in its mvcc package).
+// CountMissing returns how many slots in the range [first, last] a log lacks. This is cheap,
+// because etcd counts keys in its in-memory index without reading their values (see rangeKeys in
+// etcd's mvcc package).
 func (c *Cluster) CountMissing(ctx context.Context, prefix string, first, last uint64) (uint64, error) {
 	log := &Log{prefix: prefix}
 	request := rangeRequest{Key: log.key(slotKeys, first), End: log.key(slotKeys, last+1), CountOnly: true}
@@ -63,7 +64,8 @@ func (c *Cluster) CountMissing(ctx context.Context, prefix string, first, last u
 	return last + 1 - first - reply.Count, nil
 }
 
-// A revisionReader reads keys at the revision of its first response.
+// A revisionReader reads a consistent view of the keys. Its first request reads the newest
+// revision, and all later requests read that same revision.
 type revisionReader struct {
 	etcd     *Cluster
 	revision int64
@@ -103,9 +105,9 @@ func (r *revisionReader) bounds(ctx context.Context, log *Log) (sharedlog.Bounds
 	}
 }
 
-// lastConsecutive starts at a slot that is known to exist, and searches for the last slot before an
-// absent one. It reads single keys instead of a descending range, because etcd would load all keys
-// of the range to sort them.
+// lastConsecutive searches forward from the given slot, and returns a slot whose successor is
+// absent. It probes single keys. Requesting a range in descending order would be simpler, but etcd
+// would load all keys of the range to sort them.
 func (r *revisionReader) lastConsecutive(ctx context.Context, log *Log, last uint64) (uint64, error) {
 	// Double the step until a slot is absent, and then halve it as in a binary search.
 	growing := true

@@ -11,13 +11,15 @@
 //	<prefix>/slot/00000000000000000001     the content of a slot
 //	<prefix>/floor/00000000000000004711    empty; the floor is the highest such number, or 1
 //
-// The key of a slot is never modified. All Logs with the same prefix share the same slots.
+// The floor is the lowest slot that has not been trimmed. If there are several floor keys, the
+// highest one counts, and if there are none, the floor is 1. The key of a slot is never modified.
+// All Logs with the same prefix share the same slots.
 //
 // # Creating a slot
 //
-// A create is one transaction. It puts the slot's key if that key has no create revision and there
-// is no floor key above the slot. Otherwise it reads the existing slot. Trimming sets the floor
-// before it deletes slots, so a writer that was stalled cannot recreate a trimmed slot.
+// A create is one transaction. It puts the slot's key if that key does not exist and the floor is
+// not above the slot. Otherwise it reads the existing slot. Trimming sets the floor before it
+// deletes slots, so a writer that was stalled cannot recreate a trimmed slot.
 //
 // The transaction also checks that the previous slot is still the one that this writer last read or
 // created. If etcd was emptied or restored from a backup while the writer was running, that slot is
@@ -28,8 +30,8 @@
 //
 // etcd may need 7 s to report that it cannot reach a majority, and may still apply the write after
 // that. Each attempt therefore has its own timeout of about a second (more for a large slot), after
-// which the same create is sent to the next endpoint. A request that was sent but got no response is
-// Unknown. These responses prove more:
+// which the same create is sent to the next endpoint. If a request was sent but got no response,
+// the outcome is Unknown. Other results are interpreted as follows:
 //
 //   - A complete response to the transaction means Created or Taken. If the slot already holds our
 //     own data, an earlier attempt succeeded, and the outcome is Created.
@@ -70,7 +72,8 @@ const (
 	maxSlotBytes     = 4 << 20  // applies even if etcd is configured to accept more
 	maxReplyBytes    = 16 << 20 // slots are in base64, so they take 4/3 of their size in a response
 	maxPrefetchSlots = 64       // slots that one request reads at most
-	// After a response with more slot data than this, the next read requests half as many slots.
+	// maxPrefetchBytes is the target size of a response. If a response contains more slot data than
+	// this, the next read requests half as many slots.
 	maxPrefetchBytes  = 1 << 20
 	slotsPerDelete    = 1000             // slots that one request deletes
 	defaultTimeout    = time.Second      // for one attempt, not counting the transfer time
@@ -202,7 +205,8 @@ func (l *Log) interpretReply(
 		return sharedlog.Unknown, fmt.Errorf(
 			"%s: invalid response: the transaction succeeded without a put", endpoint)
 	}
-	// The transaction failed, so the response has the three reads of createRequest.
+	// The transaction failed, so the response has the three results of its failure branch: the
+	// slots, the floor, and the check of the previous slot.
 	reads := reply.Responses
 	if len(reads) != 3 || reads[0].Range == nil || reads[1].Range == nil || reads[2].Txn == nil {
 		return sharedlog.Unknown, fmt.Errorf(
@@ -252,8 +256,8 @@ func (l *Log) resolveOutcome(
 	return sharedlog.NotApplied, cause
 }
 
-// outcomeForExisting returns the outcome of creating data in a slot that already contains stored.
-// If the two are equal, an earlier attempt succeeded.
+// outcomeForExisting returns the outcome of a create whose slot already exists. If the stored
+// content equals the data to write, an earlier attempt of the same create has succeeded.
 func outcomeForExisting(stored, data []byte) sharedlog.Outcome {
 	if bytes.Equal(stored, data) {
 		return sharedlog.Created
@@ -300,8 +304,8 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return nil, fmt.Errorf("etcdlog: get slot %d: %w", slot, errRestored(slot-1))
 }
 
-// reportEnd reports the end of the log if a read that started at the given slot found fewer slots
-// than it requested.
+// reportEnd calls live.ReportEnd if a read that started at the given slot found fewer slots than it
+// requested. The last slot found is then the end of the log.
 func reportEnd(ctx context.Context, slot uint64, requested int, found []keyValue) {
 	if len(found) > 0 && len(found) < requested {
 		live.ReportEnd(ctx, slot+uint64(len(found))-1)
@@ -327,7 +331,7 @@ func (l *Log) read(ctx context.Context, slot uint64, prefetch int) (found readRe
 	parts := reply.Responses
 	wantParts := 2
 	if !reply.Succeeded {
-		wantParts = 3 // see readRequest
+		wantParts = 3 // a failed transaction has an extra read; see readRequest
 	}
 	if len(parts) != wantParts || parts[0].Range == nil || parts[1].Range == nil {
 		return found, errors.New("invalid response: the reads do not match the transaction's result")
@@ -351,9 +355,9 @@ func errRestored(slot uint64) error {
 // must ensure that the slot before the floor exists, and that every replica can get a snapshot of
 // that slot or a later one.
 //
-// If the slot at the floor is the last one that this Log has read, it must be unchanged, so that
-// nothing is deleted from an etcd that was restored in the meantime. A failed Trim can be retried.
-// Trim fails if etcd is full, because the floor cannot be stored.
+// If the last slot that this Log has read is the one at the new floor, Trim first checks that this
+// slot is unchanged. This prevents deleting slots from an etcd that was restored in the meantime. A
+// failed Trim can be retried. Trim fails if etcd is full, because the floor cannot be stored.
 func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if floor <= 1 {
 		return nil
@@ -405,7 +409,7 @@ func (l *Log) lookUpCache(slot uint64) (data []byte, prefetch int) {
 }
 
 // cacheSlots replaces the cache with the slots in a response, and adapts the size of the next read.
-// It returns the content of slot, or nil if the response lacks it.
+// It returns the content of the given slot, or nil if the response lacks that slot.
 func (l *Log) cacheSlots(slot uint64, found []keyValue) []byte {
 	if len(found) == 0 {
 		return nil

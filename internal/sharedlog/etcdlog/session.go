@@ -22,13 +22,18 @@ var errToken = errors.New("auth token rejected")
 // session holds the credentials and the auth token for an etcd with authentication.
 //
 // POST /v3/auth/authenticate exchanges a user and password for a token, which each request sends in
-// the Authorization header (see etcd's documentation of its gRPC gateway). A token becomes invalid
-// if it is unused for --auth-token-ttl (5 minutes by default), if the password changes, or, for the
-// default kind of token, if etcd restarts. etcd then responds with "invalid auth token". After any
-// change to users or roles, it responds with "revision of auth store is old" ("auth: revision in
-// header is old" in 3.4), and without a token, with "user name is empty". In all of these cases,
-// the request was not applied (see AuthInfoFromCtx and isOpPermitted in etcd's source), so it is
-// sent again with a new token.
+// the Authorization header (see etcd's documentation of its gRPC gateway). etcd has three errors
+// for a token that it does not accept:
+//
+//   - "invalid auth token", if the token was unused for --auth-token-ttl (5 minutes by default), or
+//     if the password has changed. The default kind of token also becomes invalid when etcd
+//     restarts.
+//   - "revision of auth store is old", after any change to users or roles. In etcd 3.4, the message
+//     is "auth: revision in header is old".
+//   - "user name is empty", if the request has no token.
+//
+// In all of these cases, the request was not applied (see AuthInfoFromCtx and isOpPermitted in
+// etcd's source), so it is sent again with a new token.
 //
 // The errors "permission denied", "authentication failed" and "CommonName of client" persist until
 // a setting is changed. The last one occurs because etcd's JSON gateway is itself a client of the
@@ -37,7 +42,7 @@ var errToken = errors.New("auth token rejected")
 type session struct {
 	user, password string
 	renewing       chan struct{}          // a semaphore, so that one goroutine gets the token
-	token          atomic.Pointer[string] // nil before the first request; "" without authentication
+	token          atomic.Pointer[string] // nil before the first request; "" if auth is disabled
 }
 
 func newSession(user, password string) session {

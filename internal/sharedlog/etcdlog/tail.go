@@ -2,9 +2,9 @@ package etcdlog
 
 import "bytes"
 
-// headBytes is how much of the start of a slot is compared to recognize the slot. In a
-// sharedlog.Batch, these bytes contain the writer, its batch counter and the hash of the previous
-// slot.
+// headBytes is the length of the prefix that is compared to check that a slot is unchanged. In a
+// sharedlog.Batch, this prefix contains the writer, the writer's batch counter and the hash of the
+// previous slot.
 const headBytes = 80
 
 // tail is the newest slot that this Log has read or created.

@@ -16,15 +16,15 @@ const (
 	slotKeys      = "slot"
 	floorKeys     = "floor"
 	numberDigits  = 20
-	afterNumbers  = "/:" // sorts after the slash and any digit
+	afterNumbers  = "/:" // ends a key range; ':' sorts after all digits
 	maxErrorBytes = 512  // limits the server's message in an error
 )
 
 var (
 	// errUnsent means that no byte of the request was sent.
 	errUnsent = errors.New("request not sent")
-	// errMaybeApplied means that etcd has finished the request. It may have been applied, but will not
-	// be applied later.
+	// errMaybeApplied means that etcd has finished processing the request, but its error does not
+	// show whether the request was applied. If the request was not applied, it never will be.
 	errMaybeApplied = errors.New("the request may have been applied")
 	// errReplyTooLong means that the response exceeds maxReplyBytes, or did not arrive in time.
 	errReplyTooLong = errors.New("response too large")
@@ -45,7 +45,8 @@ func misconfigured(err error) bool {
 	return errors.Is(err, errHandshake) || errors.Is(err, errNoGateway)
 }
 
-// canTryNextEndpoint reports whether an endpoint did not apply a request that another endpoint may accept.
+// canTryNextEndpoint reports whether an error proves that one endpoint did not apply the request,
+// and leaves it possible that another endpoint accepts the request.
 func canTryNextEndpoint(err error) bool {
 	return errors.Is(err, errUnsent) || misconfigured(err) || errors.Is(err, errToken)
 }
@@ -56,7 +57,8 @@ func provesNotApplied(err error) bool {
 	return canTryNextEndpoint(err) || errors.Is(err, sharedlog.ErrRefused) || rejectedForSize
 }
 
-// The requests of the JSON gateway. It expects bytes in base64 and 64-bit integers as strings.
+// These types are the requests of etcd's JSON gateway, which expects bytes in base64 and 64-bit
+// integers as strings.
 type (
 	rangeRequest struct {
 		Key       []byte `json:"key"`
@@ -96,7 +98,8 @@ type (
 	}
 )
 
-// The responses. etcd omits fields that are zero, false or empty.
+// These types are the responses of the JSON gateway. etcd omits fields that are zero, false or
+// empty.
 type (
 	header struct {
 		Revision int64 `json:"revision,string"`
@@ -135,13 +138,18 @@ func (l *Log) parseKey(kind string, key []byte) (uint64, bool) {
 	return n, ok && err == nil && len(digits) == numberDigits
 }
 
+// keysAbsent returns a condition that holds if no key in [key, end) exists. If end is nil, it tests
+// only the one key. etcd treats the create revision of a missing key as 0.
 func keysAbsent(key, end []byte) condition {
 	return condition{Key: key, End: end, Target: "CREATE", Result: "EQUAL", Revision: "0"}
 }
 
 // createRequest returns a transaction that writes a slot if it is free. If the write is not
-// possible, the transaction reads three things instead: the slots from there on (as many as
-// prefetch), the floor, and whether the previous slot is unchanged.
+// possible, the transaction returns three results instead:
+//
+//   - up to prefetch slots, starting at the given one
+//   - the floor
+//   - whether the previous slot is unchanged
 func (l *Log) createRequest(slot uint64, data []byte, prefetch int) txnRequest {
 	slots := l.slotsRequest(slot, prefetch)
 	floor := l.floorRequest(slot - 1)
@@ -160,10 +168,13 @@ func (l *Log) createRequest(slot uint64, data []byte, prefetch int) txnRequest {
 	}
 }
 
-// readRequest returns a transaction that reads the given slot and the following ones (as many as
-// prefetch), and the floor if it is at or above that slot. The transaction succeeds if the previous
-// slot is unchanged. etcd omits the field Succeeded when it is false, so a failed transaction has a
-// third read, which tells it apart from an invalid response.
+// readRequest returns a transaction that reads up to prefetch slots, starting at the given one. It
+// also reads the floor, if the floor is at or above that slot. The transaction succeeds if the
+// previous slot is unchanged.
+//
+// etcd omits the field Succeeded when it is false, so a failed transaction would look like a
+// response that has lost this field. To tell the two apart, the failure branch reads the floor
+// twice.
 func (l *Log) readRequest(slot uint64, prefetch int) txnRequest {
 	slots, floor := l.slotsRequest(slot, prefetch), l.floorRequest(slot-1)
 	reads := []operation{{Range: &slots}, {Range: &floor}}
@@ -183,7 +194,7 @@ func (l *Log) slotsRequest(slot uint64, count int) rangeRequest {
 	return r
 }
 
-// floorRequest reads the floor, if it is above a slot.
+// floorRequest returns a request for the highest floor key above the given slot.
 func (l *Log) floorRequest(slot uint64) rangeRequest {
 	return rangeRequest{
 		Key:      l.key(floorKeys, slot+1),
@@ -195,8 +206,9 @@ func (l *Log) floorRequest(slot uint64) rangeRequest {
 	}
 }
 
-// setFloorRequest sets the floor, unless the slot there has changed since this process read it. If
-// a higher floor exists, it remains and takes precedence.
+// setFloorRequest returns a transaction that sets the floor and deletes lower floor keys. The
+// transaction fails if the slot at the new floor has changed since this process read that slot. If
+// a higher floor key exists, it remains and takes precedence.
 func (l *Log) setFloorRequest(floor uint64) txnRequest {
 	lower := rangeRequest{Key: l.key(floorKeys, 0), End: l.key(floorKeys, floor)}
 	return txnRequest{

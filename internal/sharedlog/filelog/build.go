@@ -12,8 +12,8 @@ import (
 	"dongne/internal/disk"
 )
 
-// A Builder writes a new log with one sync for each segment instead of each slot. The directory
-// holds a valid log only after Close has succeeded.
+// A Builder writes a new log quickly, by syncing once per segment instead of once per slot. The
+// directory holds a valid log only after Close has succeeded.
 type Builder struct {
 	dir      string
 	id       [16]byte
@@ -24,8 +24,8 @@ type Builder struct {
 	record   []byte
 }
 
-// Build starts a log in an empty directory. If first is not 1, the log is trimmed below that slot,
-// and needs a snapshot.
+// Build starts a log in an empty directory. The log begins at the given slot. If that is not slot
+// 1, the earlier slots count as trimmed, and the caller must write a snapshot that covers them.
 func Build(dir string, first uint64) (*Builder, error) {
 	if err := disk.MkdirAll(dir, 0o700); err != nil {
 		return nil, err

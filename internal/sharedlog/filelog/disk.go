@@ -79,7 +79,8 @@ func (d directory) list() ([]string, error) {
 
 func (d directory) syncDir() error { return disk.SyncDir(d.path) }
 
-// lock locks a file, and writes the process ID into it for the error that other processes get.
+// lock locks a file and writes this process's ID into it. Another process that fails to get the
+// lock includes that ID in its error message.
 func (d directory) lock(name string) (io.Closer, error) {
 	path := filepath.Join(d.path, name)
 	f, err := disk.Lock(path, 0o600)

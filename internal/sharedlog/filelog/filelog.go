@@ -49,11 +49,11 @@
 //
 // # Recovery
 //
-// Open reads and verifies every record, unless Options.Lazy is set. The log ends at the first
-// position in the last segment that has no valid record of the expected slot. Any bytes there are
-// from an interrupted write that was never acknowledged. Open overwrites them with zeros and lists
-// them in its [Report]. If the last record is corrupted after it was acknowledged, it looks the same,
-// and is discarded too.
+// Open reads and verifies every record, unless Options.Lazy is set. The log ends in the last
+// segment, at the first position that lacks a valid record of the expected slot. Any bytes there
+// are from an interrupted write that was never acknowledged. Open overwrites them with zeros and
+// lists them in its [Report]. A last record that was corrupted after it was acknowledged looks like
+// an interrupted write, so Open discards it too.
 //
 // If a valid record of the expected slot or a later one follows that position, or if an earlier
 // segment is incomplete, the log is damaged. Open then fails, and reports the file and the offset.
@@ -99,9 +99,9 @@ type Options struct {
 	Rand         io.Reader // source of log and segment IDs; crypto/rand by default
 
 	// Lazy is for a log that is never trimmed and is read in order. Open then verifies only the
-	// newest segments, and only those are indexed in memory, so startup time and memory do not grow
-	// with the log. An older segment is verified when it is read. Log.Bytes does not count the
-	// older segments.
+	// newest segments, and indexes only those in memory. As a result, startup time and memory use
+	// stay constant as the log grows. An older segment is verified when it is read. Log.Bytes does
+	// not count the older segments.
 	Lazy bool
 
 	files fileSystem // replaces the real directory in tests
@@ -124,7 +124,7 @@ type Cut struct {
 	Bytes  int64 // length up to the last nonzero byte, or 0 if nothing was discarded
 }
 
-// String returns the report as one line for a log.
+// String returns the report as a one-line message.
 func (r Report) String() string {
 	s := fmt.Sprintf("slots %d to %d in %d segments", r.First, r.Tail, r.Segments)
 	if r.Tail < r.First {
@@ -154,7 +154,7 @@ type Log struct {
 	// writeMu.
 	snapshotMu      sync.Mutex
 	snapshotSlot    uint64 // slot of the newest snapshot, or 0; guarded by snapshotMu
-	snapshotDamaged bool   // that snapshot was abandoned; guarded by snapshotMu
+	snapshotDamaged bool   // set by AbandonSnapshot; guarded by snapshotMu
 
 	writeMu sync.Mutex
 	stopErr error  // the error that stopped all writes; guarded by writeMu
@@ -297,8 +297,9 @@ func (l *Log) reserveSpace(size int64) (*segment, error) {
 	return s, nil
 }
 
-// Rotate starts a new segment unless the last one is empty. Trim deletes only entire segments, so
-// this allows a later Trim to remove all slots that exist now from the disk.
+// Rotate starts a new segment, unless the last segment is empty. Trim can delete only entire
+// segments, and never the last one. After Rotate, a Trim can therefore free the disk space of every
+// slot written so far.
 func (l *Log) Rotate() error { return l.rotateBelow(math.MaxUint64) }
 
 // rotateBelow starts a new segment if the last one holds a slot below the given one.
@@ -345,10 +346,10 @@ func (l *Log) writeRecord(s *segment, slot uint64, data []byte) (sharedlog.Outco
 	return sharedlog.Created, nil
 }
 
-// undoWrite overwrites with zeros the n bytes that a failed write left at the end of s. A write can
-// fail halfway even in a range that was zeroed in advance, because a copy-on-write file system can
-// run out of space there. The partial record must be erased, because it would be a valid record if
-// its missing bytes happen to be all zeros.
+// undoWrite erases the n bytes that a failed write left at the end of s, by overwriting them with
+// zeros. A write can fail halfway even in a range that was zeroed in advance, because a
+// copy-on-write file system can run out of space there. The partial record must be erased, because
+// it would be a valid record if its missing bytes happen to be all zeros.
 func (l *Log) undoWrite(s *segment, n int, cause error) (sharedlog.Outcome, error) {
 	if l.stopErr != nil {
 		return sharedlog.Unknown, cause

@@ -36,9 +36,9 @@ func Follow(file *os.File) (*Follower, error) {
 	return f, err
 }
 
-// End returns the offset after the last complete record. clean reports whether the bytes at that
-// offset are zeros. If they are not, they are a record that is still being written, the remains of
-// an interrupted write, or damage.
+// End returns the offset after the last complete record. The result clean reports whether the bytes
+// at that offset are zeros. Nonzero bytes belong to a record that is still being written, to an
+// interrupted write, or to a damaged record.
 func (f *Follower) End() (end int64, clean bool, err error) {
 	s := &f.segment
 	for {
@@ -58,8 +58,8 @@ func (f *Follower) End() (end int64, clean bool, err error) {
 	}
 }
 
-// isRecordComplete reports whether the record at the current end, which has the header head, is the
-// next slot and matches its checksum.
+// isRecordComplete reports whether the record that starts at f.segment.end holds the next slot and
+// matches its checksum. The caller has already read the record's header into head.
 func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 	s, length := &f.segment, int64(binary.LittleEndian.Uint32(head))
 	if length == 0 || length > RecordBytesMax || binary.LittleEndian.Uint64(head[8:]) != f.nextSlot {

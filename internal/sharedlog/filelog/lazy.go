@@ -12,7 +12,7 @@ import (
 // indexedSegments is how many of the newest segments a lazy log verifies in Open and keeps indexed.
 const indexedSegments = 2
 
-// initialSearchBytes is how much of the end of a segment hasRecord reads at first.
+// initialSearchBytes is the size of hasRecord's first read from the end of a segment.
 const initialSearchBytes = 16 << 10
 
 // An oldSegmentIndex caches the index of one old segment of a lazy log: the one that was read last.
@@ -26,9 +26,10 @@ type oldSegmentIndex struct {
 // lazy log keeps no index of its old segments.
 func (l *Log) isOld(position, count int) bool { return l.lazy && position < count-indexedSegments }
 
-// openOldSegment opens the old segment with this first slot. It verifies only the header, and that
-// the segment has the slot before nextFirst, which is the first slot of the next segment. That
-// proves that no segment is missing in between.
+// openOldSegment opens the old segment that starts at the given slot. nextFirst is the first slot
+// of the next segment. The function makes only two checks: the header must be valid, and the
+// segment must contain slot nextFirst-1. The second check proves that no segment is missing between
+// the two.
 func (l *Log) openOldSegment(first, nextFirst uint64) error {
 	s, err := l.openSegment(first)
 	if err != nil {
@@ -44,7 +45,8 @@ func (l *Log) openOldSegment(first, nextFirst uint64) error {
 	if s.hasRecord(nextFirst - 1) {
 		return nil
 	}
-	// A full scan fails with an error that describes the damage.
+	// The quick search did not find the record, so scan the entire segment. If the segment is
+	// damaged, the scan returns an error that describes the damage.
 	_, err = new(oldSegmentIndex).find(s, nextFirst, first)
 	return err
 }

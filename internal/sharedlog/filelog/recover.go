@@ -139,8 +139,8 @@ func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	return cut, nil
 }
 
-// loadSegment opens and verifies the segment that starts at the slot first, and returns its
-// content. It reuses buffer if that is large enough.
+// loadSegment opens and verifies the segment that starts at the given slot, and returns the
+// segment's content. It reuses buffer if that is large enough.
 func (l *Log) loadSegment(first uint64, buffer []byte) ([]byte, error) {
 	s, err := l.openSegment(first)
 	if err != nil {
@@ -224,8 +224,9 @@ func (l *Log) createSegment(first uint64, size int64) (*segment, error) {
 	return s, err
 }
 
-// replaceFile atomically creates or replaces a file, and returns it open. It calls write on a
-// temporary file, renames that file, and syncs the directory. write must sync the file.
+// replaceFile atomically creates or replaces a file, and returns the open file. It passes a
+// temporary file to the write function, which must fill and sync it. It then renames that file and
+// syncs the directory.
 func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
 	f, err := l.files.open(name+tempSuffix, true)
 	if err != nil {
@@ -239,8 +240,8 @@ func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
 		return nil, errors.Join(err, f.Close(), l.files.remove(name+tempSuffix))
 	}
 	if err := l.files.syncDir(); err != nil {
-		// Do not wrap err. If it is a full disk, callers would report that the write had no effect,
-		// but the rename may persist.
+		// Do not wrap err. If callers could see that the disk is full, they would report that the
+		// write had no effect, although the rename may persist.
 		return nil, errors.Join(fmt.Errorf("sync directory: %v", err), f.Close())
 	}
 	return f, nil
@@ -264,8 +265,8 @@ func (l *Log) replaceContent(name string, parts ...[]byte) error {
 	return f.Close()
 }
 
-// loadFloor sets l.floor from the floor file, or to 1 if there is no such file. It returns the
-// first 8 bytes of the log ID that the file contains.
+// loadFloor sets l.floor from the floor file, and returns the first 8 bytes of the log ID, which
+// are also stored in that file. If there is no floor file, it sets l.floor to 1 and returns 0.
 func (l *Log) loadFloor() (id uint64, err error) {
 	content, err := l.readFile(floorName)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -321,9 +322,9 @@ func (l *Log) Trim(slot uint64) error {
 	return l.dropBelow(slot)
 }
 
-// Purge removes trimmed slots from the disk that Trim had to leave in the last segment. It starts a
-// new segment, and deletes the old one if all of its slots are trimmed. Otherwise, the old segment
-// stays until a later Trim covers it.
+// Purge frees the disk space of trimmed slots that are still in the last segment, which Trim never
+// deletes. It starts a new segment, and deletes the old one if all of its slots are trimmed.
+// Otherwise, the old segment stays until a later Trim covers it.
 func (l *Log) Purge() error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
@@ -376,7 +377,8 @@ func (l *Log) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error 
 	return l.SaveSnapshotParts(ctx, slot, data)
 }
 
-// SaveSnapshotParts implements live.PartsStore.
+// SaveSnapshotParts is like SaveSnapshot, but stores the concatenation of the parts. It implements
+// live.PartsStore.
 func (l *Log) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte) error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
@@ -413,7 +415,8 @@ func (l *Log) LoadSnapshot(ctx context.Context) ([]byte, error) {
 	return sharedlog.ReadFile(f, nil)
 }
 
-// OpenSnapshot implements live.FileStore.
+// OpenSnapshot opens the newest snapshot's file, or returns an error that wraps
+// sharedlog.ErrAbsent. It implements live.FileStore.
 func (l *Log) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
@@ -427,16 +430,17 @@ func (l *Log) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 	return f, nil
 }
 
-// SnapshotFile returns the path of the newest snapshot, for messages.
+// SnapshotFile returns the path of the newest snapshot, for use in error messages.
 func (l *Log) SnapshotFile() string {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
 	return filepath.Join(l.dir, fileName(l.snapshotSlot, snapshotSuffix))
 }
 
-// AbandonSnapshot implements live.Recoverer. Trim deletes only entire segments, so a trimmed log
-// may still have all its slots on disk. In that case they become readable again until the next
-// Trim. AbandonSnapshot changes no files.
+// AbandonSnapshot marks the newest snapshot as damaged, so that it is no longer loaded. Trim
+// deletes only entire segments, so a trimmed log may still have all its slots on disk. In that
+// case, those slots become readable again until the next Trim. AbandonSnapshot changes no files. It
+// implements live.Recoverer.
 func (l *Log) AbandonSnapshot(context.Context) error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()

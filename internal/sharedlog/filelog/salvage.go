@@ -23,9 +23,10 @@ func (d Damage) String() string {
 	return fmt.Sprintf("%s from byte %d, slots %d to %d", d.File, d.Offset, d.After+1, d.Before-1)
 }
 
-// Salvage reads a log that Open rejects as damaged, without changing it. It calls visit with the
-// newest snapshot as slot 0, if there is one, and then with each intact slot in order. It returns
-// the damage between and after these slots.
+// Salvage reads a log that Open rejects as damaged, without changing the log. If there is a
+// snapshot, it first calls visit with slot number 0 and the newest snapshot. It then calls visit
+// with each intact slot in order. It returns a Damage for each gap between these slots, and one for
+// any damage after the last slot.
 func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []Damage, err error) {
 	files, err := openDir(dir)
 	if err != nil {

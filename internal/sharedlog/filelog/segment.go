@@ -165,8 +165,8 @@ func (s *segment) checkNoLaterRecord(content []byte, nextSlot uint64) error {
 	return nil
 }
 
-// discardTornWrite overwrites any data after the last valid record with zeros, and returns its
-// position. It does not sync.
+// discardTornWrite overwrites any data after the last valid record with zeros, and returns the
+// position and length of that data. It does not sync.
 func (s *segment) discardTornWrite(content []byte) (Cut, error) {
 	// s.end can exceed s.size, because the file may lack the padding of its last record.
 	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00")
