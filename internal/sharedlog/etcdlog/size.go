@@ -38,8 +38,10 @@ func (c *Cluster) Size(ctx context.Context) (Size, error) {
 		s, err := c.sizeOf(ctx, e)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("etcdlog: size: %s: %w", e, err))
-		} else if s.QuotaUsed() > largest.QuotaUsed() ||
-			s.QuotaUsed() == largest.QuotaUsed() && s.Bytes > largest.Bytes {
+			continue
+		}
+		used, largestUsed := s.QuotaUsed(), largest.QuotaUsed()
+		if used > largestUsed || (used == largestUsed && s.Bytes > largest.Bytes) {
 			largest = s
 		}
 	}
