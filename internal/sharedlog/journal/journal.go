@@ -216,7 +216,7 @@ func (j *Journal[C, R]) blockedErr() error {
 // entry can panic right after Fresh, so an entry counts as stuck only if it still blocks the
 // machine after a second Fresh.
 func (j *Journal[C, R]) awaitUnblocked(ctx context.Context) error {
-	previous := ""
+	lastBlockingEntry := ""
 	for {
 		if err := j.Log.Fresh(ctx); err != nil {
 			return err
@@ -226,8 +226,8 @@ func (j *Journal[C, R]) awaitUnblocked(ctx context.Context) error {
 		if !ok {
 			return err
 		}
-		if blocked.entry != previous {
-			previous = blocked.entry
+		if blocked.entry != lastBlockingEntry {
+			lastBlockingEntry = blocked.entry
 			continue
 		}
 		if !j.Shared() || time.Since(blocked.since) > skipTimeout {
