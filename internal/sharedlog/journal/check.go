@@ -107,8 +107,9 @@ func isMapKey(t reflect.Type) bool {
 	return t.Kind() == reflect.String || isInteger || isText
 }
 
-// A valueChecker rejects values that encoding would alter. The map holds the struct pointers that
-// it has seen, to detect two pointers to one struct. A nil valueChecker allows such pointers.
+// A valueChecker rejects values that encoding would alter. It is the set of struct pointers seen so
+// far, which lets it detect two pointers to the same struct. A nil valueChecker allows such
+// pointers.
 type valueChecker map[sharedPointer]bool
 
 type sharedPointer struct {
@@ -120,8 +121,9 @@ type sharedPointer struct {
 // calls return.
 type valueError struct{ path, problem string }
 
-// checkValue rejects invalid UTF-8, which JSON replaces. In a state, it also rejects two pointers
-// to one struct, which would be decoded as two separate structs. The value must not have cycles.
+// checkValue rejects strings with invalid UTF-8, because encoding/json would replace the invalid
+// bytes. If the value is a state, checkValue also rejects two pointers to the same struct, which
+// would be decoded as two separate structs. The value must not have cycles.
 func checkValue(value any, k kind) error {
 	var checker valueChecker
 	if k == stateKind {

@@ -26,15 +26,16 @@ const (
 type codec struct {
 	version    int
 	migrations map[int]Migration
-	// legacyVersion is the last version whose Convert steps skip a field that is null or not
-	// stored. Release 99e0cae3 skipped such fields, and data that it has migrated must keep giving
-	// the same state. legacyVersion is 0 until the store has recorded it, and the steps of all
-	// versions then skip such fields.
+	// legacyVersion is the highest version whose migration uses the old behavior of Convert, which
+	// is to skip a field that is null or not stored. Release 99e0cae3 behaved that way, and data
+	// that it has migrated must still produce the same state. legacyVersion is 0 until the value
+	// has been recorded in the store. While it is 0, all migrations use the old behavior.
 	legacyVersion int
 	newestRead    int // the highest version that decode has seen
 
-	// release identifies this program's set of fields. It is nil for a journal from Open, whose
-	// codec is lenient so that it keeps accepting the data that existing services have stored.
+	// release identifies this program's set of fields. It is nil for a journal from Open. Such a
+	// journal has a lenient codec, which keeps accepting the data that existing services have
+	// stored.
 	release *release
 
 	// These fields handle "unread" fields, which are in the stored JSON but not in the Go type.
@@ -43,7 +44,8 @@ type codec struct {
 	unreadErr error                   // the error for the last unread field
 }
 
-// lenientCodec returns the codec of Open.
+// lenientCodec returns the codec that Open uses. It does not check values before encoding them, and
+// only logs a warning for an unread field.
 func lenientCodec(logger *slog.Logger) *codec {
 	return &codec{version: 1, warned: map[string]bool{}, warn: func(attributes ...any) {
 		logger.Warn("journal entries have a field that the change type no longer reads; "+
@@ -53,7 +55,8 @@ func lenientCodec(logger *slog.Logger) *codec {
 
 func (c *codec) lenient() bool { return c.release == nil }
 
-// encodeChange returns the entry for a change. The error is a serve.Problem for the client.
+// encodeChange returns the entry for a change. The error is a serve.Problem, which a handler can
+// send to the client.
 func encodeChange[C any](c *codec, change C) ([]byte, error) {
 	data, err := c.encode(change, changeKind)
 	if err != nil {
@@ -105,8 +108,9 @@ func (c *codec) decode(stored []byte, k kind, target any) error {
 	if len(unread) > 0 && !c.lenient() {
 		c.unreadErr = fmt.Errorf("%w; %s", unreadError(unread, target),
 			c.advice(version, k, "journal.Rename or journal.Remove"))
-		// Only a release that the store lists may ignore unread fields, and only in data of its own
-		// version. Such fields come from a release that has more of them; see release.go.
+		// Unread fields are tolerated only if this release is already in the store's list of
+		// releases, and the data has this program's version. A release with more fields has then
+		// written them; see release.go.
 		if version < c.version || !c.release.listed.Load() {
 			return c.unreadErr
 		}

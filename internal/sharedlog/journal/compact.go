@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// A snapshot is due when the new entries are at least as large as both the last snapshot and
-	// minCompactBytes. A start therefore reads at most about twice the size of the state, and
-	// snapshots at most double the bytes written.
+	// minCompactBytes is the least amount of new entries that triggers a snapshot because of their
+	// size. The new entries must also be at least as large as the last snapshot. Startup therefore
+	// reads at most about twice the size of the state, and snapshots at most double the bytes
+	// written.
 	minCompactBytes = 256 << 10
 
 	compactCheckInterval = time.Second
@@ -52,8 +53,8 @@ func startCompacting[C, R any](j *Journal[C, R], compactAfter time.Duration) (st
 	}
 }
 
-// prepareIfDue reports whether to save a snapshot now, and if so starts a new segment file. slots
-// is the number of slots since the last snapshot.
+// prepareIfDue reports whether to save a snapshot now. If so, it also starts a new segment file.
+// The argument slots is the number of slots written since the last snapshot.
 func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	if slots == 0 && !c.hasOldEntries() || c.journal.blockedErr() != nil {
 		return false
@@ -86,8 +87,9 @@ func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	return true
 }
 
-// keepsAllFields reports whether this release knows the fields of all releases that have opened the
-// journal, so that its snapshot would lose none. It returns false if the store does not respond.
+// keepsAllFields reports whether a snapshot from this release would preserve every stored field.
+// That is true unless a release with additional fields has opened the journal. keepsAllFields
+// returns false if the store does not respond.
 func (c *compactor[C, R]) keepsAllFields() bool {
 	r := c.journal.machine.codec.release
 	if r.outdated.Load() {
@@ -108,9 +110,10 @@ func (c *compactor[C, R]) onSaved(uint64) error {
 	return nil
 }
 
-// startSegment starts a new segment file, and writes a filler to it: a slot without any effect.
-// Trimming deletes only entire files, and keeps the file with the snapshot's own slot. Without the
-// filler, that file would hold the newest entries of an idle service forever.
+// startSegment starts a new segment file, and writes a filler to it, which is a slot without any
+// effect. Trimming deletes only entire files, and keeps the file that contains the snapshot's slot.
+// The filler becomes that slot, so that all files with real entries can be deleted. Without the
+// filler, the newest entries of an idle service would stay on disk forever.
 func (c *compactor[C, R]) startSegment() error {
 	if c.files == nil {
 		return nil
@@ -124,8 +127,8 @@ func (c *compactor[C, R]) startSegment() error {
 	return c.journal.Fresh(context.Background()) // returns after the filler has been written
 }
 
-// hasOldEntries reports whether the files hold more than one slot. After a snapshot, they do only if
-// a change or a crash interrupted the compaction.
+// hasOldEntries reports whether the files hold more than one slot. A complete compaction leaves
+// only the filler slot. More slots remain if a change or a crash interrupted the compaction.
 func (c *compactor[C, R]) hasOldEntries() bool {
 	return c.files != nil && c.files.FirstOnDisk() < c.files.Tail()
 }

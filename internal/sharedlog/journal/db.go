@@ -27,14 +27,14 @@ type Config[S, C, R any] struct {
 	// Service is the name of the service.
 	Service string
 
-	// Apply applies a change to the state; at is the time when the change was written. Its result
-	// and error are returned by Propose. To reject a change, return an error before you modify the
-	// state.
+	// Apply applies a change to the state. The argument at is the time when the change was written.
+	// Propose returns Apply's result and error. To reject a change, return an error before you
+	// modify the state.
 	Apply func(state *S, at time.Time, change C) (R, error)
 
-	// Index computes the fields of the state that are not stored. These are unexported and have the tag
-	// `journal:"derived"`. Index is called for the empty state and after a snapshot is loaded. In
-	// between, Apply keeps the fields up to date.
+	// Index computes the fields of the state that are not stored. These are unexported and have the
+	// tag `journal:"derived"`. Index is called for the empty state and after a snapshot is loaded.
+	// After that, Apply must keep the fields up to date.
 	Index func(state *S)
 
 	// Version is the version of S and C. The default is 1. Programs with the same Version can share
@@ -67,8 +67,8 @@ type outcome[R any] struct {
 }
 
 // OpenDB loads the state of a service from the store that STORE and DATA_DIR select. getenv must
-// also provide [Vars]. It fails if S or C would lose data as JSON, or if stored data does not fit
-// them. It can open a journal that [Open] wrote.
+// also provide the variables in [Vars]. OpenDB fails if encoding S or C as JSON would lose data, or
+// if stored data does not fit these types. It can open a journal that [Open] wrote.
 func OpenDB[S, C, R any](ctx context.Context, getenv func(string) string,
 	config Config[S, C, R]) (*DB[S, C, R], error) {
 	config.Version = cmp.Or(config.Version, 1)
@@ -119,10 +119,10 @@ func (c Config[S, C, R]) check() error {
 	)
 }
 
-// Propose stores a change, applies it, and returns what Config.Apply returned. If Propose fails for
-// another reason, the error is a serve.Problem for the client, and its outcome reports whether the
-// change may have been stored. The result must not share maps, slices or pointers that Apply
-// modifies later.
+// Propose stores a change, applies it, and returns what Config.Apply returned. Any error that does
+// not come from Apply is a serve.Problem for the client, whose outcome reports whether the change
+// may have been stored. The result must not share maps, slices or pointers that Apply modifies
+// later.
 func (db *DB[S, C, R]) Propose(ctx context.Context, change C) (R, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -147,7 +147,8 @@ func (db *DB[S, C, R]) Read(ctx context.Context, f func(state *S) error) error {
 // serve.Service.Ready.
 func (db *DB[S, C, R]) Ready(context.Context) error {
 	err := db.journal.blockedErr()
-	// A journal that waits for a skip record stays ready until skipTimeout has passed.
+	// After a panic in Apply, the journal is blocked until a skip record discards the entry. That
+	// is usually brief, so the journal stays ready until skipTimeout has passed.
 	blocked, isBlocked := errors.AsType[*blockedError](err)
 	if err != nil && (!isBlocked || time.Since(blocked.since) > skipTimeout) {
 		return toProblem(err)

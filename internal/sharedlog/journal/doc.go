@@ -41,7 +41,8 @@
 // entry, such as 17.0-9f3a2c1b, consists of its slot, its index in the slot, and a checksum. The
 // checksum is the CRC-32C of the slot's time (8 bytes, little endian) followed by the command.
 //
-// A DB also writes these settings of its store:
+// A DB also writes the settings below to its store. The first kind forms a numbered list of the
+// releases that have opened the journal, with one list for each version.
 //
 //	journal-SERVICE-v2-1    the first release of version 2 that opened the journal, and so on: its
 //	                        number of stored fields, a space, and the SHA-256 of their paths in hex

@@ -30,8 +30,8 @@ type entry struct {
 }
 
 // id returns the ID that identifies the entry in messages and skip records. The ID includes a
-// checksum, so a JOURNAL_SKIP that was meant for another service, or was left set after a restore,
-// matches no entry.
+// checksum of the entry. A JOURNAL_SKIP value therefore matches nothing if it was meant for another
+// service, or is still set after a backup has been restored.
 func (e *entry) id() string {
 	sum := crc32.Checksum(binary.LittleEndian.AppendUint64(nil, uint64(e.time)), wire.Castagnoli)
 	sum = crc32.Update(sum, wire.Castagnoli, e.data)
@@ -51,9 +51,9 @@ func parseSkipVar(value string) (map[string]bool, error) {
 	return ids, nil
 }
 
-// skipSetting returns the setting to suggest to the operator: "JOURNAL_SKIP=", the current IDs and
-// the given ID. It keeps the current IDs, because a start that fails does not record them in the
-// log.
+// skipSetting returns the setting to suggest to the operator, in the form "JOURNAL_SKIP=ID,ID". It
+// lists the current IDs and then the given ID. The current IDs must be repeated, because a failed
+// start does not record them in the log.
 func skipSetting(current map[string]bool, id string) string {
 	ids := append(slices.Sorted(maps.Keys(current)), id)
 	return skipVar + "=" + strings.Join(ids, ",")

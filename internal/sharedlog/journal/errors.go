@@ -45,7 +45,7 @@ type applyPanic struct {
 	source    string // file and line
 	stack     string
 	at        time.Time
-	withdrawn bool // this process wrote the entry, and the rest of its slot has been discarded too
+	withdrawn bool // its writer, this process, has discarded the entry and the rest of its slot
 }
 
 // newApplyPanic describes the panic in progress. Call it from the deferred function that recovered.
@@ -85,7 +85,8 @@ func (p *applyPanic) skipAdviceError(toSkip map[string]bool) error {
 		"or discard the entry by starting once with %s", p, skipSetting(toSkip, p.id))
 }
 
-// catchPanic calls f, which runs the service's code, and returns its panic as an error.
+// catchPanic calls f, which runs the service's code. If f panics, catchPanic returns the panic as
+// an error.
 func catchPanic(f func() error) (err error) {
 	defer func() {
 		if value := recover(); value != nil {

@@ -40,8 +40,9 @@ func fieldsOf(t reflect.Type) []field {
 	return fields
 }
 
-// collectFields returns the flattened fields of the struct t. index is the path to t, and outer
-// lists the structs that embed it, which stops the recursion if a struct embeds itself.
+// collectFields returns the flattened fields of the struct t. The argument index is the sequence of
+// field indexes that leads to t, as in reflect.StructField.Index. The argument outer lists the
+// structs that embed t, so that the recursion can stop if a struct embeds itself.
 func collectFields(t reflect.Type, index []int, outer []reflect.Type) (fields []field) {
 	outer = append(slices.Clip(outer), t)
 	for f := range t.Fields() {
@@ -121,8 +122,8 @@ func collectUnread(value any, t reflect.Type, path string, unread map[string]boo
 	}
 }
 
-// appendFieldPaths appends the paths of all stored fields of a type. outer has the types that
-// contain t, because a type may contain itself.
+// appendFieldPaths appends the paths of all stored fields of the type t. The argument outer lists
+// the types that contain t, so that the recursion can stop if a type contains itself.
 func appendFieldPaths(paths []string, t reflect.Type, path string, outer []reflect.Type) []string {
 	if encodesItself(t) || slices.Contains(outer, t) {
 		return paths
@@ -147,8 +148,9 @@ func appendFieldPaths(paths []string, t reflect.Type, path string, outer []refle
 	return paths
 }
 
-// mismatchPath returns the path of a decoding error in the notation of a Step. The error's own path
-// has no "*" for slices and maps, and includes the names of embedded structs.
+// mismatchPath returns the path of the field that failed to decode, in the notation of a Step, such
+// as "items.*.text". It cannot simply return e.Field, which has no "*" for slices and maps, and
+// includes the names of embedded structs.
 func mismatchPath(e *json.UnmarshalTypeError, t reflect.Type) (path string) {
 	names := strings.FieldsFunc(e.Field, func(r rune) bool { return r == '.' })
 	const maxDepth = 100 // a type may contain itself

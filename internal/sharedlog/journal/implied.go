@@ -8,10 +8,10 @@ import (
 
 // An implied value is the result of a [Convert] step for a field that is null or not stored.
 //
-// Such a field usually has its zero value, which the step must convert like a stored value. But the
-// field may also have been a nil pointer, which has nothing to convert, and the old type no longer
-// exists to tell the two cases apart. The step therefore converts the zero value, and
-// resolveImplied drops the result if the field is a pointer in the new type.
+// Such a field usually stands for its zero value, which the step must convert like a stored value.
+// But the field might also have been a nil pointer, which has nothing to convert. Only the old Go
+// type could tell the two cases apart, and that type no longer exists. The step therefore converts
+// the zero value, and resolveImplied drops the result if the field is a pointer in the new type.
 type implied struct {
 	value       any
 	err         error // the error of the conversion
@@ -21,8 +21,9 @@ type implied struct {
 
 var anyType = reflect.TypeFor[any]()
 
-// hasKnownZero reports whether a Convert step can pass the zero value of a type in place of a missing
-// value. A nil pointer needs no conversion, and an interface does not show which type it stands for.
+// hasKnownZero reports whether a Convert step can pass the zero value of a type in place of a
+// missing value. It returns false for a pointer, because nil needs no conversion. It also returns
+// false for an interface or a map of interfaces, because the concrete type is unknown.
 func hasKnownZero(t reflect.Type) bool {
 	isUntyped := t.Kind() == reflect.Interface || isUntypedMap(t)
 	return t.Kind() != reflect.Pointer && !isUntyped
@@ -32,8 +33,9 @@ func isUntypedMap(t reflect.Type) bool {
 	return t.Kind() == reflect.Map && t.Elem().Kind() == reflect.Interface
 }
 
-// resolveImplied replaces each implied value in a document of the type t with its JSON, or drops it.
-// It fails if a value that it needs could not be converted.
+// resolveImplied replaces each implied value in a document with the converted value, or drops it.
+// The document will be decoded into the type t. resolveImplied fails if the conversion of a value
+// that it keeps has failed.
 func resolveImplied(document any, t reflect.Type) (_ any, err error) {
 	if v, ok := document.(*implied); ok {
 		if t.Kind() == reflect.Pointer || v.isContainer && t.Kind() != reflect.Struct {
@@ -70,9 +72,10 @@ func resolveImplied(document any, t reflect.Type) (_ any, err error) {
 	return document, nil
 }
 
-// elementType returns the type into which the named element of a value of the type t is decoded.
-// name is empty for an element of a list. isField is true if the element is a field of a struct, or
-// could be one because t does not reveal its structure.
+// elementType looks up the named element of a value of the type t, and returns the Go type that the
+// element is decoded into. The name is empty for an element of a list. isField is true if the
+// element is a field of a struct. It is also true if the structure of t is unknown, because the
+// element could then be such a field.
 func elementType(t reflect.Type, name string) (_ reflect.Type, isField bool) {
 	switch {
 	case decodesItself(t) || isUntypedMap(t):

@@ -59,8 +59,8 @@ func Open[C, R any](ctx context.Context, getenv func(string) string, service str
 	return open(ctx, getenv, service, m, os.Getenv(skipVar))
 }
 
-// open replays a service's log into a machine. skip is the value of JOURNAL_SKIP, which lists
-// entries to leave out.
+// open replays a service's log into a machine. The argument skip is the value of JOURNAL_SKIP,
+// which lists entries to leave out.
 func open[C, R any](ctx context.Context, getenv func(string) string, service string,
 	m *machine[C, R], skip string) (*Journal[C, R], error) {
 	if err := m.beginReplay(skip); err != nil {
@@ -131,8 +131,8 @@ func replay[C, R any](ctx context.Context, st *store.Store, name string,
 	return j, nil
 }
 
-// Propose stores a change, applies it and returns the result. A handler can return the error as it
-// is. sharedlog.OutcomeOf reports whether the change may have been stored nevertheless.
+// Propose stores a change, applies it and returns the result. A handler can return the error
+// unchanged. After an error, sharedlog.OutcomeOf reports whether the change may have been stored.
 func (j *Journal[C, R]) Propose(ctx context.Context, change C) (R, error) {
 	result, err := j.Log.Propose(ctx, change)
 	return j.finishRequest(ctx, change, result, err)
@@ -153,8 +153,8 @@ func (j *Journal[C, R]) Enqueue(change C) (wait func(context.Context) (R, error)
 }
 
 // finishRequest converts the result of a proposed change into the result for the caller. If the
-// change failed only because another change panicked, finishRequest proposes it again, as often as
-// needed.
+// change failed only because Apply panicked on another change, finishRequest proposes the change
+// again, as often as needed.
 func (j *Journal[C, R]) finishRequest(ctx context.Context, change C, result R, err error) (R, error) {
 	for {
 		failed, ok := errors.AsType[*failedRequest](err)
@@ -211,10 +211,10 @@ func (j *Journal[C, R]) blockedErr() error {
 // awaitUnblocked waits until the skip record that the machine needs is in the log. It fails if the
 // machine has stopped, or if the record does not arrive in time.
 //
-// If this process is the one that must write the record, it does so before Fresh returns. Waiting
-// is therefore needed only on a shared log, for the record of another process. However, another
-// entry can panic right after Fresh, so an entry counts as stuck only if it still blocks the
-// machine after a second Fresh.
+// If this process must write the skip record, it does so before Fresh returns. Waiting is therefore
+// needed only on a shared log, where another process may have to write the record. However, another
+// entry can panic right after Fresh returns. An entry therefore counts as stuck only if it still
+// blocks the machine after a second Fresh.
 func (j *Journal[C, R]) awaitUnblocked(ctx context.Context) error {
 	lastBlockingEntry := ""
 	for {

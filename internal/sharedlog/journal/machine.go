@@ -14,7 +14,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// maxHeldEntries is how far a start reads ahead of the entry that it applies, to find skip records.
+// maxHeldEntries is how many entries the replay at startup holds back before it applies them. This
+// lets the replay see a skip record before it applies the entry that the record discards.
 const maxHeldEntries = 100_000
 
 // ownedState is the state of a DB.
@@ -27,11 +28,12 @@ type ownedState interface {
 
 // machine is the sharedlog.StateMachine of a journal.
 //
-// A change is written before it is applied, so an entry that panics is already in the log. Only the
-// process that wrote the entry knows that it was never acknowledged. That process withdraws the
-// entry, and the later entries of the same slot, by writing a skip record to the next slot. Any
-// other process that panics on the entry is blocked until the record arrives. If another change
-// arrives first, the entry must have succeeded in some process, so the machine stops.
+// A change is written before it is applied, so an entry that makes apply panic is already in the
+// log. Only the process that wrote the entry knows that the entry was never acknowledged. That
+// process withdraws the entry, and the later entries of the same slot, by writing a skip record to
+// the next slot. Any other process that panics on the entry is blocked until the record arrives. If
+// another change arrives instead, some process must have applied the entry without a panic, and may
+// have acknowledged it. The machine then stops.
 type machine[C, R any] struct {
 	apply  func(at time.Time, change C) R
 	codec  *codec
@@ -39,24 +41,24 @@ type machine[C, R any] struct {
 	logger *slog.Logger
 	writer sharedlog.Writer // identifies this process's slots
 
-	// The state is the snapshot base with entries[:next] applied. The machine keeps both so that it
-	// can rebuild the state after a panic. A journal from Open cannot rebuild its state, so its
-	// applied entries are dropped.
+	// The current state equals the snapshot in base, with entries[:next] applied to it. The machine
+	// keeps the snapshot and the entries so that it can rebuild the state after a panic. A journal
+	// from Open cannot rebuild its state, so its applied entries are dropped.
 	base    []byte
 	entries []entry
 	next    int
 
-	replaying    bool            // the start has not reached the end of the log
+	replaying    bool            // startup has not yet read the entire log
 	toSkip       map[string]bool // the IDs in JOURNAL_SKIP
 	pendingSkips []string        // IDs that this process must still write a skip record for
-	pendingSince time.Time       // when the replay ended, which may have added pendingSkips
+	pendingSince time.Time       // when the replay ended; pendingSkips have waited since then
 	wantsFiller  bool            // the compactor wants a slot without an entry
 	panic        *applyPanic     // the panic of entries[next], if any
 	stopped      error           // why no entry will be applied again
 	unreadable   error           // the machine stopped because it cannot decode an entry
 	staleBase    bool            // the machine stopped because base includes a skipped entry
 
-	// The goroutine that compacts reads these fields.
+	// The compactor's goroutine reads these fields.
 	bytesSinceBase   atomic.Int64 // total size of the commands since base
 	firstCommandTime atomic.Int64 // time of the first command since base, in Unix nanoseconds
 	baseBytes        atomic.Int64
@@ -242,8 +244,9 @@ func (m *machine[C, R]) cannotUndo(id string) error {
 		"restart the process to rebuild the state", id)
 }
 
-// applyEntries applies the queued entries until one fails or only holdBack entries remain. If results
-// is not nil, it receives their results by index.
+// applyEntries applies the queued entries in order, but leaves the last holdBack entries queued. It
+// stops early if an entry fails. If results is not nil, each result is stored there at the entry's
+// index in its slot.
 func (m *machine[C, R]) applyEntries(holdBack int, results []R) {
 	for m.next < len(m.entries)-holdBack && m.panic == nil && m.stopped == nil {
 		e := &m.entries[m.next]
@@ -290,10 +293,10 @@ func (m *machine[C, R]) applyEntry(e *entry) (result R, panicked *applyPanic) {
 	return m.apply(time.Unix(0, e.time).UTC(), change), nil
 }
 
-// migrateEmptyState runs the state migrations on the empty state if e is the first entry of a
-// journal without a snapshot, and has an older version. That entry was originally applied to the
-// empty state of its own version. Migrating that state gives the same result as if it had been
-// stored in a snapshot.
+// migrateEmptyState handles a journal that has no snapshot and whose first entry, e, has an older
+// version. It does nothing in any other case. That entry was originally applied to the empty state
+// of the older version. migrateEmptyState therefore runs the state migrations on an empty state of
+// that version. The result is the same as if the empty state had been stored in a snapshot.
 func (m *machine[C, R]) migrateEmptyState(e *entry) error {
 	if m.state == nil || m.base != nil {
 		return nil
@@ -331,8 +334,8 @@ func (m *machine[C, R]) rebuild() {
 	}
 }
 
-// withdrawAfterPanic schedules a skip record if an entry of this process's own slot has panicked.
-// The record includes the entries after it, whose requests are proposed again.
+// withdrawAfterPanic schedules a skip record if an entry in this process's own slot has panicked.
+// The record also discards the later entries of that slot. Their requests are then proposed again.
 func (m *machine[C, R]) withdrawAfterPanic() {
 	if m.panic == nil || m.stopped != nil {
 		return
@@ -342,7 +345,8 @@ func (m *machine[C, R]) withdrawAfterPanic() {
 	}
 }
 
-// Failure implements sharedlog.Fallible.
+// Failure returns the error for the command with the given index in the last slot, or nil if that
+// command was applied. It implements sharedlog.Fallible.
 func (m *machine[C, R]) Failure(command int) error {
 	if m.next == len(m.entries) || command < m.entries[m.next].index {
 		return nil
@@ -353,7 +357,8 @@ func (m *machine[C, R]) Failure(command int) error {
 	return &failedRequest{panic: m.panic, causedPanic: command == m.entries[m.next].index}
 }
 
-// Repair implements sharedlog.Fallible.
+// Repair returns the skip record or filler that this process must write next, or nil if there is
+// none. It implements sharedlog.Fallible.
 func (m *machine[C, R]) Repair() []byte {
 	if m.replaying || len(m.pendingSkips) == 0 && !m.wantsFiller {
 		return nil

@@ -69,8 +69,8 @@ func Remove(path string) Step {
 // stays nil. The empty path selects the entire change or state, which allows any conversion. Old must
 // read every stored field, and convert must be deterministic.
 //
-// Where Old has the type any, as in map[string]any, a number is a [json.Number], and convert sees only
-// the fields that were stored.
+// If Old contains the type any, as map[string]any does, numbers in it are [json.Number] values, and
+// convert sees only the fields that were stored.
 func Convert[Old, New any](path string, convert func(Old) (New, error)) Step {
 	oldType := reflect.TypeFor[Old]()
 	convertsMissing := hasKnownZero(oldType)
@@ -150,7 +150,8 @@ func checkMigrations(version int, migrations map[int]Migration) error {
 	return nil
 }
 
-// migrate converts the JSON of an older version to the current one, which has the type t.
+// migrate converts JSON from the given older version to the current version. The result will be
+// decoded into the type t.
 func (c *codec) migrate(data []byte, k kind, from int, t reflect.Type) ([]byte, error) {
 	document, err := parseJSON[any](data)
 	if err != nil {
@@ -167,7 +168,7 @@ func (c *codec) migrate(data []byte, k kind, from int, t reflect.Type) ([]byte, 
 			steps = migration.State
 		}
 		for _, step := range steps {
-			// Steps up to legacyVersion skip missing fields; see codec.legacyVersion.
+			// A legacyVersion of 0 means that the steps of all versions skip missing fields.
 			step.convertsMissing = step.convertsMissing && version > cmp.Or(c.legacyVersion, c.version)
 			document, err = step.run(document)
 			if err != nil {

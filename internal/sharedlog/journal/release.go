@@ -20,16 +20,17 @@ import (
 
 // A release is a program's set of stored fields.
 //
-// The data alone does not show whether a field is unknown because a later release added it, or
-// because this release has renamed or removed it. The store therefore lists the releases that have
-// opened the journal. A new release is added to the list only if it can read every stored field. A
-// release that is already listed ignores unknown fields. However, it starts on data with unknown
-// fields only if the list also has a release with more fields, which could have written them.
+// A stored field can be unknown to a program for two reasons: a later release has added it, or this
+// release has renamed or removed it. The data does not show which. The store therefore lists the
+// releases that have opened the journal. A new release is added to the list only if it can read
+// every stored field. A release that is already listed ignores unknown fields. However, it refuses
+// to start on data with unknown fields unless the list also has a release with more fields, which
+// could have written them.
 type release struct {
 	service    string
 	version    int
 	fieldCount int    // the number of stored fields
-	record     string // the entry in the list
+	record     string // this release's entry in the list: "<fieldCount> <hash>"
 	logger     *slog.Logger
 
 	store       *store.Store
@@ -65,7 +66,8 @@ func (c *codec) readReleases(ctx context.Context, st *store.Store) error {
 }
 
 // recordRelease writes the journal's settings, after the log was replayed. It fails if the replay
-// ignored a field, and no listed release has more fields that could explain it.
+// ignored an unknown field, unless the list has a larger release that could have written that
+// field.
 func (j *Journal[C, R]) recordRelease(ctx context.Context) error {
 	release := j.machine.codec.release
 	var unread error
@@ -80,7 +82,7 @@ func (j *Journal[C, R]) recordRelease(ctx context.Context) error {
 	if err == nil {
 		err = release.register(ctx)
 	}
-	if release.hasLarger && unread == nil { // otherwise the warning has named the field
+	if release.hasLarger && unread == nil { // otherwise decode has already logged this warning
 		release.warnOutdated()
 	}
 	if disk.IsFull(err) || errors.Is(err, sharedlog.ErrFull) {
@@ -89,10 +91,11 @@ func (j *Journal[C, R]) recordRelease(ctx context.Context) error {
 	return err
 }
 
-// recordLegacyVersion stores the highest version in the journal as legacyVersion, if the store has
-// no such setting yet. Without the setting, the replay has skipped missing fields in all Convert
-// steps. That is wrong for migrations after legacyVersion, so if the program has any,
-// recordLegacyVersion also rebuilds the state.
+// recordLegacyVersion stores the highest version found in the journal as legacyVersion, unless the
+// store already has this setting. Because the setting was missing, the replay has used the old
+// behavior of Convert in all migrations, and skipped missing fields. That is wrong for migrations
+// to versions above legacyVersion. If the program has such migrations, recordLegacyVersion also
+// rebuilds the state.
 func (j *Journal[C, R]) recordLegacyVersion(ctx context.Context) error {
 	c := j.machine.codec
 	if c.legacyVersion > 0 {
@@ -146,8 +149,9 @@ func (r *release) register(ctx context.Context) error {
 	return nil
 }
 
-// addRecord handles the next entry of the list. A release with more fields makes this one outdated
-// even if no stored change has such a field, because its Apply may fill those fields in the state.
+// addRecord handles the next entry of the list. If the entry is a release with more fields, this
+// release is outdated. That is true even if no stored change has the additional fields, because the
+// other release's Apply may set them in the state.
 func (r *release) addRecord(record string) {
 	r.recordsRead++
 	if record == r.record {
@@ -161,7 +165,7 @@ func (r *release) addRecord(record string) {
 	}
 }
 
-// warnOutdated logs why the journal is not compacted. attributes are added to the message.
+// warnOutdated logs why the journal is not compacted, with the given log attributes.
 func (r *release) warnOutdated(attributes ...any) {
 	r.logger.Warn(fmt.Sprintf("another release stores fields that this program lacks, so the journal "+
 		"is not compacted; run that release, or set Version to %d and add a migration that removes "+

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// minSuspiciousLead is how far the log must be ahead of the local clock for checkClock to investigate.
+	// minSuspiciousLead is the smallest lead that checkClock investigates. The lead is the amount
+	// by which the log's time is ahead of the local clock.
 	minSuspiciousLead = int64(time.Minute)
 
 	// minPlausibleTime is 2026-12-01 in Unix nanoseconds. That was before this code was written, so
@@ -41,10 +42,11 @@ func (l *Log[Q, R]) checkClock(now int64) {
 	}
 }
 
-// logJumpedOver reports whether the slot times jump from before the given time to far after it,
-// which means that a writer's clock was ahead. If the local clock is behind instead, the log has
-// slots with times close to the given one. logJumpedOver returns false if it cannot read the log.
+// logJumpedOver reports whether the slot times jump from before the local time, now, to far after
+// it. Such a jump means that a writer's clock was ahead. If the local clock is behind instead, the
+// log has slots with times close to now. logJumpedOver returns false if it cannot read the log.
 func (l *Log[Q, R]) logJumpedOver(now int64) bool {
+	// Convert the local time to the log's time scale, which earlier corrections have shifted.
 	logNow := now + l.replica.Clock().Ahead()
 	firstAhead := l.replica.Last() // the first slot that is known to be later than logNow
 	failed := false
@@ -69,6 +71,6 @@ func (l *Log[Q, R]) logJumpedOver(now int64) bool {
 		firstAhead = sharedlog.Position{Slot: slot, Time: b.Time}
 		return true
 	})
-	// It was a jump if the first slot after logNow already has more than half of the log's lead.
+	// A jump is a single slot that accounts for more than half of the log's lead.
 	return !failed && firstAhead.Time-logNow > l.replica.Lead(now)/2
 }

@@ -20,15 +20,16 @@ type endKey struct{}
 // log ends. The Log then stops reading at that slot. Otherwise the Log reads until it finds an
 // empty slot, which may never happen while another process writes.
 //
-// As in net/http/httptrace, the context carries the report through any wrappers of the engine.
+// The report travels in the context, as in net/http/httptrace, so that it also works if the engine
+// is wrapped by another engine.
 func ReportEnd(ctx context.Context, slot uint64) {
 	if end, ok := ctx.Value(endKey{}).(*uint64); ok {
 		*end = slot
 	}
 }
 
-// watchEnd runs an operation of the engine. If the operation reports an end of the log beyond the
-// applied slots, watchEnd passes it to the replica.
+// watchEnd runs an operation of the engine, and watches for a call of ReportEnd. If the reported
+// end is beyond the applied slots, watchEnd passes that slot number to the replica.
 func (l *Log[Q, R]) watchEnd(ctx context.Context, operation func(ctx context.Context)) {
 	var end uint64
 	enqueued := l.replica.Enqueued()
@@ -74,10 +75,10 @@ func (l *Log[Q, R]) serveReadsDuring(blockingCall func()) {
 	}
 }
 
-// serveReads completes the waiting fresh reads and any due poll, provided that the next slot is
-// still empty, which proves that the state is current. If the slot exists, serveReads does not
-// apply it: the slot may hold the batch that we are writing, and only the create can show that this
-// batch is durable. serveReads ignores errors, because the create reports them too.
+// serveReads checks whether the next slot is still empty, which proves that the state is current.
+// If so, it completes the waiting fresh reads and any due poll. If the slot exists, serveReads does
+// not apply it. The slot may hold the batch that this process is writing, and only the create can
+// show that this batch is durable. serveReads ignores errors, because the create reports them too.
 func (l *Log[Q, R]) serveReads() {
 	l.mu.Lock()
 	l.submitReads()

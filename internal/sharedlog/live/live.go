@@ -13,8 +13,8 @@
 // The machine needs no lock of its own. [Problem] converts the errors that a Log returns to HTTP
 // responses.
 //
-// If the machine cannot decode a slot or a snapshot, Start fails. If that happens later, the log
-// stops and ends the service with serve.Abort, so that the process exits with the reason.
+// If the machine cannot decode a slot or a snapshot during Start, Start fails. If decoding fails
+// later, the log stops and calls serve.Abort, so that the process exits and reports the error.
 //
 // Writes use group commit without a timer. Requests that arrive while one slot is being written
 // share the next slot.
@@ -61,9 +61,10 @@ type Exclusive interface {
 	Exclusive() bool
 }
 
-// Linearizable is implemented by an engine whose reads are never stale. Fresh reads then write
-// nothing, so they do not fill the store, and they still work when it is full. Such an engine should
-// also call [ReportEnd].
+// Linearizable is implemented by an engine whose reads are never stale. With other shared engines,
+// Log.Fresh must write a slot to be sure that it has seen the end of the log. With a linearizable
+// engine it only reads, so it uses no space and still works when the store is full. Such an engine
+// should also call [ReportEnd].
 type Linearizable interface {
 	// Linearizable reports whether Get finds every slot that was created before Get was called.
 	Linearizable() bool
@@ -92,8 +93,9 @@ type Options struct {
 	BatchBytesMax int
 	// BatchRequestsMax limits the number of requests in a slot. The default is 1024.
 	BatchRequestsMax int
-	// QueueMax limits the number of requests that wait for a slot, and separately the fresh reads of
-	// a Linearizable engine. Further requests fail with sharedlog.ErrBusy. The default is 8192.
+	// QueueMax limits the number of requests that wait for a slot. With a Linearizable engine,
+	// calls of Fresh have a separate queue with the same limit. Further requests fail with
+	// sharedlog.ErrBusy. The default is 8192.
 	QueueMax int
 	// Logger receives warnings about snapshots, clocks and outages. The default is slog.Default().
 	Logger *slog.Logger
@@ -105,10 +107,11 @@ type Options struct {
 	// continues after the slot of Resume, and ignores the engine's snapshots. Unless that slot is
 	// 0, the log calls the machine's Restore with Resume.State.
 	Resume *sharedlog.Snapshot
-	// OnChange is called after a slot was applied, and with nil after a snapshot was restored. That
-	// includes the replay during Start. It runs on the log's goroutine, before the slot's requests
-	// return. The lock is not held, but the state changes only on that goroutine, so OnChange can
-	// read it directly. It must not wait for the log.
+	// OnChange is called with the batch after a slot was applied, and with nil after a snapshot was
+	// restored. It is also called during the replay in Start. It runs on the log's goroutine,
+	// before the slot's requests return. The lock of Log.Read is not held, but OnChange can read
+	// the state directly, because only the same goroutine changes the state. OnChange must not wait
+	// for the log.
 	OnChange func(slot *sharedlog.Batch)
 }
 
@@ -179,8 +182,9 @@ type ticket[Q, R any] struct {
 	err     error
 }
 
-// A ticket leaves the state ticketQueued at most once. If the caller cancels it before the log
-// submits it to the replica, the request was certainly not applied.
+// These are the states of a ticket. A queued ticket becomes either submitted or canceled, and then
+// stays that way. If the caller cancels a ticket before the log submits it to the replica, the
+// request was certainly not applied.
 const (
 	ticketQueued = iota
 	ticketSubmitted
@@ -365,9 +369,9 @@ func (l *Log[Q, R]) Poll() {
 	wait.Wake(l.wake)
 }
 
-// Snapshot stores the current state in the engine and returns its slot, or 0 if the log is empty.
-// Requests wait while the machine encodes the state, but not while the engine stores it. Snapshot
-// fails if the engine is not a SnapshotStore, or if the machine provides no snapshot.
+// Snapshot stores the current state in the engine. It returns the snapshot's slot, or 0 if the log
+// is empty. Requests wait while the machine encodes the state, but not while the engine stores it.
+// Snapshot fails if the engine is not a SnapshotStore, or if the machine provides no snapshot.
 func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	store, ok := l.engine.(SnapshotStore)
 	if !ok {
@@ -478,8 +482,8 @@ func (l *Log[Q, R]) awaitResult(ctx context.Context, t *ticket[Q, R]) (R, error)
 	return result, err
 }
 
-// scheduleCall makes the log's goroutine call f between two operations, and does not wait for that.
-// It fails if the log is closing.
+// scheduleCall makes the log's goroutine call f between two operations. It returns without waiting
+// for the call, and fails if the log is closing.
 func (l *Log[Q, R]) scheduleCall(f func()) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

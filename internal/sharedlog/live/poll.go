@@ -30,9 +30,9 @@ func (l *Log[Q, R]) Shared() bool { return !l.exclusive }
 // It does nothing unless the log is Shared.
 func (l *Log[Q, R]) PollEvery(interval time.Duration) { l.PollAdaptively(interval, interval) }
 
-// PollAdaptively is like PollEvery with activeInterval, but switches to quietInterval once there
-// has been no new slot and no call of MarkActive for three seconds. Call it instead of PollEvery,
-// and at most once.
+// PollAdaptively is like PollEvery, but has two intervals. It uses activeInterval while the log is
+// active. It switches to quietInterval after three seconds without a new slot or a call of
+// MarkActive. Call it instead of PollEvery, and at most once.
 func (l *Log[Q, R]) PollAdaptively(activeInterval, quietInterval time.Duration) {
 	if l.exclusive {
 		return
@@ -90,10 +90,11 @@ func (l *Log[Q, R]) MarkActive() {
 	a.until = now.Add(quietAfter)
 }
 
-// CatchUp keeps a reader from seeing a state that is stale because PollAdaptively was using its
-// long interval. It calls MarkActive, and waits for the first read of the store after a quiet
-// period. Unlike Fresh, it never waits while the log stays active. If the store is unreachable, it
-// gives up after half a second.
+// CatchUp is called before a read. After a quiet period, the state may be stale, because
+// PollAdaptively was using its long interval. CatchUp therefore calls MarkActive, and waits until
+// the store has been read once. While the log stays active, CatchUp returns immediately, whereas
+// Fresh would read the store every time. If the store is unreachable, CatchUp gives up after half a
+// second.
 func (l *Log[Q, R]) CatchUp(ctx context.Context) {
 	if l.exclusive {
 		return
@@ -107,7 +108,7 @@ func (l *Log[Q, R]) CatchUp(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxCatchUpWait-activeFor)
 	defer cancel()
-	_ = l.Fresh(ctx) // the reader continues with the state that this process has
+	_ = l.Fresh(ctx) // on failure, the reader uses the local state
 }
 
 // period returns the start of the last active period, and whether the log is still active.

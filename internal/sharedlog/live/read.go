@@ -12,8 +12,9 @@ import (
 // Read calls f while the machine's state does not change. Any number of calls may run concurrently.
 // f must not call Read or wait for the log. Read also works after Close.
 //
-// The lock is held for writing during Apply, Restore, RestoreFrom, SetClock and Correct. Prepare,
-// Abandon, Snapshot, Failure and Repair run without it, so they must not change what f reads.
+// Read takes a read lock. The log holds the write lock while it calls the machine's Apply, Restore,
+// RestoreFrom, SetClock and Correct. The machine's Prepare, Abandon, Snapshot, Failure and Repair
+// run without the lock, so they must not change any data that f reads.
 func (l *Log[Q, R]) Read(f func()) {
 	l.machine.mu.RLock()
 	defer l.machine.mu.RUnlock()
@@ -34,8 +35,8 @@ func (l *Log[Q, R]) Update(f func()) error {
 	return err
 }
 
-// Changed returns a channel that is closed after the next change of the state. To miss no change,
-// call it before Read or inside it.
+// Changed returns a channel that is closed after the next change of the state. To avoid missing a
+// change, call Changed before Read, or in the function that you pass to Read.
 func (l *Log[Q, R]) Changed() <-chan struct{} {
 	m := l.machine
 	m.changedMu.Lock()
@@ -47,7 +48,8 @@ func (l *Log[Q, R]) Changed() <-chan struct{} {
 }
 
 // A lockedMachine wraps a state machine. It locks out readers while the state changes, and notifies
-// them afterwards. It implements all optional interfaces, and forwards those that the machine has.
+// them afterwards. It implements all optional interfaces of a state machine. If the wrapped machine
+// lacks one of them, the corresponding methods do nothing.
 type lockedMachine[Q, R any] struct {
 	sharedlog.StateMachine[Q, R]
 	options Options

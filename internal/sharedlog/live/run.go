@@ -59,7 +59,7 @@ func (l *Log[Q, R]) run() {
 	}
 }
 
-// awaitWork waits until the log is woken. If retry is set, it waits for repairRetryDelay at most.
+// awaitWork waits until the log is woken. If retry is set, it also returns after repairRetryDelay.
 func (l *Log[Q, R]) awaitWork(retry bool) {
 	if !retry {
 		<-l.wake
@@ -107,7 +107,7 @@ func (l *Log[Q, R]) catchUpIfDue() {
 		l.turns.waiting = true
 		l.replica.Catchup()
 	case hasRequests && l.pollDue:
-		wait.Wake(l.wake) // poll later, because the next create also reveals new slots
+		wait.Wake(l.wake) // postpone the poll; the next create also reveals new slots
 	case l.pollDue:
 		l.replica.Catchup()
 		l.pollDue = false
@@ -150,8 +150,8 @@ func (l *Log[Q, R]) deliverResponses() {
 	}
 }
 
-// deliverAndYield delivers the responses and lets their callers run. If the callers send new
-// requests immediately, all of those share the next operation.
+// deliverAndYield delivers the responses, and yields the processor so that the callers can run.
+// Callers that immediately send another request can then share the next operation.
 func (l *Log[Q, R]) deliverAndYield() {
 	l.deliverResponses()
 	runtime.Gosched()
@@ -170,7 +170,7 @@ func (l *Log[Q, R]) performCreate(op sharedlog.Op) bool {
 	case sharedlog.Unknown:
 		l.inDoubt = true
 	case sharedlog.NotApplied:
-		// This proves nothing about earlier attempts, so any doubt remains.
+		// This attempt was not applied, but an earlier one may have been, so inDoubt is unchanged.
 	default:
 		l.inDoubt = false
 		l.recordWin(start, op.Slot)
@@ -201,7 +201,8 @@ func (l *Log[Q, R]) performGet(op sharedlog.Op) bool {
 		if l.turns.waiting {
 			time.Sleep(start + minGapPollInterval - l.turns.now())
 		}
-		// If a create has found this slot taken, the get was a stale read.
+		// If inDoubt is set, the create must be resolved after a pause. In particular, if a create
+		// has found this slot taken, the get was a stale read.
 		return !l.inDoubt
 	case errors.Is(err, sharedlog.ErrTrimmed):
 		l.replica.GetFailed()

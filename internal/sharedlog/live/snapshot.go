@@ -13,8 +13,8 @@ import (
 
 // A SnapshotStore is an engine that also stores snapshots, in the encoding of sharedlog.Snapshot.
 //
-// Its Get must find every slot that was created earlier. If the slot of a snapshot is absent, Start
-// concludes that the log has lost data, and fails.
+// The engine's Get must find every slot that was created earlier. If the slot of a snapshot is
+// absent, Start concludes that the log has lost data, and fails.
 type SnapshotStore interface {
 	// SaveSnapshot durably stores the snapshot of a slot. It replaces older snapshots.
 	SaveSnapshot(ctx context.Context, slot uint64, data []byte) error
@@ -38,8 +38,8 @@ type FileStore interface {
 
 // A Recoverer is a SnapshotStore that has a fallback when its snapshot is damaged.
 type Recoverer interface {
-	// AbandonSnapshot stops using the newest snapshot. Afterwards LoadSnapshot returns another copy
-	// if there is one, and Get returns trimmed slots again if the store still has all of them.
+	// AbandonSnapshot stops using the newest snapshot. Afterwards, LoadSnapshot returns another
+	// copy if there is one. If the store still has all trimmed slots, Get can read them again.
 	AbandonSnapshot(ctx context.Context) error
 }
 
@@ -60,8 +60,8 @@ func (l *Log[Q, R]) skipTrimmed(ctx context.Context, trimmedErr error) error {
 }
 
 // restoreSnapshot restores the newest snapshot, if it is newer than the state. If that snapshot is
-// damaged, restoreSnapshot uses another copy, or leaves it to the replica to read the log. It fails
-// if neither is possible.
+// damaged, restoreSnapshot uses another copy. Without another copy, the replica rebuilds the state
+// from the slots. restoreSnapshot fails if neither is possible.
 func (l *Log[Q, R]) restoreSnapshot(ctx context.Context) error {
 	if from := l.options.Resume; from != nil {
 		return l.installIfNewer(from)
@@ -190,10 +190,11 @@ func wrapLoadError(err error) error {
 	return fmt.Errorf("sharedlog: load snapshot: %w", err)
 }
 
-// CheckSnapshot fails if a snapshot was taken from another log, or at a slot that the log lacks.
-// The caller must not rebuild the state from the log in either case, because that would hide that
-// the log has lost acknowledged writes. remedy is the part of the error that tells the operator how
-// to continue anyway. CheckSnapshot retries after temporary errors until ctx is done.
+// CheckSnapshot fails if a snapshot was taken from another log, or at a slot that the log lacks. In
+// both cases, the log has lost acknowledged writes. The caller must not rebuild the state from the
+// log, because doing so would hide the loss. The text in remedy is added to the error, and tells
+// the operator how to continue anyway. CheckSnapshot retries after temporary errors until ctx is
+// done.
 func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot, remedy string) error {
 	if head.Slot == 0 {
 		return nil
@@ -214,7 +215,8 @@ func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot,
 	return nil
 }
 
-// getWithRetry reads a slot. Like replay, it retries only if the engine is shared.
+// getWithRetry reads a slot. If the engine is shared, it retries after temporary errors until ctx
+// is done.
 func getWithRetry(ctx context.Context, engine Engine, slot uint64) ([]byte, error) {
 	e, ok := engine.(Exclusive)
 	exclusive := ok && e.Exclusive()

@@ -13,8 +13,9 @@ import (
 // minGapPollInterval limits the rate of gets while the log waits for another writer's slot.
 const minGapPollInterval = 500 * time.Microsecond
 
-// A TurnStore is an engine that also stores the newest sharedlog.TurnRequest of any process. Without
-// one, a process that writes continuously can keep another from ever getting its first slot.
+// A TurnStore is an engine that also stores a sharedlog.TurnRequest, with which a process asks the
+// other writers to let it write a slot. Only the newest request is stored. Without a TurnStore, a
+// process that writes continuously can keep another process from ever getting its first slot.
 type TurnStore interface {
 	// SaveTurnRequest replaces the stored request.
 	SaveTurnRequest(ctx context.Context, data []byte) error
@@ -51,7 +52,8 @@ func (t *turns) close() {
 	t.running.Wait()
 }
 
-// recordWin records a slot that this process has created, and checks for a turn request if that is due.
+// recordWin records a slot that this process has created. From time to time, it also checks whether
+// another process has requested a turn.
 func (l *Log[Q, R]) recordWin(start time.Duration, slot uint64) {
 	t := l.turns
 	checkDue := t.RecordWin(start, t.now(), slot)
@@ -71,7 +73,8 @@ func (l *Log[Q, R]) recordWin(start time.Duration, slot uint64) {
 	})
 }
 
-// recordLoss records a slot that another process has taken, and requests a turn if that is due.
+// recordLoss records a slot that another process has taken. If the turn policy calls for it,
+// recordLoss also asks the other writers for a turn.
 func (l *Log[Q, R]) recordLoss(slot uint64) {
 	t := l.turns
 	request, due := t.RecordLoss(t.now(), slot)

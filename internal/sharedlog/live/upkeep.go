@@ -13,7 +13,8 @@ import (
 // snapshotRetryDelay is the pause after a failed snapshot if Snapshots.Every is 0.
 const snapshotRetryDelay = time.Minute
 
-// upkeep is the background work of a Log. Close stops it while the log still accepts requests.
+// upkeep is the background work of a Log: polling and snapshots. Close stops this work first, while
+// the log still accepts requests.
 type upkeep struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -30,9 +31,9 @@ type Snapshots struct {
 	Every time.Duration
 	// Slots is the number of slots since the last snapshot at which the next one is due.
 	Slots uint64
-	// Due, if it is set, decides instead of Slots whether a snapshot is due. It receives the number
-	// of slots since the last snapshot, which may be 0. Close calls it one last time, with closing
-	// set.
+	// Due is optional. If it is set, it decides whether a snapshot is due, and Slots is ignored. It
+	// receives the number of slots since the last snapshot, which may be 0. Close calls it one last
+	// time, with closing set to true.
 	Due func(slots uint64, closing bool) bool
 	// Trim removes the slots that a snapshot covers, once the snapshot has been read back. It
 	// applies only to a log in files. A shared log is trimmed by its store instead.

@@ -52,7 +52,7 @@ func (d *Database) Bounds(ctx context.Context, names []string) ([]sharedlog.Boun
 	return bounds, nil
 }
 
-// CountMissing returns how many slots from first to last a log lacks.
+// CountMissing returns how many slots in the range [first, last] a log lacks.
 func (d *Database) CountMissing(ctx context.Context, name string, first, last uint64) (uint64, error) {
 	results, err := d.run(ctx, pgwire.SQL(countSlots, name, int64(first), int64(last)))
 	if lacksTables(err) {
@@ -103,7 +103,7 @@ func (d *Database) Clear(ctx context.Context, name string) error {
 		if err != nil {
 			return fmt.Errorf("pglog: clear %s: %w", name, err)
 		}
-		// The log is empty if it has no lowest slot, which reads as 0.
+		// If the log is empty, selectNextSlot returns NULL, which Int converts to 0.
 		if results[1].First().Int(0) == 0 {
 			break
 		}

@@ -13,12 +13,13 @@ import (
 )
 
 const (
-	// maxCreates leaves two connections for reads, which must not wait for creates that are stuck.
+	// maxCreates limits the concurrent creates. It leaves two of the pool's connections free, so
+	// that reads do not have to wait for creates that are stuck.
 	maxCreates         = pgwire.MaxConnections - 2
 	createQueueTimeout = 3 * time.Second
 )
 
-// SQLSTATE codes, from the appendix "PostgreSQL Error Codes".
+// These SQLSTATE codes are from the appendix "PostgreSQL Error Codes" of PostgreSQL's manual.
 const (
 	invalidSchemaName     = "3F000"
 	insufficientPrivilege = "42501"
@@ -99,7 +100,8 @@ func (d *Database) createTables(ctx context.Context) error {
 
 func lacksTables(err error) bool { return pgwire.CodeOf(err) == undefinedTable }
 
-// classifyError wraps an error in the error of package sharedlog that applies to it, and adds advice.
+// classifyError wraps err in sharedlog.ErrFull or sharedlog.ErrRefused if one of them applies. For
+// some errors, it also adds advice for the operator.
 func classifyError(err error) error {
 	code := pgwire.CodeOf(err)
 	switch {

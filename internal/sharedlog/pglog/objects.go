@@ -86,7 +86,7 @@ func (o Objects) Delete(ctx context.Context, from, to string) error {
 	}
 }
 
-// query runs one statement. A database without the tables has no rows.
+// query runs one statement. If the tables do not exist yet, it returns no rows and no error.
 func (o Objects) query(ctx context.Context, sql string, args ...any) (pgwire.Rows, error) {
 	results, err := o.db.run(ctx, pgwire.SQL(sql, args...))
 	if lacksTables(err) {

@@ -12,9 +12,10 @@
 //	dongne_floors   log text; floor bigint
 //	dongne_objects  prefix text, name bytea; data bytea
 //
-// data is the content of a slot or an object, and hash is its SHA-256. floor is the first slot that
-// has not been trimmed, or 1 if the log has no row there. Slots below the floor are ignored. From
-// the floor on, the slots have no gaps. They are never updated, so writing leaves no dead rows.
+// The column data is the content of a slot or an object, and hash is the SHA-256 of that content.
+// The column floor is the first slot that has not been trimmed. A log without a row in
+// dongne_floors has the floor 1. Slots below the floor are ignored. From the floor on, the slots
+// have no gaps. Slots are never updated, so writing leaves no dead rows.
 //
 // # Creating a slot
 //
@@ -30,16 +31,18 @@
 // # Lost slots
 //
 // A Log remembers its tail, which is the number and hash of the newest slot that it has read or
-// created. Every create, read and trim requires that the table still has that slot with that hash,
-// unless it was trimmed. Otherwise the server is a promoted replica that lacks acknowledged slots, or
-// was restored from a backup. The operation then fails with sharedlog.ErrStopped and ErrAhead.
+// created. Every create, read and trim checks that the table still has that slot with that hash,
+// unless the slot was trimmed. The check fails if the server was restored from a backup, or is a
+// promoted replica that lacks acknowledged slots. The operation then fails with
+// sharedlog.ErrStopped and ErrAhead.
 //
 // # Synchronous replication
 //
 // A commit is invisible while it waits for a synchronous standby. If that wait is canceled or the
-// server restarts, the commit becomes visible although the standby may lack it. The writer's outcome
-// is then Unknown. When it repeats the create and finds its own slot, it commits one more write, and
-// reports Created only after that has been replicated. Other processes can read the slot earlier.
+// server restarts, the commit becomes visible although the standby may lack it. The writer's
+// outcome is then Unknown. When the writer repeats the create and finds its own slot, it commits
+// one more write. It reports Created only after this write has been replicated, which proves that
+// the standby has the slot too. Other processes may read the slot before that.
 //
 // # Reading
 //
@@ -64,10 +67,10 @@ import (
 
 const (
 	maxDataBytes = 4 << 20 // in a slot or an object
-	maxNameBytes = 1024    // an index entry may have about 2700 bytes
+	maxNameBytes = 1024    // PostgreSQL limits an index entry to about 2700 bytes
 	maxSlot      = math.MaxInt64 / 2
 
-	maxWinners       = 6 // slots that a losing create returns; this many of maxDataBytes fit in one response
+	maxWinners       = 6 // slots returned to a create that loses; six full slots fit in a response
 	minReadSlots     = 8
 	catchUpReadSlots = 64 // for the slots after the tail, so that one read usually reaches the end
 	maxReadSlots     = 4096
@@ -103,19 +106,20 @@ const (
 	// $4.
 	selectWinners = `SELECT slot, hash, CASE WHEN hash <> $4 THEN data END FROM dongne_slots
 		WHERE log = $1 AND slot >= $2 AND slot < $3`
-	// raiseFloor raises the floor to $4. It writes the row even if the floor is already that high,
-	// so it also serves to make a transaction write something.
+	// raiseFloor raises the floor to $4. It writes the row even if the floor is already that high.
+	// It can therefore also be used to force a transaction to write, without changing anything.
 	raiseFloor = `INSERT INTO dongne_floors (log, floor) SELECT $1, $4 FROM ` + logState + ` WHERE has_tail
 		ON CONFLICT (log) DO UPDATE SET floor = greatest(dongne_floors.floor, excluded.floor)`
 
-	// selectSlots returns up to $3 slots from $2 on, and stops at $4 bytes. octet_length does not
-	// fetch large values.
+	// selectSlots returns up to $3 slots, starting at slot $2. It stops once their total size has
+	// reached $4 bytes. Adding up the sizes is cheap, because octet_length does not fetch large
+	// values.
 	selectSlots = `SELECT slot, hash, data FROM (
 			SELECT *, sum(octet_length(data)) OVER (ORDER BY slot) - octet_length(data) AS bytes_before
 			FROM dongne_slots WHERE log = $1 AND slot >= $2 AND slot < $2 + $3) AS slots
 		WHERE bytes_before < $4`
-	// deleteTrimmed deletes the slots that selectSlots would return, as far as they are below the
-	// floor.
+	// deleteTrimmed deletes the slots that selectSlots would return, except for those at or above
+	// the floor.
 	deleteTrimmed = `DELETE FROM dongne_slots WHERE log = $1 AND slot >= $2 AND slot <= (
 		SELECT max(slot) FROM (` + selectSlots + `) AS slots WHERE slot < ` + floorOfLog + `)`
 	selectNextSlot = `SELECT min(slot) FROM dongne_slots WHERE log = $1 AND slot >= $2`
@@ -246,7 +250,7 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 	case hash == nil:
 		return sharedlog.NotApplied, errGap
 	case !bytes.Equal(hash, row.hash):
-		if len(winners) < maxWinners { // with more winners, it is faster to read a larger range
+		if len(winners) < maxWinners { // we have reached the end of the log
 			l.setCache(winners)
 			live.ReportEnd(ctx, row.slot+uint64(len(winners))-1)
 		}
@@ -256,8 +260,8 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 	return sharedlog.Created, nil
 }
 
-// Get returns the content of a slot, which the caller must not modify. The error wraps
-// sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or ErrStopped, unless the request failed.
+// Get returns the content of a slot, which the caller must not modify. If the server responded but
+// has no valid slot, the error wraps sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or ErrStopped.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	found, err := l.findSlot(ctx, slot)
 	if err != nil {
@@ -332,9 +336,9 @@ func parseSlots(rows pgwire.Rows) (slots map[uint64]entry, size int) {
 	return slots, size
 }
 
-// Trim raises the floor and deletes the slots below it, a limited amount in each transaction. The
-// caller must ensure that a snapshot covers them. A trim that fails may be repeated. On an empty log,
-// Trim sets the number of the first slot.
+// Trim raises the floor and deletes the slots below it, a limited number in each transaction. The
+// caller must ensure that a snapshot covers those slots. It is safe to retry a failed Trim. On an
+// empty log, Trim sets the number of the first slot.
 func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if floor <= 1 {
 		return nil
@@ -376,13 +380,15 @@ func (l *Log) trim(ctx context.Context, floor uint64) error {
 	}
 }
 
-// tailStatement returns a statement that checks the tail. args are its parameters from $4 on.
+// tailStatement returns a statement that checks the tail. It sets $1 to the log's name, $2 and $3
+// to the tail's slot and hash, and the remaining parameters to args.
 func (l *Log) tailStatement(sql string, tail entry, args ...any) pgwire.Statement {
 	return pgwire.SQL(sql, append([]any{l.name, int64(tail.slot), tail.hash}, args...)...)
 }
 
-// withTailCheck appends two statements that read the tail's hash and the floor. The floor is read last,
-// so that it covers any slot that a trim has deleted before the other statements ran.
+// withTailCheck appends two statements, which read the tail's hash and the floor. The floor is read
+// last. If a concurrent trim has deleted a slot that an earlier statement looked for, the floor is
+// then already above that slot.
 func (l *Log) withTailCheck(tail entry, statements ...pgwire.Statement) []pgwire.Statement {
 	return append(statements,
 		pgwire.SQL(selectHash, l.name, int64(tail.slot)), pgwire.SQL(selectFloor, l.name))

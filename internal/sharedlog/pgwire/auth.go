@@ -19,7 +19,8 @@ import (
 	"unicode"
 )
 
-// The codes of the server's authentication requests ("Message Formats").
+// These are the codes of the server's authentication requests; see "Message Formats" in
+// PostgreSQL's manual.
 const (
 	authOK           = 0
 	authCleartext    = 3
@@ -86,13 +87,15 @@ func (a *authenticator) respond(request uint32, data []byte) ([]byte, error) {
 
 var errNoBinding = rejectf("channel_binding is require, but the server does not offer %s over TLS", scramPlus)
 
-// startSCRAM returns a SASLInitialResponse ("SCRAM-SHA-256 Authentication").
+// startSCRAM returns the body of a SASLInitialResponse message; see "SCRAM-SHA-256 Authentication"
+// in PostgreSQL's manual.
 func (a *authenticator) startSCRAM(mechanisms []string) ([]byte, error) {
 	hash := certificateHash(a.certificate)
 	canBind := hash != nil && a.config.channelBinding != "disable"
 	a.bound = canBind && slices.Contains(mechanisms, scramPlus)
-	// The GS2 header tells the server about channel binding. "n" means that the client does not use
-	// it.
+	// The GS2 header (RFC 5802, section 7) tells the server about channel binding. It starts with
+	// "p" if the client uses binding, and with "n" if the client cannot use it. It starts with "y"
+	// if the client could use it, but the server has not offered it.
 	mechanism, header := scram, "n,,"
 	switch {
 	case a.bound:
@@ -102,7 +105,7 @@ func (a *authenticator) startSCRAM(mechanisms []string) ([]byte, error) {
 	case !slices.Contains(mechanisms, scram):
 		return nil, rejectf("the server does not offer %s; use scram-sha-256 in pg_hba.conf", scram)
 	case canBind:
-		header = "y,," // lets the server detect that its offer of channel binding was removed
+		header = "y,," // lets the server detect that an attacker removed its offer
 	}
 	a.binding = header
 	if a.bound {
@@ -164,8 +167,8 @@ func (a *authenticator) verifySCRAM(serverFinal string) error {
 
 // explainLoginError adds advice to a login error if the password may need normalizing. The server
 // normalizes a password with SASLprep (RFC 4013). This client does not, because the standard
-// library lacks the tables. The login therefore fails for a non-ASCII password that normalizing
-// would change.
+// library lacks the Unicode tables for SASLprep. The login therefore fails if SASLprep would change
+// the password. The advice is added only for a non-ASCII password.
 func (a *authenticator) explainLoginError(err *Error) error {
 	isASCII := !strings.ContainsFunc(a.config.password, func(r rune) bool { return r > unicode.MaxASCII })
 	if a.expected != authSASLFinal || isASCII {
@@ -181,8 +184,9 @@ func hmacSHA256(key []byte, text string) []byte {
 	return mac.Sum(nil)
 }
 
-// certificateHash returns the data for tls-server-end-point (RFC 5929, section 4.1), or nil if there
-// is no certificate or the RFC does not define a hash for it.
+// certificateHash returns the channel binding data of the type tls-server-end-point (RFC 5929,
+// section 4.1). It returns nil if there is no certificate, or if the RFC defines no hash for the
+// certificate's signature algorithm.
 func certificateHash(certificate *x509.Certificate) []byte {
 	if certificate == nil {
 		return nil

@@ -25,9 +25,9 @@ const (
 	maxHosts              = 16
 )
 
-// parameters are the known parameters of a URL, with their supported values. nil allows any value,
-// and an empty list allows none. The parameters are defined in libpq's section "Parameter Key
-// Words".
+// parameters maps each known URL parameter to its supported values. A nil list allows any value,
+// and an empty list allows none. The parameters are defined in the section "Parameter Key Words" of
+// libpq's documentation.
 var parameters = map[string][]string{
 	"host": nil, "port": nil, "dbname": nil, "user": nil, "password": nil,
 	"application_name": nil, "connect_timeout": nil, "options": nil,
@@ -100,12 +100,14 @@ func (c *Config) String() string {
 var errEscape = errors.New("special characters in the URL must be percent-encoded; " +
 	"write %2F for /, %3F for ?, %40 for @, %26 for & and %25 for %")
 
-// ParseURL parses a URL of libpq's section "Connection URIs", and reads the certificates that it names:
+// ParseURL parses a connection URL, and reads the certificate files that the URL names. The format
+// is defined in the section "Connection URIs" of libpq's documentation:
 //
 //	postgres://[user[:password]@][host[:port][,...]][/database][?parameter=value[&...]]
 //
-// Parameters that the URL lacks come from libpq's variables in env, and then from the certificates
-// in the home directory, which is env["HOME"] or else the user's. The errors never contain the
+// Parameters that the URL lacks are taken from libpq's variables in env, such as PGPASSWORD.
+// Certificates that are still unset are taken from ~/.postgresql. The home directory is
+// env["HOME"], or the current user's home directory if that is empty. The errors never contain the
 // password.
 func ParseURL(text string, env map[string]string) (*Config, error) {
 	values, err := splitURL(text)
@@ -114,8 +116,8 @@ func ParseURL(text string, env map[string]string) (*Config, error) {
 	}
 	if values["sslrootcert"] != "" {
 		// libpq's default is "prefer", with which a server could avoid verification by declining
-		// TLS. Set our default before the variables are inherited, so that they cannot weaken such
-		// a URL.
+		// TLS. Set a stricter default here, before the environment is read, so that PGSSLMODE
+		// cannot weaken a URL that names a root certificate.
 		values["sslmode"] = cmp.Or(values["sslmode"], "verify-full")
 	}
 	c := &Config{}
@@ -164,7 +166,8 @@ func (c *Config) readSession(values map[string]string) (err error) {
 		return fmt.Errorf("invalid connect_timeout %q; use a number of seconds", values["connect_timeout"])
 	}
 	c.connectTimeout = cmp.Or(time.Duration(seconds)*time.Second, defaultConnectTimeout)
-	// If there is no other host to try, a read-only primary can at least serve reads.
+	// By default, a read-only primary is skipped only if there are other hosts to try. If it is the
+	// only host, it can at least serve reads.
 	target := values["target_session_attrs"]
 	c.needsWritable = target == "read-write" || target != "primary" && len(c.hosts) > 1
 	return nil
@@ -179,7 +182,7 @@ func splitURL(text string) (map[string]string, error) {
 	}
 	rest, query, _ := strings.Cut(rest, "?")
 	hosts, database, _ := strings.Cut(rest, "/")
-	if strings.Contains(database+query, "@") { // the supposed host may be part of the password
+	if strings.Contains(database+query, "@") { // an unescaped / or ? in the password ended the host early
 		return nil, errEscape
 	}
 	values := map[string]string{"dbname": database}
@@ -228,7 +231,8 @@ func splitPorts(addresses string) (names, ports string) {
 
 var hostName = regexp.MustCompile(`^([\w.-]+|/.*)$`)
 
-// parseHosts combines a list of hosts with one port, or with one port for each.
+// parseHosts combines two comma-separated lists. portList has either one port for all hosts, or one
+// port for each host.
 func parseHosts(nameList, portList string) ([]host, error) {
 	names, ports := strings.Split(nameList, ","), strings.Split(portList, ",")
 	if len(names) > maxHosts {
@@ -245,7 +249,8 @@ func parseHosts(nameList, portList string) ([]host, error) {
 		}
 		port := cmp.Or(ports[i%len(ports)], defaultPort)
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-			// The value is not shown, because it is the password if @host was forgotten.
+			// Do not show the invalid port. In a URL that lacks "@host", such as
+			// postgres://user:password/db, the password is parsed as the port.
 			return nil, fmt.Errorf("invalid port for host %q; use 1 to 65535", name)
 		}
 		hosts = append(hosts, host{name, port})
@@ -260,7 +265,8 @@ func (c *Config) readTLS(values map[string]string) error {
 	if rootFile == "system" {
 		c.sslMode = cmp.Or(values["sslmode"], "verify-full")
 	}
-	// In libpq, ssl and requiressl replace an earlier sslmode. Here they never weaken it.
+	// In libpq, ssl=true and requiressl=1 override an earlier sslmode, even a stricter one. This
+	// client keeps the stricter mode.
 	if (values["ssl"] == "true" || values["requiressl"] == "1") && !strings.HasPrefix(c.sslMode, "verify-") {
 		c.sslMode = "require"
 	}

@@ -27,7 +27,8 @@ const (
 
 var errProtocol = errors.New("invalid response; check that this is a PostgreSQL server")
 
-// An Error is an error that the server reported ("Error and Notice Message Fields").
+// An Error is an error that the server reported; see "Error and Notice Message Fields" in
+// PostgreSQL's manual.
 type Error struct {
 	Code    string // the SQLSTATE; see the appendix "PostgreSQL Error Codes"
 	Message string
@@ -44,7 +45,9 @@ func CodeOf(err error) string {
 	return ""
 }
 
-// parseError decodes an ErrorResponse or a NoticeResponse. It omits the detail, which can quote data.
+// parseError decodes an ErrorResponse or a NoticeResponse. Each field starts with a letter that
+// gives its type: C for the code and M for the message. parseError ignores the detail field,
+// because that can quote stored data.
 func parseError(body []byte) *Error {
 	e := &Error{}
 	for field := range bytes.SplitSeq(body, []byte{0}) {
@@ -125,7 +128,7 @@ type conn struct {
 	reader    *bufio.Reader
 	timeout   time.Duration // of each read from the socket
 	remaining int           // how many more bytes the current response may have
-	broken    bool          // it must not be used again
+	broken    bool          // the connection must not be used again
 }
 
 func newConn(address string, socket net.Conn) *conn {
@@ -146,7 +149,8 @@ func (c *conn) send(messages []byte) error {
 	return err
 }
 
-// receive returns the type and the body of the next message ("Messaging Overview").
+// receive returns the type and the body of the next message. A message consists of a type byte, a
+// 32-bit length that counts itself, and the body; see "Messaging Overview" in PostgreSQL's manual.
 func (c *conn) receive() (kind byte, body []byte, err error) {
 	var header [5]byte
 	if _, err := io.ReadFull(c.reader, header[:]); err != nil {
@@ -164,8 +168,8 @@ func (c *conn) receive() (kind byte, body []byte, err error) {
 	return header[0], body, nil
 }
 
-// close closes the connection. It does not cancel a running statement, because canceling a commit
-// that waits for a synchronous standby would make it visible too early.
+// close closes the connection. It does not cancel a running statement. If a commit is waiting for a
+// synchronous standby, canceling it would make the transaction visible before it is replicated.
 func (c *conn) close() {
 	if !c.broken {
 		c.send(appendMessage(nil, 'X', nil)) // Terminate, so that the server logs no lost connection
@@ -173,9 +177,9 @@ func (c *conn) close() {
 	c.socket.Close()
 }
 
-// exchange sends statements and one Sync, which makes them one transaction ("Extended Query",
-// "Pipelining"). It returns the rows of the statements that completed, even if it also returns an
-// error.
+// exchange sends the statements followed by a single Sync message, which makes them one
+// transaction; see "Extended Query" and "Pipelining" in PostgreSQL's manual. It returns the rows of
+// the statements that completed, even if it also returns an error.
 func (c *conn) exchange(ctx context.Context, statements []Statement) ([]Rows, error) {
 	var request []byte
 	for _, s := range statements {
@@ -212,7 +216,8 @@ type response struct {
 	complete bool // the transaction has committed, or has rolled back if there is a failure
 }
 
-// read receives one message of the response to a transaction with this many statements.
+// read receives one message of the response. statementCount is the number of statements in the
+// transaction.
 func (r *response) read(c *conn, statementCount int) error {
 	kind, body, err := c.receive()
 	if err != nil {
@@ -237,17 +242,19 @@ func (r *response) read(c *conn, statementCount int) error {
 	case kind == 'Z' && string(body) == "I" && (committing || r.failure != nil): // ReadyForQuery
 		r.complete = true
 	case kind == '1', kind == '2': // ParseComplete, BindComplete
-	case kind == 'N', kind == 'S', kind == 'A': // see "Asynchronous Operations"
+	case kind == 'N', kind == 'S', kind == 'A': // notice, parameter status or notification
 	default:
 		return errProtocol
 	}
 	return nil
 }
 
-// appendStatement appends Parse, Bind and Execute for the unnamed statement and portal, with binary
-// parameters and results ("Message Formats").
+// appendStatement appends the Parse, Bind and Execute messages for a statement; see "Message
+// Formats" in PostgreSQL's manual. It uses the unnamed prepared statement and the unnamed portal,
+// so each name is just a terminating zero byte. Parameters and results are in binary format.
 func appendStatement(request []byte, s Statement) []byte {
-	const binaryFormat = "\x00\x01\x00\x01" // one format code, 1, for all values
+	// Two int16 values: one format code follows, and it is 1 (binary).
+	const binaryFormat = "\x00\x01\x00\x01"
 	parse := []byte("\x00" + s.SQL + "\x00")
 	parse = binary.BigEndian.AppendUint16(parse, uint16(len(s.Args)))
 	bind := []byte("\x00\x00" + binaryFormat)

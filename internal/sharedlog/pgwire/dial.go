@@ -24,13 +24,19 @@ type rejection struct{ error }
 
 func rejectf(format string, args ...any) error { return rejection{fmt.Errorf(format, args...)} }
 
-// poolerRejection matches PgBouncer's login errors, which have the same code as its temporary ones.
+// poolerRejection matches the messages of PgBouncer's permanent login errors. The message is needed
+// because PgBouncer uses the same code, 08P01, for temporary errors.
 var poolerRejection = regexp.MustCompile(
 	`authentication failed|no such (database|user)|does not exist|SSL required|login rejected|` +
 		`unsupported startup parameter`)
 
-// rejectionCodes matches the SQLSTATEs of invalid authorization, a missing database, a missing
-// CONNECT privilege, and an unknown, invalid or fixed setting in options.
+// rejectionCodes matches the SQLSTATEs of login errors that a retry cannot fix:
+//
+//   - class 28: invalid authorization
+//   - 3D000: the database does not exist
+//   - class 42: the CONNECT privilege is missing, or a setting in options is unknown
+//   - class 22: a setting in options has an invalid value
+//   - 55P02: a setting in options cannot be changed
 var rejectionCodes = regexp.MustCompile(`^(28|3D000|42|22|55P02)`)
 
 // isRejection reports whether a failed connection attempt would fail again in the same way.
@@ -75,9 +81,10 @@ func dial(ctx context.Context, config *Config, h host) (*conn, error) {
 	return c, nil
 }
 
-// startTLS encrypts the connection ("SSL Session Encryption"), and records the server's certificate
-// in the authenticator. The modes allow and prefer continue in plain text if the server has no TLS.
-// Unlike libpq, they do not make a second attempt after a failure.
+// startTLS encrypts the connection, and records the server's certificate in the authenticator; see
+// "SSL Session Encryption" in PostgreSQL's manual. With sslmode allow or prefer, the connection
+// continues in plain text if the server has no TLS. If the handshake fails, libpq would try again
+// without TLS, but this client does not.
 func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	if err := c.send([]byte(sslRequest)); err != nil {
 		return err
@@ -101,7 +108,7 @@ func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	secure := tls.Client(c.socket, config)
 	err := secure.Handshake()
 	// Package tls has no error type for a certificate that it cannot parse, such as one with a
-	// negative serial number. Its own errors have this prefix, and network errors do not.
+	// negative serial number. Use the prefix of the message to tell its errors from network errors.
 	if err != nil && strings.HasPrefix(err.Error(), "tls: ") {
 		return rejectf("%w; replace the server's certificate, or correct its TLS settings", err)
 	}
@@ -114,8 +121,9 @@ func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	return nil
 }
 
-// tlsFor returns the TLS settings for a host, as libpq's section "SSL Support" defines them. With a
-// root certificate, every mode verifies the chain. Only verify-full verifies the name.
+// tlsFor returns the TLS settings for a host, following the section "SSL Support" of libpq's
+// documentation. If a root certificate is set, every mode verifies the certificate chain. Only
+// verify-full verifies the host name.
 func (c *Config) tlsFor(name string) *tls.Config {
 	// Go's built-in verification is turned off, because VerifyConnection applies libpq's rules
 	// instead.
@@ -149,7 +157,8 @@ func (c *Config) tlsFor(name string) *tls.Config {
 	return config
 }
 
-// loadCertificate reads the client certificate for each connection, because it may be renewed.
+// loadCertificate reads the client certificate. It is called for each connection, so that a renewed
+// certificate takes effect without a restart.
 func (c *Config) loadCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
 	if err != nil {
@@ -158,7 +167,7 @@ func (c *Config) loadCertificate(*tls.CertificateRequestInfo) (*tls.Certificate,
 	return &pair, nil
 }
 
-// logIn starts a session ("Start-up").
+// logIn starts a session; see "Start-up" in PostgreSQL's manual.
 func (c *conn) logIn(a *authenticator) error {
 	fields := []string{
 		"user", a.config.user,

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// defaultFiles are the files in ~/.postgresql that libpq uses if they exist and their parameter is
-// not set ("SSL Client File Usage").
+// defaultFiles maps a parameter to the file in ~/.postgresql that is used if the parameter is not
+// set and the file exists. See "SSL Client File Usage" in libpq's documentation.
 var defaultFiles = map[string]string{
 	"sslrootcert": "root.crt",
 	"sslcrl":      "root.crl",
@@ -19,8 +19,9 @@ var defaultFiles = map[string]string{
 	"sslkey":      "postgresql.key",
 }
 
-// variableOf returns libpq's variable for a parameter ("Environment Variables"), such as
-// PGCHANNELBINDING for channel_binding. The rule holds for all parameters that affect security.
+// variableOf returns the environment variable for a parameter, such as PGCHANNELBINDING for
+// channel_binding. libpq names a few variables differently, but none of those affects security. See
+// "Environment Variables" in libpq's documentation.
 func variableOf(parameter string) string {
 	return "PG" + strings.ToUpper(strings.ReplaceAll(parameter, "_", ""))
 }
@@ -51,8 +52,8 @@ func (c *Config) inherit(values, env map[string]string) {
 	}
 }
 
-// withInherited adds the settings from outside the URL to an error, because they may have caused
-// it.
+// withInherited adds to an error the names of the environment variables and default files that were
+// used, because one of them may have caused the error.
 func (c *Config) withInherited(err error) error {
 	if len(c.inherited) == 0 {
 		return err

@@ -54,11 +54,13 @@ func SQL(text string, args ...any) Statement { return Statement{text, args} }
 
 // preamble starts every transaction, so that the server's defaults do not matter.
 var preamble = []Statement{
-	// Unlike SET TRANSACTION, this needs no BEGIN. It also lasts for one transaction.
+	// SET TRANSACTION would need a BEGIN, but this form does not. The setting still lasts for only
+	// one transaction.
 	SQL(`SET transaction_isolation = 'read committed'`),
 	// A connection pooler can switch servers at any time, so each transaction checks whether it
-	// runs on a standby. The lock timeout ends a statement on the server after the client has given
-	// up and closed the connection.
+	// runs on a standby or is read-only. The statement also turns synchronous_commit on if it is
+	// off. The lock timeout ends a statement that would otherwise keep waiting on the server after
+	// the client has given up and closed the connection.
 	SQL(`SELECT pg_is_in_recovery(), current_setting('transaction_read_only')::boolean,
 		set_config('synchronous_commit',
 			coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true),
@@ -108,8 +110,8 @@ func (p *Pool) Run(ctx context.Context, statements ...Statement) ([]Rows, error)
 	if CodeOf(err) != ReadOnlyTransaction {
 		return results, err
 	}
-	// A session keeps the default_transaction_read_only that its database and role had when it
-	// started (see ALTER DATABASE), so only a new session shows whether writes are allowed now.
+	// The value of default_transaction_read_only is copied from the database and the role when a
+	// session starts (see ALTER DATABASE). Only a new session shows whether writes are allowed now.
 	p.CloseIdle()
 	c, err = p.connect(ctx)
 	if err != nil {

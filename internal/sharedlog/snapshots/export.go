@@ -21,7 +21,8 @@ func (s *Set) Export(ctx context.Context, stored *Stored, visit func(name string
 
 // Clear deletes all snapshots.
 func (s *Set) Clear(ctx context.Context) error {
-	// The names continue with a slot number, and ":" sorts after all digits.
+	// In each name, a slot number follows the prefix. ":" sorts after all digits, so these ranges
+	// cover all names.
 	if err := s.Objects.Delete(ctx, headPrefix, headPrefix+":"); err != nil {
 		return err
 	}

@@ -18,9 +18,10 @@
 //
 // # Restored stores
 //
-// A process may write a snapshot while the store is being restored from a backup, or afterwards. A
-// snapshot is therefore valid only while the log has its slot with the same hash. Trimming never
-// deletes the slot of a snapshot that is still in use.
+// A process may write a snapshot while the store is being restored from a backup, or afterwards.
+// Such a snapshot can describe slots that the restored log does not have. A snapshot is therefore
+// valid only while the log has the snapshot's slot with the same hash. Trimming never deletes the
+// slot of a snapshot that is still in use.
 package snapshots
 
 import (
@@ -63,8 +64,8 @@ type Objects interface {
 	Delete(ctx context.Context, from, to string) error
 }
 
-// Log is the log that the snapshots belong to. A new one is opened for each use, so that it has no
-// cached slots.
+// Log is the log that the snapshots belong to. A Set calls Set.Log to open a new one for each use,
+// so that it never sees cached slots.
 type Log interface {
 	Get(ctx context.Context, slot uint64) ([]byte, error)
 	// Trim deletes the slots below floor, provided that the slot at floor has not changed since the
@@ -103,7 +104,7 @@ func (s *Set) List(ctx context.Context) ([]*Stored, error) {
 	return s.list(ctx, func(string, error) {})
 }
 
-// list is List, and calls skipped for each head that cannot be decoded.
+// list is like List, but also calls the function skipped for each head that cannot be decoded.
 func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (all []*Stored, err error) {
 	names, err := s.Objects.Names(ctx, headPrefix, headPrefix+":") // ":" sorts after all digits
 	if err != nil {
@@ -276,6 +277,7 @@ func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
 	}
 	input.Discard(head.Bytes) // cannot fail, because Peek has buffered these bytes
 	if err := s.saveState(ctx, stored, input); err != nil {
+		// Delete the parts that were written. "~" sorts after the slash that follows the name.
 		return errors.Join(err, s.Objects.Delete(ctx, statePrefix+stored.name, statePrefix+stored.name+"~"))
 	}
 	return s.Objects.Put(ctx, headPrefix+stored.name, stored.encode())
@@ -305,9 +307,10 @@ func (s *Set) saveState(ctx context.Context, stored *Stored, state io.Reader) er
 	return nil
 }
 
-// Prune finds the most recent snapshot that is older than the newest one by at least the retention
-// period, in log time. It returns that snapshot and deletes all older ones. If there is no such
-// snapshot, it deletes nothing and returns nil. With a retention of 0, only the newest snapshot
+// Prune keeps enough snapshots to cover the retention period, and deletes the older ones. The
+// period ends at the time of the newest snapshot's slot. Prune keeps all snapshots within the
+// period, and the most recent one at or before its start. It returns the latter. If no snapshot is
+// that old, it deletes nothing and returns nil. With a retention of 0, only the newest snapshot
 // remains.
 //
 // The slots before the returned snapshot can be trimmed. A process that was down for less than the
