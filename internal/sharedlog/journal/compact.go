@@ -56,7 +56,8 @@ func startCompacting[C, R any](j *Journal[C, R], compactAfter time.Duration) (st
 // prepareIfDue reports whether to save a snapshot now. If so, it also starts a new segment file.
 // The argument slots is the number of slots written since the last snapshot.
 func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
-	if slots == 0 && !c.hasOldEntries() || c.journal.blockedErr() != nil {
+	nothingToCompact := slots == 0 && !c.hasOldEntries()
+	if nothingToCompact || c.journal.blockedErr() != nil {
 		return false
 	}
 	m := c.journal.machine

@@ -60,7 +60,7 @@ func collectFields(t reflect.Type, index []int, outer []reflect.Type) (fields []
 		case tag == "-" || !f.IsExported() && !embedded:
 			fields = append(fields, field{StructField: f})
 		default:
-			fields = append(fields, field{f, cmp.Or(name, f.Name)})
+			fields = append(fields, field{StructField: f, jsonName: cmp.Or(name, f.Name)})
 		}
 	}
 	return fields

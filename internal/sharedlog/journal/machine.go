@@ -360,7 +360,8 @@ func (m *machine[C, R]) Failure(command int) error {
 // Repair returns the skip record or filler that this process must write next, or nil if there is
 // none. It implements sharedlog.Fallible.
 func (m *machine[C, R]) Repair() []byte {
-	if m.replaying || len(m.pendingSkips) == 0 && !m.wantsFiller {
+	nothingToWrite := len(m.pendingSkips) == 0 && !m.wantsFiller
+	if m.replaying || nothingToWrite {
 		return nil
 	}
 	m.wantsFiller = false

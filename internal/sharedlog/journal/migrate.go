@@ -169,7 +169,8 @@ func (c *codec) migrate(data []byte, k kind, from int, t reflect.Type) ([]byte, 
 		}
 		for _, step := range steps {
 			// A legacyVersion of 0 means that the steps of all versions skip missing fields.
-			step.convertsMissing = step.convertsMissing && version > cmp.Or(c.legacyVersion, c.version)
+			isLegacy := version <= cmp.Or(c.legacyVersion, c.version)
+			step.convertsMissing = step.convertsMissing && !isLegacy
 			document, err = step.run(document)
 			if err != nil {
 				return nil, fmt.Errorf("field %q: %w; fix this step in Migrations[%d].%s",

@@ -267,7 +267,8 @@ func (c *Config) readTLS(values map[string]string) error {
 	}
 	// In libpq, ssl=true and requiressl=1 override an earlier sslmode, even a stricter one. This
 	// client keeps the stricter mode.
-	if (values["ssl"] == "true" || values["requiressl"] == "1") && !strings.HasPrefix(c.sslMode, "verify-") {
+	requiresTLS := values["ssl"] == "true" || values["requiressl"] == "1"
+	if requiresTLS && !strings.HasPrefix(c.sslMode, "verify-") {
 		c.sslMode = "require"
 	}
 	c.minTLSVersion = tls.VersionTLS12
