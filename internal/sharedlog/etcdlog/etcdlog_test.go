@@ -305,12 +305,12 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				<-f.hangEnded
 			}
 			f.applyDelayed(1)
-			next := created
+			wantNext := created
 			if c.written {
-				next = taken
+				wantNext = taken
 			}
-			if got, err := log.Create(t.Context(), 1, []byte("other")); got != next {
-				t.Errorf("the next Create() = %v, %v; want %v", got, err, next)
+			if got, err := log.Create(t.Context(), 1, []byte("other")); got != wantNext {
+				t.Errorf("the next Create() = %v, %v; want %v", got, err, wantNext)
 			}
 		})
 	}
