@@ -38,7 +38,7 @@ func openWithTimeout(t testing.TB, endpoints []string, prefix string, timeout ti
 	return logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, Timeout: timeout}), prefix)
 }
 
-// fill creates slots 1 to n, each with the text and its number.
+// fill creates slots 1 to n. The content of each slot is the text followed by the slot's number.
 func fill(t *testing.T, log *etcdlog.Log, n uint64, text string) {
 	t.Helper()
 	for slot := uint64(1); slot <= n; slot++ {
@@ -99,13 +99,15 @@ func TestStoredKeys(t *testing.T) {
 	}
 }
 
-// If etcd has lost a running writer's slots, or another writer has replaced them, the first writer
-// can write no more. A trimmed slot does not count as lost.
+// A writer stops if etcd has lost its slots, or if another writer has replaced them. A trimmed slot
+// does not count as lost.
 func TestWriterStopsAfterLostSlots(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
-	// Like a real batch, each slot is unique within its first 80 bytes.
+	// The Log compares only the first 80 bytes of a slot, so each slot must be unique within those
+	// bytes, as a real batch is.
 	slotData := func(slot uint64, writer string) []byte {
-		// The head has 79 bytes. With up to three more, slots end before, at and after the limit.
+		// The head has 79 bytes. Adding 0 to 3 bytes gives slots that are shorter than, equal to
+		// and longer than the 80 bytes that are compared.
 		head := fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot))
 		return append(head, bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
@@ -118,7 +120,8 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
 		"shorter":  {rewritten: 4, want: sharedlog.NotApplied},
 		"replaced": {rewritten: 5, want: sharedlog.NotApplied},
-		// The create is only Taken. The replica then detects the fork from the next slot's hash.
+		// The slot exists, so Create reports Taken. The replica would then detect the fork from the
+		// hash in that slot.
 		"longer":  {rewritten: 6, want: sharedlog.Taken},
 		"trimmed": {trim: true, want: sharedlog.Created},
 	} {
@@ -187,8 +190,8 @@ func TestTrimOfManySlots(t *testing.T) {
 	}
 }
 
-// Reading many consecutive slots takes few requests. So does a writer that is far behind and tries
-// each slot.
+// Reading many consecutive slots takes few requests. A writer that is far behind, and tries to
+// create each of those slots, also needs few requests.
 func TestReadsAhead(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
@@ -363,6 +366,7 @@ func (s *silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // If no endpoint responds, Create tries each of them once, for one second plus the transfer time.
 func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
+	// The map has the expected wait for each slot size. The timeout allows 2 s to transfer 1 MiB.
 	for size, minWait := range map[int]time.Duration{1: time.Second, 1 << 20: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			var network silentTransport
@@ -443,6 +447,7 @@ func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 	wantCreate(b, 1, "ours", sharedlog.Created) // from the cache
 	wantCreate(b, 0, "zero", sharedlog.NotApplied)
 	wantCreate(b, 2, "", sharedlog.NotApplied)
+	// The first size exceeds etcd's limit, and the second also exceeds the Log's own limit.
 	for _, size := range []int{2 << 20, 5 << 20} {
 		o, err := a.Create(t.Context(), 2, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {

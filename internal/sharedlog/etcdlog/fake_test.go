@@ -49,7 +49,8 @@ const (
 
 func newFake() *fake { return &fake{Memory: etcdtest.NewMemory()} }
 
-// serve starts another server for the same data and returns its address.
+// serve starts an HTTP server for the fake and returns its address. All servers of one fake share
+// its data.
 func (f *fake) serve(t *testing.T) string {
 	t.Helper()
 	s := httptest.NewServer(f)

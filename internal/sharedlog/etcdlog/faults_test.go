@@ -93,8 +93,8 @@ func (l *load) stopAndCheck() {
 		l.history.Count(sharedlog.Unknown), l.history.Count(sharedlog.NotApplied))
 }
 
-// The test kills and pauses the servers of a real three-node cluster, and takes away its majority,
-// while callers keep writing.
+// The test kills and pauses the servers of a real three-node cluster while callers keep writing. It
+// also kills enough servers for the cluster to lose its majority.
 func TestRealClusterUnderFaults(t *testing.T) {
 	t.Parallel() // each of these tests has its own servers, and mostly waits for them
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 3})
@@ -127,8 +127,9 @@ func TestRealClusterUnderFaults(t *testing.T) {
 	t.Run("WriterPaused", func(t *testing.T) { testWriterPaused(t, c) })
 }
 
-// Without a majority, the outcome of a Create is Unknown, because it may be in the leader's log and
-// commit when the majority returns. If all servers are down, nothing is sent.
+// Without a majority, the outcome of a Create is Unknown, because the write may be in the leader's
+// log and commit when the majority returns. If all servers are down, nothing is sent, so the
+// outcome is NotApplied.
 func testQuorumLost(t *testing.T, c *etcd.Cluster) {
 	l := startLoad(t, c, "quorum")
 	l.awaitAcks(acksBetweenFaults)
@@ -193,8 +194,9 @@ func (s *stallingEngine) Create(ctx context.Context, slot uint64, data []byte) (
 }
 
 // A writer is paused during a Create, either before the request is sent or after it was applied.
-// Meanwhile another writer continues, and may trim the log. After the first writer resumes, its
-// request must be in the log at most once, consistent with the outcome that it reports.
+// Meanwhile another writer continues, and in some cases trims the log. After the first writer
+// resumes, its request must be in the log at most once, and the outcome that it reports must agree
+// with the log.
 func testWriterPaused(t *testing.T, c *etcd.Cluster) {
 	for _, pausePoint := range []string{"before", "after"} {
 		for _, trims := range []bool{false, true} {
@@ -355,7 +357,8 @@ func TestOversizedSlotIsNotApplied(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1})
 	log := open(t, c.Endpoints(), "large")
-	// The server rejects the first size, and its gRPC layer the second.
+	// The etcd server rejects the first size. The second is so large that etcd's gRPC layer already
+	// rejects it.
 	for _, size := range []int{1600 << 10, 3 << 20} {
 		o, err := log.Create(t.Context(), 1, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {

@@ -30,7 +30,7 @@ func TestRandomGatewayFaults(t *testing.T) {
 	}
 }
 
-// The same test must catch an engine that guesses unknown outcomes.
+// The same test must catch an engine that reports a guessed outcome instead of Unknown.
 func TestRandomGatewayFaultsCatchGuesser(t *testing.T) {
 	for _, guess := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
 		t.Run(guess.String(), func(t *testing.T) {
@@ -66,6 +66,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	f.setFaults(func(string) fault { // runs with the fake's lock held
+		// Before one in five requests, apply a request that was delayed earlier.
 		if n := rng.IntN(5); n == 0 && len(f.delayed) > 0 {
 			f.delayed[0]()
 			f.delayed = f.delayed[1:]
@@ -73,7 +74,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 		if rng.IntN(3) > 0 {
 			return noFault
 		}
-		// Hangs are slow, so inject only a quarter of them.
+		// Hangs are slow, so skip three out of four hangs that are drawn.
 		c := fault(rng.IntN(int(faultCount)))
 		isHang := c == hangs || c == hangsThenApplies
 		if !isHang || rng.IntN(4) == 0 {

@@ -35,6 +35,7 @@ type fakeUsers struct {
 // authorize returns the response to an authentication request or an unauthorized request. A status
 // of 0 means that the request may proceed.
 func (u *fakeUsers) authorize(r *http.Request, body []byte) (status int, reply string) {
+	// errorReply builds an error in etcd's format from an HTTP status and a gRPC status code.
 	errorReply := func(status, code int, message string) (int, string) {
 		return status, fmt.Sprintf(`{"error":%q,"message":%[1]q,"code":%d}`, message, code)
 	}
@@ -112,6 +113,8 @@ func TestInvalidTokenIsRenewed(t *testing.T) {
 			}
 		}
 	}
+	// Changes 1, 3, 4 and 5 each require a new token. Each of the 7 changes adds a slot to both
+	// logs.
 	if f.users.issued != 4 || len(f.Keys) != 14 {
 		t.Errorf("etcd issued %d tokens for %d slots, want 4 for 14", f.users.issued, len(f.Keys))
 	}
@@ -180,8 +183,8 @@ func TestAuthErrorsAreNotRetried(t *testing.T) {
 	}
 }
 
-// If a certificate is rejected, the request is not applied and the error has the TLS message. One
-// trusted server is enough.
+// If a certificate is rejected, the request is not applied, and the error includes the reason from
+// TLS. If only some servers have a trusted certificate, the request succeeds on one of those.
 func TestCertificates(t *testing.T) {
 	files := etcdtest.NewCertificates(t)
 	f, secure := newFake(), files.Client(t)

@@ -94,7 +94,8 @@ func (model *crashModel) verify() error {
 
 func (model *crashModel) payload() []byte {
 	data := make([]byte, 1+model.rng.IntN(1200))
-	// The other payloads are zeros, with which a partial record may look complete.
+	// Two in three payloads are random. The rest are almost all zeros, so that a partly written
+	// record can look complete in the zeroed segment.
 	if model.rng.IntN(3) > 0 {
 		readerOf(model.rng).Read(data)
 	}
@@ -140,7 +141,7 @@ func (model *crashModel) create(slot uint64) error {
 	case outcome == sharedlog.Created && err == nil:
 		model.slots = append(model.slots, data)
 	case outcome == sharedlog.NotApplied && err != nil && (model.files.full || model.files.dead):
-		// The slot was rejected, and the disk explains why.
+		// The slot was rejected, which is expected if the disk is full or the process has died.
 	case outcome == sharedlog.Unknown && model.files.full && !model.files.dead:
 		// The disk was also too full to undo the write. Free some space, and repeat the create.
 		model.files.full = false
@@ -164,8 +165,8 @@ func (model *crashModel) create(slot uint64) error {
 	return nil
 }
 
-// runCrashes starts the log n times, and performs random operations until the process dies. It
-// returns the first violation.
+// runCrashes starts the log n times. After each start, it performs random operations until the
+// process dies. It returns the first violation.
 func (model *crashModel) runCrashes(n int) error {
 	for range n {
 		model.files.crashAtCall = model.files.calls + 1 + model.rng.IntN(60)

@@ -182,9 +182,9 @@ func TestSwappedRecordsAreDamage(t *testing.T) {
 	}
 }
 
-// A new segment starts in a file that still contains the records of another segment. None of them
-// may be accepted, although they have the expected offsets and slot numbers. The case sameID is a
-// mutant that gives both segments the same ID.
+// A new segment starts in a file that still contains the records of another segment. Open must not
+// accept any of these records, although they have the expected offsets and slot numbers. The case
+// sameID is a mutant that gives both segments the same ID.
 func TestStaleRecordsAreIgnored(t *testing.T) {
 	for _, sameID := range []bool{false, true} {
 		m, f := writeLog(t, "stale one", "stale two", "stale six")
@@ -224,7 +224,8 @@ func TestTornPayloadWithCopiedRecords(t *testing.T) {
 	}
 }
 
-// writeSegments fills the log in m up to the given slot, which must take at least three segments.
+// writeSegments fills the log in m up to the given slot. It fails the test unless the log then has
+// at least three segments.
 func writeSegments(t *testing.T, m *memFS, slots uint64) *Log {
 	t.Helper()
 	log := openIn(t, m, 1024)
@@ -305,7 +306,8 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	}
 }
 
-// After Trim, every slot below the floor stays Taken, and the old segments are deleted.
+// After Trim, creating a slot below the floor still returns Taken, and the old segments are
+// deleted.
 func TestTrim(t *testing.T) {
 	m := newMemFS(1)
 	log := writeSegments(t, m, 12)
@@ -392,7 +394,8 @@ func TestDamagedFloorIsRejected(t *testing.T) {
 // If the disk is full when a segment is extended or created, only that Create fails. If the sync
 // fails for another reason, the slot is not written either, but the log stops accepting writes.
 func TestFullWhenSyncing(t *testing.T) {
-	// The first size extends a segment, and the second starts a new one.
+	// With large segments, the second Create extends the segment. With small ones, it starts a new
+	// segment.
 	for _, segmentBytes := range []int64{1 << 20, 1024} {
 		m := newMemFS(1)
 		log := openIn(t, m, segmentBytes)

@@ -37,7 +37,8 @@ func TestFollow(t *testing.T) {
 	}
 	content, err := os.ReadFile(path)
 	must(t, err)
-	// Cut the record of slot 20, which has 400 bytes of payload, and continue with zeros.
+	// Simulate a torn write: cut off the record of slot 20, which has 400 bytes of payload, and
+	// append zeros.
 	for cut := ends[19] + 1; cut < ends[19]+recordHeaderBytes+400; cut += 13 {
 		torn := append(bytes.Clone(content[:cut]), make([]byte, 500)...)
 		end, clean, err := followContent(t, torn).End()

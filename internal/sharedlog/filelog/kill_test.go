@@ -33,7 +33,7 @@ func TestKilledWriter(t *testing.T) {
 	must(t, killRounds(t, rounds, "correct"))
 }
 
-// The mutant acknowledges slots some time before it writes them.
+// The test must catch a mutant writer that acknowledges slots before it writes them.
 func TestKilledWriterCatchesEarlyAck(t *testing.T) {
 	if killRounds(t, 10, "early-ack") == nil {
 		t.Error("killRounds() found no violation for a writer that acknowledges too early")
@@ -83,6 +83,7 @@ func writeUntilKilled(dir, kind string) {
 	for slot := log.Tail() + 1; ; slot++ {
 		if kind == "early-ack" {
 			fmt.Println(slot)
+			// The mutant writes its slots only after acknowledging every 50th.
 			if slot%50 > 0 {
 				continue
 			}

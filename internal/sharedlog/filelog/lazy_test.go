@@ -59,7 +59,7 @@ func TestLazyOpenReadsEnds(t *testing.T) {
 	options := Options{Lazy: true, SegmentBytes: 16 * initialSearchBytes, grow: 128}
 	l, _, err := Open(dir, options)
 	testcheck.NoError(t, err)
-	for slot := uint64(1); slot <= 5*7; slot++ { // seven for each segment
+	for slot := uint64(1); slot <= 5*7; slot++ { // five segments of seven slots each
 		_, err := l.Create(t.Context(), slot, make([]byte, 2*initialSearchBytes))
 		testcheck.NoError(t, err)
 	}

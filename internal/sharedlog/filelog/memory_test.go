@@ -20,8 +20,8 @@ var (
 
 // memFS is an in-memory directory that tracks unsynced changes, so that it can lose them. A
 // simulated power failure keeps a random subset of the 512-byte sectors that were written since the
-// last sync, a few of them only in part. It also loses a random number of the most recent name
-// changes.
+// last sync. A few of those sectors are kept only in part. The power failure also undoes a random
+// number of the most recent file creations, renames and removals.
 type memFS struct {
 	rng           *rand.Rand
 	current       map[string]*inode             // the names that the process sees

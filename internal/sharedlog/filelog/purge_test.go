@@ -19,8 +19,8 @@ func TestPurge(t *testing.T) {
 		t.Helper()
 		enginetest.MustCreate(t, log, log.Tail()+1, []byte(text))
 	}
-	// trim removes the slots before the given one. All trimmed texts that the test looks for
-	// contain "kim".
+	// trim removes the slots before the given one. The test looks for the word "kim" on the disk to
+	// see whether a trimmed slot is still there.
 	trim := func(slot uint64) {
 		t.Helper()
 		must(t, log.SaveSnapshot(t.Context(), slot-1, []byte("a snapshot")))

@@ -54,7 +54,8 @@ func TestProcessesAgreeAfterPanics(t *testing.T) {
 	}
 }
 
-// A process with the fix may apply an entry before it learns that the writer has withdrawn it.
+// The writer's Apply has a bug, so it panics and withdraws the entry. Another process, whose Apply
+// is correct, may apply the entry before it sees the withdrawal, and must then undo it.
 func TestFixedProcessUndoesAWithdrawnEntry(t *testing.T) {
 	newProcessEnv := startEtcd(t)
 	fixed, old := open(t, newProcessEnv(), correctConfig()), open(t, newProcessEnv(), buggyConfig())
@@ -66,6 +67,8 @@ func TestFixedProcessUndoesAWithdrawnEntry(t *testing.T) {
 	wantNotes(t, old, "1:a 2:b (2)")
 }
 
+// A correct process has acknowledged an entry that makes the buggy process panic. The buggy process
+// must stop instead of discarding the entry.
 func TestBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T) {
 	newProcessEnv := startEtcd(t)
 	newerEnv := newProcessEnv()
@@ -121,7 +124,7 @@ func TestStartIgnoresASnapshotWithASkippedEntry(t *testing.T) {
 
 	const want = "1:a 2:b 3:c (3)"
 	wantNotes(t, open(t, newProcessEnv(), buggyConfig()), want) // loads the shared snapshot
-	wantNotes(t, open(t, writerEnv, correctConfig()), want)     // loads its own
+	wantNotes(t, open(t, writerEnv, correctConfig()), want)     // loads its local snapshot
 }
 
 func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
@@ -129,6 +132,7 @@ func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
 	older := open(t, newProcessEnv(), shelfConfig[reviewV1](0, nil))
 	newer := open(t, newProcessEnv(), shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))
 	propose(t, older, reviewV1{By: author{"v1"}})
+	// Each review prints as {{author} stars}.
 	if got, want := propose(t, newer, reviewV2{Author: author{"v2"}}), "[{{v1} 0} {{v2} 0}]"; got != want {
 		t.Errorf("state %s, want %s", got, want)
 	}

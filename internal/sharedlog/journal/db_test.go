@@ -29,6 +29,7 @@ type notes struct {
 	LastID int          `json:"last_id"`
 	Items  map[int]note `json:"items"`
 
+	// letters is the total length of all texts.
 	letters int `journal:"derived"`
 }
 
@@ -72,8 +73,8 @@ func (n *notes) apply(_ time.Time, e edit) (int, error) {
 	return e.Delete, nil
 }
 
-// String lists the notes as ID:TEXT, followed by the derived number of letters, as in "1:a 2:bb
-// (3)".
+// String lists the notes as ID:TEXT, followed by the total number of letters in parentheses. An
+// example is "1:a 2:bb (3)".
 func (n *notes) String() string {
 	var list []string
 	for _, id := range slices.Sorted(maps.Keys(n.Items)) {
@@ -154,7 +155,8 @@ func open[S, C, R any](t *testing.T, e env, config journal.Config[S, C, R]) *jou
 	return db
 }
 
-// openFails checks that the start fails with one line that contains all the parts, and returns it.
+// openFails checks that OpenDB fails with a one-line error that contains all the given parts. It
+// returns the error's text.
 func openFails[S, C, R any](t *testing.T, e env, config journal.Config[S, C, R], parts ...string) string {
 	t.Helper()
 	db, err := journal.OpenDB(t.Context(), e.get, config)
@@ -305,7 +307,7 @@ func TestPanicFailsOneRequest(t *testing.T) {
 	wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), want)
 }
 
-// The changes that share a slot with a panic are applied exactly once.
+// Changes that share a slot with a change that panics are applied exactly once.
 func TestPanicAmongOtherChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFileEnv(t)
@@ -326,12 +328,14 @@ func TestPanicAmongOtherChanges(t *testing.T) {
 					t.Errorf("add %q: %v, want an error only for boom", text, err)
 				}
 			})
-			synctest.Wait() // the first occupies the log, so the others share the next slot
+			synctest.Wait() // the first change blocks in Apply, so the others share the next slot
 		}
 		close(release)
 		requests.Wait()
+		// A failed Propose returns the ID 0.
 		acknowledged := slices.DeleteFunc(results[:], func(s string) bool { return s == "0:boom" })
 		slices.Sort(acknowledged)
+		// The four acknowledged notes have one letter each.
 		want := strings.Join(acknowledged, " ") + " (4)"
 		wantNotes(t, db, want)
 		wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), want)
@@ -507,11 +511,14 @@ func TestStateThatWouldBeLostIsRejected(t *testing.T) {
 	rejectState(t, func(n *notes) { n.LastID = 1 }, "modified stored fields")
 }
 
-// If a snapshot would alter the state, the journal keeps its entries.
+// If a snapshot would not reproduce the state exactly, the journal keeps its entries instead of
+// compacting them.
 func TestStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
 	type state struct {
 		Notes []*note
 	}
+	// Each key is a part of the expected error, and each function makes the state unfit for a
+	// snapshot.
 	for problem, damage := range map[string]func(*state){
 		"NaN":                   func(s *state) { s.Notes[0].Stars = math.NaN() },
 		"not valid UTF-8":       func(s *state) { s.Notes[0].Text = s.Notes[0].Text[:1] },

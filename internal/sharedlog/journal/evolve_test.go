@@ -16,8 +16,8 @@ import (
 	_ "dongne/internal/testsize" // gives rapid a fixed seed
 )
 
-// These are the item types of five releases. The second release has two variants, with and without
-// options that omit zero values.
+// These are the item types of five releases. The second release has two variants: item2Omitting
+// omits zero values from its JSON, and item2 does not.
 type (
 	item1 struct {
 		Text string `json:"text"`
@@ -93,8 +93,8 @@ func bookMigrations() map[int]journal.Migration {
 	}
 }
 
-// A modelItem has the fields of all releases, as the writer set them. Fields that the writer lacked
-// are zero.
+// A modelItem has the fields of all releases, with the values that the writing release gave them.
+// Fields that this release lacked are zero.
 type modelItem struct {
 	text               string
 	stars, rank, likes int
@@ -103,7 +103,7 @@ type modelItem struct {
 	draft              bool
 }
 
-// fieldsInVersion returns the fields of the item in a version.
+// fieldsInVersion returns the JSON fields that the item should have in the given version.
 func (m modelItem) fieldsInVersion(version int) map[string]any {
 	fields := map[string]any{"text": m.text, "stars": m.stars, "meta": rank[int]{m.rank}, "tags": m.tags,
 		"price": m.price, "draft": m.draft, "likes": m.likes}
@@ -232,6 +232,7 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 			for range rapid.IntRange(0, 2).Draw(rt, "writes") {
 				id, item := rapid.IntRange(1, 3).Draw(rt, "id"), new(drawItem(rt, current))
 				items[id] = *item
+				// One in four writes deletes the item.
 				if rapid.IntRange(0, 3).Draw(rt, "kind") == 3 {
 					item = nil
 					delete(items, id)
@@ -240,7 +241,7 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 					rt.Fatalf("write: %v", err)
 				}
 				if releases[current].version == 1 {
-					limit = "#0" // the state has existed in version 1
+					limit = "#0" // the migration to version 2 converts the stored limit 0
 				}
 			}
 			if diff := p.diff(items, limit); diff != "" {

@@ -16,8 +16,8 @@ type shelf[C any] struct {
 	Items []C `json:"items"`
 }
 
-// shelfConfig returns the Config of a shelf whose Apply returns the printed list. A version of 0
-// selects the default, 1.
+// shelfConfig returns the Config of a shelf. Its Apply returns the list as fmt.Sprint prints it. A
+// version of 0 selects the default, which is 1.
 func shelfConfig[C any](version int, migrations map[int]journal.Migration) journal.Config[shelf[C], C, string] {
 	return journal.Config[shelf[C], C, string]{
 		Service:    "notes",
@@ -170,8 +170,11 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 		"must end in a field name")
 }
 
-// The fixture has a snapshot of version 1 with a filler, entries of versions 1 and 2, and an entry
-// that was withdrawn after a panic.
+// The fixture contains:
+//
+//   - a snapshot of version 1, and the filler slot that compaction writes
+//   - entries of versions 1 and 2
+//   - an entry that was withdrawn after a panic
 func TestStoredDB(t *testing.T) {
 	e := env{"DATA_DIR": servetest.Stored(t, "testdata/33e86fe.tar.gz")}
 	db := open(t, e, shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))

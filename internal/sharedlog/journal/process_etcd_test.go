@@ -80,8 +80,8 @@ func getNotes(t *testing.T, p *servetest.Process) string {
 	return servetest.Decode[string](p.Client(t).Get("/notes").Want(200))
 }
 
-// writeUntilKilled adds notes, kills the process in the middle of that, and returns the notes that
-// were acknowledged.
+// writeUntilKilled keeps adding notes, and kills the process shortly after the 30th. It returns the
+// notes that were acknowledged, as ID:TEXT.
 func writeUntilKilled(p *servetest.Process, round int) (acknowledged []string) {
 	killed := make(chan struct{})
 	for i := 0; ; i++ {
@@ -140,7 +140,8 @@ func TestAcknowledgedNotesSurviveKill(t *testing.T) {
 	}
 }
 
-// If the writer dies before it has withdrawn a change, the others wait for the operator.
+// If the writer dies before it has withdrawn a change that panics, the other processes reject
+// writes until an operator sets JOURNAL_SKIP.
 func TestWriterDiesDuringAPanic(t *testing.T) {
 	where := etcdStore(t)
 	writer, _ := newProcess(t, where)
@@ -157,6 +158,7 @@ func TestWriterDiesDuringAPanic(t *testing.T) {
 
 	writer.Env = vars
 	failed := writer.Run(t)
+	// The advice is in a JSON log line, so remove the closing quote and brace.
 	writer.Env = append(vars, "JOURNAL_SKIP="+strings.Trim(advisedSkipValue(t, failed.Stderr), `"}`))
 	writer.Start(t)
 	other.Client(t).Post("/notes/b", "").Want(201)
@@ -191,6 +193,7 @@ func trimSharedLog(t *testing.T, e env, slot uint64) {
 }
 
 func TestBackupAfterCompaction(t *testing.T) {
+	// Each pair is the store to back up and the store to restore into.
 	for name, stores := range map[string][2]string{
 		"files": {"file", "file"},
 		"etcd":  {etcdStore(t), etcdStore(t)},

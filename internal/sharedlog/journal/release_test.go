@@ -19,7 +19,8 @@ type countingShelf struct {
 	Likes int     `json:"likes"`
 }
 
-// The new release has a field that only Apply fills, so the old one sees no unknown field.
+// The new release has a state field that only its Apply sets. The old release therefore sees no
+// unknown field in the changes, but must still not save a snapshot, which would drop the field.
 func TestOldReleaseKeepsAFieldOfTheState(t *testing.T) {
 	newProcessEnv := startEtcd(t)
 	var logged bytes.Buffer
@@ -56,7 +57,8 @@ func TestRemovedFieldIsNoticed(t *testing.T) {
 	writeStars(e)
 	openFails(t, e, without, `"items.*.stars"`, "journal.Remove")
 
-	// Removing the field that was added last is the same as a rollback.
+	// If the release without the field has run before, the journal cannot tell a removal from a
+	// rollback. It starts, and logs a warning.
 	e = newFileEnv(t)
 	mustClose(t, open(t, e, without))
 	writeStars(e)
@@ -68,7 +70,7 @@ func TestRemovedFieldIsNoticed(t *testing.T) {
 	wantError(t, errors.New(strings.ReplaceAll(logged.String(), "\n", " ")),
 		"level=WARN", "field=items.*.stars", "set Version to 2")
 
-	// The warning's advice deletes the field, and compaction resumes.
+	// Following the warning's advice deletes the field, and compaction resumes.
 	remove := journal.Migration{State: []journal.Step{journal.Remove("items.*.stars")}}
 	db = open(t, e, shelfConfig[item1](2, map[int]journal.Migration{2: remove}))
 	propose(t, db, item1{"b"})
@@ -133,6 +135,7 @@ func TestConvertOfAMissingValue(t *testing.T) {
 	config := func(steps ...journal.Step) journal.Config[shelf[after], after, string] {
 		return shelfConfig[after](2, map[int]journal.Migration{2: {Change: steps}})
 	}
+	// invert panics for 0, so it reveals when a step converts a zero value.
 	invert := func(number int) (int, error) { return 10 / number, nil }
 	openFails(t, e.copyAfterCrash(t), config(journal.Convert("stars", invert)), `zero value of the field "stars"`)
 
@@ -140,6 +143,7 @@ func TestConvertOfAMissingValue(t *testing.T) {
 	db := open(t, e.copyAfterCrash(t),
 		config(journal.Convert("price", invert), journal.Convert("prices.usd", invert),
 			journal.Convert("prices.krw", invert), journal.Convert("other.field", invert)))
+	// Only the price in krw is converted, to 10 / 5. The second item is the one proposed here.
 	if got, want := propose(t, db, after{}), "[{0 <nil> map[krw:2]} {0 <nil> map[]}]"; got != want {
 		t.Errorf("state %s, want %s", got, want)
 	}
