@@ -112,8 +112,10 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		return append(head, bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
 	for name, c := range map[string]struct {
-		rewritten uint64 // slots that another writer creates after the loss of 5; longer logs get more
-		trim      bool
+		// After the first writer's slots are deleted, another writer creates this many. The number
+		// applies to a log of 5 slots, and grows by one for each additional slot.
+		rewritten uint64
+		trim      bool // the slots are trimmed instead of deleted
 		want      sharedlog.Outcome
 	}{
 		"same":     {want: sharedlog.Created},
@@ -251,31 +253,47 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 	)
 	for _, c := range []struct {
 		name    string
-		faults  []fault
+		faults  []fault // injected into consecutive requests
 		want    sharedlog.Outcome
-		cause   string // a part of the error, or "" for none
+		cause   string // a part of the error, or "" for no error
 		written bool   // the slot has the data in the end
 	}{
-		{"no fault", nil, created, "", true},
-		{"unavailable", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
-		{"unavailableNewFormat", []fault{unavailableNewFormat}, unknown,
-			`503 "etcdserver: request timed out"`, false},
-		{"appliesLater", []fault{appliesLater}, unknown, "503", true},
-		{"losesReply", []fault{losesReply}, unknown, "EOF", true},
-		{"truncatesReply", []fault{truncatesReply}, unknown, "unexpected end of JSON input", true},
-		{"hangs", []fault{hangs}, unknown, "canceled", false},
-		{"hangsThenApplies", []fault{hangsThenApplies}, unknown, "canceled", true},
-		{"appliesTwice", []fault{appliesTwice}, created, "", true},
-		{"omitsSuccess", []fault{omitsSuccess}, unknown, "failed without its reads", true},
-		{"sendsNothing", []fault{sendsNothing}, unknown, "failed without its reads", true},
-		{"sendsHTML", []fault{sendsHTML}, unknown, "invalid character", false},
-		{"appliesButFull", []fault{appliesButFull}, created, "", true},
-		{"rejectsAsFull", []fault{rejectsAsFull}, notApplied, "database space exceeded", false},
-		{"rejectsAsFull, then hangs", []fault{rejectsAsFull, hangs}, unknown, "database space exceeded", false},
-		{"appliesButFull, then reads stale", []fault{appliesButFull, noFault, readsStale}, unknown,
-			"was stale", true},
-		{"rejectsAsFull, then reads stale", []fault{rejectsAsFull, noFault, readsStale}, unknown,
-			"was stale", false},
+		{name: "no fault", want: created, written: true},
+		{name: "unavailable", faults: []fault{unavailable},
+			want: unknown, cause: `503 "etcdserver: request timed out"`},
+		{name: "unavailableNewFormat", faults: []fault{unavailableNewFormat},
+			want: unknown, cause: `503 "etcdserver: request timed out"`},
+		{name: "appliesLater", faults: []fault{appliesLater},
+			want: unknown, cause: "503", written: true},
+		{name: "losesReply", faults: []fault{losesReply},
+			want: unknown, cause: "EOF", written: true},
+		{name: "truncatesReply", faults: []fault{truncatesReply},
+			want: unknown, cause: "unexpected end of JSON input", written: true},
+		{name: "hangs", faults: []fault{hangs},
+			want: unknown, cause: "canceled"},
+		{name: "hangsThenApplies", faults: []fault{hangsThenApplies},
+			want: unknown, cause: "canceled", written: true},
+		{name: "appliesTwice", faults: []fault{appliesTwice},
+			want: created, written: true},
+		{name: "omitsSuccess", faults: []fault{omitsSuccess},
+			want: unknown, cause: "failed without its reads", written: true},
+		{name: "sendsNothing", faults: []fault{sendsNothing},
+			want: unknown, cause: "failed without its reads", written: true},
+		{name: "sendsHTML", faults: []fault{sendsHTML},
+			want: unknown, cause: "invalid character"},
+
+		// If etcd reports that it is full, Create sends two more requests to find the outcome: a
+		// delete that serves as a barrier, and a read of the slot.
+		{name: "appliesButFull", faults: []fault{appliesButFull},
+			want: created, written: true},
+		{name: "rejectsAsFull", faults: []fault{rejectsAsFull},
+			want: notApplied, cause: "database space exceeded"},
+		{name: "rejectsAsFull, then hangs", faults: []fault{rejectsAsFull, hangs},
+			want: unknown, cause: "database space exceeded"},
+		{name: "appliesButFull, then reads stale", faults: []fault{appliesButFull, noFault, readsStale},
+			want: unknown, cause: "was stale", written: true},
+		{name: "rejectsAsFull, then reads stale", faults: []fault{rejectsAsFull, noFault, readsStale},
+			want: unknown, cause: "was stale"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFake()
@@ -294,10 +312,11 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 			log := open(t, []string{f.serve(t)}, "p")
 			f.setFaults(faultSequence(c.faults...))
 			got, err := log.Create(ctx, 1, []byte("data"))
-			if err == nil {
-				err = errors.New("")
+			causeMatches := err == nil
+			if c.cause != "" {
+				causeMatches = err != nil && strings.Contains(err.Error(), c.cause)
 			}
-			if got != c.want || (err.Error() == "") != (c.cause == "") || !strings.Contains(err.Error(), c.cause) {
+			if got != c.want || !causeMatches {
 				t.Errorf("Create() = %v, %v; want %v, %q", got, err, c.want, c.cause)
 			}
 			wantFull := c.want == notApplied
@@ -420,7 +439,7 @@ func TestLargeSlotOnSlowNetwork(t *testing.T) {
 			Endpoints: []string{"a:1"},
 			Client:    &http.Client{Transport: slowTransport{newFake()}},
 		}), "p")
-		large := bytes.Repeat([]byte("x"), 5<<18)
+		large := bytes.Repeat([]byte("x"), live.LargeBatchBytes)
 		enginetest.MustCreate(t, log, 1, large)
 		if got, err := log.Get(t.Context(), 1); !bytes.Equal(got, large) {
 			t.Errorf("Get(1) = %d bytes, %v; want %d", len(got), err, len(large))

@@ -233,7 +233,7 @@ func pauseWriter(t *testing.T, pausedEngine, otherEngine *etcdlog.Log, pausePoin
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		h.Propose(ctx, pausedWriter, "the owner's")
+		h.Propose(ctx, pausedWriter, "the paused writer's first")
 	}()
 	<-paused.reached
 	for i := range 20 {
@@ -251,10 +251,10 @@ func pauseWriter(t *testing.T, pausedEngine, otherEngine *etcdlog.Log, pausePoin
 	must(t, h.Propose(ctx, other, "after"))
 	// After a trim, this outcome may be unknown too, because the slots that would show it are gone.
 	// The request after it must succeed.
-	if err := h.Propose(ctx, pausedWriter, "the owner's next"); err != nil && !trims {
+	if err := h.Propose(ctx, pausedWriter, "the paused writer's second"); err != nil && !trims {
 		t.Error(err)
 	}
-	must(t, h.Propose(ctx, pausedWriter, "the owner's last"))
+	must(t, h.Propose(ctx, pausedWriter, "the paused writer's third"))
 	items = append(items, commandsAfter(t, ctx, otherEngine, tail)...)
 	if err := enginetest.Check(h.Calls(), items); err != nil {
 		t.Error(err)

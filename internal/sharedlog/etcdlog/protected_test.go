@@ -29,9 +29,10 @@ func TestUsersOnEtcd(t *testing.T) {
 		t.Error(err)
 	}
 	client := connect(t, config)
-	if revision, err := client.Revision(t.Context(), "pay"); err != nil ||
-		client.Compact(t.Context(), revision) != nil {
-		t.Errorf("compact up to revision %d: %v, %v", revision, err, client.Compact(t.Context(), revision))
+	revision, err := client.Revision(t.Context(), "pay")
+	must(t, err)
+	if err := client.Compact(t.Context(), revision); err != nil {
+		t.Errorf("Compact(%d) = %v, want nil", revision, err)
 	}
 	wantRefused(t, logOf(t, connect(t, config), "payments"), "permission denied")
 	testCertificates(t, files, cluster.Endpoints(), config)

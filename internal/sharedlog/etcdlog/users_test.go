@@ -135,7 +135,10 @@ func TestTokenUnknownToOneServer(t *testing.T) {
 	for _, tt := range []struct {
 		endpoints []string
 		want      sharedlog.Outcome
-	}{{onlyRejecting, sharedlog.NotApplied}, {append(onlyRejecting, f.serve(t)), sharedlog.Created}} {
+	}{
+		{endpoints: onlyRejecting, want: sharedlog.NotApplied},
+		{endpoints: append(onlyRejecting, f.serve(t)), want: sharedlog.Created},
+	} {
 		log := logOf(t, connect(t, etcdlog.Config{
 			Endpoints: tt.endpoints, User: "pay", Password: userPassword,
 		}), "pay")
@@ -155,8 +158,8 @@ func wantRefused(t *testing.T, log *etcdlog.Log, message string) {
 		t.Errorf("Create() = %v, want %v", o, sharedlog.NotApplied)
 	}
 	for _, err := range []error{err, getErr} {
-		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), message) ||
-			strings.Contains(err.Error(), "w:rd") {
+		leaksPassword := err != nil && strings.Contains(err.Error(), "w:rd") // see userPassword
+		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), message) || leaksPassword {
 			t.Errorf("got error %v, want ErrRefused with %q and without the password", err, message)
 		}
 	}

@@ -236,7 +236,7 @@ func TestFailedSyncStopsWrites(t *testing.T) {
 				t.Fatalf("Get(1) after a failed sync did not return the slot's data: %v", err)
 			}
 			model.pending = second
-			model.files.restart(true)
+			model.files.restart(true) // with a power failure
 			if err := model.start(); err != nil {
 				lost = true
 			}

@@ -136,14 +136,18 @@ func TestFlipEveryBit(t *testing.T) {
 			if at >= lastOffset {
 				t.Fatalf("bit %d of byte %d, in the last record: reopen() = %v, want no error", bit%8, at, err)
 			}
-		case !isPrefix(got, want) || len(got) < len(want)-1 || at < lastOffset && len(got) < len(want):
+		case !isPrefix(got, want),
+			len(got) < len(want)-1,                  // more than the last record is gone
+			at < lastOffset && len(got) < len(want): // an undamaged last record is gone
 			t.Fatalf("bit %d of byte %d: reopen() = %q, want all undamaged slots", bit%8, at, got)
 		case len(got) < len(want) && report.Cut.Bytes == 0:
 			t.Fatalf("bit %d of byte %d: a record is gone without a report", bit%8, at)
 		}
 	}
-	// Only flips in the padding of records may go unnoticed.
-	if padding := 5 + 8; rejected < 8*(lastOffset-4*padding) {
+	// Only flips in the padding of records may go unnoticed. This is a generous bound on the
+	// padding before the last record.
+	const maxPaddingBytes = 52
+	if rejected < 8*(lastOffset-maxPaddingBytes) {
 		t.Errorf("Open rejected %d of %d flips before the last record, "+
 			"want all that are not in padding", rejected, 8*lastOffset)
 	}
@@ -153,7 +157,7 @@ func TestDamageErrorHasFileAndOffset(t *testing.T) {
 	m, f := writeLog(t, payloads()...)
 	second := int64(segmentHeaderBytes) + recordBytes(len(payloads()[0]))
 	third := second + recordBytes(len(payloads()[1]))
-	f.current[second+20] ^= 1
+	f.current[second+20] ^= 1 // in the payload of the second record
 	_, _, err := reopen(t, m)
 	want := fmt.Sprintf("%s at byte %d holds no valid record of slot 2, but slot 3 follows at byte %d",
 		fileName(1, segmentSuffix), second, third)
@@ -268,7 +272,9 @@ func TestInconsistentSegmentsAreRejected(t *testing.T) {
 			t.Fatalf("before the damage: %v", err)
 		}
 		damage(m)
-		if got, _, err := reopen(t, m); err == nil || name != "version" && !errors.Is(err, sharedlog.ErrDamaged) {
+		got, _, err := reopen(t, m)
+		wantDamaged := name != "version"
+		if err == nil || (wantDamaged && !errors.Is(err, sharedlog.ErrDamaged)) {
 			t.Errorf("%s: reopen() = %d slots, %v; want ErrDamaged or a version error", name, len(got), err)
 		} else {
 			t.Logf("%s: %v", name, err)
@@ -329,7 +335,8 @@ func TestTrim(t *testing.T) {
 				t.Errorf("Create(%d) = %v, %v; want taken", slot, outcome, err)
 			}
 			_, err := log.Get(t.Context(), slot)
-			if trimmed := slot < 10; errors.Is(err, sharedlog.ErrTrimmed) != trimmed || !trimmed && err != nil {
+			trimmed := slot < 10
+			if errors.Is(err, sharedlog.ErrTrimmed) != trimmed || (!trimmed && err != nil) {
 				t.Errorf("Get(%d) = %v, want ErrTrimmed below slot 10 and no error otherwise", slot, err)
 			}
 		}
@@ -341,7 +348,7 @@ func TestTrim(t *testing.T) {
 				below, kept, sumRecordBytes(t, log, 10, 12))
 		}
 		log.Close()
-		m.restart(true)
+		m.restart(true) // with a power failure
 		// Put an old segment and an old snapshot back, as if the crash had undone their deletion.
 		m.current[fileName(1, segmentSuffix)], m.current[fileName(3, snapshotSuffix)] = first, first
 		log = openIn(t, m, 1024)
@@ -415,7 +422,7 @@ func TestFullWhenSyncing(t *testing.T) {
 		if outcome, err := log.Create(t.Context(), 3, nil); outcome == sharedlog.Created || err == nil {
 			t.Fatalf("Create after a failed sync = %v, %v; want an error", outcome, err)
 		}
-		m.restart(true)
+		m.restart(true) // with a power failure
 		if got, _, err := reopen(t, m); err != nil || len(got) != 2 {
 			t.Fatalf("recovered %d slots, %v; want 2", len(got), err)
 		}

@@ -30,8 +30,9 @@ func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 	dir, slots := filepath.Join(t.TempDir(), "a", "b"), testsize.Fewer(4000)
 	for round := range 3 {
 		log, report := open(t, dir, filelog.Options{SegmentBytes: 1 << 16})
-		if want := uint64(round * slots); log.Tail() != want || log.First() != 1 ||
-			report.Tail != want || report.Cut.Bytes != 0 {
+		want := uint64(round * slots)
+		hasAllSlots := log.First() == 1 && log.Tail() == want && report.Tail == want
+		if !hasAllSlots || report.Cut.Bytes != 0 {
 			t.Fatalf("round %d: tail %d, report %v; want %d", round, log.Tail(), report, want)
 		}
 		for range slots {

@@ -67,7 +67,7 @@ func TestLazyOpenReadsEnds(t *testing.T) {
 	path := filepath.Join(dir, fileName(1, segmentSuffix))
 	content, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
-	content[1000]++
+	content[1000]++ // in the payload of slot 1
 	testcheck.NoError(t, os.WriteFile(path, content, 0o600))
 
 	l, _, err = Open(dir, options)

@@ -406,11 +406,8 @@ func TestDeletedDataLeavesTheDisk(t *testing.T) {
 		e := newFileEnv(t)
 		db := open(t, e, correctConfig())
 		addNotes(t, db, "kept", "first secret", "second secret")
-		// The index is the note's ID.
-		for id, text := range []string{2: "first secret", 3: "second secret"} {
-			if text == "" {
-				continue
-			}
+		for i, text := range []string{"first secret", "second secret"} {
+			id := i + 2 // the note "kept" has the ID 1
 			if _, err := db.Propose(t.Context(), edit{Delete: id}); err != nil {
 				t.Fatal(err)
 			}

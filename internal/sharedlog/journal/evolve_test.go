@@ -218,7 +218,8 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 			var choices []int
 			for i, r := range releases {
 				newest := slices.Max(append([]int{0}, started...))
-				if i >= newest || slices.Contains(started, i) && r.version == releases[newest].version {
+				isRollback := slices.Contains(started, i) && r.version == releases[newest].version
+				if i >= newest || isRollback {
 					choices = append(choices, i)
 				}
 			}

@@ -35,7 +35,7 @@ func startWithPendingSkipRecord(t *testing.T) (*Journal[string, bool], *fillable
 	t.Helper()
 	engine := &fillableEngine{Memory: enginetest.NewMemory()}
 	m := &machine[string, bool]{codec: &codec{version: 1}, logger: slog.New(slog.DiscardHandler)}
-	m.writer[0] = 1
+	m.writer[0] = 1 // any nonzero ID; live would replace a zero ID with a random one
 	m.apply = func(time.Time, string) bool {
 		engine.full.Store(true)
 		panic("boom")

@@ -76,9 +76,10 @@ func propose[C any](t *testing.T, db *journal.DB[shelf[C], C, string], change C)
 func TestMigrations(t *testing.T) {
 	e := newFileEnv(t)
 	v1 := open(t, e, shelfConfig[reviewV1](0, nil))
-	propose(t, v1, reviewV1{author{"in snapshot"}, 1<<62 + 1, true})
+	// The number of stars is too large for a float64, so a migration must not round it.
+	propose(t, v1, reviewV1{By: author{"in snapshot"}, Stars: 1<<62 + 1, Draft: true})
 	mustClose(t, v1)
-	propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{author{"v1"}, 1, true})
+	propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{By: author{"v1"}, Stars: 1, Draft: true})
 	e = e.copyAfterCrash(t)
 	v2Config := shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2})
 	propose(t, open(t, e, v2Config), reviewV2{author{"v2"}, 2})
@@ -86,15 +87,19 @@ func TestMigrations(t *testing.T) {
 
 	v3Config := shelfConfig[reviewV3](3, map[int]journal.Migration{2: toV2, 3: toV3})
 	v3 := open(t, e, v3Config)
-	want := "[{{in snapshot} 4611686018427387905*} {{v1} 1*} {{v2} 2*} {{v3} 3*}"
-	if got := propose(t, v3, reviewV3{author{"v3"}, "3*"}); got != want+"]" {
-		t.Errorf("state %s, want %s]", got, want)
+	// Each review prints as {{author} stars}.
+	const reviews = "{{in snapshot} 4611686018427387905*} {{v1} 1*} {{v2} 2*} {{v3} 3*}"
+	want := "[" + reviews + "]"
+	if got := propose(t, v3, reviewV3{author{"v3"}, "3*"}); got != want {
+		t.Errorf("state %s, want %s", got, want)
 	}
 	openFails(t, e.copyAfterCrash(t), v2Config, "entry ", "has version 3", "run the newer program")
 	mustClose(t, v3)
 	openFails(t, e, v2Config, "snapshot", "has version 3", "run the newer program")
-	if got := propose(t, open(t, e, v3Config), reviewV3{}); got != want+" {{} }]" {
-		t.Errorf("state from the new snapshot %s, want %s and an empty review", got, want)
+	const emptyReview = "{{} }"
+	want = "[" + reviews + " " + emptyReview + "]"
+	if got := propose(t, open(t, e, v3Config), reviewV3{}); got != want {
+		t.Errorf("state from the new snapshot %s, want %s", got, want)
 	}
 }
 
@@ -118,7 +123,7 @@ func TestConvertKeepsLargeIntegers(t *testing.T) {
 func TestStoredDataThatDoesNotFit(t *testing.T) {
 	inSnapshot := newFileEnv(t)
 	db := open(t, inSnapshot, shelfConfig[reviewV1](0, nil))
-	propose(t, db, reviewV1{author{"minji"}, 5, false})
+	propose(t, db, reviewV1{By: author{"minji"}, Stars: 5})
 	inEntry := inSnapshot.copyAfterCrash(t)
 	mustClose(t, db)
 
@@ -143,9 +148,10 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 
 	for _, test := range []struct {
 		env env
-		// The errors must contain these texts: where the data is, the start of the quoted path of
-		// the field, and the migration to add or fix.
-		name, prefix, steps string
+		// The errors must contain the following texts.
+		name   string // where the data is stored
+		prefix string // the opening quote and the start of the field's path
+		steps  string // the migration to add or fix
 	}{
 		{env: inEntry, name: "entry 1.0-", prefix: `"`, steps: "Migrations[2].Change"},
 		{env: inSnapshot, name: "snapshot", prefix: `"items.*.`, steps: "Migrations[2].State"},

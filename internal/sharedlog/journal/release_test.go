@@ -105,12 +105,13 @@ func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 		State:  []journal.Step{journal.Convert("items.*.stars", formatLabel)},
 	}})
 	stored := servetest.Stored(t, "testdata/99e0cae3.tar.gz")
-	for dir, want := range map[string]string{"version1": "[{old #0}", "version2": "[{old } {new #2}"} {
+	// Each review prints as {text stars}. The old release left the missing stars empty.
+	for dir, want := range map[string]string{"version1": "{old #0}", "version2": "{old } {new #2}"} {
 		e := env{"DATA_DIR": filepath.Join(stored, dir)}
 		for range 2 { // the second start finds entries of version 2 in both directories
 			want += " {a b}"
-			if got := propose(t, open(t, e, config), review{"a", "b"}); got != want+"]" {
-				t.Errorf("%s: state %s, want %s]", dir, got, want)
+			if got := propose(t, open(t, e, config), review{"a", "b"}); got != "["+want+"]" {
+				t.Errorf("%s: state %s, want [%s]", dir, got, want)
 			}
 			e = e.copyAfterCrash(t)
 		}
