@@ -50,8 +50,8 @@ func (m *counter) Snapshot() ([]byte, bool) { return nil, false }
 func (m *counter) Restore([]byte) error     { return nil }
 
 // BenchmarkAppend measures durable appends of 256 bytes with several numbers of callers. For
-// comparison, each run also measures a plain loop of pwrite and fdatasync with the size of the
-// average slot.
+// comparison, each run also measures a plain loop of pwrite and fdatasync. Each write in that loop
+// is as large as the average slot.
 //
 //	go test -run '^$' -bench Append -benchtime 2s ./internal/sharedlog/live
 func BenchmarkAppend(b *testing.B) {

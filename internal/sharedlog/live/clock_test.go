@@ -25,9 +25,9 @@ func (m *timedJournal) Apply(b *sharedlog.Batch) []int {
 	return m.Journal.Apply(b)
 }
 
-// If a writer's clock was ahead, the next writer corrects the log, so that its slot shows the right
-// time. If the current process's clock is behind instead, the log is not corrected and its times
-// continue.
+// If a writer's clock was ahead, the next writer corrects the log, so that the new slot shows the
+// right time. If the last writer's clock is behind instead, the log is not corrected, and the new
+// slot's time follows the previous slot's time.
 func TestClockThatWasAhead(t *testing.T) {
 	start := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 	const hour = time.Hour

@@ -211,6 +211,8 @@ func TestFullQueueIsBusy(t *testing.T) {
 		e := newFakeEngine()
 		release := blockCreates(e)
 		log := open(t, e, &list{}, live.Options{QueueMax: 3})
+		// The first request is being written, the next three fill the queue, and the fifth is
+		// rejected.
 		for i := range 5 {
 			_, err := log.Enqueue(fmt.Sprint(i))
 			if i < 4 && err != nil {
@@ -391,6 +393,8 @@ func TestLostResponseIsRetried(t *testing.T) {
 		e := newFakeEngine()
 		lost := errors.New("connection lost")
 		attempts := 0
+		// The first three attempts have no effect. The fourth writes the slot, but its response is
+		// lost. The fifth finds the slot taken.
 		e.beforeCreate = func(slot uint64) (bool, sharedlog.Outcome, error) {
 			attempts++
 			return attempts < 4, sharedlog.Unknown, lost
@@ -411,8 +415,8 @@ func TestLostResponseIsRetried(t *testing.T) {
 	})
 }
 
-// A Get that fails temporarily is retried. If it finds damage, the log stops and the request in
-// progress is Unknown.
+// A Get that fails temporarily is retried. If a Get finds a damaged slot, the log stops, and the
+// outcome of the request in progress is Unknown.
 func TestGetFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFakeEngine()
@@ -503,6 +507,7 @@ func TestConcurrentReplicasAgree(t *testing.T) {
 			for i := range 20 {
 				item := fmt.Sprint(caller, " ", i)
 				ctx, cancel := context.WithCancel(context.Background())
+				// Cancel some of the requests before they are proposed.
 				if i%7 == 3 {
 					cancel()
 				}
@@ -540,8 +545,8 @@ func TestConcurrentReplicasAgree(t *testing.T) {
 	}
 }
 
-// A snapshot and the slots after it produce the same state as a replay of all slots. Open fails if
-// the log is trimmed and lacks its snapshot, or if it has lost a slot.
+// Loading a snapshot and then the later slots produces the same state as a replay of all slots.
+// Open fails if the log is trimmed and lacks its snapshot, or if the log has lost a slot.
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	dir := t.TempDir()
 	engine, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 4096})
@@ -595,8 +600,8 @@ func (s missingSlotEngine) Get(ctx context.Context, slot uint64) ([]byte, error)
 	return s.Log.Get(ctx, slot)
 }
 
-// A replica that is below the floor continues from the snapshot. If the slot that it tried to write
-// was trimmed, the request is Unknown.
+// If a replica's next slot has been trimmed, the replica continues from the snapshot. If it was
+// trying to write that slot, the outcome of the request is Unknown.
 func TestLaggingLogSkipsTrimmedSlots(t *testing.T) {
 	e := newFakeEngine()
 	ahead, behind := &list{}, &list{}
@@ -615,8 +620,8 @@ func TestLaggingLogSkipsTrimmedSlots(t *testing.T) {
 	}
 }
 
-// Open rejects a snapshot that is from another log or is ahead of the log. That also applies to a
-// shared log, which would fork if a process continued from such a snapshot.
+// Open rejects a snapshot that is from another log or is ahead of the log. It does so for a shared
+// log too, because continuing from such a snapshot would fork the log.
 func TestMismatchedSnapshotIsRejected(t *testing.T) {
 	engine := newFakeEngine()
 	log := open(t, engine, &list{}, live.Options{})

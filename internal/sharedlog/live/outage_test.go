@@ -16,6 +16,8 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
+// During an outage, the log warns once a minute, and a request that times out reports the cause.
+// The error that stops the log is logged once.
 func TestOutageIsExplained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines strings.Builder

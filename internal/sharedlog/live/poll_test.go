@@ -70,8 +70,9 @@ func TestPollFindsOwnBatch(t *testing.T) {
 	})
 }
 
-// While the engine is down, only the requests of the batch in progress are Unknown. Requests that
-// are queued after it, or that arrive while the log cannot be read, are NotApplied.
+// While the engine is down, only the requests of the batch in progress have the outcome Unknown.
+// Requests that are queued after that batch, or that arrive while the log cannot be read, are
+// NotApplied.
 func TestOutcomesDuringOutage(t *testing.T) {
 	for _, stalled := range []string{"create", "get"} {
 		t.Run(stalled, func(t *testing.T) {
@@ -182,6 +183,8 @@ func (f *follower) wantReads(t *testing.T, d time.Duration, want int64) {
 	}
 }
 
+// PollEvery polls only if the log has not been read for a full interval. Each Fresh therefore
+// postpones the next poll.
 func TestPollEverySkipsRecentReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower(t)

@@ -41,8 +41,8 @@ func TestStats(t *testing.T) {
 			t.Errorf("Stats() after a write = %+v, want 2 slots and LastWrite 0", s)
 		}
 
-		// ErrFull remains until a write succeeds, but a successful read clears the error of an
-		// unreachable store.
+		// A successful read clears the Failure of an unreachable store. It does not clear ErrFull,
+		// which remains until a write succeeds.
 		for _, tt := range []struct {
 			cause error
 			stays bool
@@ -78,7 +78,7 @@ func TestStats(t *testing.T) {
 	})
 }
 
-// busyEngine is an engine to which another process writes before each read. Each read takes a
+// busyEngine simulates another process that writes a slot before each read. Each read takes a
 // second.
 type busyEngine struct {
 	*fakeEngine

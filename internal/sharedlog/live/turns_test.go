@@ -42,8 +42,9 @@ type remoteEngine struct {
 	cached    atomic.Int64 // the number of slots that a request has returned
 }
 
-// request calls f at the store, in the middle of a round trip that varies by up to a tenth. salt
-// gives different kinds of request different delays, even if they start at the same virtual time.
+// request simulates a round trip, and calls f at the store halfway through it. The duration varies
+// randomly by up to a tenth. Each kind of request passes its own salt, so that requests that start
+// at the same virtual time still get different delays.
 func (e *remoteEngine) request(salt uint64, f func()) {
 	jitter := rand.New(rand.NewPCG(salt, uint64(time.Now().UnixNano()))).Float64()
 	oneWay := time.Duration(float64(e.roundTrip) / 2 * (1 + jitter/10))
@@ -107,7 +108,7 @@ func (e *remoteEngine) LoadTurnRequest(context.Context) (data []byte, err error)
 }
 
 // sendSteadily starts calls at random times with a fixed mean rate for ten seconds, and returns the
-// sorted latencies. It does not wait for one call before it starts the next.
+// sorted latencies. It does not wait for one call to finish before it starts the next.
 func sendSteadily(t *testing.T, perSecond float64,
 	call func(ctx context.Context, i int) error) []time.Duration {
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -130,7 +131,8 @@ func sendSteadily(t *testing.T, perSecond float64,
 	return latencies
 }
 
-// writeP99 returns the p99 latency of writes that are spread over processes with these round trips.
+// writeP99 starts one process for each of the given round-trip times to the store. It spreads
+// writes evenly over the processes, and returns the 99th percentile of the latency.
 func writeP99(t *testing.T, perSecond float64, roundTrips ...time.Duration) (p99 time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &remoteStore{}
@@ -170,7 +172,8 @@ func TestWritersTakeTurns(t *testing.T) {
 	}
 }
 
-// A busy writer keeps every get from finding an empty slot, but reads must still complete.
+// A writer is so busy that a reader never finds an empty slot at the end of the log. Fresh reads
+// must still complete.
 func TestReadsCompleteBesideBusyWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const roundTrip = 30 * time.Millisecond
@@ -224,7 +227,7 @@ func TestReadsCompleteDuringStuckWrite(t *testing.T) {
 		awaitStuckWrite, err := log.Enqueue(1)
 		must(t, err)
 		synctest.Wait()
-		for range options.QueueMax { // a full queue of writes must not reject reads
+		for range options.QueueMax { // reads must be accepted even if the queue of writes is full
 			_, err := log.Enqueue(0)
 			must(t, err)
 		}

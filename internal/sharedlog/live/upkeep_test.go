@@ -27,7 +27,8 @@ func startSum(t *testing.T, e live.Engine, o live.Options) (*live.Log[int, int],
 	return log, m
 }
 
-// addOnes writes n slots, and lets the background work finish after each.
+// addOnes writes n slots, each of which adds 1 to the sum. It lets the background work finish after
+// each slot.
 func addOnes(t *testing.T, log *live.Log[int, int], n int) {
 	t.Helper()
 	for range n {
@@ -101,6 +102,7 @@ func TestSnapshotsOnTicksAndAtClose(t *testing.T) {
 		time.Sleep(2*time.Minute + time.Second)
 		addOnes(t, log, 1)
 		log.Close()
+		// Each entry has the arguments of one call of Due: the number of new slots, and closing.
 		if diff := cmp.Diff([]string{"2 false", "0 false", "1 true"}, checks); diff != "" {
 			t.Errorf("calls of Due (-want +got):\n%s", diff)
 		}

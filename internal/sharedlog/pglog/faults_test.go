@@ -71,8 +71,9 @@ func createInBackground(ctx context.Context, log *pglog.Log, slot uint64, data s
 	return result
 }
 
-// testStalledWriter stalls an insert after it has checked the floor. In the meantime, another
-// writer creates that slot and trims it. The stalled create must not be reported as Created.
+// testStalledWriter uses a trigger to stall an insert after the insert has checked the floor. In
+// the meantime, another writer creates the same slot and then trims it. The trigger waits until
+// that trim has deleted slot 1. The stalled create must not be reported as Created.
 func testStalledWriter(t *testing.T, server *postgres.Server) {
 	postgrestest.SQL(t, server, `CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 			WHILE EXISTS (SELECT FROM dongne_slots WHERE log = NEW.log AND slot = 1) LOOP
@@ -113,6 +114,8 @@ func testRestart(t *testing.T, server *postgres.Server) {
 	fill(t, writer, "", 21, 21)
 }
 
+// A replica is stopped, misses slots 3 and 4, and is then promoted. The Log stale has written those
+// slots, so it must stop. The Log current has never seen them, so it can continue.
 func TestReplication(t *testing.T) {
 	primary := postgrestest.Start(t)
 	replica := postgrestest.StartReplica(t, primary)
@@ -150,7 +153,7 @@ func TestReplication(t *testing.T) {
 	wantSlot(t, open(t, url, "log"), 1, "old1")
 }
 
-// testSynchronous checks that a slot is never Created while the synchronous standby is down.
+// testSynchronous checks that Create never returns Created while the synchronous standby is down.
 func testSynchronous(t *testing.T, primary *postgres.Server) {
 	setStandbys := func(names string) {
 		postgrestest.SQL(t, primary, "ALTER SYSTEM SET synchronous_standby_names = '"+names+"'",

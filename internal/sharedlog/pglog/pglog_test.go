@@ -44,7 +44,8 @@ func open(t *testing.T, url, name string) *pglog.Log {
 	return log
 }
 
-// fill creates the slots from first to last. Each holds a label and its number.
+// fill creates the slots from first to last. The content of each slot is the label followed by the
+// slot's number.
 func fill(t *testing.T, log *pglog.Log, label string, first, last uint64) {
 	t.Helper()
 	for slot := first; slot <= last; slot++ {
@@ -84,8 +85,8 @@ func wantNotApplied(t *testing.T, log *pglog.Log, slot uint64, target error, tex
 	wantError(t, err, target, text)
 }
 
-// insertSlots writes the slots from 1 to last in the documented format, without the engine. data is
-// an SQL expression for the content of slot n.
+// insertSlots writes the slots from 1 to last with plain SQL, in the documented format. The
+// argument data is an SQL expression for a slot's content, in which n is the slot's number.
 func insertSlots(t *testing.T, server *postgres.Server, log string, last int, data string) {
 	t.Helper()
 	postgrestest.SQL(t, server, fmt.Sprintf(`INSERT INTO dongne_slots SELECT '%s', n, sha256(data), data
@@ -146,6 +147,7 @@ func testServer(t *testing.T, url string) {
 func testObjects(t *testing.T, db *pglog.Database) {
 	ctx := t.Context()
 	objects, others := db.Objects(rand.Text()), db.Objects(rand.Text())
+	// These names sort differently by bytes than in the order of a locale.
 	names := []string{"B", "a-2", "a/1", "a1", "b", "é", "한", "\xff"}
 	for i := range 1100 {
 		names = append(names, fmt.Sprintf("part/%05d", i))
@@ -203,7 +205,7 @@ func testRanges(t *testing.T, server *postgres.Server) {
 	must(t, startsAt50.Trim(t.Context(), 50))
 	wantNotApplied(t, startsAt50, 51, nil, "previous slot does not exist")
 	fill(t, startsAt50, "", 50, 51)
-	must(t, startsAt50.Trim(t.Context(), 52)) // also deletes the tail
+	must(t, startsAt50.Trim(t.Context(), 52)) // also deletes slot 51, the last slot that this Log has seen
 	fill(t, startsAt50, "", 52, 52)
 }
 

@@ -11,8 +11,13 @@ import (
 
 func TestParseURL(t *testing.T) {
 	ca := testcert.New(t).CA
-	// Each value has the form USER:PASSWORD DATABASE-AND-HOSTS SSLMODE CONNECT-TIMEOUT
-	// NEEDS-WRITABLE.
+	// Each expected value lists these parts of the Config, separated by spaces:
+	//
+	//   - the user and the password, joined by a colon
+	//   - the database and its hosts, as Config.String prints them
+	//   - the sslmode
+	//   - the connect timeout
+	//   - needsWritable
 	for url, want := range map[string]string{
 		"postgres://me@db":                     `me: database "me" at db:5432 prefer 5s false`,
 		"postgresql://m%40e:a%2F+b@db:1/s%20x": `m@e:a/+b database "s x" at db:1 prefer 5s false`,
@@ -37,7 +42,8 @@ func TestParseURL(t *testing.T) {
 	}
 }
 
-// These settings would make libpq verify less than the rest of the URL asks for.
+// With these settings, libpq would verify less than the rest of the URL requires. This client must
+// still use verify-full.
 func TestVerificationIsNotWeakened(t *testing.T) {
 	env := map[string]string{"HOME": t.TempDir(), "PGSSLMODE": "disable", "PGREQUIRESSL": "1"}
 	for _, query := range []string{"sslmode=verify-full&ssl=true", "sslrootcert=" + testcert.New(t).CA} {
@@ -60,6 +66,7 @@ func TestServerNameIndication(t *testing.T) {
 }
 
 func TestParseURLRejects(t *testing.T) {
+	// The password is "hush" in all cases, and must never appear in an error.
 	const db = "postgres://me:hush@db/shop?"
 	for url, want := range map[string]string{
 		"mysql://me:hush@db":                    "must start with postgres://",

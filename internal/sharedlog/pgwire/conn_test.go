@@ -24,6 +24,9 @@ func authRequest(code byte, data string) string {
 	return message('R', "\x00\x00\x00"+string(code)+data)
 }
 
+// These are messages from the server: CommandComplete, ReadyForQuery outside a transaction,
+// ErrorResponse and NoticeResponse. In the last two, each field starts with a letter: S for the
+// severity, C for the code, M for the message and D for the detail.
 var (
 	completed = message('C', "SELECT 1\x00")
 	ready     = message('Z', "I")
@@ -91,6 +94,8 @@ func TestExchange(t *testing.T) {
 
 func TestSilentServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		// With a short context timeout, the context ends the wait. With a long one, the
+		// connection's own timeout does.
 		for limit, want := range map[time.Duration]error{
 			time.Second: context.DeadlineExceeded,
 			time.Minute: os.ErrDeadlineExceeded,
@@ -105,7 +110,8 @@ func TestSilentServer(t *testing.T) {
 	})
 }
 
-// A pooler can reassign an open connection to a standby.
+// A connection pooler can reassign an open connection to a standby. Run must then fail and close
+// the connection.
 func TestServerBecomesStandby(t *testing.T) {
 	// This row of the preamble has one column with the value true, for pg_is_in_recovery().
 	inRecovery := message('D', "\x00\x01\x00\x00\x00\x01\x01")
@@ -118,6 +124,8 @@ func TestServerBecomesStandby(t *testing.T) {
 
 func TestLogInRejects(t *testing.T) {
 	offer, ok := authRequest(authSASL, scram+"\x00\x00"), authRequest(authOK, "")
+	// Each case has the URL's parameters, the messages that the server sends, and a part of the
+	// expected error.
 	for name, test := range map[string]struct{ parameters, script, want string }{
 		"no authentication":    {"", ready, "invalid response"},
 		"short request":        {"", message('R', "\x00"), "invalid response"},
@@ -148,7 +156,7 @@ func TestNegativeSerialNumberIsRejection(t *testing.T) {
 	files := testcert.New(t)
 	pair, err := tls.LoadX509KeyPair(files.ServerCert, files.ServerKey)
 	testcheck.NoError(t, err)
-	const versionAndSerial = "\xa0\x03\x02\x01\x02\x02\x01" // the serial number's only byte follows
+	const versionAndSerial = "\xa0\x03\x02\x01\x02\x02\x01" // in DER; the serial number's only byte follows
 	der := pair.Certificate[0]
 	der[bytes.Index(der, []byte(versionAndSerial))+len(versionAndSerial)] |= 0x80 // the sign bit
 
@@ -177,6 +185,8 @@ func TestNegativeSerialNumberIsRejection(t *testing.T) {
 
 func TestSCRAMChecksServer(t *testing.T) {
 	wrongSignature := "v=" + base64.StdEncoding.EncodeToString(make([]byte, 32))
+	// Each key is the end of the server's first SCRAM message: the salt (s) and the iteration count
+	// (i). Each value is a part of the expected error.
 	for serverFirst, want := range map[string]string{
 		"s=AA==,i=2":                    "signature is wrong",
 		"s=AA==,i=0":                    "invalid response",

@@ -29,11 +29,12 @@ type environment struct {
 	files     map[string]string // the file to copy, by its name in ~/.postgresql
 
 	want       string // the result of selectTransport, or part of the error
-	stricter   bool   // the client fails although psql may connect
+	stricter   bool   // the client must fail, even if psql connects
 	newerLibpq bool   // libpq 15 does not know the setting
 }
 
-// TestSameSecurityAsPsql checks that the client connects in the same way as psql, or not at all.
+// TestSameSecurityAsPsql checks that the client either connects with the same security as psql, or
+// refuses to connect.
 func TestSameSecurityAsPsql(t *testing.T) {
 	files, other := testcert.New(t), testcert.New(t)
 	server := postgrestest.StartWith(t, postgres.Config{

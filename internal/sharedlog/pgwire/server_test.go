@@ -29,8 +29,8 @@ host all clear 127.0.0.1/32 password
 host all postgres,dongne,korean,wide 127.0.0.1/32 scram-sha-256
 `
 
-// query returns the text that a statement selects on a new connection, or "rejected: " and the error.
-// It retries after other errors.
+// query runs a statement on a new connection, and returns the text that it selects. If the login is
+// rejected, query returns "rejected: " followed by the error. It retries after other errors.
 func query(t *testing.T, url, sql string) string {
 	t.Helper()
 	return queryWith(t, url, map[string]string{"HOME": t.TempDir()}, sql)
@@ -68,6 +68,8 @@ func TestOnRealServer(t *testing.T) {
 	testcheck.NoError(t, err)
 	testcheck.NoError(t, os.WriteFile(filepath.Join(server.DataDir(), "ca.pem"), ca, 0o644))
 	testcheck.NoError(t, os.WriteFile(filepath.Join(server.DataDir(), "pg_hba.conf"), []byte(hba), 0o644))
+	// The password of korean is not ASCII, but normalizing does not change it. The password of wide
+	// is a full-width A, which the server normalizes to a plain A.
 	statements := []string{"ALTER SYSTEM SET ssl_ca_file = 'ca.pem'",
 		`CREATE ROLE korean LOGIN PASSWORD U&'\BE44\BC00\00E9'`, `CREATE ROLE wide LOGIN PASSWORD U&'\FF21'`}
 	for _, role := range []string{"secure", "plain", "certified", "clear", "old"} {
@@ -90,7 +92,8 @@ func testLogIn(t *testing.T, server *postgres.Server, files testcert.Certificate
 	root, wrongRoot := "&sslrootcert="+files.CA, "&sslrootcert="+other.CA
 	const transport = `SELECT CASE WHEN ssl THEN 'encrypted' ELSE 'plain text' END
 		FROM pg_stat_ssl WHERE pid = pg_backend_pid()`
-	// Each case has the parameters of the URL, and the transport or a part of the error.
+	// Each case has the parameters of the URL, and then the expected result. That is either the
+	// result of the query above, or a part of the error.
 	for _, test := range [][2]string{
 		{"", "encrypted"},
 		{"sslmode=disable", "plain text"},

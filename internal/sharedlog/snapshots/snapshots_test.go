@@ -87,7 +87,8 @@ func writeLog(t *testing.T, slots int) *enginetest.Memory {
 	return log
 }
 
-// snapshotAt returns an encoded snapshot of a log from writeLog. Its time is one minute per slot.
+// snapshotAt returns an encoded snapshot that matches a log from writeLog. The snapshot of slot n
+// has the time n minutes.
 func snapshotAt(slot uint64, state []byte) []byte {
 	snapshot := &sharedlog.Snapshot{
 		Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Minute)},
@@ -136,9 +137,9 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// If the newest snapshot is damaged or incomplete, Load returns the previous one. It also skips a
-// snapshot that does not match the log, which can exist if the store was restored from a backup
-// while a process was saving it.
+// If the newest snapshot is damaged or incomplete, Load returns the previous one. Load also skips a
+// snapshot that does not match the log. Such a snapshot can exist if the store was restored from a
+// backup while a process was saving the snapshot.
 func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
 	old := snapshotAt(3, []byte("old"))
 	for name, damage := range map[string]func(o *memObjects, name string){
@@ -218,9 +219,10 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 		for i := range stepsUntilKill {
 			stepsUntilKill[i] = rng.IntN(40)
 		}
-		// Only one process runs at a time. Before each operation on an object, process i sends i on
-		// yields, and waits on turns[i] for true (continue) or false (killed). It sends -1 when it
-		// has finished.
+		// The test acts as a scheduler, so that only one process runs at a time. Before each
+		// operation on an object, process i sends i on the channel yields. It then receives from
+		// turns[i], where true means that it continues, and false that it is killed. A process that
+		// has finished sends -1 on yields.
 		turns := make([]chan bool, len(stepsUntilKill))
 		var done sync.WaitGroup
 		yields := make(chan int)
