@@ -333,7 +333,7 @@ func TestCloseWithoutStore(t *testing.T) {
 		synctest.Wait()
 		// After the first attempt, 7 follow with pauses of 10 to 640 ms, and then 8 with pauses of
 		// 1 s.
-		if attempts != 7+1+8 {
+		if attempts != 1+7+8 {
 			t.Errorf("%d attempts within 10 s, want 16", attempts)
 		}
 		start := time.Now()

@@ -211,11 +211,11 @@ func TestPollAdaptively(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFollower(t)
 				f.PollAdaptively(100*time.Millisecond, time.Second)
-				f.wantReads(t, 10*time.Second, 10)
+				f.wantReads(t, 10*time.Second, 10) // quiet: one poll per second
 				activate(t, f)
-				f.wantReads(t, 2*time.Second, 20)
+				f.wantReads(t, 2*time.Second, 20) // active: ten polls per second
 				time.Sleep(2 * time.Second)
-				f.wantReads(t, 10*time.Second, 10)
+				f.wantReads(t, 10*time.Second, 10) // quiet again
 			})
 		})
 	}

@@ -66,7 +66,7 @@ func TestUnreadableSlotEndsTheService(t *testing.T) {
 
 func TestNewerBatchFormatIsUnreadable(t *testing.T) {
 	engine := newFakeEngine()
-	engine.slots[1] = []byte("dSL3")
+	engine.slots[1] = []byte("dSL3") // the magic number of a future batch format
 	_, err := live.Open(t.Context(), engine, &list{}, live.Options{})
 	if !sharedlog.IsUnreadable(err) {
 		t.Errorf("Open() = %v, want an UnreadableError", err)

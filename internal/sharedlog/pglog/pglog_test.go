@@ -65,7 +65,8 @@ func wantSlot(t *testing.T, log *pglog.Log, slot uint64, want string) {
 // wantError checks that err contains text. If target is not nil, err must also wrap it.
 func wantError(t *testing.T, err, target error, text string) {
 	t.Helper()
-	if err == nil || target != nil && !errors.Is(err, target) || !strings.Contains(err.Error(), text) {
+	wrapsTarget := target == nil || errors.Is(err, target)
+	if err == nil || !wrapsTarget || !strings.Contains(err.Error(), text) {
 		t.Errorf("got the error %v, want %v with %q", err, target, text)
 	}
 }
@@ -184,9 +185,13 @@ func testObjects(t *testing.T, db *pglog.Database) {
 // testRanges reads and trims more slots, and more bytes, than fit in one request.
 func testRanges(t *testing.T, server *postgres.Server) {
 	for _, test := range []struct {
-		name         string
-		last, repeat int
-	}{{"many", 20_000, 1}, {"large", 45, 500_000}} {
+		name   string
+		last   int // the number of slots
+		repeat int // how often each slot's content repeats the slot's number
+	}{
+		{name: "many", last: 20_000, repeat: 1},
+		{name: "large", last: 45, repeat: 500_000},
+	} {
 		insertSlots(t, server, test.name, test.last, fmt.Sprintf("repeat(n::text, %d)", test.repeat))
 		log := open(t, server.URL(), test.name)
 		for slot := 1; slot <= test.last; slot++ {

@@ -49,32 +49,37 @@ func scriptedConn(t *testing.T, script string) *conn {
 }
 
 func TestExchange(t *testing.T) {
+	// row returns a complete response with one DataRow. Its body has a 16-bit column count, and
+	// then a 32-bit length and the data for each column. The length -1 means NULL.
 	row := func(body string) string { return message('D', body) + completed + ready }
+	parameterStatus := message('S', "a\x00b\x00")
+	readyInTransaction := message('Z', "T")
+	oversized := strings.Repeat(message('N', strings.Repeat("x", 1<<20)), 32)
+	const invalid = "invalid response"
 	for name, test := range map[string]struct {
 		script  string // the server's response
 		want    string // a part of the error, or "" for success
 		inDoubt bool   // the error must wrap ErrInDoubt, and the connection must be broken
 	}{
-		"committed":           {warning + message('S', "a\x00b\x00") + row("\x00\x01\xff\xff\xff\xff"), "", false},
-		"rolled back":         {failed + ready, "disk full (SQLSTATE 53100)", false},
-		"commit rolled back":  {completed + failed + ready, "disk full", false},
-		"fatal error":         {completed + failed, "disk full", true},
-		"commit not reported": {completed, "connection lost", true},
-		"commit warning":      {completed + warning + ready, "canceling wait", true},
-		"cut message":         {completed[:7], "connection lost", true},
-		"missing result":      {ready, "invalid response", true},
-		"extra result":        {completed + completed + ready, "invalid response", true},
-		"open transaction":    {completed + message('Z', "T"), "invalid response", true},
-		"unknown message":     {message('G', ""), "invalid response", true},
-		"short length":        {"D\x00\x00\x00\x03", "invalid response", true},
-		"negative length":     {"D\xff\xff\xff\xff", "invalid response", true},
-		"HTTP":                {"HTTP/1.1 400 Bad Request", "invalid response", true},
-		"endless notices": {strings.Repeat(message('N', strings.Repeat("x", 1<<20)), 32),
-			"invalid response", true},
-		"empty row":       {row(""), "invalid response", true},
-		"missing column":  {row("\x00\x02\x00\x00\x00\x00"), "invalid response", true},
-		"long column":     {row("\x00\x01\x00\x00\x00\x02x"), "invalid response", true},
-		"negative column": {row("\x00\x01\xff\xff\xff\xfe"), "invalid response", true},
+		"committed":           {script: warning + parameterStatus + row("\x00\x01\xff\xff\xff\xff")},
+		"rolled back":         {script: failed + ready, want: "disk full (SQLSTATE 53100)"},
+		"commit rolled back":  {script: completed + failed + ready, want: "disk full"},
+		"fatal error":         {script: completed + failed, want: "disk full", inDoubt: true},
+		"commit not reported": {script: completed, want: "connection lost", inDoubt: true},
+		"commit warning":      {script: completed + warning + ready, want: "canceling wait", inDoubt: true},
+		"cut message":         {script: completed[:7], want: "connection lost", inDoubt: true},
+		"missing result":      {script: ready, want: invalid, inDoubt: true},
+		"extra result":        {script: completed + completed + ready, want: invalid, inDoubt: true},
+		"open transaction":    {script: completed + readyInTransaction, want: invalid, inDoubt: true},
+		"unknown message":     {script: message('G', ""), want: invalid, inDoubt: true},
+		"short length":        {script: "D\x00\x00\x00\x03", want: invalid, inDoubt: true},
+		"negative length":     {script: "D\xff\xff\xff\xff", want: invalid, inDoubt: true},
+		"HTTP":                {script: "HTTP/1.1 400 Bad Request", want: invalid, inDoubt: true},
+		"endless notices":     {script: oversized, want: invalid, inDoubt: true},
+		"empty row":           {script: row(""), want: invalid, inDoubt: true},
+		"missing column":      {script: row("\x00\x02\x00\x00\x00\x00"), want: invalid, inDoubt: true},
+		"long column":         {script: row("\x00\x01\x00\x00\x00\x02x"), want: invalid, inDoubt: true},
+		"negative column":     {script: row("\x00\x01\xff\xff\xff\xfe"), want: invalid, inDoubt: true},
 	} {
 		c := scriptedConn(t, test.script)
 		_, err := c.exchange(t.Context(), []Statement{SQL("SELECT $1", "x")})
@@ -82,12 +87,14 @@ func TestExchange(t *testing.T) {
 		if err != nil {
 			text = err.Error()
 		}
-		if !strings.Contains(text, test.want) || (err == nil) != (test.want == "") ||
-			strings.Contains(text, "secret") {
+		matches := strings.Contains(text, test.want) && (err == nil) == (test.want == "")
+		leaksDetail := strings.Contains(text, "secret")
+		if !matches || leaksDetail {
 			t.Errorf("%s: exchange() = %v, want %q", name, err, test.want)
 		}
 		if errors.Is(err, ErrInDoubt) != test.inDoubt || c.broken != test.inDoubt {
-			t.Errorf("%s: exchange() = %v with a broken connection: %v; want in doubt and broken: %v", name, err, c.broken, test.inDoubt)
+			t.Errorf("%s: exchange() = %v with a broken connection: %v; want in doubt and broken: %v",
+				name, err, c.broken, test.inDoubt)
 		}
 	}
 }

@@ -133,10 +133,12 @@ func (e environment) compare(t *testing.T, psql string, server *postgres.Server)
 	if strings.HasPrefix(clientResult, "rejected: ") {
 		err = errors.New(clientResult)
 	}
+	matchesPsql := clientResult == e.want && clientResult == psqlResult
+	mayFail := psqlErr != nil || e.stricter
 	switch {
-	case err == nil && (e.stricter || clientResult != e.want || clientResult != psqlResult):
+	case err == nil && (e.stricter || !matchesPsql):
 		t.Errorf("%+v: the client connected with %q, want %q; psql: %s", e, clientResult, e.want, psqlResult)
-	case err != nil && (!strings.Contains(err.Error(), e.want) || psqlErr == nil && !e.stricter):
+	case err != nil && (!mayFail || !strings.Contains(err.Error(), e.want)):
 		t.Errorf("%+v: the client failed with %v, want %q; psql: %s", e, err, e.want, psqlResult)
 	}
 }

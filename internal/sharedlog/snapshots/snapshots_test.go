@@ -290,7 +290,8 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 			waiting = slices.Delete(waiting, k, k+1)
 			stepsUntilKill[i]--
 			// When its steps are used up, a process is killed with a probability of one half.
-			turns[i] <- stepsUntilKill[i] != 0 || rng.IntN(2) == 0
+			killed := stepsUntilKill[i] == 0 && rng.IntN(2) != 0
+			turns[i] <- !killed
 		}
 		done.Wait()
 	}
