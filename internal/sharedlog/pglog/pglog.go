@@ -250,7 +250,9 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 	case hash == nil:
 		return sharedlog.NotApplied, errGap
 	case !bytes.Equal(hash, row.hash):
-		if len(winners) < maxWinners { // we have reached the end of the log
+		// Fewer than maxWinners rows mean that the log ends here. Otherwise the rows are not
+		// cached, because it is faster to catch up by reading a larger range.
+		if len(winners) < maxWinners {
 			l.setCache(winners)
 			live.ReportEnd(ctx, row.slot+uint64(len(winners))-1)
 		}
