@@ -48,8 +48,8 @@ func (d *deadlines) beforeWrite() {
 
 // shouldExtend reports whether a deadline that was set at the time last should be set again.
 // Setting a deadline has a cost, so it is skipped until 1/32 of the timeout has passed.
-func shouldExtend(last, now time.Time, timeout time.Duration) bool {
-	return now.Sub(last) > timeout/32
+func shouldExtend(lastSet, now time.Time, timeout time.Duration) bool {
+	return now.Sub(lastSet) > timeout/32
 }
 
 // disable removes both deadlines for the rest of the request.

@@ -101,9 +101,9 @@ func NewLogger(getenv func(string) string, stdout io.Writer) (*slog.Logger, erro
 // is unset, HOST must be a loopback address.
 //
 // Deprecated: Use Settings.Err.
-func Check(getenv func(string) string, open bool) error {
+func Check(getenv func(string) string, requireLoopback bool) error {
 	s := NewSettings(getenv)
-	s.AnyHost = !open
+	s.AnyHost = !requireLoopback
 	return s.Err()
 }
 

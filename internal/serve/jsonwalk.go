@@ -64,8 +64,8 @@ func (j *jsonWalker) checkValue(t reflect.Type, path *jsonPath, depth int) error
 
 // scanValue consumes the value at j.pos and checks its contents. The argument first is the value's
 // first byte.
-func (j *jsonWalker) scanValue(first byte, t *jsonType, path *jsonPath, depth int) error {
-	switch first {
+func (j *jsonWalker) scanValue(firstByte byte, t *jsonType, path *jsonPath, depth int) error {
+	switch firstByte {
 	case '{':
 		return j.scanObject(t, path, depth)
 	case '[':

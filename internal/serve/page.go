@@ -32,12 +32,12 @@ func PageWith(html []byte, directives string) Handler {
 // PageWriter is like PageWith, for a page whose markup differs between requests. It returns a
 // function that writes one variant of the page. The policy is computed once from html, so every
 // variant must have the same inline scripts and styles as html.
-func PageWriter(html []byte, directives string) func(w http.ResponseWriter, variant []byte) error {
+func PageWriter(page []byte, directives string) func(w http.ResponseWriter, variant []byte) error {
 	sources := map[string][]string{
-		"script": inlineHashes(html, "script"),
-		"style":  inlineHashes(html, "style"),
+		"script": inlineHashes(page, "script"),
+		"style":  inlineHashes(page, "style"),
 	}
-	if bytes.Contains(html, modulePreloadTag) {
+	if bytes.Contains(page, modulePreloadTag) {
 		sources["script"] = append(sources["script"], "'self'")
 	}
 	if !strings.Contains(directives, "img-src ") {

@@ -49,16 +49,16 @@ type loadTrigger struct {
 // resource is over the threshold, in which case the flight recorder should run. If the load has
 // stayed high for long enough to write profiles, reason is "cpu" or "memory". Otherwise it is
 // empty.
-func (t *loadTrigger) check(now time.Time, r loadSample) (overThreshold bool, reason string) {
+func (t *loadTrigger) check(now time.Time, load loadSample) (overThreshold bool, reason string) {
 	if now.Before(t.cooldownUntil) {
 		return false, ""
 	}
 	t.cpuOver++
-	if r.cpu < profileThreshold {
+	if load.cpu < profileThreshold {
 		t.cpuOver = 0
 	}
 	t.memoryOver++
-	if r.memory < profileThreshold {
+	if load.memory < profileThreshold {
 		t.memoryOver = 0
 	}
 	switch {
@@ -82,20 +82,20 @@ type loadMeter struct {
 }
 
 // read returns the CPU use since the previous read, and the current memory use.
-func (u *loadMeter) read(now time.Time) loadSample {
-	var r loadSample
+func (m *loadMeter) read(now time.Time) loadSample {
+	var load loadSample
 	cpu := processCPU()
-	elapsed := now.Sub(u.lastAt)
-	if !u.lastAt.IsZero() && elapsed > 0 {
-		r.cpu = float64(cpu-u.lastCPU) / float64(elapsed) / u.cpuLimit
+	elapsed := now.Sub(m.lastAt)
+	if !m.lastAt.IsZero() && elapsed > 0 {
+		load.cpu = float64(cpu-m.lastCPU) / float64(elapsed) / m.cpuLimit
 	}
-	u.lastCPU, u.lastAt = cpu, now
-	if u.memoryLimit > 0 {
+	m.lastCPU, m.lastAt = cpu, now
+	if m.memoryLimit > 0 {
 		mapped := readRuntimeMetric("/memory/classes/total:bytes").Uint64()
 		released := readRuntimeMetric("/memory/classes/heap/released:bytes").Uint64()
-		r.memory = (float64(mapped) - float64(released)) / float64(u.memoryLimit)
+		load.memory = (float64(mapped) - float64(released)) / float64(m.memoryLimit)
 	}
-	return r
+	return load
 }
 
 // A profiler writes profiles to dir when its trigger detects a sustained high load.
@@ -110,11 +110,11 @@ type profiler struct {
 // startProfiler monitors the process's load in the background. The returned function stops the
 // profiler and waits for it.
 func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
-	u := loadMeter{
+	meter := loadMeter{
 		cpuLimit:    cmp.Or(limit.cpus, float64(runtime.GOMAXPROCS(0))),
 		memoryLimit: memoryLimit(limit.memory),
 	}
-	p := &profiler{dir: dir, log: log, read: u.read}
+	p := &profiler{dir: dir, log: log, read: meter.read}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -129,11 +129,11 @@ func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
 
 // check reads the load, and writes profiles if it has been high for long enough.
 func (p *profiler) check(ctx context.Context, now time.Time) {
-	r := p.read(now)
-	overThreshold, reason := p.trigger.check(now, r)
+	load := p.read(now)
+	overThreshold, reason := p.trigger.check(now, load)
 	p.setRecording(overThreshold)
 	if reason != "" {
-		p.writeProfiles(ctx, now, reason, r)
+		p.writeProfiles(ctx, now, reason, load)
 		p.setRecording(false)
 	}
 }
@@ -157,7 +157,7 @@ func (p *profiler) setRecording(on bool) {
 
 // writeProfiles writes an execution trace of the last few seconds, a heap profile, and a CPU profile
 // of the next profileCPUTime. It then deletes old files, and logs the result.
-func (p *profiler) writeProfiles(ctx context.Context, now time.Time, reason string, r loadSample) {
+func (p *profiler) writeProfiles(ctx context.Context, now time.Time, reason string, load loadSample) {
 	prefix := filepath.Join(p.dir, now.UTC().Format("20060102T150405Z")+"-"+reason)
 	errs := []error{os.MkdirAll(p.dir, 0o700)}
 	write := func(suffix string, fill func(*os.File) error) {
@@ -180,7 +180,7 @@ func (p *profiler) writeProfiles(ctx context.Context, now time.Time, reason stri
 	})
 	errs = append(errs, pruneProfiles(p.dir, maxProfileBytes))
 	p.log.Warn("wrote profiles after sustained high load",
-		"reason", reason, "cpu", r.cpu, "memory", r.memory, "files", prefix+"-*")
+		"reason", reason, "cpu", load.cpu, "memory", load.memory, "files", prefix+"-*")
 	if err := errors.Join(errs...); err != nil {
 		p.log.Error("cannot write profiles", "error", err.Error())
 	}

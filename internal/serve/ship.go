@@ -63,8 +63,8 @@ type Shipper struct {
 	closed bool     // guarded by mu
 
 	// Only the background goroutine uses these.
-	zip      *gzip.Writer // nil if the logs service is on this machine, where compression does not pay
-	warnedAt time.Time
+	compressor *gzip.Writer // nil if the logs service is on this machine, where compression does not pay
+	warnedAt   time.Time
 }
 
 // A batch holds the log lines of one request.
@@ -94,7 +94,7 @@ func newShipper(base *url.URL, key, service string, out io.Writer) *Shipper {
 		log:    slog.New(utcHandler{slog.NewJSONHandler(out, nil)}),
 	}
 	if !IsLoopback(base.Hostname()) {
-		s.zip, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed) // fails only for an invalid level
+		s.compressor, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed) // fails only for an invalid level
 	}
 	return s
 }
@@ -175,13 +175,13 @@ func (s *Shipper) dequeue() (body []byte, lines uint64) {
 // encode returns text as a request body, compressed if zip is set. The result is always a copy,
 // because net/http may still read a body after its request has returned.
 func (s *Shipper) encode(text []byte) []byte {
-	if s.zip == nil {
+	if s.compressor == nil {
 		return bytes.Clone(text)
 	}
 	var b bytes.Buffer
-	s.zip.Reset(&b)
-	s.zip.Write(text) // writing to memory cannot fail
-	s.zip.Close()
+	s.compressor.Reset(&b)
+	s.compressor.Write(text) // writing to memory cannot fail
+	s.compressor.Close()
 	return b.Bytes()
 }
 
@@ -235,7 +235,7 @@ func (s *Shipper) post(idempotencyKey string, body []byte) (rejected uint64, ret
 		"Content-Type":    {"application/x-ndjson"},
 		"Idempotency-Key": {idempotencyKey},
 	}
-	if s.zip != nil {
+	if s.compressor != nil {
 		header.Set("Content-Encoding", "gzip")
 	}
 	if s.key != "" {
