@@ -7,7 +7,8 @@ import (
 
 type abortKey struct{}
 
-// abortError marks the cause of a context that Abort canceled.
+// An abortError wraps the error that was passed to Abort. It is the cause of the canceled context,
+// and lets Abortable distinguish an abort from other cancellations.
 type abortError struct{ error }
 
 // Abortable calls run with a context that [Abort] can cancel. It returns the error that was passed
@@ -18,7 +19,7 @@ func Abortable(ctx context.Context, run func(ctx context.Context) error) error {
 	defer cancel(nil)
 	err := run(context.WithValue(ctx, abortKey{}, cancel))
 	if aborted, ok := errors.AsType[abortError](context.Cause(ctx)); ok {
-		return aborted.error // the error of run is usually a consequence of this one
+		return aborted.error // run's own error usually results from the abort
 	}
 	return err
 }

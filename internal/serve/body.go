@@ -27,7 +27,8 @@ func (b *requestBody) Read(p []byte) (int, error) {
 		return 0, b.err
 	}
 	// Once the body has been read, net/http keeps reading from the connection in the background to
-	// detect a disconnect. That read must not get a deadline.
+	// detect a disconnect. A read deadline would also apply to that background read, so set the
+	// deadline only until the body is done.
 	if !b.done {
 		b.deadlines.beforeRead()
 	}

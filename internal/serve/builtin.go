@@ -90,9 +90,9 @@ func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) error {
 	return JSON(w, http.StatusOK, response)
 }
 
-// handleWhoami responds with the caller's identity, which pages use to show the current user. In
-// development mode (the field "open"), a request without X-User gets an empty user instead of a
-// 401.
+// handleWhoami responds with the caller's identity, which pages use to show the current user. The
+// field "open" is true in development mode. In that mode, a request without X-User gets an empty
+// user instead of a 401.
 func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
 	isDevelopment := s.verifier == nil
 	anonymous := isDevelopment && len(r.Header["X-User"]) == 0

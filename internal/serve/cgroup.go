@@ -61,7 +61,8 @@ func (c *cgroup) readGroup(root fs.FS, dir string) {
 	c.limitCPU(read("cpu.cfs_quota_us") + " " + read("cpu.cfs_period_us"))
 }
 
-// limitMemory applies a limit in bytes. A limit of "max" (version 2) is no limit.
+// limitMemory lowers c.memory to the number of bytes in text, if that is a stricter limit. It
+// ignores any other text, such as "max", which means no limit in version 2.
 func (c *cgroup) limitMemory(text string) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err == nil && n > 0 && n < unlimitedBytes && (c.memory == 0 || n < c.memory) {
@@ -69,7 +70,8 @@ func (c *cgroup) limitMemory(text string) {
 	}
 }
 
-// limitCPU applies a quota and a period. A quota of "max" (version 2) or -1 (version 1) is no limit.
+// limitCPU lowers c.cpus to the limit in text, if that is stricter. The text has the form "QUOTA
+// PERIOD". A quota of "max" (version 2) or -1 (version 1) means no limit.
 func (c *cgroup) limitCPU(text string) {
 	var quota, period float64
 	_, err := fmt.Sscan(text, &quota, &period)

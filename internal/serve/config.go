@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	_ "time/tzdata" // for TZ where the system has no time zones, as in an image
+	_ "time/tzdata" // lets TZ work on a system without time zone files, such as a container image
 
 	"dongne/internal/edge"
 )
@@ -96,8 +96,9 @@ func ServiceVariable(getenv func(string) string, service, suffix string) string 
 	return name
 }
 
-// withCommon returns the common variables followed by vars. If a name is repeated, its last default
-// and its last non-empty help apply, so that a service can override a variable from a shared list.
+// withCommon returns the common variables followed by vars. If a name is declared more than once,
+// the result has the last default and the last non-empty help text for it. A service can therefore
+// override a variable from a shared list.
 func withCommon(vars []Var) []Var {
 	all := slices.Clone(commonVars)
 	for _, v := range vars {
@@ -116,9 +117,10 @@ func withCommon(vars []Var) []Var {
 	return all
 }
 
-// Env returns the getenv function for a service's RunFunc. That function returns a variable's value
-// from lookup (os.Getenv in Main, a map in a test), or else its default from vars or the common
-// variables. It panics for an undeclared name, so the list that -h prints is always complete.
+// Env returns the getenv function for a service's RunFunc. The returned function calls lookup,
+// which is os.Getenv in Main and reads a map in a test. If lookup returns "", the function returns
+// the variable's default from vars or from the common variables. It panics for an undeclared name,
+// so the list that -h prints is always complete.
 //
 // Describe calls the returned function with the special name changedSettingsKey to get the list of
 // changed settings. Code that wraps the function must therefore forward all names that it does not
@@ -180,8 +182,8 @@ func IsLoopback(host string) bool {
 	return err == nil && addr.Unmap().IsLoopback()
 }
 
-// isLoopbackHost is like IsLoopback for a Host header, which may have a port, and has brackets around
-// an IPv6 address.
+// isLoopbackHost reports whether a Host header names localhost or a loopback address. The header
+// may have a port, and has brackets around an IPv6 address.
 func isLoopbackHost(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {

@@ -21,9 +21,9 @@ type deadlines struct {
 	wroteAt  time.Time  // when the write deadline was last set
 }
 
-// beforeRead extends the deadlines before a read of the request body. It sets the write deadline
-// one write timeout after the read deadline, so that there is time to respond if the read times
-// out. Any goroutine may call beforeRead.
+// beforeRead extends the deadlines before a read of the request body. The write deadline is later
+// than the read deadline by d.writeTimeout, so that there is time to respond if the read times out.
+// Any goroutine may call beforeRead.
 func (d *deadlines) beforeRead() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -46,8 +46,9 @@ func (d *deadlines) beforeWrite() {
 	}
 }
 
-// shouldExtend reports whether a deadline that was set at the time last should be set again.
-// Setting a deadline has a cost, so it is skipped until 1/32 of the timeout has passed.
+// shouldExtend reports whether a deadline should be set again. lastSet is the time when it was last
+// set. Setting a deadline has a cost, so shouldExtend returns false until 1/32 of the timeout has
+// passed.
 func shouldExtend(lastSet, now time.Time, timeout time.Duration) bool {
 	return now.Sub(lastSet) > timeout/32
 }

@@ -106,8 +106,8 @@ func Unmarshal(data []byte, v any) error {
 	if _, ok := errors.AsType[*json.InvalidUnmarshalError](err); ok {
 		panic("serve: Decode: " + err.Error()) // v is not a pointer
 	}
-	// Walk the text again to locate the error. encoding/json omits array indexes, and reports no
-	// location at all for a type that decodes itself.
+	// Walk the text again to locate the error. The error from encoding/json omits array indexes,
+	// and has no location at all if it comes from an UnmarshalJSON or UnmarshalText method.
 	walker = jsonWalker{data: data, decodeValues: true}
 	if located := walker.checkValue(target, nil, 0); located != nil {
 		return located

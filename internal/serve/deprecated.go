@@ -45,8 +45,9 @@ func Send(next http.RoundTripper, r *http.Request) (*http.Response, error) {
 	return SendTraced(next, r)
 }
 
-// mergeDeprecatedFields returns s with the values of its deprecated fields added to the fields that
-// replace them. If the two conflict, the new field takes precedence.
+// mergeDeprecatedFields returns a copy of s in which the value of each deprecated field has been
+// added to the field that replaces it. If an old and a new field conflict, the new field takes
+// precedence.
 func (s Service) mergeDeprecatedFields() Service {
 	s.ErrorMappings = slices.Concat(s.ErrorMappings, s.Refusals)
 	s.DebugLogRoutes = slices.Concat(s.DebugLogRoutes, s.Quiet)
@@ -97,8 +98,8 @@ func NewLogger(getenv func(string) string, stdout io.Writer) (*slog.Logger, erro
 	return logger, s.readErr()
 }
 
-// Check validates the variables that all services have. If the argument open is true and AUTH_URL
-// is unset, HOST must be a loopback address.
+// Check validates the variables that all services have. If requireLoopback is true and AUTH_URL is
+// unset, HOST must be a loopback address.
 //
 // Deprecated: Use Settings.Err.
 func Check(getenv func(string) string, requireLoopback bool) error {

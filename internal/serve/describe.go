@@ -58,8 +58,8 @@ func (s *Server) handleProcess(w http.ResponseWriter, _ *http.Request) error {
 
 // changedSettingsKey is a special variable name that the getenv function from Env understands. Its
 // value is a JSON []Setting of the variables that differ from their defaults. Describe, New and Run
-// receive only getenv, so this is their only access to the service's list of variables. The name
-// contains "=", which the name of a real variable cannot.
+// need this name because they receive only getenv, and not the service's list of variables. The
+// name contains "=", so it cannot be the name of a real variable.
 const changedSettingsKey = "=changed settings"
 
 // maxSettingBytes is the length at which a value in Process.Settings is truncated.

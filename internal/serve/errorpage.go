@@ -21,8 +21,9 @@ const javaAccept = "text/html, image/gif, image/jpeg,"
 // Navigates reports whether a request with the header h comes from a browser that will display the
 // response as a page. It returns false for scripts and API clients.
 //
-// Browsers state this in Sec-Fetch-Mode, but only over HTTPS and to localhost (Fetch Metadata,
-// section 3). Without that header, Accept must list text/html first and no JSON type.
+// Browsers identify such a request with the Sec-Fetch-Mode header, but send that header only over
+// HTTPS and to localhost (Fetch Metadata, section 3). If the header is missing, Navigates returns
+// true if Accept lists text/html first and contains no JSON type.
 func Navigates(h http.Header) bool {
 	if mode := h.Get("Sec-Fetch-Mode"); mode != "" {
 		return mode == "navigate"

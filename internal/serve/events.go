@@ -9,17 +9,21 @@ import (
 	"dongne/internal/sse"
 )
 
-// SetEventStream sets the response headers for Server-Sent Events, including two that stop proxies
-// from buffering the stream. Express's compression middleware, which webpack's development server
-// uses, respects no-transform (RFC 9111, section 5.2.2.6), and nginx respects X-Accel-Buffering.
+// SetEventStream sets the response headers for Server-Sent Events. Two of them stop proxies from
+// buffering the stream:
+//
+//   - "Cache-Control: no-transform" (RFC 9111, section 5.2.2.6) is for Express's compression
+//     middleware, which webpack's development server uses.
+//   - "X-Accel-Buffering: no" is for nginx.
 func SetEventStream(h http.Header) {
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store, no-transform")
 	h.Set("X-Accel-Buffering", "no")
 }
 
-// isEventSource reports whether r looks like a request from a browser's EventSource. The HTML
-// standard specifies its Accept header, and the Fetch standard its Cache-Control header.
+// isEventSource reports whether r looks like a request from a browser's EventSource. An EventSource
+// always sends the two header values below. The HTML standard requires the first, and the Fetch
+// standard requires the second.
 func isEventSource(r *http.Request) bool {
 	return r.Method == http.MethodGet &&
 		slices.Equal(r.Header["Accept"], []string{"text/event-stream"}) &&

@@ -21,7 +21,7 @@ type exchange struct {
 	http.ResponseWriter
 	server    *Server
 	request   *http.Request
-	route     *route    // server.unmatched until a route is selected
+	route     *route    // server.unmatchedRoute until a route is selected
 	slots     semaphore // the semaphore in which the exchange holds a slot, or nil
 	body      requestBody
 	deadlines deadlines
@@ -30,10 +30,10 @@ type exchange struct {
 	start     time.Time
 
 	caller        Identity        // zero until a handler authenticates the request
-	allowedScopes []string        // Caller accepts a limited API key that has one of these
+	allowedScopes []string        // Caller accepts a limited API key with one of these scopes
 	lifetime      *streamLifetime // set by Draining and SessionOver if the caller has a token
 
-	// pastMux is set once a route's handler or the method fail has taken over the response. Until
+	// pastMux is set once a route's handler or exchange.fail has taken over the response. Until
 	// then, anything that is written comes from the http.ServeMux itself.
 	pastMux bool
 	// muxStatus is the status of a plain-text error that the mux tried to send, such as 404, or 0.
@@ -112,8 +112,8 @@ func (x *exchange) checkRequest(r *http.Request) error {
 		return Problem(http.StatusRequestHeaderFieldsTooLarge, "header-too-large",
 			"the request headers exceed the limit of %d bytes", maxHeaderBytes)
 	}
-	// A site that rebinds its DNS name to 127.0.0.1 becomes same-origin with this service, but its
-	// requests still carry that name in Host.
+	// This check prevents DNS rebinding. A site that points its own DNS name at 127.0.0.1 gets the
+	// same origin as this service, but its requests still carry the site's name in Host.
 	if s.verifier == nil && !isLoopbackHost(r.Host) && !isLocalName(r.Host) {
 		return Problem(http.StatusMisdirectedRequest, "host-not-loopback",
 			"Host %q is not allowed in development mode; use a loopback name such as localhost",
@@ -204,9 +204,9 @@ func (s *Server) checkRevocationsAge() error {
 			"service was %v ago; try again later", age.Round(time.Second))
 }
 
-// markNotApplied is for the error of a request that reached no handler. It returns a copy of the
-// problem with the outcome "not_applied", which tells the client that nothing was changed. It
-// returns err unchanged if the method is read-only or err is not an *Error.
+// markNotApplied returns a copy of the problem in err with the outcome "not_applied", which tells
+// the client that nothing was changed. Use it for a request that was rejected before it reached a
+// handler. It returns err unchanged if the method is read-only or err is not an *Error.
 func markNotApplied(r *http.Request, err error) error {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
@@ -280,7 +280,8 @@ func (x *exchange) record(r *http.Request) {
 	}
 	s := x.server
 	end := time.Now()
-	// Streams and hijacked connections stay open for long, and would distort the histogram.
+	// Streams and hijacked connections stay open for a long time, and would distort the duration
+	// histogram.
 	recordDuration := x.slots != s.streamSlots && x.conn == nil
 	x.route.metrics.add(x.status, end.Sub(x.start), recordDuration)
 	if s.spans != nil && x.trace.sampled {
@@ -292,8 +293,8 @@ func (x *exchange) record(r *http.Request) {
 	}
 	level := x.logLevel(r)
 	if s.log.Enabled(r.Context(), level) {
-		// Calling the Handler directly avoids the stack walk with which the Logger's methods find
-		// the source line.
+		// Call the Handler directly. The Logger's methods would first walk the stack to find the
+		// source line, which is slow.
 		s.log.Handler().Handle(r.Context(), x.logRecord(r, level, end))
 	}
 }
@@ -306,8 +307,8 @@ func (x *exchange) logLevel(r *http.Request) slog.Level {
 	case x.status >= 500 || x.stack != nil:
 		return slog.LevelError
 	case x.aborted && r.Context().Err() == nil:
-		// A client that disconnects causes no warning. That happens whenever a user closes a page
-		// with an open stream.
+		// The response was aborted although the client was still connected. A disconnect is not
+		// worth a warning, because it happens whenever a user closes a page with an open stream.
 		return slog.LevelWarn
 	case x.route.debugLog && x.problem == nil:
 		return slog.LevelDebug
@@ -360,7 +361,7 @@ func (x *exchange) WriteHeader(status int) {
 	if x.status == 0 && x.isEarly(status) {
 		x.prepareEarlyResponse()
 	}
-	x.ResponseWriter.WriteHeader(status) // panics before an invalid status can be recorded
+	x.ResponseWriter.WriteHeader(status) // must come first: it panics if the status is invalid
 	isFinal := status >= 200 || status == http.StatusSwitchingProtocols
 	if x.status == 0 && isFinal {
 		x.status = status
@@ -371,6 +372,7 @@ func (x *exchange) WriteHeader(status int) {
 // during a long response.
 func (x *exchange) Write(p []byte) (int, error) {
 	if !x.pastMux && x.muxStatus != 0 {
+		// Discard the body of the mux's plain-text error, which WriteHeader has suppressed.
 		return len(p), nil
 	}
 	if err := x.abortIfRevoked(); err != nil {

@@ -77,8 +77,8 @@ func User(r *http.Request) (string, error) {
 	return caller.User, err
 }
 
-// Authenticate is like Caller, but it also accepts a limited API key. It is for auth and the
-// gateway, which have their own rules for such keys.
+// Authenticate is like Caller, but it also accepts a limited API key. It is for the auth service
+// and the gateway, which have their own rules for such keys.
 func Authenticate(r *http.Request) (Identity, error) {
 	x := exchangeFrom(r.Context())
 	if x == nil {
@@ -94,9 +94,9 @@ func Authenticate(r *http.Request) (Identity, error) {
 	return caller, err
 }
 
-// SetCaller sets the Caller of a request that the handler has authenticated without a bearer token,
-// for example with a ticket that was issued earlier. It returns a 401 problem if the token that the
-// given identity came from has since expired or been revoked.
+// SetCaller sets the Caller of a request that the handler has authenticated without a bearer token.
+// For example, the client may have exchanged its token for a ticket earlier. SetCaller returns a
+// 401 problem if the caller's original token has since expired or been revoked.
 func SetCaller(r *http.Request, caller Identity) error {
 	x := exchangeFrom(r.Context())
 	if x == nil {
@@ -156,9 +156,9 @@ var errUnauthenticated = Problem(http.StatusUnauthorized, "unauthenticated",
 	"authentication is required; send an access token in the header Authorization: Bearer TOKEN").
 	withHeader("WWW-Authenticate", "Bearer")
 
-// OfferBasic returns the WWW-Authenticate value for a request that has no credentials. It appends a
-// Basic challenge to the given one, because git and wget send a password, such as an API key, only
-// after the server has offered Basic.
+// OfferBasic returns the WWW-Authenticate value for a request that has no credentials. The value is
+// the given challenge, followed by a challenge for Basic authentication. Git and wget need the
+// second one: they send a password, such as an API key, only after the server has offered Basic.
 //
 // It does not offer Basic to a client that might be a browser, because a browser would show a
 // password dialog, even for a request from a script. Browsers omit Sec-Fetch-Mode over plain HTTP,

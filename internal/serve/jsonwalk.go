@@ -53,7 +53,8 @@ func (j *jsonWalker) checkValue(t reflect.Type, path *jsonPath, depth int) error
 	if err := j.scanValue(first, jsonTypeOf(t), path, depth); err != nil {
 		return err
 	}
-	// The nested values have been decoded already, so an error here is about this value.
+	// In this mode, the values nested in this one were already decoded without an error. An error
+	// here is therefore about this value itself.
 	if j.decodeValues && t != nil {
 		if err := json.Unmarshal(j.data[start:j.pos], reflect.New(t).Interface()); err != nil {
 			return valueProblem(path.String(), err)
@@ -62,8 +63,7 @@ func (j *jsonWalker) checkValue(t reflect.Type, path *jsonPath, depth int) error
 	return nil
 }
 
-// scanValue consumes the value at j.pos and checks its contents. The argument first is the value's
-// first byte.
+// scanValue consumes the value at j.pos, which starts with firstByte, and checks its contents.
 func (j *jsonWalker) scanValue(firstByte byte, t *jsonType, path *jsonPath, depth int) error {
 	switch firstByte {
 	case '{':
@@ -168,7 +168,8 @@ func (j *jsonWalker) scanString() (raw []byte, escaped bool, err error) {
 	return j.data[start:j.pos], escaped, nil
 }
 
-// scanHex4 decodes the four hex digits after the u at pos, and leaves pos at the last digit.
+// scanHex4 decodes the four hex digits of a \u escape. j.pos must be at the letter u, and is left
+// at the last digit.
 func (j *jsonWalker) scanHex4() rune {
 	n, _ := strconv.ParseUint(string(j.data[j.pos+1:j.pos+5]), 16, 16) // checked by json.Valid
 	j.pos += 4
@@ -188,8 +189,8 @@ func unquote(raw []byte, escaped bool) []byte {
 // A jsonPath is the location of a value, for error messages. The top-level value has a nil path.
 type jsonPath struct {
 	parent *jsonPath
-	key    string // if the parent is an object
-	index  int    // if the parent is an array; otherwise -1
+	key    string // the value's key, if the parent is an object
+	index  int    // the value's index, if the parent is an array; otherwise -1
 }
 
 // String returns the path in the form items[2].name.
@@ -207,7 +208,8 @@ func (p *jsonPath) String() string {
 	return parent + "." + p.key
 }
 
-// A keySet holds the keys of an object. It allocates a map only if there are more than eight.
+// A keySet holds the keys of an object. It allocates a map only if the object has more than eight
+// keys.
 type keySet struct {
 	few  [8]string
 	n    int // the number of keys in few
@@ -253,7 +255,7 @@ var (
 	jsonTypes sync.Map
 )
 
-// jsonTypeOf returns the jsonType of t, which may be nil.
+// jsonTypeOf returns the jsonType of t. If t is nil, it returns anyJSON.
 func jsonTypeOf(t reflect.Type) *jsonType {
 	if t == nil {
 		return anyJSON
@@ -276,8 +278,9 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 	return result
 }
 
-// inspectableType returns t without its pointers. It returns nil for a type that decodes itself,
-// because the structure of such a type does not determine its JSON.
+// inspectableType returns the type that t points to, or t itself if it is not a pointer. It returns
+// nil for a type with an UnmarshalJSON or UnmarshalText method, because the structure of such a
+// type does not determine its JSON.
 func inspectableType(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()

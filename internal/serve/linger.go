@@ -8,16 +8,18 @@ import (
 
 // This file handles early responses, which reject or redirect an HTTP/1 request before its body has
 // been read. Such a response is sent immediately. The server then lingers: it reads and discards
-// what the client still sends. Closing the connection with unread data would reset it, and a client
-// that reads only after it has written would lose the response (RFC 9112, section 9.6).
+// what the client still sends. Closing the connection with unread data would reset it. A client
+// that finishes its upload before it reads the response would then lose the response (RFC 9112,
+// section 9.6).
 //
 // HTTP/2 needs none of this, because it can stop an upload without closing the connection.
 
 const (
-	// lingerTimeout limits how long the rest of a body is discarded.
+	// lingerTimeout limits how long the server keeps reading and discarding the rest of a body.
 	lingerTimeout = 10 * time.Second
 
-	// maxKeepAliveBodyBytes is the largest unread body after which the connection is reused.
+	// maxKeepAliveBodyBytes limits the reuse of a connection after an early response. If the
+	// request body is larger, the connection is closed.
 	maxKeepAliveBodyBytes = 64 << 10
 )
 

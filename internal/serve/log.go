@@ -5,8 +5,8 @@ import (
 	"log/slog"
 )
 
-// utcHandler converts the time of each line to UTC, so that lines from different machines sort as
-// text.
+// utcHandler converts the time of each line to UTC, so that sorting the lines from different
+// machines as text puts them in time order.
 type utcHandler struct{ slog.Handler }
 
 // Handle implements slog.Handler.

@@ -27,7 +27,8 @@ func (s *Server) notify(state string) {
 }
 
 // claimNotifySocket removes NOTIFY_SOCKET from the environment, so that child processes cannot send
-// notifications on behalf of this one. It returns a getenv that still has the variable.
+// notifications on behalf of this process. It returns a getenv function that still returns the
+// variable's value.
 func claimNotifySocket(getenv func(string) string) func(name string) string {
 	socket := getenv(notifySocket)
 	os.Unsetenv(notifySocket)

@@ -49,7 +49,8 @@ func (e *exporter) add(s span) {
 	}
 }
 
-// run sends the queued spans when they fill a batch, after spanInterval, and at shutdown.
+// run sends the queued spans whenever they fill a batch. It sends a partial batch after
+// spanInterval and at shutdown.
 func (e *exporter) run() {
 	e.loop(spanInterval, func(onlyFull bool) {
 		remaining := len(e.queue)

@@ -30,8 +30,8 @@ func PageWith(html []byte, directives string) Handler {
 }
 
 // PageWriter is like PageWith, for a page whose markup differs between requests. It returns a
-// function that writes one variant of the page. The policy is computed once from html, so every
-// variant must have the same inline scripts and styles as html.
+// function that writes one variant of the page. The policy is computed once from the given page, so
+// every variant must have the same inline scripts and styles as that page.
 func PageWriter(page []byte, directives string) func(w http.ResponseWriter, variant []byte) error {
 	sources := map[string][]string{
 		"script": inlineHashes(page, "script"),

@@ -6,7 +6,8 @@ import (
 	"regexp"
 )
 
-// ErrInvalidURL is the error for a URL that cannot be shown, because it may contain a password.
+// ErrInvalidURL is the error for a malformed URL. Its text does not quote the URL, which might
+// contain a password.
 var ErrInvalidURL = errors.New("not a URL; percent-encode special characters in a password, " +
 	"and any @ in the path, such as %40 for @, %2F for /, %3F for ? and %23 for #")
 
@@ -18,9 +19,9 @@ var (
 	// value of a query parameter, as in ?from=name@example.com.
 	strayAt = regexp.MustCompile(`^[^/]*//[^/?#]*:[^/?#]*([/#][^?]*|[^?]*\?\w*([^\w=].*)?)@`)
 
-	// credentialsPattern matches the user and password of a URL, even if the scheme is missing. It
-	// extends to the last @, because a password may contain any character. In a list of URLs, it
-	// may therefore also hide hosts.
+	// credentialsPattern matches the user and password of a URL, even if the scheme is missing. The
+	// match extends to the last @, because a password can contain any character. In a list of URLs,
+	// the match can therefore include hosts, which Redact then hides too.
 	credentialsPattern = regexp.MustCompile(`(?s)^([^:@]*://).*@|^.*:.*@`)
 
 	// passwordPattern matches the parameter in which a PostgreSQL URL can have its password.

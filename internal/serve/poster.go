@@ -15,7 +15,7 @@ const (
 )
 
 // A poster sends batches to one URL in the background. The log shipper and the span exporter each
-// have one, and build the batches themselves.
+// have a poster. They build the batches, and the poster decides when to send them.
 type poster struct {
 	url        string
 	client     *http.Client
@@ -43,9 +43,12 @@ func newPoster(target *url.URL, timeout time.Duration) *poster {
 	return p
 }
 
-// loop calls flush until the poster is closed. When a batch is full, it calls flush with onlyFull
-// set, which sends just the full batches. It calls flush to send everything when the given interval
-// has passed since something was queued, and once more when close is called.
+// loop calls flush until the poster is closed:
+//
+//   - When a batch is full, it calls flush(true), which must send only the full batches.
+//   - When the given interval has passed since something was queued, it calls flush(false), which
+//     must send everything.
+//   - When close is called, it calls flush(false) one last time.
 func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
 	defer close(p.closed)
 	defer p.client.CloseIdleConnections()
@@ -68,7 +71,8 @@ func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
 	}
 }
 
-// close waits for the last flush, whose requests are canceled after flushTimeout.
+// close stops loop and waits for the last flush. It cancels that flush's requests after
+// flushTimeout.
 func (p *poster) close() {
 	p.startClosing()
 	timer := time.AfterFunc(flushTimeout, p.cancelRequests)

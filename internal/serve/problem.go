@@ -56,7 +56,8 @@ func unavailable(code, format string, args ...any) *Error {
 	return Problem(http.StatusServiceUnavailable, code, format, args...).RetryAfter(defaultRetryAfter)
 }
 
-// Retryable returns a copy of e that reports that the same request may succeed if it is sent again.
+// Retryable returns a copy of e that is marked as retryable. This tells the client that the same
+// request might succeed if it is sent again.
 func (e *Error) Retryable() *Error {
 	c := *e
 	c.retryable = true
@@ -86,7 +87,8 @@ func (e *Error) Because(cause error) *Error {
 	return &c
 }
 
-// WithLogout returns a copy of e whose page has a logout button, which posts an empty form to url.
+// WithLogout returns a copy of e whose HTML error page has a logout button. The button posts an
+// empty form to url.
 func (e *Error) WithLogout(url string) *Error {
 	c := *e
 	c.logoutURL = url
@@ -204,6 +206,7 @@ func (x *exchange) toProblem(r *http.Request, err error) *Error {
 		return bodyProblem(x.body.err)
 	}
 	if errors.Is(err, context.Canceled) && r.Context().Err() != nil {
+		// Shutdown cancels requestCtx when requests do not finish in time.
 		if x.server.requestCtx.Err() != nil {
 			return Problem(http.StatusServiceUnavailable, "cut",
 				"the request was canceled because the service is shutting down").Because(err)

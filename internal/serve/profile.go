@@ -20,9 +20,9 @@ import (
 )
 
 // Like github.com/daangn/autopprof, the profiler checks CPU and memory use against a threshold at
-// regular intervals. That package writes a profile at the first check over the threshold, whereas
-// this one waits until the load has stayed high, so that it ignores short peaks. A cooldown and a
-// limit on disk use bound the cost of a long overload.
+// regular intervals. Autopprof writes a profile at the first check over the threshold. This
+// profiler waits until the load has stayed high, so it ignores short peaks. A cooldown and a limit
+// on disk use bound the cost of a long overload.
 const (
 	profileThreshold = 0.75             // as a fraction of the CPU or memory limit
 	minProfileChecks = 12               // consecutive checks over the threshold
@@ -30,8 +30,8 @@ const (
 	profileCooldown  = 10 * time.Minute // the pause after writing profiles
 	profileCPUTime   = 10 * time.Second // the duration of the CPU profile
 	maxProfileBytes  = 64 << 20         // the total size of all files; the oldest are deleted first
-	maxTraceBytes    = 8 << 20          // the size of the flight recorder's window
-	minTraceAge      = 5 * time.Second  // the duration of the flight recorder's window
+	maxTraceBytes    = 8 << 20          // how many bytes of execution trace to keep in memory
+	minTraceAge      = 5 * time.Second  // how much recent execution trace to keep in memory
 )
 
 // A loadSample is the CPU and memory use at one check, as fractions of their limits. The fraction
@@ -45,10 +45,10 @@ type loadTrigger struct {
 	cooldownUntil       time.Time
 }
 
-// check processes a sample that was taken at the given time. The result wasRecording is true if a
-// resource is over the threshold, in which case the flight recorder should run. If the load has
-// stayed high for long enough to write profiles, reason is "cpu" or "memory". Otherwise it is
-// empty.
+// check processes a sample that was taken at the given time. The result overThreshold is true if
+// CPU or memory use is over the threshold, in which case the flight recorder should run (see
+// profiler.setRecording). If the load has stayed high for long enough to write profiles, reason is
+// "cpu" or "memory". Otherwise reason is empty.
 func (t *loadTrigger) check(now time.Time, load loadSample) (overThreshold bool, reason string) {
 	if now.Before(t.cooldownUntil) {
 		return false, ""
@@ -139,8 +139,8 @@ func (p *profiler) check(ctx context.Context, now time.Time) {
 }
 
 // setRecording starts or stops the flight recorder of runtime/trace, which keeps the last few
-// seconds of an execution trace in memory. A process can have only one recorder, so the profiler's
-// stays off if other code has started one.
+// seconds of an execution trace in memory. A process can have only one flight recorder. If other
+// code has already started one, the profiler runs without it.
 func (p *profiler) setRecording(on bool) {
 	switch {
 	case on && p.recorder == nil:
@@ -155,8 +155,9 @@ func (p *profiler) setRecording(on bool) {
 	}
 }
 
-// writeProfiles writes an execution trace of the last few seconds, a heap profile, and a CPU profile
-// of the next profileCPUTime. It then deletes old files, and logs the result.
+// writeProfiles writes an execution trace of the last few seconds and a heap profile, and then
+// records a CPU profile that lasts profileCPUTime. Finally, it deletes old files and logs the
+// result.
 func (p *profiler) writeProfiles(ctx context.Context, now time.Time, reason string, load loadSample) {
 	prefix := filepath.Join(p.dir, now.UTC().Format("20060102T150405Z")+"-"+reason)
 	errs := []error{os.MkdirAll(p.dir, 0o700)}

@@ -14,7 +14,7 @@ import (
 )
 
 // A RunFunc runs a service until ctx is canceled. It reads its settings from getenv (see Env) and
-// writes its log to stdout. These are arguments so that a test can call it.
+// writes its log to stdout. Both are arguments so that a test can supply its own.
 type RunFunc = func(ctx context.Context, getenv func(string) string, stdout io.Writer) error
 
 // repeatedSignalWindow is the period after the first signal in which more signals are ignored as
@@ -62,8 +62,8 @@ func (p Program) Main() {
 }
 
 // Main is a shorthand for Program.Main, for a service without commands. If LOGS_URL or LOG_LEVEL is
-// invalid, Main exits before it calls run, because run might never call Settings.Err to report
-// that.
+// invalid, Main reports the error and exits without calling run. It checks these two variables
+// itself because run might never call Settings.Err.
 func Main(about string, vars []Var, run RunFunc) {
 	Program{About: about, Vars: vars, Run: withLogCheck(run)}.Main()
 }

@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// List responds with status 200 and one page of a list, as {"items": […], "next": "…"}. On the last
-// page, pass an empty next, which omits the field.
+// List responds with status 200 and one page of a list, as {"items": […], "next": "…"}. The
+// argument next is the cursor of the following page. Pass "" for the last page, and the field is
+// omitted.
 func List[T any](w http.ResponseWriter, items []T, next string) error {
 	return JSON(w, http.StatusOK, struct {
 		Items []T    `json:"items"`

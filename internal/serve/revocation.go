@@ -16,8 +16,9 @@ const (
 	maxFeedOutage        = 5 * time.Minute
 	sessionCheckInterval = time.Minute
 
-	// maxSessionIdle is how long a response may outlive its token. A session that is not refreshed
-	// for that long expires, and auth publishes no revocation for it.
+	// maxSessionIdle is how long a response may continue after its token has expired. A session
+	// expires if it is not refreshed for this long, and the auth service publishes no revocation
+	// for an expired session.
 	maxSessionIdle = 30 * 24 * time.Hour
 
 	// longResponse is the time after a response's first byte at which revocation checks begin. A
@@ -29,9 +30,9 @@ const (
 var errRevokedMidResponse = Problem(http.StatusUnauthorized, "token-invalid",
 	"the session was revoked during the response")
 
-// abortIfRevoked aborts a long response, such as an export, if the caller's token was revoked. It is
-// called before each write. A stream that uses Draining is exempt, because it closes by sending its
-// own last event.
+// abortIfRevoked aborts a long response, such as an export, if the caller's token was revoked. It
+// is called before each write. A stream that has called Draining or SessionOver (x.lifetime is set)
+// is not aborted. Its handler is notified of the revocation instead, and sends a last event.
 func (x *exchange) abortIfRevoked() error {
 	if x.caller.Claims == nil || x.lifetime != nil {
 		return nil

@@ -26,9 +26,9 @@ import (
 //  3. The channels from Draining are closed, so that streams finish.
 //  4. Requests in flight get 15 seconds to finish, and are then canceled.
 //
-// Run waits for the handlers, so the caller can defer closing the resources that they use. Only a
-// handler that ignores the cancellation can outlive it. Run returns an error if the service cannot
-// start or accept connections, or if it had to cancel requests.
+// Run waits for the handlers, so the caller can defer closing the resources that they use. A
+// handler can outlive Run only if it ignores the cancellation. Run returns an error if the service
+// cannot start or accept connections, or if requests had to be canceled.
 func Run(ctx context.Context, getenv func(string) string, stdout io.Writer, service Service) error {
 	s, err := newServer(getenv, stdout, service)
 	if err != nil {
@@ -94,8 +94,9 @@ func (s *Server) newHTTPServer() *http.Server {
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
-		// net/http rejects a larger header in plain text. Its limit is above ours, so that a header
-		// that is only somewhat too large reaches checkRequest, which sends the 431 as a problem.
+		// net/http rejects a header above MaxHeaderBytes with a plain-text error. This limit is
+		// twice our own, so that a header that is only somewhat too large reaches checkRequest,
+		// which responds with a 431 problem.
 		MaxHeaderBytes: 2 * maxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
 		BaseContext:    func(net.Listener) context.Context { return s.requestCtx },
@@ -153,8 +154,9 @@ func (s *Server) shutdown(srv *http.Server) error {
 	return fmt.Errorf("serve: shutdown timed out after %v; canceled %d requests", drainTimeout, canceled)
 }
 
-// waitIdle shuts down srv and waits until no connection is active and no handler is running, even on
-// a hijacked connection. It returns false if that takes longer than timeout.
+// waitIdle shuts down srv and waits until no connection is active and all handlers have returned,
+// including the handlers of hijacked connections. It returns false if that takes longer than
+// timeout.
 func (s *Server) waitIdle(srv *http.Server, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

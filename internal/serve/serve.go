@@ -31,10 +31,10 @@
 //
 // # Authentication
 //
-// If AUTH_URL is set, the server verifies bearer tokens in the process, using the keys and
-// revocations that it fetches from that URL. Otherwise it runs in development mode, where it
-// listens only on loopback and trusts the X-User header. In that mode it also rejects requests
-// whose Host is not a loopback name, which prevents DNS rebinding.
+// If AUTH_URL is set, the server verifies bearer tokens locally, using the keys and revocations
+// that it fetches from that URL. Otherwise the server runs in development mode, where it listens
+// only on loopback and trusts the X-User header. In that mode it also rejects requests whose Host
+// is not a loopback name, which prevents DNS rebinding.
 //
 // # Reading the code
 //
@@ -104,11 +104,11 @@ type Service struct {
 	// Guard is called for every request before it is routed. It may modify the request, or reject
 	// it by returning an error.
 	Guard func(w http.ResponseWriter, r *http.Request) error
-	// DynamicRoutes are routes that are not registered with the mux. Guard selects one by setting
-	// the request's Pattern to its key.
+	// DynamicRoutes are routes that are not registered with the http.ServeMux. Guard selects a
+	// route by setting the request's Pattern to that route's key in this map.
 	DynamicRoutes map[string]Handler
-	// AnyOrigin turns off the check for cross-origin requests. Guard is then responsible for it,
-	// and can call CrossOrigin.
+	// AnyOrigin turns off the check for cross-origin requests. Guard is then responsible for that
+	// check, and can call CrossOrigin to perform it.
 	AnyOrigin bool
 	// Listener wraps the TCP listener before net/http uses it, for example to add TLS.
 	Listener func(net.Listener) (net.Listener, error)
@@ -155,7 +155,7 @@ const (
 // response when the service is overloaded.
 const (
 	maxRequests        = 4096   // excludes streams
-	maxStreams         = 10_000 // includes a hijacked stream until its handler returns
+	maxStreams         = 10_000 // a hijacked stream counts until its handler returns
 	maxBuiltinRequests = 64
 )
 
@@ -173,8 +173,8 @@ const (
 	// defaultRetryAfter is the Retry-After value of an overloaded or unavailable service.
 	defaultRetryAfter = 1 * time.Second
 
-	// maxRevocationsAge is how old the list of revoked tokens may be for
-	// Service.RevocationCheckedRoutes.
+	// maxRevocationsAge is the maximum age of the list of revoked tokens. If the list is older, the
+	// routes in Service.RevocationCheckedRoutes return 503.
 	maxRevocationsAge = 10 * time.Second
 )
 

@@ -51,7 +51,8 @@ func (s *Settings) Err() error {
 	return s.readErr()
 }
 
-// readErr is like Err, but covers only the variables that have been read.
+// readErr returns the errors of the variables that have been read so far, joined into one. It does
+// not validate the common variables.
 func (s *Settings) readErr() error { return errors.Join(s.errs...) }
 
 // Check records err as the reason why the named variable is invalid, unless err is nil. It prefixes

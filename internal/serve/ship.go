@@ -34,8 +34,8 @@ const (
 var (
 	// ingestRoute appears in the access log line of every request that delivers lines to the logs
 	// service. Such an access log line is not shipped, because shipping it would cause another
-	// request and another line, forever. Searching a line for ingestRoute is cheap, because
-	// bytes.Contains scans for the first byte, and a capital P is rare in log lines.
+	// request and another line, forever. Searching a line for ingestRoute is cheap: bytes.Contains
+	// scans for the first byte, the P of POST, which is rare in log lines.
 	ingestRoute = []byte("POST " + shipPath + `"`)
 
 	labeledPrefix = []byte(`{"service":`) // starts a line that already names its service
@@ -63,11 +63,11 @@ type Shipper struct {
 	closed bool     // guarded by mu
 
 	// Only the background goroutine uses these.
-	compressor *gzip.Writer // nil if the logs service is on this machine, where compression does not pay
+	compressor *gzip.Writer // nil if the logs service is local, which makes compression pointless
 	warnedAt   time.Time
 }
 
-// A batch holds the log lines of one request.
+// A batch holds the log lines that are sent to the logs service in one request.
 type batch struct {
 	text  []byte
 	lines uint64
@@ -131,6 +131,7 @@ func (s *Shipper) enqueue(line []byte) {
 		s.queue = append(s.queue, s.spare)
 		s.spare = nil
 		wait.Wake(s.poster.wakeQueued)
+		// If an earlier batch is queued, it is full.
 		if n > 0 {
 			wait.Wake(s.poster.wakeFull)
 		}
@@ -172,8 +173,8 @@ func (s *Shipper) dequeue() (body []byte, lines uint64) {
 	return body, lines
 }
 
-// encode returns text as a request body, compressed if zip is set. The result is always a copy,
-// because net/http may still read a body after its request has returned.
+// encode returns text as a request body, compressed if s.compressor is set. The result is always a
+// copy, because net/http might still read a body after its request has returned.
 func (s *Shipper) encode(text []byte) []byte {
 	if s.compressor == nil {
 		return bytes.Clone(text)

@@ -16,8 +16,8 @@ import (
 // is expensive and even an unauthenticated client can request the spec.
 type renderedSpec struct{ yaml, json specText }
 
-// A specText is the text of the spec, split where the list "servers" goes. That list depends on the
-// request, so it is inserted for each response.
+// A specText is the text of the spec, split at the position of its "servers" list. That list
+// depends on the request, so it is inserted for each response.
 type specText struct{ before, after []byte }
 
 // renderSpec renders Service.OpenAPI, and fails if that is not a YAML mapping. It runs on the first
@@ -43,8 +43,8 @@ func formatServers(value *yaml.Node) []byte {
 	return yaml.NewMapping(yaml.Entry("servers", value)).YAML()
 }
 
-// handleSpecYAML serves the OpenAPI spec with the media type of RFC 9512. A spec that cannot be parsed is
-// served unchanged.
+// handleSpecYAML serves the OpenAPI spec as application/yaml (RFC 9512). A spec that cannot be
+// parsed is served unchanged.
 func (s *Server) handleSpecYAML(w http.ResponseWriter, r *http.Request) error {
 	spec, err := s.spec()
 	if err != nil {
@@ -69,7 +69,7 @@ func (s *Server) handleSpecJSON(w http.ResponseWriter, r *http.Request) error {
 
 func writeSpec(w http.ResponseWriter, contentType string, parts ...[]byte) error {
 	w.Header().Set("Content-Type", contentType)
-	w.Header().Set("Cache-Control", "no-store") // see listServers
+	w.Header().Set("Cache-Control", "no-store") // the servers list depends on request headers
 	for _, part := range parts {
 		if _, err := w.Write(part); err != nil {
 			return err

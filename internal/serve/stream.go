@@ -64,8 +64,9 @@ func Draining(ctx context.Context) <-chan struct{} {
 	return x.lifetime.Done()
 }
 
-// ShuttingDown returns a channel that is closed when the service starts to shut down. Unlike
-// Draining, it ignores the caller's token. Outside of a request, it returns nil.
+// ShuttingDown returns a channel that is closed when the service starts to shut down. The channel
+// stays open if the caller's token expires or is revoked, which would close the channel from
+// Draining. Outside of a request, ShuttingDown returns nil.
 func ShuttingDown(ctx context.Context) <-chan struct{} {
 	x := exchangeFrom(ctx)
 	if x == nil {
@@ -96,9 +97,9 @@ func SessionOver(ctx context.Context) <-chan struct{} {
 }
 
 // AfterTokenInvalid calls f in its own goroutine when the token of the request's Caller expires or
-// is revoked. It may call f once for each of the two events, and never calls it if the caller has no
-// token. Use it instead of Draining for a stream that outlives its handler, such as a hijacked
-// connection.
+// is revoked. If both happen, f can be called twice. If the caller has no token, f is never called.
+// Use AfterTokenInvalid instead of Draining for a stream that outlives its handler, such as a
+// hijacked connection.
 //
 // The returned function prevents further calls. It does not wait for a call that has started.
 func AfterTokenInvalid(r *http.Request, f func()) (stop func()) {

@@ -39,9 +39,9 @@ func newTrace(h http.Header, random func() uint64) traceContext {
 	if valid {
 		t.state = cleanTracestate(h["Tracestate"])
 	} else {
-		// A new trace leaves the optional flagRandom unset, although its ID is random. With
-		// flagSampled, the flags would be 03, and older versions of OpenTelemetry for Go discard
-		// such a traceparent.
+		// A new trace leaves the optional flagRandom unset, although its ID is random. If both
+		// flagRandom and flagSampled were set, the flags would be 03, and older versions of
+		// OpenTelemetry for Go discard a traceparent with those flags.
 		t = traceContext{id: newTraceID(random), sampled: true}
 	}
 	t.span = newSpanID(random)
@@ -89,7 +89,7 @@ func (t *traceContext) parse(s string) bool {
 	return t.id != [16]byte{} && t.parent != [8]byte{}
 }
 
-// decodeLowerHex decodes src into dst, and reports whether src is valid. The specification does not
+// decodeLowerHex decodes src into dst, and reports whether src is valid. W3C Trace Context does not
 // allow uppercase digits.
 func decodeLowerHex(dst []byte, src string) bool {
 	_, err := hex.Decode(dst, []byte(src))

@@ -16,8 +16,9 @@ const (
 // tracestateMember matches key=value. A value is printable ASCII other than "," and "=".
 var tracestateMember = regexp.MustCompile(`^[a-z0-9][a-z0-9_*/@-]*=[ -+\--<>-~]+$`)
 
-// cleanTracestate combines the tracestate headers of a request into the value to forward. It
-// returns "" if a member is invalid or there are too many, because the list cannot be trusted then.
+// cleanTracestate combines the tracestate headers of a request into the value to forward. The value
+// is a comma-separated list of key=value members. If a member is invalid or there are too many
+// members, the list cannot be trusted, and cleanTracestate returns "".
 func cleanTracestate(headers []string) string {
 	var members []string
 	for _, header := range headers {
