@@ -78,7 +78,7 @@ func (s *Server) writeRequestMetrics(w io.Writer) {
 	for _, r := range s.routes {
 		seconds := time.Duration(r.metrics.totalNanos.Load()).Seconds()
 		if seconds == 0 && r.metrics.buckets[0].Load() == 0 {
-			continue // no request yet
+			continue // the route has no recorded duration yet
 		}
 		var n uint64
 		for i := range r.metrics.buckets {

@@ -17,7 +17,10 @@ func List[T any](w http.ResponseWriter, items []T, next string) error {
 	return JSON(w, http.StatusOK, struct {
 		Items []T    `json:"items"`
 		Next  string `json:"next,omitempty"`
-	}{append([]T{}, items...), next}) // a nil slice would be encoded as null
+	}{
+		Items: append([]T{}, items...), // a nil slice would be encoded as null
+		Next:  next,
+	})
 }
 
 // Limit returns the page size in the query parameter limit, or defaultLimit if it is absent. It
