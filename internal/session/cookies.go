@@ -22,9 +22,9 @@ type Tokens struct{ Access, Refresh string }
 // Cookies reads and writes the session cookies of one site.
 //
 // Cookies are not isolated by port (RFC 6265, section 8.5), so two installations on one host would
-// overwrite each other's cookies. The names therefore end in a hash of auth's issuer, and of the
-// cookie domain if there is one. All gateways and auth know these two values, and a restart does
-// not change them, so they all compute the same names. For example:
+// overwrite each other's cookies. The cookie names therefore end in a hash of the auth service's
+// issuer URL and the cookie domain, if there is one. All gateways and the auth service know these
+// two values, and a restart does not change them, so they all compute the same names. For example:
 //
 //	http                          dongne_access_6f8e52a5           dongne_refresh_6f8e52a5
 //	https                         __Host-dongne_access_6f8e52a5    …
@@ -60,8 +60,8 @@ func (c *Cookies) Take(h http.Header) Tokens {
 }
 
 // selectTokens returns this site's tokens from the cookies that removeSessionCookies has found. If
-// there are none under the current names, it looks under the names that earlier releases used, and
-// sets isLegacy.
+// there are no tokens under the current cookie names, it looks under the names that earlier
+// releases used, and returns true for isLegacy.
 func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy bool) {
 	tokens = Tokens{found[c.name(accessName)], found[c.name(refreshName)]}
 	if tokens != (Tokens{}) {
@@ -74,9 +74,9 @@ func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy
 // Strip removes the session cookies of all installations from a request's header.
 func Strip(h http.Header) { removeSessionCookies(h) }
 
-// removeSessionCookies is like Strip, but also returns the values of the removed cookies by name,
-// or nil if there were none. If two cookies have the same name, the first one wins. The other
-// cookies are not reformatted.
+// removeSessionCookies removes the session cookies of all installations from a request's header. It
+// returns their values by name, or nil if there were none. If two cookies have the same name, it
+// returns the first value. Other cookies stay in the header, with their text unchanged.
 func removeSessionCookies(h http.Header) map[string]string {
 	var remainingLines []string
 	var found map[string]string
@@ -132,8 +132,8 @@ func (c *Cookies) Set(w http.ResponseWriter, t Tokens) { c.write(w, t, cookieLif
 // Clear removes the cookies from the browser.
 func (c *Cookies) Clear(w http.ResponseWriter) { c.write(w, Tokens{}, -time.Second) }
 
-// write sets both cookies. It replaces any cookies with the same names that the response already
-// sets. A negative lifetime deletes the cookies.
+// write sets both cookies. If the response already has a Set-Cookie header for one of them, write
+// replaces that header. A negative lifetime deletes the cookies.
 func (c *Cookies) write(w http.ResponseWriter, t Tokens, lifetime time.Duration) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")

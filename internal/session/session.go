@@ -2,8 +2,9 @@
 // login session in two HttpOnly cookies, and turns them back into the bearer token of a request.
 // The gateway and auth both use it, so they agree on the cookies' names and attributes.
 //
-// Start reading at [Manager]. A [Site] is the host that a browser has requested, and whether it
-// used HTTPS. It determines the [Cookies], and the URLs that a login may return to.
+// Start reading at [Manager]. A [Site] consists of the host that a browser has requested and
+// whether the browser used HTTPS. The Site determines the [Cookies], and the URLs to which a login
+// is allowed to redirect.
 package session
 
 import (
@@ -17,8 +18,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// RefreshMargin is how long before its expiry an access token is refreshed, so that it stays valid
-// during the request.
+// RefreshMargin is the remaining lifetime at which an access token is refreshed. The margin keeps
+// the token from expiring during a request.
 const RefreshMargin = 20 * time.Second
 
 // ErrInvalid means that tokens do not belong to an active login session.
@@ -59,8 +60,8 @@ func (m *Manager) Start(w http.ResponseWriter, r *http.Request, tokens Tokens) e
 }
 
 // HandleStart is the handler that the login page calls to start a session. It exchanges the refresh
-// token in the request's body for new tokens, which invalidates that token, so the page's script is
-// left without a valid copy.
+// token in the request's body for new tokens, and stores the new tokens in the cookies. The
+// exchange invalidates the old refresh token, so the page's script no longer holds a valid one.
 func (m *Manager) HandleStart(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Refresh string `json:"refresh_token"`
@@ -90,10 +91,12 @@ func (m *Manager) Clear(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// SetBearer removes the session cookies from a request. Unless the request already has an
-// Authorization header, it sets that header to the session's access token and returns true. It
-// updates the browser's cookies after a refresh, and clears them if the session is no longer valid.
-// It returns an error if the session cannot be checked at the moment.
+// SetBearer turns the session cookies of a request into a bearer token, and reports whether it did.
+// It always removes the cookies from the request. If the session is valid and the request has no
+// Authorization header, it sets that header to the session's access token.
+//
+// SetBearer updates the browser's cookies after a refresh, and clears them if the session is no
+// longer valid. It returns an error if the session cannot be checked at the moment.
 func (m *Manager) SetBearer(w http.ResponseWriter, r *http.Request) (bool, error) {
 	found := removeSessionCookies(r.Header)
 	if found == nil || len(r.Header["Authorization"]) > 0 {
@@ -151,8 +154,8 @@ func (m *Manager) validTokens(r *http.Request, current Tokens) (Tokens, error) {
 	return refreshed, err
 }
 
-// refresh calls m.Refresh, unless the token cannot belong to a login session. It rejects API keys
-// itself, because auth's token endpoint would accept one in place of a refresh token.
+// refresh calls m.Refresh, unless the token cannot belong to a login session. It must reject API
+// keys here, because auth's token endpoint would accept an API key in place of a refresh token.
 func (m *Manager) refresh(r *http.Request, refreshToken string) (Tokens, error) {
 	if m.Refresh == nil || refreshToken == "" || verify.IsAPIKey(refreshToken) {
 		return Tokens{}, ErrInvalid
@@ -161,9 +164,9 @@ func (m *Manager) refresh(r *http.Request, refreshToken string) (Tokens, error) 
 }
 
 // isLoginToken reports whether a token from auth could belong to a login session. It also returns
-// true for the access token of an unlimited API key, because its claims look the same. That is
-// harmless: such a token cannot be refreshed, and auth does not rely on the claims to tell a login
-// from an API key, but looks up the token's session.
+// true for the access token of an unlimited API key, which has the same claims. That is harmless
+// for two reasons. Such a token cannot be refreshed. And when auth must distinguish a login from an
+// API key, it looks up the token's session instead of relying on the claims.
 func isLoginToken(claims *token.Claims) bool {
 	ownClient := claims.Client == "" || claims.Client == serve.Audience
 	return ownClient && claims.Actor == "" && !claims.Limited()

@@ -61,8 +61,9 @@ func (m *Manager) installation() *installation {
 	return inst
 }
 
-// Site returns the site of a request. The request is known to have used HTTPS if a proxy in
-// TRUSTED_PROXIES says so in X-Forwarded-Proto or, without that header, if the connection has TLS.
+// Site returns the site of a request. If the request comes from one of TRUSTED_PROXIES with a valid
+// X-Forwarded-Proto header, that header determines whether the browser used HTTPS. Otherwise the
+// request counts as HTTPS if its connection has TLS.
 func (m *Manager) Site(r *http.Request) Site {
 	https := r.TLS != nil
 	forwarded := r.Header["X-Forwarded-Proto"]
@@ -74,9 +75,12 @@ func (m *Manager) Site(r *http.Request) Site {
 }
 
 // SiteAt returns the site of a request to host. This is the only place that decides whether cookies
-// are Secure. They are Secure if the request is known to have used HTTPS. They are also Secure,
-// regardless of what proxies report, if the issuer is an https URL, and host uses the same port as
-// the issuer and receives the same cookies (see sameCookieHost).
+// are Secure. They are Secure if the argument https is true. Regardless of that argument, they are
+// also Secure if all of these conditions hold:
+//
+//   - The issuer is an https URL.
+//   - The host has the same port as the issuer.
+//   - The host receives the same cookies as the issuer (see sameCookieHost).
 func (m *Manager) SiteAt(host string, https bool) Site {
 	issuer := m.installation().site
 	sharesIssuerHTTPS := issuer.Secure && m.sameCookieHost(host, issuer.Host) &&
@@ -96,9 +100,9 @@ func (m *Manager) CookiesAt(site Site) *Cookies {
 	return &Cookies{suffix: inst.hostSuffix, secure: site.Secure}
 }
 
-// LoginURL returns the URL of the login page on the issuer's host. If auth is behind a gateway,
-// which makes the issuer end in /auth, this is the gateway's login page. That page also works while
-// a kill switch has disabled auth's route.
+// LoginURL returns the URL of the login page on the issuer's host. If auth is behind a gateway, the
+// issuer ends in /auth, and LoginURL returns the gateway's login page. Unlike auth's own page, the
+// gateway's page still loads while a kill switch has disabled the route to auth.
 func (m *Manager) LoginURL() string {
 	issuer := m.Issuer()
 	if gateway, found := strings.CutSuffix(issuer, "/auth"); found {
@@ -108,18 +112,20 @@ func (m *Manager) LoginURL() string {
 }
 
 // UsesLoginURL reports whether the users of a site should log in at LoginURL instead of on the site
-// itself. That is the case if the site is on another host than the issuer but shares its session,
-// so that users never enter passwords on that site's pages. It returns false if auth is not behind
-// a gateway, because auth might then use a different cookie domain.
+// itself. They should if the site is not on the issuer's host but shares the issuer's session
+// cookies. Users then never enter passwords on that site's pages.
+//
+// UsesLoginURL returns false if auth is not behind a gateway, because auth might then use a
+// different cookie domain.
 func (m *Manager) UsesLoginURL(site Site) bool {
 	inst := m.installation()
 	otherHost := Hostname(site.Host) != Hostname(inst.site.Host)
 	return otherHost && strings.HasSuffix(inst.issuer, "/auth") && m.sharesSession(site, inst.site)
 }
 
-// CheckLoginURL returns a serve.Problem if a login at LoginURL would not be valid on a site,
-// because a browser would then be redirected between the two forever. It also logs the problem as a
-// warning.
+// CheckLoginURL returns a serve.Problem if the given site would not receive the cookies of a login
+// at LoginURL. A browser would then be redirected between the site and the login page forever.
+// CheckLoginURL also logs the problem as a warning.
 func (m *Manager) CheckLoginURL(ctx context.Context, site Site) error {
 	issuer := m.installation().site
 	if m.sharesSession(site, issuer) {
@@ -160,11 +166,13 @@ func (m *Manager) warn(ctx context.Context, message string, attributes ...any) {
 // the parameter is missing or CheckNext rejects it.
 func (m *Manager) Next(r *http.Request) string { return m.CheckNext(r, r.URL.Query().Get("next")) }
 
-// plainHost matches a host without characters that a browser could parse differently.
+// plainHost matches a host that has no special characters. A browser and url.Parse could disagree
+// about the meaning of any other host.
 var plainHost = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]+$`)
 
 // CheckNext returns the given URL if a login on the request's site is allowed to redirect to it,
-// and otherwise "". It allows a path, and a URL whose host receives the session's cookies.
+// and otherwise "". The URL must be a local path, or have a host that receives the session's
+// cookies.
 func (m *Manager) CheckNext(r *http.Request, next string) string {
 	// Browsers treat a backslash as a slash, and ignore CR, LF and tabs (URL Standard, section
 	// 4.4).
@@ -220,7 +228,8 @@ func httpsPort(host string) string {
 var domainName = regexp.MustCompile(
 	`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 
-// ReadDomain returns the setting COOKIE_DOMAIN. It records an invalid value in env.
+// ReadDomain returns the setting COOKIE_DOMAIN. If the value is invalid, it records an error in
+// env.
 func ReadDomain(env *serve.Settings) string {
 	domain := env.String("COOKIE_DOMAIN")
 	if domain != "" && (!domainName.MatchString(domain) || net.ParseIP(domain) != nil) {
