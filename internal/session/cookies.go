@@ -63,12 +63,12 @@ func (c *Cookies) Take(h http.Header) Tokens {
 // there are no tokens under the current cookie names, it looks under the names that earlier
 // releases used, and returns true for isLegacy.
 func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy bool) {
-	tokens = Tokens{found[c.name(accessName)], found[c.name(refreshName)]}
+	tokens = Tokens{Access: found[c.name(accessName)], Refresh: found[c.name(refreshName)]}
 	if tokens != (Tokens{}) {
 		return tokens, false
 	}
 	old := c.legacy()
-	return Tokens{found[old.name(accessName)], found[old.name(refreshName)]}, true
+	return Tokens{Access: found[old.name(accessName)], Refresh: found[old.name(refreshName)]}, true
 }
 
 // Strip removes the session cookies of all installations from a request's header.
@@ -119,7 +119,8 @@ func removeSessionCookies(h http.Header) map[string]string {
 func Owns(name string) bool {
 	name = strings.TrimPrefix(strings.TrimPrefix(name, hostPrefix), securePrefix)
 	for _, base := range []string{accessName, refreshName} {
-		if rest, found := strings.CutPrefix(name, base); found && (rest == "" || rest[0] == '_') {
+		rest, found := strings.CutPrefix(name, base)
+		if found && (rest == "" || rest[0] == '_') {
 			return true
 		}
 	}

@@ -145,7 +145,8 @@ func (m *Manager) validTokens(r *http.Request, current Tokens) (Tokens, error) {
 	case valid && claims.Expires.Sub(m.Now()) > RefreshMargin:
 		return current, nil
 	case current.Access != "" && errors.Is(verifyErr, verify.ErrUnavailable):
-		return current, nil // cannot be checked now; a handler that needs authentication reports that
+		// The token cannot be checked now. A handler that needs authentication will report that.
+		return current, nil
 	}
 	refreshed, err := m.refresh(r, current.Refresh)
 	if err != nil && valid {
