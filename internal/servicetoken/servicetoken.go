@@ -1,11 +1,13 @@
-// Package servicetoken lets a service call other services as itself, instead of on behalf of a user.
-// It gets tokens from auth with the client credentials grant (RFC 6749, section 4.4).
+// Package servicetoken lets a service call other services under its own identity, instead of on
+// behalf of a user. It gets tokens from the auth service with the client credentials grant (RFC
+// 6749, section 4.4).
 //
 //	credentials := servicetoken.Read(env, "reviews")
 //	client := credentials.Client("search:write")
 //
-// The gateway sets CLIENT_ID and CLIENT_SECRET for each service that it starts, if the service lists
-// its scopes as x-scope in its OpenAPI spec. Any other process needs an entry in auth's CLIENTS.
+// The gateway sets CLIENT_ID and CLIENT_SECRET for each service that it starts, if the service's
+// OpenAPI spec lists the scopes that it needs under x-scope. Any other process needs an entry in
+// the auth service's CLIENTS setting.
 package servicetoken
 
 import (
