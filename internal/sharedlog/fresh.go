@@ -24,15 +24,15 @@ func (r *Replica[Q, R]) WaitingReads() int { return len(r.reads) }
 //
 // SawEnd may be called while an operation is in progress. It does nothing unless the engine is
 // Linearizable.
-func (r *Replica[Q, R]) SawEnd(slot, number uint64) {
+func (r *Replica[Q, R]) SawEnd(slot, requestNumber uint64) {
 	switch {
 	case !r.config.Linearizable:
 	case slot <= r.last.Slot:
-		r.confirmRequests(number)
+		r.confirmRequests(requestNumber)
 	case r.end.slot <= r.last.Slot:
 		// The replica has reached the previous end. Replacing an end that it has not reached yet
 		// could keep it reading forever.
-		r.end = logEnd{slot, number}
+		r.end = logEnd{slot, requestNumber}
 	}
 }
 
@@ -45,8 +45,8 @@ func (r *Replica[Q, R]) stopAtEnd() {
 }
 
 // confirmRequests confirms the requests up to a number, and completes the fresh reads among them.
-func (r *Replica[Q, R]) confirmRequests(number uint64) {
-	r.confirmed = max(r.confirmed, number)
+func (r *Replica[Q, R]) confirmRequests(lastNumber uint64) {
+	r.confirmed = max(r.confirmed, lastNumber)
 	for len(r.reads) > 0 && r.isConfirmed(r.reads[0]) {
 		r.responses = append(r.responses, Response[R]{Tag: r.reads[0].tag})
 		r.reads = r.reads[1:]

@@ -201,8 +201,8 @@ func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome
 }
 
 // outcomeForExisting returns the outcome of creating next in a slot that already contains stored.
-func outcomeForExisting(stored, next entry) sharedlog.Outcome {
-	if stored.hash == next.hash {
+func outcomeForExisting(stored, proposed entry) sharedlog.Outcome {
+	if stored.hash == proposed.hash {
 		return sharedlog.Created // by an earlier attempt
 	}
 	return sharedlog.Taken

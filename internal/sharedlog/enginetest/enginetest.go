@@ -61,9 +61,9 @@ func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.E
 		{"ConcurrentProposals", testConcurrentProposals},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			p := &fixture{opener: newLog(t)}
-			t.Cleanup(func() { p.close(t) })
-			test.run(t, p)
+			fx := &fixture{opener: newLog(t)}
+			t.Cleanup(func() { fx.close(t) })
+			test.run(t, fx)
 		})
 	}
 }
@@ -76,32 +76,32 @@ type fixture struct {
 
 // engine opens another engine for the log. If an exclusive engine is already open, it returns that
 // one.
-func (p *fixture) engine(t *testing.T) live.Engine {
+func (fx *fixture) engine(t *testing.T) live.Engine {
 	t.Helper()
-	if len(p.engines) > 0 && isExclusive(p.engines[0]) {
-		return p.engines[0]
+	if len(fx.engines) > 0 && isExclusive(fx.engines[0]) {
+		return fx.engines[0]
 	}
-	p.engines = append(p.engines, p.opener(t))
-	return p.engines[len(p.engines)-1]
+	fx.engines = append(fx.engines, fx.opener(t))
+	return fx.engines[len(fx.engines)-1]
 }
 
 // reopen closes all engines and opens a new one.
-func (p *fixture) reopen(t *testing.T) live.Engine {
+func (fx *fixture) reopen(t *testing.T) live.Engine {
 	t.Helper()
-	p.close(t)
-	return p.engine(t)
+	fx.close(t)
+	return fx.engine(t)
 }
 
-func (p *fixture) close(t *testing.T) {
+func (fx *fixture) close(t *testing.T) {
 	t.Helper()
-	for _, e := range p.engines {
+	for _, e := range fx.engines {
 		if c, ok := e.(io.Closer); ok {
 			if err := c.Close(); err != nil {
 				t.Errorf("Close: %v", err)
 			}
 		}
 	}
-	p.engines = nil
+	fx.engines = nil
 }
 
 func isExclusive(e live.Engine) bool {
@@ -112,10 +112,10 @@ func isExclusive(e live.Engine) bool {
 // Create creates a slot. Like a live.Log, it retries while the outcome is Unknown.
 func Create(t *testing.T, e live.Engine, slot uint64, data []byte) sharedlog.Outcome {
 	t.Helper()
-	before := sharedlog.Sum(data)
+	originalHash := sharedlog.Sum(data)
 	for range maxAttempts {
 		outcome, err := e.Create(t.Context(), slot, data)
-		if sharedlog.Sum(data) != before {
+		if sharedlog.Sum(data) != originalHash {
 			t.Fatalf("Create(%d) changed its argument", slot)
 		}
 		if outcome != sharedlog.Unknown {
@@ -168,8 +168,8 @@ func wantGetError(t *testing.T, e live.Engine, slot uint64, want error) {
 }
 
 // A slot keeps its first content, even if another engine tries to create it or the log is reopened.
-func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
-	a, b := p.engine(t), p.engine(t)
+func testSlotIsCreatedOnce(t *testing.T, fx *fixture) {
+	a, b := fx.engine(t), fx.engine(t)
 	first := []byte("first \x00\xff")
 	wantCreate(t, a, 1, first, sharedlog.Created)
 	wantGet(t, a, 1, first)
@@ -184,7 +184,7 @@ func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 	wantCreate(t, b, 2, []byte("next"), sharedlog.Created)
 	wantGet(t, a, 1, first)
 	wantGet(t, b, 1, first)
-	c := p.reopen(t)
+	c := fx.reopen(t)
 	wantGet(t, c, 1, first)
 	wantGet(t, c, 2, []byte("next"))
 	wantCreate(t, c, 2, []byte("other"), sharedlog.Taken)
@@ -192,8 +192,8 @@ func testSlotIsCreatedOnce(t *testing.T, p *fixture) {
 }
 
 // An engine must not cache the absence of a slot.
-func testAbsentSlots(t *testing.T, p *fixture) {
-	a, b := p.engine(t), p.engine(t)
+func testAbsentSlots(t *testing.T, fx *fixture) {
+	a, b := fx.engine(t), fx.engine(t)
 	for slot := uint64(1); slot < 5; slot++ {
 		wantGetError(t, a, slot, sharedlog.ErrAbsent)
 		wantGetError(t, b, slot, sharedlog.ErrAbsent)
@@ -204,10 +204,10 @@ func testAbsentSlots(t *testing.T, p *fixture) {
 	}
 }
 
-func testOneCreatorWins(t *testing.T, p *fixture) {
+func testOneCreatorWins(t *testing.T, fx *fixture) {
 	var engines []live.Engine
 	for range creators {
-		engines = append(engines, p.engine(t))
+		engines = append(engines, fx.engine(t))
 	}
 	for slot := uint64(1); slot <= raceSlots; slot++ {
 		outcomes := make([]sharedlog.Outcome, creators)
@@ -242,8 +242,8 @@ func testOneCreatorWins(t *testing.T, p *fixture) {
 	}
 }
 
-func testBigSlots(t *testing.T, p *fixture) {
-	e := p.engine(t)
+func testBigSlots(t *testing.T, fx *fixture) {
+	e := fx.engine(t)
 	rng := rand.New(rand.NewPCG(1, 1))
 	var all [][]byte
 	for i, size := range []int{1, 1 << 10, 64<<10 + 1, live.BatchBytesMax, 7, live.BatchBytesMax - 1} {
@@ -258,14 +258,14 @@ func testBigSlots(t *testing.T, p *fixture) {
 		for i, data := range all {
 			wantGet(t, e, uint64(i+1), data)
 		}
-		e = p.reopen(t)
+		e = fx.reopen(t)
 	}
 }
 
 // Random calls of Create and Get on several engines give the same results as a map.
-func testLikeAMap(t *testing.T, p *fixture) {
+func testLikeAMap(t *testing.T, fx *fixture) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
-	engines := []live.Engine{p.engine(t), p.engine(t), p.engine(t)}
+	engines := []live.Engine{fx.engine(t), fx.engine(t), fx.engine(t)}
 	model := map[uint64][]byte{}
 	for step := range modelSteps {
 		e := engines[rng.IntN(len(engines))]
@@ -292,8 +292,8 @@ func testLikeAMap(t *testing.T, p *fixture) {
 }
 
 // A slot below the floor is never created again.
-func testTrimmed(t *testing.T, p *fixture) {
-	a, b := p.engine(t), p.engine(t)
+func testTrimmed(t *testing.T, fx *fixture) {
+	a, b := fx.engine(t), fx.engine(t)
 	trimmer, ok := a.(Trimmer)
 	if !ok {
 		t.Log("this engine cannot be trimmed")
@@ -322,7 +322,7 @@ func testTrimmed(t *testing.T, p *fixture) {
 		}
 	}
 	check(a)
-	c := p.reopen(t)
+	c := fx.reopen(t)
 	check(c)
 	wantGetError(t, c, tail+1, sharedlog.ErrAbsent)
 	wantCreate(t, c, tail+1, []byte("next"), sharedlog.Created)
@@ -352,8 +352,8 @@ func snapshot(slot uint64, state []byte) []byte {
 
 // A replica whose missing slots were trimmed continues from another replica's snapshot. The test
 // checks this for a replica that stayed open without reading, and for one that is opened afterward.
-func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
-	first := p.engine(t)
+func testCatchUpFromSnapshot(t *testing.T, fx *fixture) {
+	first := fx.engine(t)
 	trimmer, trims := first.(Trimmer)
 	if _, keepsSnapshots := first.(live.SnapshotStore); !trims || !keepsSnapshots {
 		t.Log("this engine keeps no snapshots, or all slots")
@@ -363,7 +363,7 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	// An exclusive engine allows no second replica, so there is no lagging journal to check.
 	lagging, journal := writer, (*Journal)(nil)
 	if !isExclusive(first) {
-		lagging, journal = openJournal(t, p.engine(t))
+		lagging, journal = openJournal(t, fx.engine(t))
 	}
 	var want []string
 	write := func() {
@@ -390,7 +390,7 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 	}
 	testcheck.NoError(t, errors.Join(writer.Close(), lagging.Close()))
 	wantGetError(t, first, 1, sharedlog.ErrTrimmed)
-	reopened, journal := openJournal(t, p.reopen(t))
+	reopened, journal := openJournal(t, fx.reopen(t))
 	if !slices.Equal(journal.Items(), want) {
 		t.Errorf("the reopened replica has %q, want %q", journal.Items(), want)
 	}
@@ -398,8 +398,8 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 }
 
 // LoadSnapshot returns the newest snapshot, also after the log is reopened.
-func testSnapshots(t *testing.T, p *fixture) {
-	e := p.engine(t)
+func testSnapshots(t *testing.T, fx *fixture) {
+	e := fx.engine(t)
 	store, ok := e.(live.SnapshotStore)
 	if !ok {
 		t.Log("this engine keeps no snapshots")
@@ -418,23 +418,23 @@ func testSnapshots(t *testing.T, p *fixture) {
 			if got, err := store.LoadSnapshot(t.Context()); err != nil || !bytes.Equal(got, data) {
 				t.Errorf("LoadSnapshot() = %d bytes, %v; want the %d saved bytes", len(got), err, len(data))
 			}
-			store = p.reopen(t).(live.SnapshotStore)
+			store = fx.reopen(t).(live.SnapshotStore)
 		}
 	}
 }
 
 // If an engine is exclusive or linearizable, Fresh writes no slots, and each replica still sees the
 // writes of the other.
-func testReadsWriteNothing(t *testing.T, p *fixture) {
-	first := p.engine(t)
-	reader, ok := first.(live.Linearizable)
-	if !isExclusive(first) && !(ok && reader.Linearizable()) {
+func testReadsWriteNothing(t *testing.T, fx *fixture) {
+	first := fx.engine(t)
+	linearizable, ok := first.(live.Linearizable)
+	if !isExclusive(first) && !(ok && linearizable.Linearizable()) {
 		t.Log("this engine's reads may be stale, so Fresh writes a slot")
 		return
 	}
 	engines := []live.Engine{first}
 	if !isExclusive(first) {
-		engines = append(engines, p.engine(t))
+		engines = append(engines, fx.engine(t))
 	}
 	var logs []*live.Log[string, int]
 	var journals []*Journal
@@ -468,14 +468,14 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 // Concurrent callers propose to several replicas. No request may be lost or duplicated, and all
 // replicas must agree on the order, including one that is reopened from a snapshot or by a full
 // replay.
-func testConcurrentProposals(t *testing.T, p *fixture) {
+func testConcurrentProposals(t *testing.T, fx *fixture) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	var engines []live.Engine
 	var logs []*live.Log[string, int]
 	var journals []*Journal
 	for range 3 {
-		e := p.engine(t)
+		e := fx.engine(t)
 		if len(engines) > 0 && isExclusive(e) {
 			break
 		}
@@ -511,7 +511,7 @@ func testConcurrentProposals(t *testing.T, p *fixture) {
 	for _, log := range logs {
 		testcheck.NoError(t, log.Close())
 	}
-	e := p.reopen(t)
+	e := fx.reopen(t)
 	items, _, err := Replay(ctx, e)
 	testcheck.NoError(t, err)
 	if err := Check(h.Calls(), items); err != nil {

@@ -158,18 +158,18 @@ func Check(calls []Call, items []string) error {
 			report("%q was reported as not_applied (%v) but is at position %d", c.Item, c.Err, position)
 		}
 	}
-	latest := Call{} // the call that started last among the items so far
+	lastStarted := Call{} // the call that started last among the items so far
 	for _, item := range items {
 		c, ok := byItem[item]
 		if !ok {
 			report("%q is at position %d but was never proposed", item, positions[item])
 			continue
 		}
-		if c.Outcome == sharedlog.Applied && c.End > 0 && c.End < latest.Start {
-			report("%q comes after %q, which started after it returned", c.Item, latest.Item)
+		if c.Outcome == sharedlog.Applied && c.End > 0 && c.End < lastStarted.Start {
+			report("%q comes after %q, which started after it returned", c.Item, lastStarted.Item)
 		}
-		if c.Start > latest.Start {
-			latest = c
+		if c.Start > lastStarted.Start {
+			lastStarted = c
 		}
 	}
 	return errors.Join(problems...)
