@@ -15,8 +15,8 @@ type Hash [sha256.Size]byte
 type Writer [16]byte
 
 // A Position is a slot and its time in Unix nanoseconds. Each slot's time must be later than the
-// previous slot's, if only by one nanosecond. That step is so small that even a busy log does not
-// run ahead of the wall clock.
+// previous slot's. If the wall clock has not advanced, the writer adds one nanosecond to the
+// previous time. That step is so small that even a busy log does not run ahead of the wall clock.
 type Position struct {
 	Slot uint64
 	Time int64
@@ -47,8 +47,8 @@ type Batch struct {
 	Writer Writer
 	N      uint64 // counts the writer's batches; Writer and N together identify a batch
 	Prev   Hash   // the hash of the previous slot; zero in slot 1
-	// Ahead, unless it is 0, corrects the log's Clock. From this slot on, the log is that many
-	// nanoseconds ahead of wall-clock time.
+	// A nonzero Ahead corrects the log's Clock. It means that, from this slot on, slot times are
+	// Ahead nanoseconds ahead of wall-clock time.
 	Ahead    int64
 	Commands []Command
 
@@ -63,7 +63,7 @@ const (
 	maxBatchHeaderBytes = batchHeaderBytes + 8
 )
 
-// Sum returns the hash of an encoded batch, which the next batch has in Prev.
+// Sum returns the hash of an encoded batch. The next batch stores this hash in Prev.
 func Sum(data []byte) Hash { return sha256.Sum256(data) }
 
 // Encode returns the encoding of b. It also updates b.Commands to point into that encoding.
@@ -92,7 +92,8 @@ func (b *Batch) Encode() []byte {
 	return data
 }
 
-// hasNewerMagic reports whether data starts like a batch of a version that is not defined yet.
+// hasNewerMagic reports whether data starts with the magic of a future batch format, "dSL3" to
+// "dSL9".
 func hasNewerMagic(data []byte) bool {
 	if len(data) < len(batchMagic) {
 		return false

@@ -7,10 +7,10 @@ import (
 
 // A Clock converts between the times of a log's slots and wall-clock time.
 //
-// Slot times always increase. After a process has written a slot with a clock that was ahead, all
-// later slots must therefore be ahead too. A correction records the offset in the log (see
-// Batch.Ahead). From then on, writers add the offset to the wall-clock time, and code that displays
-// a time subtracts it. The times of earlier slots are displayed unchanged.
+// Slot times always increase. If a process writes a slot while its clock is ahead, the times of all
+// later slots must therefore be ahead too. A correction stores in the log how far ahead they are
+// (see Batch.Ahead). From then on, writers add this offset to the wall-clock time, and code that
+// displays a time subtracts it. The times of earlier slots are displayed unchanged.
 //
 // The corrections are in log order. The Clock of a log that was never corrected is empty.
 type Clock []Correction
@@ -19,7 +19,8 @@ type Clock []Correction
 // wall-clock time.
 type Correction struct{ From, Ahead int64 }
 
-// maxCorrections limits the corrections of one log. A log that needs more has unusable clocks.
+// maxCorrections limits the number of corrections in one log. If a log needs more, the clocks of
+// its writers are unusable.
 const maxCorrections = 1000
 
 // Ahead returns how many nanoseconds the log is currently ahead of wall-clock time.
@@ -40,8 +41,8 @@ func (c Clock) TimeOfDay(t int64) int64 {
 	return t
 }
 
-// LogTime converts the wall-clock time t to a log time. All slots whose log time is the result or
-// later have a wall-clock time of t or later.
+// LogTime converts the wall-clock time t to a log time. If a slot's time is at or after the result,
+// then the slot's wall-clock time is at or after t.
 func (c Clock) LogTime(t int64) int64 {
 	for _, correction := range slices.Backward(c) {
 		if t+correction.Ahead >= correction.From {
@@ -51,8 +52,8 @@ func (c Clock) LogTime(t int64) int64 {
 	return t
 }
 
-// If the time jumps forward by minClockJump or more, a clock may be wrong. Steady then distrusts
-// the time for the duration clockJumpGrace, which gives an operator time to fix the clock.
+// If the time jumps forward by minClockJump or more, a clock might be wrong. Steady then distrusts
+// the time until clockJumpGrace has passed, so that an operator can fix the clock.
 const (
 	minClockJump   = int64(time.Hour)
 	clockJumpGrace = int64(10 * time.Minute)

@@ -1,14 +1,15 @@
 package sharedlog
 
-// This file implements fresh reads for a Linearizable engine. They never join a batch, so they do
-// not wait for a write that keeps losing its slot or is stuck.
+// This file implements fresh reads for a Linearizable engine. These reads never join a batch, so
+// they do not wait for a write that is stuck or keeps losing its slot to other writers.
 //
-// Requests are numbered in the order of their arrival. A request is confirmed once the state includes
-// a slot that was the last one of the log at some moment after the request arrived. The state then
-// has every write that was acknowledged before the request, even if newer slots exist by now.
+// Requests are numbered in the order of their arrival. Suppose that, at some moment after a request
+// has arrived, the log ends at slot N. The request is confirmed as soon as the state includes slot
+// N. The state then has every write that was acknowledged before the request, even if newer slots
+// exist by now.
 
-// A logEnd records that a slot was the last one of the log at some moment after a certain request
-// had arrived. Reading up to that slot confirms the request and all earlier ones.
+// A logEnd records that the log ended at the given slot at some moment after the request with
+// requestNumber had arrived. Reading up to that slot confirms this request and all earlier ones.
 type logEnd struct{ slot, requestNumber uint64 }
 
 // Enqueued returns the number of the newest request, for a later call of SawEnd.
@@ -17,10 +18,11 @@ func (r *Replica[Q, R]) Enqueued() uint64 { return r.enqueued }
 // WaitingReads returns the number of fresh reads that wait for a Linearizable engine.
 func (r *Replica[Q, R]) WaitingReads() int { return len(r.reads) }
 
-// SawEnd reports that the given slot was the last one of the log at some moment after Enqueued
-// returned the given number. The replica stops reading at that slot, and completes the fresh reads
-// whose number is not higher. Without SawEnd, the replica reads until it finds an empty slot, which
-// may never happen while another process writes.
+// SawEnd tells the replica where the log ended. The caller must first get requestNumber from
+// Enqueued, and afterward observe that the given slot is the last one in the log. The replica stops
+// reading at that slot, and completes the fresh reads up to and including requestNumber. Without
+// SawEnd, the replica reads until it finds an empty slot, which might never happen while another
+// process writes.
 //
 // SawEnd may be called while an operation is in progress. It does nothing unless the engine is
 // Linearizable.
@@ -30,8 +32,8 @@ func (r *Replica[Q, R]) SawEnd(slot, requestNumber uint64) {
 	case slot <= r.last.Slot:
 		r.confirmRequests(requestNumber)
 	case r.end.slot <= r.last.Slot:
-		// The replica has reached the previous end. Replacing an end that it has not reached yet
-		// could keep it reading forever.
+		// Record a new end only after the replica has reached the previous one. Otherwise the end
+		// could keep moving away, and the replica would read forever.
 		r.end = logEnd{slot, requestNumber}
 	}
 }
@@ -44,7 +46,8 @@ func (r *Replica[Q, R]) stopAtEnd() {
 	}
 }
 
-// confirmRequests confirms the requests up to a number, and completes the fresh reads among them.
+// confirmRequests confirms the requests up to and including lastNumber, and completes the fresh
+// reads among them.
 func (r *Replica[Q, R]) confirmRequests(lastNumber uint64) {
 	r.confirmed = max(r.confirmed, lastNumber)
 	for len(r.reads) > 0 && r.isConfirmed(r.reads[0]) {

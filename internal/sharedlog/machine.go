@@ -10,9 +10,9 @@ type StateMachine[Q, R any] interface {
 	// one Prepared for each request, in order. When it prepares a request, it may assume that the
 	// earlier requests of the same call take effect.
 	//
-	// If Prepare returns any command, the replica either applies exactly these commands or calls
-	// Abandon before it calls Prepare again. It also calls Abandon before it applies the batch of
-	// another writer instead.
+	// If Prepare returns any command, then one of two things happens before the next call of
+	// Prepare: the replica applies exactly these commands, or it calls Abandon. If another writer
+	// wins the slot, the replica calls Abandon before it applies that writer's batch.
 	//
 	// The requests slice is valid only during the call. The returned slice must not change until the
 	// next call.
@@ -45,8 +45,9 @@ type Prepared[R any] struct {
 	Result R
 	Err    error
 
-	// Later defers this request and the following ones to the next slot, because it depends on the
-	// effect of an earlier request of the same call. It must not be set for the first request.
+	// Later defers this request and the following ones to the next slot. Set it if the request
+	// depends on the effect of an earlier request in the same call of Prepare. It must not be set
+	// for the first request.
 	Later bool
 }
 
@@ -63,15 +64,17 @@ type Machine[Q, R any] interface {
 	Abandoner
 }
 
-// Fallible is a state machine that can fail to apply a command, and records that in the log.
+// Fallible is a state machine that can fail to apply a command. It records such a failure in the
+// log by returning a command from Repair.
 type Fallible interface {
-	// Failure returns why the last Apply did not apply the command with this index, or nil. The
-	// command's request fails with that error and the outcome Unknown.
+	// Failure returns the reason why the last Apply did not apply the command with this index, or
+	// nil if the command was applied. After a failure, the command's request fails with that error
+	// and the outcome Unknown.
 	Failure(command int) error
 
 	// Repair returns a command that the machine needs in the log, or nil. The command gets the next
-	// slot, ahead of all requests. If the engine rejects it, Repair is called again with the next
-	// request, or after an Op that has Retry set.
+	// slot, ahead of all requests. If the engine rejects the write, the replica calls Repair again
+	// when the next request arrives, or when the driver calls Next after a pause (see Op.Retry).
 	Repair() []byte
 }
 
@@ -89,11 +92,12 @@ type Timed interface {
 	// the Apply of each slot that corrects the clock.
 	SetClock(c Clock)
 
-	// Correct is called before SetClock when a slot records that the log is shift nanoseconds
-	// further ahead than was known. The argument now is the correct current time, converted to a
-	// log time with the Clock from before the correction.
+	// Correct is called before SetClock when a slot corrects the clock. The log is then shift
+	// nanoseconds further ahead of wall-clock time than it was known to be. The argument now is the
+	// true current time, converted to a log time with the Clock from before the correction.
 	//
-	// To keep its duration, a deadline that was set before now must be postponed by shift. A
-	// deadline that was set after now came from the wrong clock, and already includes the shift.
+	// A deadline that was set at a log time earlier than the argument now must be postponed by
+	// shift, so that it keeps its duration. A deadline that was set at a later log time came from
+	// the wrong clock, and already includes the shift.
 	Correct(now, shift int64)
 }

@@ -24,7 +24,8 @@ type Config struct {
 
 	// Linearizable means that a get finds every slot that was created before the get started. Fresh
 	// reads, and requests that need no command, then complete once the end of the log is reached.
-	// Otherwise they have to create a slot, so reading makes the log grow.
+	// Without Linearizable, they have to create a slot to prove that the state is current, so
+	// reading makes the log grow.
 	Linearizable bool
 }
 
@@ -86,10 +87,10 @@ type Replica[Q, R any] struct {
 	end       logEnd       // where to stop reading; ignored once that slot has been applied
 
 	inProgress        OpKind
-	enqueuedAtGet     uint64 // the value of enqueued when the last get started
+	enqueuedAtGet     uint64 // the newest request's number when the last get started
 	mustRead          bool   // the next slot may exist, so get it before anything else
 	correctionAllowed bool   // CorrectClock was called
-	repairProposed    bool   // a Repair was proposed since the last request, applied slot or OpNone
+	repairProposed    bool   // a Repair was proposed; reset by a request, an applied slot or an OpNone
 	batchCount        uint64 // the Batch.N of the last proposed batch
 	stopped           error  // the cause passed to Stop
 }
@@ -108,7 +109,7 @@ type proposal[Q, R any] struct {
 	data     []byte // the encoded batch
 	requests []request[Q]
 	prepared []Prepared[R] // one for each request
-	enqueued uint64        // Replica.enqueued when the batch was proposed
+	enqueued uint64        // the newest request's number when the batch was proposed
 	inDoubt  bool          // an earlier create of the batch may have succeeded, or may still succeed
 }
 
@@ -181,11 +182,12 @@ func (r *Replica[Q, R]) Created(outcome Outcome, cause error) {
 	case Created:
 		r.commitProposal() // an error stops the replica, which then returns it to every caller
 	case Taken:
-		// The slot may hold our own batch, because the engine may have sent the create twice.
+		// The slot might hold our own batch, because the engine might have sent the create twice.
 		p.inDoubt = true
 		r.mustRead = true
 	case NotApplied:
-		// This attempt had no effect. If an earlier one may have, Next repeats the same create.
+		// This attempt had no effect. If an earlier attempt might have succeeded, keep the
+		// proposal, and Next repeats the same create.
 		if !p.inDoubt {
 			r.rejectProposal(cause)
 			// Read the log before the next create, so that a series of rejected writes cannot keep
@@ -199,7 +201,7 @@ func (r *Replica[Q, R]) Created(outcome Outcome, cause error) {
 
 // Got reports that the get in progress found a slot, and applies it. If the slot is damaged or
 // belongs to another log, Got stops the replica and returns an error that wraps ErrDamaged. If this
-// program cannot decode the slot, Got does the same with an *UnreadableError.
+// program cannot decode the slot, Got stops the replica and returns an *UnreadableError.
 func (r *Replica[Q, R]) Got(data []byte) error {
 	r.finishOp(OpGet)
 	b, err := r.decodeNext(data)
@@ -272,8 +274,9 @@ func (r *Replica[Q, R]) LastWriter() Writer { return r.lastWriter }
 // Clock returns the log's Clock as of the last applied slot.
 func (r *Replica[Q, R]) Clock() Clock { return r.clock }
 
-// Lead returns by how many nanoseconds the last slot's time, converted to wall-clock time, is ahead
-// of the given wall-clock time. The result is zero or negative if the slot is not ahead.
+// Lead returns how many nanoseconds the last slot is ahead of the given wall-clock time. It first
+// converts the slot's time to wall-clock time. The result is zero or negative if the slot is not
+// ahead.
 func (r *Replica[Q, R]) Lead(now int64) int64 { return r.last.Time - r.clock.Ahead() - now }
 
 // CorrectClock declares that the time passed to Next is right, even if the log is ahead of it. If
@@ -317,8 +320,9 @@ func (r *Replica[Q, R]) Snapshot() (*Snapshot, bool) {
 	return &Snapshot{Position: r.last, Hash: r.lastHash, Clock: r.clock, State: state}, ok
 }
 
-// Install replaces the state with a snapshot, to skip slots or because they have been trimmed. A
-// proposed batch may be among those slots, so its requests fail with the outcome Unknown.
+// Install replaces the state with a snapshot. The driver calls it to skip slots, either to catch up
+// faster or because the slots have been trimmed. If this replica has proposed a batch, that batch
+// might be in one of the skipped slots, so its requests fail with the outcome Unknown.
 //
 // Install fails if the snapshot is not newer than the state. If the machine cannot restore the
 // snapshot, Install stops the replica with an *UnreadableError.
@@ -543,9 +547,9 @@ func (r *Replica[Q, R]) requeueProposal() {
 // rejectProposal fails the requests of a batch that is certainly not in the log.
 //
 // Requests without commands return to the front of the queue instead, because a store that rejects
-// writes may still allow reads. The exception is a batch without any commands, which was proposed
-// only to prove that the state is current. Its requests fail too, because they would otherwise
-// propose the same batch again.
+// writes might still allow reads. There is one exception. If the whole batch has no commands, it
+// was proposed only to prove that the state is current. Its requests then fail, because requeuing
+// them would only propose the same batch again.
 func (r *Replica[Q, R]) rejectProposal(cause error) {
 	p := r.proposal
 	r.proposal = nil
@@ -571,7 +575,8 @@ func (r *Replica[Q, R]) failProposal(outcome Outcome, cause error) {
 	}
 }
 
-// decodeNext decodes the next slot. It fails with ErrDamaged unless the batch follows the last one.
+// decodeNext decodes the next slot. It fails with ErrDamaged unless the batch is a valid successor
+// of the last applied batch.
 func (r *Replica[Q, R]) decodeNext(data []byte) (*Batch, error) {
 	slot := r.last.Slot + 1
 	b, err := DecodeBatch(data)

@@ -1,7 +1,7 @@
 // Package sharedlog replicates a state machine through a log that several processes share. Every
 // process applies the same commands in the same order, so all of them compute the same state. There
 // is no leader. To write, a process tries to create the next slot of the log. If another process
-// was faster, it applies that slot and tries the following one.
+// has created that slot first, the loser applies the slot and tries the following one.
 //
 // The package has no clock, I/O, locks or goroutines, so the same code runs in a service and, in
 // virtual time, in a simulator. A service normally uses package live or package journal instead.
@@ -93,7 +93,8 @@ func OutcomeOf(err error) Outcome {
 	return Unknown
 }
 
-// Engines and drivers wrap these errors with the location and the cause. Use errors.Is to test them.
+// Engines and drivers wrap these errors with the location and the cause. Use errors.Is to test for
+// them.
 var (
 	// ErrAbsent means that a get found no slot or snapshot. If the engine's reads can be stale, the
 	// slot may exist nevertheless.

@@ -26,10 +26,10 @@ import (
 //	  …      …   State
 //
 // Everything before State is the [Head]. A snapshot with corrections has the magic "dSS2", so that
-// a version that does not support them rejects it.
+// an older program without support for corrections rejects the snapshot.
 type Snapshot struct {
 	Position
-	Hash  Hash // the hash of the slot, which the next slot is chained to
+	Hash  Hash // the hash of the slot; the next batch has it in Prev
 	Clock Clock
 	State []byte // from StateMachine.Snapshot
 
@@ -58,7 +58,7 @@ func (s *Snapshot) Encode() []byte {
 // a copy of a large state.
 func (s *Snapshot) EncodeHead() []byte { return s.encodeHead(s.StateHash(), 0) }
 
-// encodeHead returns the encoded head, with capacity for spareBytes more.
+// encodeHead returns the encoded head. The slice has spare capacity for spareBytes more bytes.
 func (s *Snapshot) encodeHead(stateHash Hash, spareBytes int) []byte {
 	headBytes := snapshotHeaderBytes + len(s.Clock)*correctionBytes
 	data := make([]byte, snapshotHeaderBytes, headBytes+spareBytes)
@@ -80,7 +80,8 @@ func (s *Snapshot) encodeHead(stateHash Hash, spareBytes int) []byte {
 	return data
 }
 
-// headChecksum returns the hash of an encoded head, without the bytes that store this hash.
+// headChecksum returns the hash of an encoded head. It leaves out bytes 88 to 119, where this hash
+// is stored.
 func headChecksum(data []byte) Hash {
 	return Sum(append(data[:88:88], data[snapshotHeaderBytes:]...))
 }

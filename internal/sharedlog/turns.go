@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// turnInterval is the minimum time between two turn requests, and between two checks for one.
+	// turnInterval is the minimum time between two TurnRequests of a writer. It is also the minimum
+	// time between two checks for the TurnRequest of another writer.
 	turnInterval = 100 * time.Millisecond
-	// minSlotsBetweenChecks is the minimum number of slots between two checks, so that they add little load.
+	// minSlotsBetweenChecks is the minimum number of slots between two checks for a TurnRequest, so
+	// that the checks add little load.
 	minSlotsBetweenChecks = 4
 	// maxGap limits each wait for other writers.
 	maxGap = time.Second
@@ -20,14 +22,15 @@ const (
 
 // Turns decides when a writer must leave the next slot to others, so that none of them starves.
 //
-// The winner of a slot can send its next batch before any other writer has seen that slot, so a busy
-// writer would win forever. Two rules make it leave a gap:
+// The winner of a slot can send its next batch before any other writer has seen that slot, so a
+// busy writer would win forever. Two rules make a writer pause, which is called leaving a gap:
 //
-//   - Rotation. A writer waits for each recent writer whose last slot is older than its own, until
-//     that writer misses its turn. All writers derive this order from the log.
-//   - Requests. The log does not show a writer that keeps losing, so that writer stores a
-//     [TurnRequest] next to the log, and a busy writer checks for one in the background. This is how
-//     a writer joins the rotation, and how a distant one gets gaps that are long enough.
+//   - Rotation. Writers take turns in the order of their last slots, which all of them know from
+//     the log. A writer waits for each recent writer whose last slot is older than its own. It
+//     stops waiting for a writer that has missed its turn.
+//   - Requests. A writer that keeps losing does not appear in the log, so it stores a [TurnRequest]
+//     next to the log. A busy writer checks for such a request in the background. This is how a
+//     writer joins the rotation, and how a writer with high latency gets gaps that are long enough.
 //
 // A writer that is alone never waits. Turns affects only who wins a slot, never correctness, so a
 // request may be lost or stale, and a writer may ignore the rules.
@@ -99,9 +102,9 @@ func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
 	return true
 }
 
-// RecordLoss records a create that has found its slot taken. If it returns true, the caller must
-// store the returned TurnRequest in the background. A single loss needs no TurnRequest, because one
-// loss is normal for a writer that has not read the log for a while.
+// RecordLoss records a create that has found its slot taken. If RecordLoss returns true, the caller
+// must store the returned TurnRequest in the background. It returns false for the first of a series
+// of losses, because one loss is normal for a writer that has not read the log for a while.
 func (t *Turns) RecordLoss(now time.Duration, slot uint64) (TurnRequest, bool) {
 	due := t.losing && now >= t.nextRequestAt
 	attemptDuration := now - t.lostAt
@@ -134,8 +137,8 @@ func (t *Turns) MustWait(now time.Duration) bool {
 	if t.losing {
 		return false
 	}
-	// Wait while the writer of the granted request has neither written its slot nor run out of
-	// time.
+	// After a granted request, wait until the requesting writer has written its slot or its time
+	// has run out.
 	if now < t.grantedUntil && t.lastSlots[t.granted.Writer] < t.granted.Slot {
 		return true
 	}
@@ -154,9 +157,9 @@ func (t *Turns) countWritersAhead() int {
 	return count
 }
 
-// A TurnRequest asks the other writers to pause until Writer has created Slot or a later slot, but
-// no longer than Gap. It is encoded as the 16 bytes of Writer, and then Slot and Gap (in
-// nanoseconds) as uvarints.
+// A TurnRequest asks the other writers to pause until Writer has created Slot or a later slot. Gap
+// is the maximum duration of the pause. The encoding has the 16 bytes of Writer, followed by Slot
+// and Gap (in nanoseconds) as uvarints.
 type TurnRequest struct {
 	Writer Writer
 	Slot   uint64

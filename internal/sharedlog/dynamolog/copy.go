@@ -24,10 +24,11 @@ const (
 
 // Bounds returns the bounds that several logs had at one instant during the call.
 //
-// It reads all tails in repeated rounds. If a log has the same tail in the rounds before and after
-// a middle round, it did not change during the middle round. If that is true of all logs but one,
-// the middle round shows all logs as they were at the instant when it read that one log. Bounds
-// fails if two logs keep changing for two minutes.
+// The tails cannot be read atomically, so Bounds reads all of them in repeated rounds, and compares
+// three consecutive rounds. If a log has the same tail in the first and the third round, it did not
+// change during the middle round. If at most one log has changed, the middle round is consistent:
+// it shows all logs as they were at the instant when the changing log was read. Bounds fails if two
+// logs keep changing for two minutes.
 func (t *Table) Bounds(ctx context.Context, names []string) ([]sharedlog.Bounds, error) {
 	var before, middle []sharedlog.Bounds
 	for deadline := time.Now().Add(boundsTimeout); time.Now().Before(deadline); {
@@ -69,9 +70,10 @@ func (t *Table) readTails(ctx context.Context, names []string) ([]sharedlog.Boun
 	return bounds, errors.Join(errs...)
 }
 
-// CountMissing returns how many slots from first to last a log lacks. The range must not include
-// the tail. It examines only the newest 64 MB of items, because a query that counts items is billed
-// like one that returns them (see Select in the reference of Query).
+// CountMissing returns how many of the slots from first to last are missing from a log. The range
+// must not include the tail. CountMissing examines only the newest 64 MB of items, because a query
+// that counts items costs as much as one that returns them (see the Select parameter of Query in
+// the DynamoDB API Reference).
 func (t *Table) CountMissing(ctx context.Context, name string, first, last uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, countTimeout, errTimeout)
 	defer cancel()
@@ -89,13 +91,15 @@ func (t *Table) CountMissing(ctx context.Context, name string, first, last uint6
 		}
 		query.After = page.After
 	}
-	// The page limit was reached, so count only the missing slots from the oldest examined one on.
+	// The page limit was reached before the query got back to the slot first. Count only the
+	// missing slots between the oldest examined slot and the slot last.
 	oldest, err := strconv.ParseUint(path.Base(query.After["item"].S), 10, 64)
 	return last + 1 - oldest - count, err
 }
 
-// Append adds slots to a log that has the given bounds and that no process uses. An empty log starts
-// at bounds.First. The slots become visible together, when the tail is replaced at the end.
+// Append adds slots to a log. The log must currently have the given bounds, and no process may be
+// using it. An empty log starts at bounds.First. The new slots become visible together in the last
+// step, which replaces the tail.
 func (t *Table) Append(ctx context.Context, name string, bounds sharedlog.Bounds, slots [][]byte) error {
 	log, err := t.Log(name)
 	if err != nil || len(slots) == 0 {
@@ -167,7 +171,9 @@ func (t *Table) writeAll(ctx context.Context, writes []writeRequest) error {
 // so that an interruption leaves an empty log.
 func (t *Table) Clear(ctx context.Context, name string) error {
 	items := t.Objects(name)
-	// The sort keys are in the order part/…, slot/…, tail, and "~" sorts after "/".
+	// The sort keys are in the order part/…, slot/…, tail, and "~" sorts after "/". The range from
+	// "slot~" to "tail~" therefore contains only the tail, and the range from "part" to "slot~"
+	// contains all parts and slots.
 	if err := items.Delete(ctx, slotKind+"~", tailName+"~"); err != nil {
 		return err
 	}

@@ -17,23 +17,24 @@
 //	slot/00000000000000000001             an older slot      hash, data
 //	part/00000000000000000001/<hash>/00   part of a slot     data
 //
-// hash is the SHA-256 of the slot, and floor is the first slot that has not been trimmed. A large
-// slot has no attribute "data", but an attribute "parts" with the number of its parts. DynamoDB
-// allows 400 KB in an item, but slots over 32 KiB are already split, because every poll reads the
-// tail and is billed by its size.
+// The attribute "hash" is the SHA-256 of the slot, and "floor" is the first slot that has not been
+// trimmed. A large slot has no attribute "data", but an attribute "parts" with the number of its
+// parts. A slot is split into parts if it exceeds 32 KiB, although DynamoDB allows 400 KB in an
+// item. This keeps the tail small: every poll reads the tail, and is billed by the tail's size.
 //
 // # Creating a slot
 //
-// A condition can refer only to the item that is being written. A create therefore replaces the
-// tail, on the condition that the tail still has the previous slot and its hash. Before that, it
-// writes the parts of a large slot, and copies the old tail to its own item. Every slot that the
-// tail has ever held can therefore be read.
+// A DynamoDB condition can refer only to the item that is being written. A create therefore
+// replaces the tail, on the condition that the tail still has the previous slot and its hash.
+// Before that, the create writes the parts of a large slot, and copies the old tail to a separate
+// slot/… item. Every slot that the tail has ever held can therefore be read.
 //
-// The copy is written if the item is absent or identical. A different item is left over from a log
-// that no longer exists. It may come from a process that was stalled while the table was replaced,
-// or from a backup, which is not atomic ("On-demand backup does not support causal consistency",
-// according to the reference of CreateBackup). The engine then rereads the tail to decide which
-// version is right.
+// The copy of the old tail is written on the condition that its item is absent or identical. If an
+// item with different content exists, it is left over from a log that no longer exists. It might
+// come from a process that was stalled while the table was replaced. It might also come from a
+// backup, which is not atomic ("On-demand backup does not support causal consistency", according to
+// the API Reference for CreateBackup). The engine then rereads the tail to decide which version is
+// right.
 //
 // # Outcomes
 //
@@ -48,9 +49,10 @@
 //
 // # Reading
 //
-// Reads are strongly consistent, and write nothing. If the tail is older than a slot that this
-// process has read or created, or has a different hash, the table was emptied or restored from a
-// backup. The read then fails with sharedlog.ErrStopped and sharedlog.ErrAhead.
+// Reads are strongly consistent, and write nothing. Each process remembers the newest slot that it
+// has read or created. If the tail is older than that slot, or has the same number but a different
+// hash, the table was emptied or restored from a backup. The read then fails with
+// sharedlog.ErrStopped and sharedlog.ErrAhead.
 //
 // Never write to one log from two regions. In a global table with eventually consistent replicas,
 // the last writer wins regardless of the conditions.
@@ -73,7 +75,8 @@ const (
 	maxInlineBytes   = 32 << 10        // a larger slot is split into parts
 	maxPartBytes     = 384 << 10       // an item may have 400 KB, including its keys
 	operationTimeout = 3 * time.Second // for a Create or a Get, not counting the transfer time
-	// bulkTimeout limits deleting a page of items, reading several tails or accessing an object.
+	// bulkTimeout is the timeout for deleting a page of items, reading several tails or accessing
+	// an object.
 	bulkTimeout  = time.Minute
 	maxNameBytes = 1024 // a partition key may have 2048 bytes
 )
@@ -99,7 +102,7 @@ type entry struct {
 	floor uint64 // set only in the tail
 }
 
-// Log returns the log with a name, which must have 1 to 1024 bytes. It sends no request.
+// Log returns the log with the given name, which must have 1 to 1024 bytes. It sends no request.
 func (t *Table) Log(name string) (*Log, error) {
 	if name == "" || len(name) > maxNameBytes {
 		return nil, fmt.Errorf("dynamolog: the log name has %d bytes, but must have 1 to %d",
@@ -143,7 +146,8 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 }
 
 func (l *Log) createAfterTail(ctx context.Context, next entry, data []byte) (sharedlog.Outcome, error) {
-	// If the cached tail is not the previous slot, reread it. The slot may already exist.
+	// If the cached tail is not the slot before the new one, reread the tail. The new slot might
+	// already exist.
 	if l.cachedTail().slot != next.slot-1 {
 		outcome, err := l.resolveOutcome(ctx, next)
 		if err == nil {
@@ -178,8 +182,8 @@ func (l *Log) createAfterTail(ctx context.Context, next entry, data []byte) (sha
 	return sharedlog.NotApplied, err
 }
 
-// resolveOutcome reads a slot that may already exist, and returns the outcome of creating next in
-// it. If the slot is absent, the error wraps sharedlog.ErrAbsent.
+// resolveOutcome determines the outcome of a create by reading the slot next.slot and comparing it
+// with next. If the slot is absent, the error wraps sharedlog.ErrAbsent.
 func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome, error) {
 	stored, err := l.locateSlot(ctx, next.slot)
 	switch {
@@ -188,7 +192,8 @@ func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome
 		if outcome == sharedlog.Created {
 			l.noteNewest(next)
 		} else if next.parts > 0 {
-			// No slot will ever refer to these parts. If this fails, a trim deletes them.
+			// Another writer has won the slot, so delete the parts that we wrote for it. If the
+			// deletion fails, a later trim removes them.
 			l.table.writeBatch(ctx, l.deletions(partNames(next)))
 		}
 		return outcome, nil
@@ -200,7 +205,8 @@ func (l *Log) resolveOutcome(ctx context.Context, next entry) (sharedlog.Outcome
 	return sharedlog.Unknown, err
 }
 
-// outcomeForExisting returns the outcome of creating next in a slot that already contains stored.
+// outcomeForExisting returns the outcome of a create whose slot already exists. It compares the
+// stored entry with the proposed one.
 func outcomeForExisting(stored, proposed entry) sharedlog.Outcome {
 	if stored.hash == proposed.hash {
 		return sharedlog.Created // by an earlier attempt
@@ -236,8 +242,9 @@ func (l *Log) readSlot(ctx context.Context, slot uint64) (found entry, data []by
 	return found, data, err
 }
 
-// locateSlot returns the entry of a slot, and caches the other slots in the same response. If an
-// older slot is missing, it rereads the tail once to check whether the slot was just trimmed.
+// locateSlot returns the entry of a slot, and caches the other slots in the same response. If the
+// slot is older than the tail but has no item, locateSlot rereads the tail once to check whether
+// the slot was just trimmed.
 func (l *Log) locateSlot(ctx context.Context, slot uint64) (entry, error) {
 	for retried := false; ; retried = true {
 		tail, err := l.readTail(ctx)
@@ -277,9 +284,9 @@ func errRestored(slot uint64) error {
 		sharedlog.ErrStopped, sharedlog.ErrAhead, slot)
 }
 
-// Trim raises the floor, unless it is already higher, and deletes the slots below it. The caller
-// must ensure that every replica has a snapshot of that slot or a later one. A failed Trim can be
-// retried.
+// Trim raises the log's floor to the given slot, unless it is already higher, and deletes the slots
+// below the given slot. The caller must ensure that every replica has a snapshot of that slot or a
+// later one. A failed Trim can be retried.
 func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if floor <= 1 {
 		return nil
@@ -288,8 +295,9 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 		return fmt.Errorf("dynamolog: set the floor to %d: %w", floor, err)
 	}
 	l.setCache() // clears the cache
-	// Delete the parts and then the slots below the floor. Both ranges are inclusive, but
-	// partName(floor) sorts before the parts of that slot.
+	// Delete the parts and then the slots below the floor. Both ranges include their upper bound.
+	// The parts of the floor's own slot are still kept, because partName(floor) is only a prefix of
+	// their names, and sorts before them.
 	for _, names := range [][2]string{{partName(0), partName(floor)}, {slotName(0), slotName(floor - 1)}} {
 		if err := (Objects{l}).Delete(ctx, names[0], names[1]); err != nil {
 			return err

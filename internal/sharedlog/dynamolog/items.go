@@ -77,8 +77,8 @@ func decodeEntry(attributes item) (e entry, err error) {
 	return e, nil
 }
 
-// readTail returns the newest slot. It fails if the log has lost a slot that this process had seen
-// before the request.
+// readTail returns the newest slot. It fails if the log has lost a slot that this process saw
+// before the call.
 func (l *Log) readTail(ctx context.Context) (entry, error) {
 	known := l.newestSeen()
 	var found reply
@@ -114,12 +114,12 @@ func (l *Log) readSlots(ctx context.Context, from, to uint64) ([]entry, error) {
 	return all, nil
 }
 
-// queryPage returns the next page of the items with names in [from, to], in order. after is the
-// previous page's After, or nil for the first page. Only the last page can be empty, and its After
-// is nil.
+// queryPage returns the next page of the items with names in [from, to], in order. The argument
+// after is the previous page's After field, or nil for the first page. The last page has a nil
+// After, and it is the only page that can be empty.
 //
-// According to the reference of Query, an empty LastEvaluatedKey is the only sign of the end. A
-// response without items can be followed by more.
+// DynamoDB can return a page without items even though more items follow, so queryPage skips such
+// pages. According to the API Reference for Query, only an empty LastEvaluatedKey marks the end.
 func (l *Log) queryPage(ctx context.Context, from, to string, after item) (reply, error) {
 	for {
 		var page reply
@@ -213,7 +213,8 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	if !errors.Is(err, errCondition) {
 		return err
 	}
-	// The item has different content. Overwrite it only if tail is still the current tail.
+	// The item already exists with different content. Overwrite it only if the slot that we are
+	// copying is still the log's tail.
 	current, err := l.readTail(ctx)
 	if err != nil || current.slot != tail.slot || current.hash != tail.hash {
 		return err // nil if the tail has changed; replaceTail then fails its condition
@@ -222,8 +223,9 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	return err
 }
 
-// replaceTail makes next the newest slot, on the condition that tail is still the newest. It leaves
-// the floor unchanged. See Table.call for the meaning of uncertain.
+// replaceTail stores next in the tail item, on the condition that the item still holds the entry
+// tail. It leaves the floor unchanged. The result uncertain is true if an attempt got no definite
+// response, and so might have been applied.
 func (l *Log) replaceTail(ctx context.Context, tail, next entry) (uncertain bool, err error) {
 	r := request{
 		Key:       l.key(tailName),

@@ -11,7 +11,8 @@ import (
 // snapshots.Objects.
 type Objects struct{ log *Log }
 
-// Objects returns the objects under a name, which must have 1 to 1024 bytes. It sends no request.
+// Objects returns the object store whose partition key is the given name. The name must have 1 to
+// 1024 bytes. Objects sends no request.
 func (t *Table) Objects(name string) Objects { return Objects{&Log{table: t, name: name}} }
 
 // Put stores an object durably.
@@ -58,8 +59,9 @@ func (o Objects) Names(ctx context.Context, from, to string) (names []string, er
 	return names, nil
 }
 
-// Delete deletes the objects whose names are in [from, to]. The other stores exclude the upper
-// bound, so callers must not pass the name of an object for it.
+// Delete deletes the objects whose names are in [from, to]. This range includes its upper bound,
+// whereas the other implementations of snapshots.Objects exclude it. To get the same result from
+// all of them, pass an upper bound that is not the name of an object.
 func (o Objects) Delete(ctx context.Context, from, to string) error {
 	for more := true; more; {
 		var err error

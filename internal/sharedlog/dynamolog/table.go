@@ -136,8 +136,8 @@ func (t *Table) writeBatch(ctx context.Context, writes []writeRequest) error {
 	}
 }
 
-// redactMessage shortens a server's message and removes the credentials from it. They can be there
-// because the error for a wrong signature repeats all signed headers.
+// redactMessage shortens a server's message and removes the credentials from it. A message can
+// contain credentials because the error for a wrong signature repeats all signed headers.
 func (t *Table) redactMessage(text string) string {
 	k := t.Keys.Last()
 	for _, secret := range []string{k.Secret, k.Session, k.ID} {
@@ -199,6 +199,7 @@ func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, res
 	return nil
 }
 
+// transferTime returns how long the slowest supported connection needs to transfer size bytes.
 func transferTime(size int) time.Duration {
 	return time.Duration(size) * time.Second / minBytesPerSecond
 }

@@ -36,7 +36,8 @@ func number(n uint64) value { return value{N: strconv.FormatUint(n, 10)} }
 
 type item map[string]value
 
-// request is the body of any operation except BatchWriteItem. Each uses some of the fields.
+// request is the body of any operation except BatchWriteItem. Each operation uses only some of the
+// fields.
 type request struct {
 	Table          string            `json:"TableName"`
 	Key            item              `json:",omitempty"`
@@ -54,8 +55,9 @@ type request struct {
 
 var placeholder = regexp.MustCompile(`#[a-z]+`)
 
-// attributeNames returns the ExpressionAttributeNames of a request, which map #data to data and so on.
-// Expressions need these placeholders because some attribute names are reserved words.
+// attributeNames returns the ExpressionAttributeNames of a request. They map each placeholder in
+// the request's expressions to an attribute name, such as "#data" to "data". Expressions need
+// placeholders because some attribute names are reserved words.
 func attributeNames(r request) map[string]string {
 	all := map[string]string{}
 	for _, name := range placeholder.FindAllString(r.Condition+r.KeyCondition+r.Update, -1) {
@@ -85,12 +87,13 @@ type reply struct {
 	Unprocessed map[string][]writeRequest `json:"UnprocessedItems"`
 }
 
-// parseErrorResponse converts an error response. It treats an unknown client error as permanent.
-// The names are from "Error messages and codes" in the Developer Guide, and from the API Reference.
+// parseErrorResponse converts an error response to a Go error. It treats an unknown client error as
+// permanent. The error names below are from DynamoDB's API Reference, and from the section "Error
+// messages and codes" of its Developer Guide.
 func (t *Table) parseErrorResponse(status int, body []byte) error {
 	var e struct {
 		Type    string `json:"__type"` // com.amazonaws.dynamodb.v20120810#ResourceNotFoundException
-		Message string // also matches the field "message"
+		Message string // encoding/json also fills it from "message"
 	}
 	if json.Unmarshal(body, &e) != nil || e.Type == "" || status >= http.StatusInternalServerError {
 		return fmt.Errorf("%s: %d %q", t.Endpoint, status, t.redactMessage(string(body)))

@@ -40,10 +40,11 @@ type Trimmer interface {
 	Trim(ctx context.Context, floor uint64) error
 }
 
-// Run runs the conformance suite. newLog creates an empty log and returns a function that opens it.
-// Each call of that function returns another engine for the same log. Run closes an Exclusive
-// engine (if it is an io.Closer) before it opens the log again, and closes all engines when the
-// test ends.
+// Run runs the conformance suite. newLog must create an empty log and return a function that opens
+// it. Each call of the returned function must return another engine for the same log.
+//
+// Run closes all engines that implement io.Closer when the test ends. It closes a live.Exclusive
+// engine earlier, before it opens the same log again.
 func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.Engine)) {
 	for _, test := range []struct {
 		name string
@@ -176,7 +177,7 @@ func testSlotIsCreatedOnce(t *testing.T, fx *fixture) {
 	wantGet(t, b, 1, first)
 	wantCreate(t, a, 1, []byte("second"), sharedlog.Taken)
 	wantCreate(t, b, 1, []byte("third"), sharedlog.Taken)
-	// A Create with the same bytes is a retry, which the engine may recognize and report as
+	// A Create with the same bytes is a retry. The engine is allowed to recognize that and report
 	// Created.
 	if got := Create(t, b, 1, first); got != sharedlog.Taken && got != sharedlog.Created {
 		t.Errorf("Create(1) with the same data = %v, want taken or created", got)
@@ -339,8 +340,8 @@ func trim(t *testing.T, trimmer Trimmer, floor uint64) {
 	}
 }
 
-// snapshot returns an encoded snapshot for a log in which each slot contains its own number and the
-// slots are an hour apart.
+// snapshot returns an encoded snapshot at the given slot. It assumes a log in which each slot
+// contains its own number, and consecutive slots are an hour apart.
 func snapshot(slot uint64, state []byte) []byte {
 	s := sharedlog.Snapshot{
 		Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Hour)},
@@ -350,8 +351,9 @@ func snapshot(slot uint64, state []byte) []byte {
 	return s.Encode()
 }
 
-// A replica whose missing slots were trimmed continues from another replica's snapshot. The test
-// checks this for a replica that stayed open without reading, and for one that is opened afterward.
+// A replica that needs slots that have been trimmed continues from another replica's snapshot. The
+// test checks two such replicas: one that stayed open without reading, and one that is opened after
+// the trim.
 func testCatchUpFromSnapshot(t *testing.T, fx *fixture) {
 	first := fx.engine(t)
 	trimmer, trims := first.(Trimmer)
@@ -380,7 +382,8 @@ func testCatchUpFromSnapshot(t *testing.T, fx *fixture) {
 	write()
 	trim(t, trimmer, slot)
 	err = lagging.Fresh(t.Context())
-	// A Fresh that writes a slot may fail because that slot was trimmed.
+	// On some engines, Fresh writes a slot. That write can fail because the slot was trimmed, so
+	// retry.
 	for tries := 1; err != nil && tries < maxAttempts; tries++ {
 		err = lagging.Fresh(t.Context())
 	}
@@ -537,7 +540,7 @@ func openJournal(t *testing.T, e live.Engine) (*live.Log[string, int], *Journal)
 	return log, j
 }
 
-// MustCreate creates a slot in one attempt, and stops the test unless it is Created.
+// MustCreate creates a slot in one attempt, and stops the test unless the outcome is Created.
 func MustCreate(t testing.TB, e live.Engine, slot uint64, data []byte) {
 	t.Helper()
 	if outcome, err := e.Create(t.Context(), slot, data); outcome != sharedlog.Created {

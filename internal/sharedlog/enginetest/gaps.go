@@ -24,8 +24,8 @@ type Damageable struct {
 	Delete func(first, last uint64)
 }
 
-// RunGaps tests that a log cannot be opened while it lacks slots, even if a replay would not read
-// them. newLog returns an empty log.
+// RunGaps tests that a log with missing slots cannot be opened, even if a snapshot covers those
+// slots so that a replay would not read them. newLog returns an empty log.
 func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
 	for _, test := range []struct {
 		name        string

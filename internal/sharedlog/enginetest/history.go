@@ -158,7 +158,7 @@ func Check(calls []Call, items []string) error {
 			report("%q was reported as not_applied (%v) but is at position %d", c.Item, c.Err, position)
 		}
 	}
-	lastStarted := Call{} // the call that started last among the items so far
+	lastStarted := Call{} // the most recently started call among the items so far
 	for _, item := range items {
 		c, ok := byItem[item]
 		if !ok {
