@@ -34,7 +34,7 @@ func (r *Replica[Q, R]) SawEnd(slot, requestNumber uint64) {
 	case r.end.slot <= r.last.Slot:
 		// Record a new end only after the replica has reached the previous one. Otherwise the end
 		// could keep moving away, and the replica would read forever.
-		r.end = logEnd{slot, requestNumber}
+		r.end = logEnd{slot: slot, requestNumber: requestNumber}
 	}
 }
 

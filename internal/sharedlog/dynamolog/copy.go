@@ -42,8 +42,9 @@ func (t *Table) Bounds(ctx context.Context, names []string) ([]sharedlog.Bounds,
 				changed++
 			}
 		}
+		atMostOneChanged := before != nil && changed <= 1
 		// Two equal rounds in a row are also enough, because no log has changed between them.
-		if before != nil && changed <= 1 || slices.Equal(middle, after) {
+		if atMostOneChanged || slices.Equal(middle, after) {
 			return middle, nil
 		}
 		before, middle = middle, after

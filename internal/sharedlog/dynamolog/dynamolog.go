@@ -298,7 +298,11 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	// Delete the parts and then the slots below the floor. Both ranges include their upper bound.
 	// The parts of the floor's own slot are still kept, because partName(floor) is only a prefix of
 	// their names, and sorts before them.
-	for _, names := range [][2]string{{partName(0), partName(floor)}, {slotName(0), slotName(floor - 1)}} {
+	ranges := [][2]string{
+		{partName(0), partName(floor)},
+		{slotName(0), slotName(floor - 1)},
+	}
+	for _, names := range ranges {
 		if err := (Objects{l}).Delete(ctx, names[0], names[1]); err != nil {
 			return err
 		}

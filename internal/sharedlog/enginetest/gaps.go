@@ -32,10 +32,10 @@ func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
 		snapshot    uint64 // the slot of the log's snapshot, or 0 for none
 		first, last uint64 // the slots to delete
 	}{
-		{"Middle", 0, 11, 100},
-		{"Oldest", 0, 1, 30},
-		{"IncludesSnapshot", 50, 41, 60},
-		{"BelowSnapshot", 110, 21, 30},
+		{name: "Middle", first: 11, last: 100},
+		{name: "Oldest", first: 1, last: 30},
+		{name: "IncludesSnapshot", snapshot: 50, first: 41, last: 60},
+		{name: "BelowSnapshot", snapshot: 110, first: 21, last: 30},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			log := newLog(t)

@@ -55,9 +55,11 @@ func (m *Memory) Create(_ context.Context, slot uint64, data []byte) (sharedlog.
 func (s *slots) create(slot uint64, data []byte) sharedlog.Outcome {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if stored, ok := s.data[slot]; ok && bytes.Equal(stored, data) {
+	stored, exists := s.data[slot]
+	if exists && bytes.Equal(stored, data) {
 		return sharedlog.Created // by an earlier attempt, whose response was lost
-	} else if ok || slot < s.floor {
+	}
+	if exists || slot < s.floor {
 		return sharedlog.Taken
 	}
 	s.data[slot] = bytes.Clone(data)
