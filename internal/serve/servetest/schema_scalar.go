@@ -166,7 +166,7 @@ var patternEscape = regexp.MustCompile(`\\(u[[:xdigit:]]{4}|.)`)
 
 // compilePattern compiles a JavaScript regular expression, after translating its \uXXXX escapes. It
 // fails if the expression uses a feature that Go lacks. The error names the keyword in owner.
-func compilePattern(owner *yaml.Node, source string) (*regexp.Regexp, error) {
+func compilePattern(keyword *yaml.Node, source string) (*regexp.Regexp, error) {
 	source = patternEscape.ReplaceAllStringFunc(source, func(escape string) string {
 		if len(escape) == len(`\u0000`) {
 			return `\x{` + escape[2:] + `}`
@@ -175,7 +175,7 @@ func compilePattern(owner *yaml.Node, source string) (*regexp.Regexp, error) {
 	})
 	pattern, err := regexp.Compile(source)
 	if err != nil {
-		return nil, cannotCheck(owner, "must be a pattern that Go supports (no lookaround): "+err.Error())
+		return nil, cannotCheck(keyword, "must be a pattern that Go supports (no lookaround): "+err.Error())
 	}
 	return pattern, nil
 }
