@@ -15,7 +15,8 @@ import (
 )
 
 // Auth is a fake auth service for tests. It signs tokens, and serves its public key, its
-// revocations and the statuses of users over HTTP. Set AUTH_URL of the service under test to URL.
+// revocations and the statuses of users over HTTP. To use it, set the AUTH_URL variable of the
+// service under test to Auth.URL.
 type Auth struct {
 	URL string
 
@@ -113,7 +114,8 @@ func (a *Auth) Revoke(session string) {
 	a.changed = make(chan struct{})
 }
 
-// streamRevocations streams all revocations from the first one. Verifiers ignore duplicates.
+// streamRevocations streams all revocations, starting with the oldest on every connection. That is
+// harmless, because verifiers ignore duplicates.
 func (a *Auth) streamRevocations(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	alive := time.NewTicker(time.Second)

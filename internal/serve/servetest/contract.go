@@ -19,9 +19,9 @@ import (
 	"dongne/internal/yaml"
 )
 
-// Contract wraps a handler so that the test fails unless each response matches the service's
-// OpenAPI spec in its status, declared headers, content type and body. Like Record, it also saves
-// the exchanges if DONGNE_EXCHANGES is set.
+// Contract wraps a handler and checks each response against the service's OpenAPI spec. The test
+// fails unless the response's status, declared headers, content type and body match the spec. Like
+// Record, Contract also saves the exchanges if DONGNE_EXCHANGES is set.
 //
 //	server := httptest.NewServer(servetest.Contract(t, "reviews", openapi, handler))
 //
@@ -103,15 +103,15 @@ func (d *Document) Check(e Exchange) error {
 	return d.checkResponse(response, e)
 }
 
-// IsPreflight reports whether the exchange is a successful CORS preflight. Specs do not list these,
-// because only browsers send them.
+// IsPreflight reports whether the exchange is a successful CORS preflight. Specs do not list
+// preflights, because only browsers send them.
 func (e Exchange) IsPreflight() bool {
 	return e.Method == http.MethodOptions && e.Response.Status == http.StatusNoContent &&
 		e.Request.Header.Get("Access-Control-Request-Method") != ""
 }
 
-// IsErrorPage reports whether the response is an error that a browser received as a page. Specs do
-// not list these, because they describe what API clients receive.
+// IsErrorPage reports whether the response is an error that a browser received as an HTML page.
+// Specs do not list error pages, because a spec describes what API clients receive.
 func (e Exchange) IsErrorPage() bool {
 	return e.Response.Status >= 400 && serve.Navigates(e.Request.Header) &&
 		strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html")
@@ -245,9 +245,9 @@ func findMediaType(content *yaml.Node, contentType string) *yaml.Node {
 	return nil
 }
 
-// readObject returns the object, after following any $ref. It fails if the object has a field that
-// is not listed in known and is not an extension (x-…), because a misspelled field would silently
-// turn off a check.
+// readObject returns an object of the spec, after following any $ref. Each field of the object must
+// be one of the known names or an extension (x-…). Any other field is an error, because a
+// misspelled field would silently turn off a check.
 func (d *Document) readObject(object *yaml.Node, known ...string) (*yaml.Node, error) {
 	object, err := d.spec.Deref(object)
 	if err != nil {

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// Nobody returns a loopback address that refuses connections. Its port is the local port of an open
-// client socket, so the system cannot assign the port to a listener before the test ends.
+// Nobody returns a loopback address that refuses connections. The address is the local end of a
+// client connection that stays open until the test ends. Nothing listens on that port, and the
+// system cannot assign it to a listener in the meantime.
 func Nobody(t testing.TB) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

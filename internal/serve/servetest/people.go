@@ -19,8 +19,8 @@ type statusChange struct {
 	Status string `json:"status"`
 }
 
-// SetStatus sets a user's status to active, disabled or deleted, and publishes that in the feed
-// GET /people/events. GET /people knows only the users whose status was set.
+// SetStatus sets a user's status to active, disabled or deleted, and publishes the change in the
+// feed GET /people/events. GET /people returns only the users whose status was set.
 func (a *Auth) SetStatus(user, status string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

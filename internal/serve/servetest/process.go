@@ -21,7 +21,7 @@ import (
 
 const (
 	maxOutputBytes = 64 << 20 // how much of stdout, and of stderr, is captured
-	maxLoggedBytes = 8 << 10  // how much of each appears in the log of a failed test
+	maxLoggedBytes = 8 << 10  // how much of each is logged if the test fails
 )
 
 // A Process is a program that a test starts, stops and starts again. It runs in its own process
@@ -76,7 +76,7 @@ func (p *Process) Launch(t testing.TB) {
 	r.cmd.Dir = p.Dir
 	r.cmd.Env = slices.Concat(r.cmd.Environ(), []string{"PORT=0"}, p.Env)
 	r.cmd.Stdin, r.cmd.Stdout, r.cmd.Stderr = p.Stdin, &r.stdout, &r.stderr
-	r.cmd.WaitDelay = 10 * time.Second // for orphans that hold the output open
+	r.cmd.WaitDelay = 10 * time.Second // an orphaned child might keep the output pipes open
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
@@ -176,6 +176,8 @@ func (p *Process) AwaitLog(t testing.TB, msg string, attributes ...string) LogLi
 	}))
 }
 
+// awaitLine waits for a line of output for which matches returns true, and returns that line. It
+// skips the lines that earlier calls with the same description have returned.
 func (p *Process) awaitLine(t testing.TB, description string, matches func(string) bool) (found string) {
 	t.Helper()
 	r := p.run
@@ -248,8 +250,8 @@ type Result struct {
 }
 
 // Run runs the program to completion with args instead of p.Args. It starts a separate process, so
-// p may be running at the same time. Run has no timeout other than that of go test, because the
-// command may be a slow one, such as a build.
+// p is allowed to be running at the same time. Only the timeout of go test applies, because the
+// command might be a slow one, such as a build.
 func (p *Process) Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	command := &Process{Binary: p.Binary, Args: args, Env: p.Env, Dir: p.Dir, Stdin: p.Stdin}

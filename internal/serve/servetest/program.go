@@ -22,8 +22,9 @@ const servingVariable = "DONGNE_TEST_SERVES"
 // buildTags makes password hashing cheap in the programs that tests build.
 const buildTags = "-tags=cheaphash"
 
-// Main implements TestMain for a service. It runs the tests, unless a test has started this binary as
-// the program that Build returns. In that case it calls main.
+// Main implements TestMain for a service. Normally it runs the tests. If a test has started this
+// same binary as a child process (see Build), Main calls the given main function instead, which
+// runs the service.
 func Main(m *testing.M, main func()) {
 	isTestFlag := func(arg string) bool { return strings.HasPrefix(arg, "-test.") }
 	if os.Getenv(servingVariable) != "" && !slices.ContainsFunc(os.Args, isTestFlag) {
@@ -35,8 +36,8 @@ func Main(m *testing.M, main func()) {
 }
 
 // Build returns the path of the program that is being tested. If the package's TestMain calls Main,
-// that program is the test binary itself. Otherwise Build builds the package. It also does so under
-// the race detector, which would make the service too slow.
+// that program is the test binary itself. Otherwise Build builds the package. It also builds the
+// package if the test binary has the race detector, which would make the service too slow.
 func Build(t testing.TB) (binary string) {
 	t.Helper()
 	if os.Getenv(servingVariable) == "" || testsize.Racing {
@@ -49,12 +50,13 @@ func Build(t testing.TB) (binary string) {
 	return binary
 }
 
-// programs maps the absolute or import path of a package to a func() (string, error) that builds it once.
+// programs caches the builds. Each key is a package's import path or absolute directory. Each value
+// is a func() (string, error) that builds the package once and returns the executable's path.
 var programs sync.Map
 
 // Program builds a main package, such as "dongne/auth" or ".", and returns the path of the
-// executable. The file is in Go's build cache, so all test packages share one build; do not change
-// it. Program calls DependOn for the package.
+// executable. The file is in Go's build cache, so all test packages share one build. Do not modify
+// the file. As with DependOn, go test reruns the test when the package's sources change.
 func Program(t testing.TB, path string) (binary string) {
 	t.Helper()
 	key := path
@@ -71,8 +73,9 @@ func Program(t testing.TB, path string) (binary string) {
 	return binary
 }
 
-// Programs returns a new directory with a copy of each Program, named after its package. A gateway
-// in that directory finds its services there.
+// Programs builds each of the given packages with Program, and copies the executables into a new
+// directory, which it returns. Each executable is named after its package, so a gateway in that
+// directory finds its services there.
 func Programs(t testing.TB, paths ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -137,8 +140,9 @@ func statSources(paths ...string) error {
 				return err
 			}
 			// The test cache ignores paths that do not start with the directory of the test's
-			// module. A path such as wd/../x.go does start with it, so it is deliberately not
-			// cleaned. This lets a test in a nested module depend on files of the enclosing module.
+			// module. A path such as wd/../x.go does start with that directory, so the path below
+			// is deliberately not cleaned. This lets a test in a nested module depend on files of
+			// the enclosing module.
 			os.Stat(wd + string(filepath.Separator) + relative)
 		}
 	}
@@ -152,8 +156,10 @@ type listedPackage struct {
 	GoFiles, SFiles, IgnoredGoFiles, EmbedFiles []string
 }
 
-// inputs returns the files of the package, and their directories, which change when a file is
-// added. It leaves out the module's root directory, which also changes when a README is replaced.
+// inputs returns the paths that the package's build depends on: its files, and also their
+// directories, whose modification time changes when a file is added. It leaves out the module's
+// root directory, because unrelated edits, such as replacing the README, would then rerun the
+// tests.
 func (p listedPackage) inputs() []string {
 	if p.Module.Dir == "" { // the standard library
 		return nil

@@ -79,8 +79,8 @@ func recordExchanges(t testing.TB, handler http.Handler, report func([]Exchange)
 type recorder struct {
 	test    string
 	handler http.Handler
-	// running counts the handlers in progress, because net/http does not wait for one that has
-	// hijacked its connection.
+	// running counts the handlers in progress. The recorder waits for them itself, because net/http
+	// does not wait for a handler that has hijacked its connection.
 	running sync.WaitGroup
 	mu      sync.Mutex
 	done    []*recordingWriter // guarded by mu

@@ -11,7 +11,8 @@ import (
 )
 
 // Routes fails the test unless an OpenAPI spec and a route table have the same methods and paths,
-// with the same names for path parameters. It also fails if the gateway could not merge the spec.
+// with the same names for path parameters. It also fails if the gateway would be unable to merge
+// the spec with the specs of other services.
 //
 // In a pattern, a final "{$}" is ignored and "{rest...}" means "{rest}". The spec may omit
 // serve.BuiltinRoutes. A pattern that has no method and ends in a slash is ignored, because it

@@ -44,7 +44,8 @@ func cannotCheck(keyword *yaml.Node, reason string) error {
 	return &uncheckableError{fmt.Sprintf("line %d: %q %s", keyword.Line, keyword.Key, reason)}
 }
 
-// require returns an error that shows the value and the keyword, unless ok is true.
+// require returns nil if ok is true. Otherwise it returns an error that shows the value and the
+// keyword that the value violates.
 func require(ok bool, keyword *yaml.Node, value any, at location) error {
 	if ok {
 		return nil
@@ -86,8 +87,9 @@ func (d *Document) validate(schema *yaml.Node, value any, at location) error {
 	return nil
 }
 
-// checkShape fails for a malformed keyword that would otherwise accept or reject every value.
-// Package openapi has already checked the keywords that contain schemas.
+// checkShape returns an error if a keyword's value has the wrong form. Without this check, such a
+// keyword would silently accept or reject every value. Package openapi has already checked the
+// keywords that contain schemas.
 func checkShape(keyword *yaml.Node) error {
 	isNotList := func(n *yaml.Node) bool { return n.Kind != yaml.Sequence }
 	switch keyword.Key {

@@ -54,7 +54,9 @@ func (d *Document) checkRequired(schema, names *yaml.Node, object map[string]any
 	return nil
 }
 
-// checkProperty validates one property against the schemas that a keyword has for it.
+// checkProperty validates the named property of an object against the schemas that the keyword
+// specifies for that property. It also records in at.notes whether the keyword declares the
+// property.
 func (d *Document) checkProperty(schema, keyword *yaml.Node, object map[string]any, name string,
 	at location) error {
 	schemas, err := matchPatternProperties(schema, name)
@@ -132,7 +134,9 @@ func (d *Document) isEvaluated(schema *yaml.Node, object map[string]any, name st
 	return false, nil
 }
 
-// combinedSchemas returns the other schemas that a schema applies to the same object, except "not".
+// combinedSchemas returns the subschemas that apply to the same object as the given schema. They
+// come from allOf, anyOf, oneOf, $ref, if, then, else and dependentSchemas. The keyword "not" is
+// left out.
 func (d *Document) combinedSchemas(schema *yaml.Node, object map[string]any,
 	at location) ([]*yaml.Node, error) {
 	parts := slices.Concat(schema.Get("allOf").Children(), schema.Get("anyOf").Children(),

@@ -43,7 +43,7 @@ func toNumber(value any) *big.Rat {
 	return number
 }
 
-// equal compares JSON values. Numbers are equal if their values are, such as 1 and 1.0.
+// equal compares JSON values. It compares numbers by value, so 1 equals 1.0.
 func equal(a, b any) bool {
 	switch a := a.(type) {
 	case []any:
@@ -165,7 +165,8 @@ func checkPattern(keyword *yaml.Node, value any, at location) error {
 var patternEscape = regexp.MustCompile(`\\(u[[:xdigit:]]{4}|.)`)
 
 // compilePattern compiles a JavaScript regular expression, after translating its \uXXXX escapes. It
-// fails if the expression uses a feature that Go lacks. The error names the keyword in owner.
+// fails if the expression uses a feature that Go lacks. The error names the given keyword, which is
+// where the expression appears in the spec.
 func compilePattern(keyword *yaml.Node, source string) (*regexp.Regexp, error) {
 	source = patternEscape.ReplaceAllStringFunc(source, func(escape string) string {
 		if len(escape) == len(`\u0000`) {
@@ -182,8 +183,8 @@ func compilePattern(keyword *yaml.Node, source string) (*regexp.Regexp, error) {
 
 var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
-// fullTime is full-time in RFC 3339, section 5.6, without leap seconds. time.Parse accepts more,
-// such as an hour with one digit.
+// fullTime matches the grammar rule "full-time" of RFC 3339, section 5.6, except for leap seconds.
+// time.Parse is too lenient for this check. For example, it accepts an hour with one digit.
 var fullTime = regexp.MustCompile(
 	`^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 

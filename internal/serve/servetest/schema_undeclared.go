@@ -10,13 +10,13 @@ import (
 // schema declares the field.
 type fieldNote struct {
 	path     string
-	line     int // of the schema
+	line     int // the schema's line in the spec
 	declared bool
 }
 
-// validateDeclared is like validate, but also fails for a field that none of the matching schemas
-// declares. JSON Schema allows such a field, so that clients accept the responses of later versions,
-// but a service must not send one that its own spec lacks.
+// validateDeclared is like validate, but it also fails for a field that none of the matching
+// schemas declares. JSON Schema allows undeclared fields, so that clients can accept the responses
+// of later versions. A service, however, must not send a field that is missing from its own spec.
 func (d *Document) validateDeclared(schema *yaml.Node, value any, at location) error {
 	if err := d.validate(schema, value, at); err != nil {
 		return err
