@@ -38,16 +38,16 @@ func TestStalledBodyClosesConnection(t *testing.T) {
 	const next = "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	reject := Problem(http.StatusBadRequest, "invalid", "the request is invalid")
 	for name, c := range map[string]struct {
-		handler Handler
-		delay   time.Duration // until the response
-		pause   time.Duration // between the response and the rest of the body
+		handler   Handler
+		wantDelay time.Duration // until the response
+		pause     time.Duration // between the response and the rest of the body
 	}{
 		"closed": {pause: lingerTimeout + time.Second,
 			handler: func(w http.ResponseWriter, r *http.Request) error {
 				defer r.Body.Close()
 				return reject
 			}},
-		"read": {delay: readTimeout,
+		"read": {wantDelay: readTimeout,
 			handler: func(w http.ResponseWriter, r *http.Request) error {
 				io.ReadAll(r.Body)
 				return reject
@@ -63,8 +63,8 @@ func TestStalledBodyClosesConnection(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got := time.Since(sent); got != c.delay {
-					t.Errorf("the response took %v, want %v", got, c.delay)
+				if got := time.Since(sent); got != c.wantDelay {
+					t.Errorf("the response took %v, want %v", got, c.wantDelay)
 				}
 				io.Copy(io.Discard, response.Body)
 				time.Sleep(c.pause)

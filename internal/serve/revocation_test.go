@@ -66,11 +66,11 @@ func TestSessionOver(t *testing.T) {
 func TestLongResponseIsAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeVerifier(map[string]*token.Claims{"ana": newClaims("ana"), "bo": newClaims("bo")})
-		export := func(pause time.Duration, revoke string) Handler {
+		export := func(pause time.Duration, sessionToRevoke string) Handler {
 			return afterUser(func(w http.ResponseWriter, r *http.Request) {
 				io.WriteString(w, "first ")
 				time.Sleep(pause)
-				f.revoke(revoke)
+				f.revoke(sessionToRevoke)
 				io.WriteString(w, "second") // like a handler that ignores write errors
 			})
 		}

@@ -132,13 +132,13 @@ func TestAddressIsLoggedAtAnyLevel(t *testing.T) {
 }
 
 func TestCustomListener(t *testing.T) {
-	certificate := httptest.NewTLSServer(nil)
-	defer certificate.Close()
+	tlsServer := httptest.NewTLSServer(nil)
+	defer tlsServer.Close()
 	c := listen(t, Service{
 		Secure:   true,
-		Listener: func(l net.Listener) (net.Listener, error) { return tls.NewListener(l, certificate.TLS), nil },
+		Listener: func(l net.Listener) (net.Listener, error) { return tls.NewListener(l, tlsServer.TLS), nil },
 	})
-	c.HTTP = certificate.Client()
+	c.HTTP = tlsServer.Client()
 	c.Get("/health").Want(200) // this succeeds only if the logged URL starts with https
 
 	broken := func(l net.Listener) (net.Listener, error) { return nil, errors.Join(l.Close(), io.EOF) }

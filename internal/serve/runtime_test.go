@@ -177,25 +177,25 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 	if err := pruneProfiles(dir, 30); err != nil {
 		t.Fatal(err)
 	}
-	left, _ := filepath.Glob(filepath.Join(dir, "*"))
-	for i := range left {
-		left[i] = filepath.Base(left[i])
+	remaining, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for i := range remaining {
+		remaining[i] = filepath.Base(remaining[i])
 	}
-	if diff := cmp.Diff([]string{"2-b", "3-a"}, left); diff != "" {
+	if diff := cmp.Diff([]string{"2-b", "3-a"}, remaining); diff != "" {
 		t.Errorf("remaining files (-want +got):\n%s", diff)
 	}
 }
 
 func TestLoadMeter(t *testing.T) {
-	u := loadMeter{cpuLimit: 2, memoryLimit: 1 << 40}
+	meter := loadMeter{cpuLimit: 2, memoryLimit: 1 << 40}
 	at := time.Unix(100, 0)
-	if r := u.read(at); r.cpu != 0 || r.memory <= 0 || r.memory >= 1 {
+	if r := meter.read(at); r.cpu != 0 || r.memory <= 0 || r.memory >= 1 {
 		t.Errorf("first reading = %+v, want no CPU yet, some memory", r)
 	}
-	last := u.lastCPU
+	last := meter.lastCPU
 	// Simulate 3 s of CPU time in 2 s on 2 CPUs, which is 75%. The test itself adds a little more.
-	u.lastCPU -= 3 * time.Second
-	r := u.read(at.Add(2 * time.Second))
+	meter.lastCPU -= 3 * time.Second
+	r := meter.read(at.Add(2 * time.Second))
 	maxCPU := (3*time.Second + processCPU() - last).Seconds() / 4
 	if r.cpu < 0.75 || r.cpu > maxCPU {
 		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)

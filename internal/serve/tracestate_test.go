@@ -24,8 +24,8 @@ func TestTracestate(t *testing.T) {
 			everyValueByte += string(c)
 		}
 	}
-	x := func(n int) string { return strings.Repeat("x", n) }
-	medium := "m=" + x(100)
+	filler := func(n int) string { return strings.Repeat("x", n) }
+	medium := "m=" + filler(100)
 
 	const unchanged = "(unchanged)"
 	for _, c := range []struct {
@@ -42,8 +42,8 @@ func TestTracestate(t *testing.T) {
 		{"all key characters", "0az9_-*/@=1", unchanged},
 		{"a key may have several at signs", "a@@b@=1", unchanged},
 		{"all value characters", "a=" + everyValueByte, unchanged},
-		{"the longest key", x(256) + "=1", unchanged},
-		{"the longest value", "a=" + x(256), unchanged},
+		{"the longest key", filler(256) + "=1", unchanged},
+		{"the longest value", "a=" + filler(256), unchanged},
 		{"the most members", numberedMembers(32), unchanged},
 
 		{"an uppercase key", "ok=1,A=1", ""},
@@ -56,13 +56,13 @@ func TestTracestate(t *testing.T) {
 		{"an equals sign in a value", "ok=1,a=b=c", ""},
 		{"a tab in a value", "ok=1,a=b\tc", ""},
 		{"a non-ASCII value", "ok=1,a=é", ""},
-		{"a key that is too long", "ok=1\n" + x(257) + "=1", ""},
-		{"a value that is too long", "ok=1\na=" + x(257), ""},
+		{"a key that is too long", "ok=1\n" + filler(257) + "=1", ""},
+		{"a value that is too long", "ok=1\na=" + filler(257), ""},
 		{"too many members", numberedMembers(32) + "\nlast=1", ""},
 
-		{"512 bytes fit", "a=" + x(254) + ",b=" + x(253), unchanged},
+		{"512 bytes fit", "a=" + filler(254) + ",b=" + filler(253), unchanged},
 		{"truncation removes a long member first",
-			"a=" + x(254) + ",b=" + x(254) + ",c=1", "a=" + x(254) + ",c=1"},
+			"a=" + filler(254) + ",b=" + filler(254) + ",c=1", "a=" + filler(254) + ",c=1"},
 		{"truncation removes the last members",
 			"a=1" + strings.Repeat(","+medium, 6), "a=1" + strings.Repeat(","+medium, 4)},
 	} {

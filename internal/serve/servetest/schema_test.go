@@ -24,14 +24,14 @@ components:
 	return d.Check(newExchange(201, body))
 }
 
-const base = `$ref: "#/components/schemas/Base"`
+const refToBase = `$ref: "#/components/schemas/Base"`
 
 func TestKeywords(t *testing.T) {
 	for _, tt := range []struct{ schema, valid, invalid string }{ // values are separated by spaces
 		{`{type: string, format: email, example: a, readOnly: true, title: T, x-a: 1}`, `"a"`, `1 null`},
 		{`{type: integer, nullable: true}`, `1 1.0 null`, `1.5 "1"`},
 		{`{type: string, enum: [a], nullable: true}`, `"a" null`, `"b"`},
-		{`{allOf: [{` + base + `}], nullable: true}`, `{} null`, `1 {"a":""}`},
+		{`{allOf: [{` + refToBase + `}], nullable: true}`, `{} null`, `1 {"a":""}`},
 		{`{minimum: 1, exclusiveMinimum: true, maximum: 3, exclusiveMaximum: false}`, `1.5 3 "a"`, `1 4`},
 		{`{exclusiveMinimum: 1, exclusiveMaximum: 3}`, `2`, `1 3`},
 		{`{multipleOf: 0.01}`, `19.99 0`, `0.001`},
@@ -49,16 +49,16 @@ func TestKeywords(t *testing.T) {
 		{`{contains: {const: 1}, maxContains: 2}`, `[0,1] [1,1]`, `[0] [1,1,1]`},
 		{`{properties: {a: true}, patternProperties: {^x: {const: 1}}, additionalProperties: {const: 2}}`,
 			`{"a":0,"x":1,"b":2}`, `{"x":2} {"b":1}`},
-		{`{allOf: [{` + base + `}], properties: {b: {}}, unevaluatedProperties: false}`,
+		{`{allOf: [{` + refToBase + `}], properties: {b: {}}, unevaluatedProperties: false}`,
 			`{"a":1,"b":1}`, `{"c":1}`},
-		{`{if: {required: [a]}, then: {` + base + `}, else: {properties: {b: {}}}, ` +
+		{`{if: {required: [a]}, then: {` + refToBase + `}, else: {properties: {b: {}}}, ` +
 			`unevaluatedProperties: false}`, `{"a":1} {"b":1}`, `{"a":1,"b":1}`},
-		{`{anyOf: [{` + base + `}, {}], unevaluatedProperties: false}`, `{"a":1}`, `{"a":""}`},
+		{`{anyOf: [{` + refToBase + `}, {}], unevaluatedProperties: false}`, `{"a":1}`, `{"a":""}`},
 		{`{propertyNames: {maxLength: 1}, maxProperties: 1}`, `{"a":1}`, `{"ab":1} {"a":1,"b":1}`},
 		{`{dependentRequired: {a: [b]}, dependentSchemas: {c: {required: [d]}}}`,
 			`{} {"a":1,"b":1}`, `{"a":1} {"c":1}`},
 		{`{required: [a, b], properties: {a: {}, b: {writeOnly: true}}}`, `{"a":null}`, `{"b":1}`},
-		{`{` + base + `, required: [a]}`, `{"a":1}`, `{} 1`},
+		{`{` + refToBase + `, required: [a]}`, `{"a":1}`, `{} 1`},
 		{`{format: int32}`, `-2147483648`, `2147483648 1.5`},
 		{`{format: int64}`, `9223372036854775807`, `9223372036854775808`},
 		{`{format: date}`, `"2026-02-28" 1`, `"2026-02-30"`},
@@ -86,20 +86,20 @@ func TestKeywords(t *testing.T) {
 // A field must be declared by one of the schemas that its object matches, even if none of them has
 // "additionalProperties: false".
 func TestUndeclaredFields(t *testing.T) {
-	const b = `{properties: {b: {}}}`
+	const declaresB = `{properties: {b: {}}}`
 	for _, tt := range []struct{ schema, valid, invalid, field string }{
-		{`{` + base + `}`, `{"a":1}`, `{"a":1,"x":null}`, "body.x"},
-		{`{items: {` + base + `}}`, `[{"a":1}]`, `[{},{"x":1}]`, "body[1].x"},
-		{`{additionalProperties: {` + base + `}}`, `{"any":{"a":1}}`, `{"any":{"x":1}}`, "body.any.x"},
+		{`{` + refToBase + `}`, `{"a":1}`, `{"a":1,"x":null}`, "body.x"},
+		{`{items: {` + refToBase + `}}`, `[{"a":1}]`, `[{},{"x":1}]`, "body[1].x"},
+		{`{additionalProperties: {` + refToBase + `}}`, `{"any":{"a":1}}`, `{"any":{"x":1}}`, "body.any.x"},
 		{`{properties: {free: {type: object}}}`, `{"free":{"x":{"y":1}}}`, `{"x":1}`, "body.x"},
-		{`{properties: {b: ` + b + `}, additionalProperties: true}`,
+		{`{properties: {b: ` + declaresB + `}, additionalProperties: true}`,
 			`{"x":{"y":1}}`, `{"b":{"x":1}}`, "body.b.x"},
 		{`{properties: {}, patternProperties: {^y: {}}}`, `{"yes":1}`, `{"x":1}`, "body.x"},
-		{`{allOf: [{` + base + `}, ` + b + `]}`, `{"a":1,"b":1}`, `{"x":1}`, "body.x"},
-		{`{allOf: [{properties: {n: {` + base + `}}}, {properties: {n: ` + b + `}}]}`,
+		{`{allOf: [{` + refToBase + `}, ` + declaresB + `]}`, `{"a":1,"b":1}`, `{"x":1}`, "body.x"},
+		{`{allOf: [{properties: {n: {` + refToBase + `}}}, {properties: {n: ` + declaresB + `}}]}`,
 			`{"n":{"a":1,"b":1}}`, `{"n":{"x":1}}`, "body.n.x"},
-		{`{anyOf: [{` + base + `}, ` + b + `]}`, `{"a":1,"b":1}`, `{"a":"","b":1}`, "body.a"},
-		{`{oneOf: [{` + base + `, required: [a]}, {properties: {b: {}}, required: [c]}]}`,
+		{`{anyOf: [{` + refToBase + `}, ` + declaresB + `]}`, `{"a":1,"b":1}`, `{"a":"","b":1}`, "body.a"},
+		{`{oneOf: [{` + refToBase + `, required: [a]}, {properties: {b: {}}, required: [c]}]}`,
 			`{"a":1}`, `{"a":1,"b":1}`, "body.b"},
 	} {
 		if err := checkBody(t, "3.1.0", tt.schema, tt.valid); err != nil {
@@ -113,7 +113,7 @@ func TestUndeclaredFields(t *testing.T) {
 }
 
 func TestVersion30IgnoresSiblingsOfRef(t *testing.T) {
-	if err := checkBody(t, "3.0.3", `{`+base+`, required: [a]}`, `{}`); err != nil {
+	if err := checkBody(t, "3.0.3", `{`+refToBase+`, required: [a]}`, `{}`); err != nil {
 		t.Error(err)
 	}
 }
