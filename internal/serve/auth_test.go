@@ -10,10 +10,12 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// With AUTH_URL a service verifies tokens itself, and a revocation ends that session's streams.
+// If AUTH_URL is set, a service verifies tokens itself. Revoking a session closes that session's
+// streams.
 func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	auth := servetest.NewAuth(t)
-	values := map[string]string{"AUTH_URL": auth.URL, "HOST": "0.0.0.0"} // New does not listen
+	// This HOST is safe: New does not listen.
+	values := map[string]string{"AUTH_URL": auth.URL, "HOST": "0.0.0.0"}
 	ctx, shutDown := context.WithCancel(t.Context())
 	defer shutDown()
 	getenv := serve.Env(nil, func(name string) string { return values[name] })

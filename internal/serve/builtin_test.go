@@ -99,6 +99,8 @@ func TestMetrics(t *testing.T) {
 				},
 			},
 		})
+		// Five of these requests go to GET /{d}, and last 21.001001 s in total. /a/secret matches
+		// no route. The start time below is the start of synctest's clock, 2000-01-01.
 		for _, path := range []string{"/0s", "/500us", "/501us", "/10s", "/11s", "/a/secret", "/stream"} {
 			c.Get(path)
 		}

@@ -98,8 +98,9 @@ func TestLogCheckPrecedesRun(t *testing.T) {
 	run := withLogCheck(func(context.Context, func(string) string, io.Writer) error {
 		return errors.New("ran")
 	})
-	// An invalid log setting must prevent the call of run, but an invalid PORT is left to run
-	// itself.
+	// An invalid log setting must prevent the call of run, but an invalid PORT is left for run to
+	// report. Each key is the variable to make invalid, and each value is the start of the expected
+	// error.
 	for invalid, want := range map[string]string{
 		"LOGS_URL": "LOGS_URL=", "LOG_LEVEL": "LOG_LEVEL=", "PORT": "ran",
 	} {

@@ -156,7 +156,7 @@ func TestDecodeContentType(t *testing.T) {
 // node is a random JSON value. An object stores its keys in a slice, so that the test can add a
 // duplicate.
 type node struct {
-	text   string // of a scalar
+	text   string // the JSON of a scalar; empty for an array or object
 	keys   []string
 	values []*node
 	array  bool
@@ -185,8 +185,9 @@ func (n *node) render(b *bytes.Buffer) {
 	b.WriteString(end)
 }
 
-// drawNode generates a value with at most the given depth, and adds its non-empty objects to
-// objects. Kinds 0 and 1 are scalars, kind 2 is an array, and the others are objects.
+// drawNode generates a value with at most the given depth. It appends each non-empty object that it
+// generates to *objects. The kinds 0 and 1 are scalars, kind 2 is an array, and the other kinds are
+// objects.
 func drawNode(t *rapid.T, depth int, objects *[]*node) *node {
 	kind := rapid.IntRange(0, 4).Draw(t, "kind")
 	if depth == 0 || kind <= 1 {

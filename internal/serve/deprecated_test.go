@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// The deprecated fields of Service work alone and next to the fields that replace them.
+// The deprecated fields of Service still work, also in combination with the fields that replace
+// them. If the two conflict, the new field wins.
 func TestDeprecatedFields(t *testing.T) {
 	errOld, errNew := errors.New("old"), errors.New("new")
 	verifier := newFakeVerifier(nil)
@@ -31,6 +32,7 @@ func TestDeprecatedFields(t *testing.T) {
 		Lost:     func() string { return "the store is full" },
 		Chosen:   routes{"old": okHandler, "new": failWith(errOld)},
 	})
+	// This route is in Quiet, so it is not logged, and GET /old becomes the first log line.
 	c.Get("/quiet").Want(200)
 	c.Get("/old").WantProblem(409, "old")
 	c.wantLogged(0, "route", "GET /old")

@@ -59,5 +59,6 @@ func TestErrorPage(t *testing.T) {
 
 	c.Get("/a", "Accept", "text/html", "Accept-Language", "ko-KR,en;q=0.8").
 		WantText(`<html lang="ko">`, "<title>429 요청이 너무 많아요</title>", `<a href="/">홈으로 가기</a>`)
+	// "kok" is Konkani. It starts with "ko", but must not be taken for Korean.
 	c.Get("/a", "Accept", "text/html", "Accept-Language", "kok,ko;q=0.8").WantText(`<html lang="en">`)
 }

@@ -135,7 +135,7 @@ func TestPanics(t *testing.T) {
 	c.Get("/status").WantProblem(500, "internal")
 }
 
-// An aborted response is a warning, unless the client has left.
+// An aborted response is logged as a warning, unless the client has disconnected.
 func TestLogLevelOfAbortedResponses(t *testing.T) {
 	c := serveHandler(t, Service{Routes: routes{
 		"GET /abort": func(w http.ResponseWriter, r *http.Request) error { panic(http.ErrAbortHandler) },
@@ -159,7 +159,8 @@ func untilCanceled(w http.ResponseWriter, r *http.Request) error {
 	return r.Context().Err()
 }
 
-// bodyRoutes read a body as JSON, as bytes, and with a limit of 20 bytes.
+// bodyRoutes has three routes that read the request body: as JSON, as raw bytes, and with a limit
+// of 20 bytes.
 var bodyRoutes = routes{
 	"POST /json": func(w http.ResponseWriter, r *http.Request) error { return Decode(r, new(any)) },
 	"POST /raw":  discardBody,
@@ -182,6 +183,7 @@ func TestBodyLimit(t *testing.T) {
 		for path, limit := range map[string]int{"/json": maxBodyBytes, "/raw": maxBodyBytes, "/20": 20} {
 			for _, size := range []int{limit, limit + 1, 4 * maxBodyBytes} {
 				body := "1" + strings.Repeat(" ", size-1)
+				// A MultiReader hides the body's length, so the request uses chunked encoding.
 				chunked := io.MultiReader(strings.NewReader(body))
 				for _, reply := range []*testhttp.Reply{c.Post(path, body), c.Post(path, chunked)} {
 					if size == limit {
@@ -239,6 +241,9 @@ func TestOnlyStreamsOutliveTheTimeouts(t *testing.T) {
 				return err
 			},
 		}})
+		// This client never reads its response, so the write times out after 60 s. The two streams
+		// take longer than that, and still finish. One is declared in Streams, and the other calls
+		// Stream.
 		c.dial("GET /unread HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		c.Get("/declared").WantBody("{}")
 		c.Get("/found").WantBody("{}")
@@ -274,7 +279,7 @@ func TestConcurrencyLimits(t *testing.T) {
 			"/a": okHandler,
 		}})
 		for _, slots := range []semaphore{c.server.requestSlots, c.server.streamSlots} {
-			for len(slots) < cap(slots)-1 { // leave room for one
+			for len(slots) < cap(slots)-1 { // leave one slot free
 				slots.tryAcquire()
 			}
 		}
@@ -289,6 +294,8 @@ func TestConcurrencyLimits(t *testing.T) {
 		c.Get("/health").Want(200)
 		c.Get("/ready").Want(200)
 		c.Get("/metrics").WantText(`flight{kind="request"} 4096`, `flight{kind="stream"} 10000`)
+		// Let the two open requests finish. The kind "shell" counts the request for /metrics
+		// itself.
 		time.Sleep(time.Hour)
 		c.Get("/metrics").
 			WantText(`flight{kind="request"} 4095`, `flight{kind="stream"} 9999`, `flight{kind="shell"} 1`)
@@ -314,7 +321,7 @@ func TestDevelopmentModeRejectsForeignHostsAndOrigins(t *testing.T) {
 }
 
 // Service.Guard sees every request before any route does. It can change the request, reject it, or
-// send it to a route that the mux does not know.
+// send it to a dynamic route, which is not registered with the mux.
 func TestGuard(t *testing.T) {
 	c := serveHandler(t, Service{
 		AnyOrigin:     true,
@@ -354,8 +361,8 @@ func TestIdempotencyKey(t *testing.T) {
 	c.getWithRawHeaders("/", name, "k", name, "k").WantProblem(400, "idempotency-key-invalid")
 }
 
-// An EventSource stops reconnecting after a status such as 503, so it gets a retry field instead if
-// the error is temporary.
+// An EventSource stops reconnecting after a status such as 503. If the error is temporary, the
+// server therefore sends a 200 stream with a retry field instead.
 func TestEventSourceGetsRetryField(t *testing.T) {
 	down := Problem(503, "away", "not now")
 	c := serveHandler(t, Service{Routes: routes{

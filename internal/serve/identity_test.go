@@ -96,7 +96,7 @@ func newClaims(user string, scopes ...string) *token.Claims {
 	}
 }
 
-// With a verifier, the caller is the token's bearer, and X-User is ignored.
+// With a verifier, the caller is the subject of the bearer token, and X-User is ignored.
 func TestCallerComesFromBearerToken(t *testing.T) {
 	f := newFakeVerifier(map[string]*token.Claims{
 		"ana": newClaims("ana"), "admin": newClaims("svc", "pay:read", "admin"), "prefix": newClaims("svc", "adm"),
@@ -129,7 +129,7 @@ func TestCallerComesFromBearerToken(t *testing.T) {
 	c.Bearer("admin").Get("/admin").WantBody("svc")
 	c.Bearer("prefix").Get("/admin").WantProblem(403, "scope-missing").
 		WantHeader(challenge, `Bearer error="insufficient_scope", scope="admin"`)
-	f.err = verify.ErrUnavailable // the token may still be valid
+	f.err = verify.ErrUnavailable // the verifier now cannot check unknown tokens
 	c.Bearer("nobody").Get("/me").WantProblem(503, "auth-away").WantText(retryable).WantHeader(challenge, "")
 }
 
@@ -248,7 +248,8 @@ func TestReadyWaitsForKeys(t *testing.T) {
 	c.Get("/health", "Host", "pay.example").Want(200) // with a verifier, any Host is accepted
 }
 
-// X-Forwarded-For is trusted only from TRUSTED_PROXIES, and is read from the right.
+// X-Forwarded-For is trusted only from TRUSTED_PROXIES, and is read from right to left. The route
+// responds with the results of Address and Proxied.
 func TestAddress(t *testing.T) {
 	service := Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
 		_, err := fmt.Fprint(w, Address(r), " ", Proxied(r))
@@ -281,7 +282,8 @@ func afterUser(f func(w http.ResponseWriter, r *http.Request)) Handler {
 }
 
 // Draining signals a stream when its caller's token expires or is revoked. AfterTokenInvalid does
-// the same for work that outlives its handler. Neither leaks a watch.
+// the same for work that outlives its handler. Neither function leaves a callback registered with
+// the verifier after it has been stopped.
 func TestStreamEndsWithItsToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		startTime := time.Now()

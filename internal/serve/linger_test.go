@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// The 413 is sent without waiting for the body, and the client can continue to send for
-// lingerTimeout.
+// The 413 is sent without waiting for the body. The client can then continue to send until
+// lingerTimeout has passed.
 func TestServerLingersAfterEarlyResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := runServer(t, Service{Routes: bodyRoutes}).
@@ -39,7 +39,7 @@ func TestStalledBodyClosesConnection(t *testing.T) {
 	reject := Problem(http.StatusBadRequest, "invalid", "the request is invalid")
 	for name, c := range map[string]struct {
 		handler   Handler
-		wantDelay time.Duration // until the response
+		wantDelay time.Duration // the expected time until the response
 		pause     time.Duration // between the response and the rest of the body
 	}{
 		"closed": {pause: lingerTimeout + time.Second,

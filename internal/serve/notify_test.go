@@ -18,6 +18,7 @@ import (
 func TestServiceManagerIsNotified(t *testing.T) {
 	sockets := []string{filepath.Join(t.TempDir(), "notify")}
 	if runtime.GOOS == "linux" {
+		// A name that starts with "@" is in Linux's abstract namespace.
 		sockets = append(sockets, "@"+t.TempDir())
 	}
 	for _, socket := range sockets {

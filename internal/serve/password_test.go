@@ -12,11 +12,12 @@ func TestParseAnyURL(t *testing.T) {
 		"smtp://b.invalid:587?from=me@a.invalid":                    true,
 		"https://b.invalid/@team/login":                             true,
 		"http://me:p%2Fss@b.invalid:80/%40team":                     true,
-		"http://me.invalid:12/ab==@b.invalid":                       false,
-		"http://me.invalid:/ab@b.invalid":                           false,
-		"http://me.invalid:12?a!b=c@b.invalid":                      false,
-		"http://me:p@ss.invalid/a#b@b.invalid":                      false,
-		"http://me:p@ss.invalid/a?b@b.invalid":                      false,
+		// In the remaining URLs, an unescaped /, ? or # might have cut a password short.
+		"http://me.invalid:12/ab==@b.invalid":  false,
+		"http://me.invalid:/ab@b.invalid":      false,
+		"http://me.invalid:12?a!b=c@b.invalid": false,
+		"http://me:p@ss.invalid/a#b@b.invalid": false,
+		"http://me:p@ss.invalid/a?b@b.invalid": false,
 	} {
 		if _, err := serve.ParseAnyURL(value); (err == nil) != valid {
 			t.Errorf("ParseAnyURL(%q) = %v, want it to be valid: %t", value, err, valid)

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
-// main is a service with one route, which never returns.
+// main runs a service with one route, whose handler never returns.
 func main() {
 	run := func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 		stuck := func(w http.ResponseWriter, r *http.Request) error {

@@ -66,6 +66,7 @@ func TestSessionOver(t *testing.T) {
 func TestLongResponseIsAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeVerifier(map[string]*token.Claims{"ana": newClaims("ana"), "bo": newClaims("bo")})
+		// export returns a handler that writes, pauses, revokes a session, and writes again.
 		export := func(pause time.Duration, sessionToRevoke string) Handler {
 			return afterUser(func(w http.ResponseWriter, r *http.Request) {
 				io.WriteString(w, "first ")

@@ -113,7 +113,8 @@ func TestShutdownDoesNotWaitForUnusedConnections(t *testing.T) {
 	})
 }
 
-// listen calls Run with real sockets, and returns after it has logged the address.
+// listen runs a service on a real socket, and returns once the service has logged its address. The
+// pairs are the names and values of environment variables.
 func listen(t *testing.T, service Service, pairs ...string) *fixture {
 	f := newFixture(t, service, pairs...)
 	f.T = t
@@ -132,6 +133,7 @@ func TestAddressIsLoggedAtAnyLevel(t *testing.T) {
 }
 
 func TestCustomListener(t *testing.T) {
+	// This server is needed only for its certificate, and for a client that trusts the certificate.
 	tlsServer := httptest.NewTLSServer(nil)
 	defer tlsServer.Close()
 	c := listen(t, Service{
@@ -173,6 +175,8 @@ func TestRepeatedSignalsCountAsOne(t *testing.T) {
 		if canceled {
 			t.Error("awaitSignals called cancel before any signal")
 		}
+		// These are the times of the signals. The first three count as one, so only the fourth
+		// makes awaitSignals return.
 		for _, at := range []time.Duration{0, 0, repeatedSignalWindow - 1, time.Minute} {
 			time.Sleep(at - time.Since(startTime))
 			if returnedAfter >= 0 {

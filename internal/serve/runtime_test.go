@@ -67,6 +67,7 @@ func TestReadCgroup(t *testing.T) {
 }
 
 func TestSetMemoryLimit(t *testing.T) {
+	// A negative argument reads the limit without changing it.
 	before := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(before)
 	if got := setMemoryLimit(0, ""); got != 0 || debug.SetMemoryLimit(-1) != before {
@@ -152,6 +153,7 @@ func TestProfilerWritesFiles(t *testing.T) {
 	if diff := cmp.Diff(want, names); diff != "" {
 		t.Fatalf("files mismatch (-want +got):\n%s", diff)
 	}
+	// The pprof files start with the magic number of gzip, and the trace with the Go version.
 	for name, magic := range map[string]string{
 		"cpu.pprof": "\x1f\x8b", "heap.pprof": "\x1f\x8b", "trace.out": "go 1.",
 	} {

@@ -19,10 +19,10 @@ import (
 )
 
 // fakeLogs is an in-memory logs service, which serves as a Shipper's transport. It ignores a batch
-// whose idempotency key it has already seen.
+// if it has already stored one with the same idempotency key.
 type fakeLogs struct {
 	// respond decides the outcome of the nth request, counting from 0. It returns a status or an
-	// error, and whether the lines were stored. If it is nil, every request gets a 200.
+	// error, and whether the lines were stored. If respond is nil, every request gets a 200.
 	respond func(nth int, r *http.Request) (status int, stored bool, err error)
 
 	mu           sync.Mutex
@@ -53,8 +53,8 @@ func (f *fakeLogs) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// store adds the lines of a request. For a malformed request it also adds a description, which
-// makes the test fail.
+// store adds the lines of a request to f.lines. For a malformed request it also adds a line that
+// describes the request. That unexpected line makes the test fail.
 func (f *fakeLogs) store(r *http.Request) {
 	body := io.Reader(r.Body)
 	if r.Header.Get("Content-Encoding") == "gzip" {

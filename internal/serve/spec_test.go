@@ -18,12 +18,14 @@ func TestSpecFormats(t *testing.T) {
 
 func TestSpecServers(t *testing.T) {
 	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec)})
-	// These are the pieces of JSON that follow the first server's URL and precede the second's.
+	// The expected JSON is built from two pieces. relative follows the URL of the first server
+	// entry, and absolute precedes the URL of the second.
 	const relative, absolute = `","description":"Relative to this document"}`, `,{"url":"`
 	for _, tt := range []struct{ proto, host, prefix, want string }{
 		{"", "", "", "/" + relative + absolute + `http://localhost:7"`},
 		{"http", "[::1]:8", "/chat", "/chat" + relative + absolute + `http://[::1]:8/chat"`},
 		{"https", "a.example", "/v1/chat/", "/v1/chat" + relative + absolute + `https://a.example/v1/chat"`},
+		// Invalid headers are ignored. With an invalid host, the second entry is left out.
 		{"javascript", "", "//a.example", "/" + relative + absolute + `http://localhost:7"`},
 		{"", `a"<b>`, "/{a}", "/" + relative + "]"},
 	} {
@@ -50,6 +52,8 @@ func TestInvalidSpec(t *testing.T) {
 }
 
 func TestServiceOverridesOptionalRoute(t *testing.T) {
+	// The service has no spec, so the built-in route responds with 404. A 200 comes from the
+	// service's own route.
 	for pattern, want := range map[string]int{
 		"GET /openapi.json": 200, "/openapi.json": 200, "POST /openapi.json": 404, "GET /{name}": 404,
 	} {

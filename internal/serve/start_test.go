@@ -68,7 +68,8 @@ func newFixture(t *testing.T, service Service, pairs ...string) *fixture {
 	return f
 }
 
-// serveHandler serves a service without the timeouts and the shutdown of Run.
+// serveHandler serves a service without the timeouts and the shutdown of Run. The pairs are the
+// names and values of environment variables.
 func serveHandler(t *testing.T, service Service, pairs ...string) *fixture {
 	f := newFixture(t, service, pairs...)
 	f.Client = testhttp.ServeOn(t, &f.network, f.server)
@@ -186,7 +187,7 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-// Texts in problem responses.
+// These fragments of JSON appear in problem responses.
 const (
 	notApplied = `"outcome":"not_applied"`
 	retryable  = `"retryable":true`

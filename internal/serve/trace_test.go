@@ -143,6 +143,7 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 		status := otlpAttribute{"http.response.status_code", map[string]string{"intValue": "200"}}
 		method := otlpString("http.request.method", "GET")
 		peer := otlpString("server.address", strings.TrimPrefix(upstream.URL, "http://"))
+		// The spans start with synctest's clock, on 2000-01-01, and last for one second.
 		const from, to = "946684800000000000", "946684801000000000"
 		want := []otlpSpan{
 			{
@@ -178,7 +179,7 @@ func TestExporterFromSettings(t *testing.T) {
 	}
 }
 
-// A batch is sent when it is full, and otherwise at the next tick.
+// A batch is sent as soon as it is full, and otherwise after spanInterval.
 func TestExporterBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, batches := startCollector(t, 200)
@@ -203,7 +204,8 @@ func TestExporterBatches(t *testing.T) {
 
 // Spans are dropped and counted if the queue is full, or the collector fails or hangs.
 func TestExporterDrops(t *testing.T) {
-	// The collector either responds with 503 or hangs (status 0).
+	// The collector either responds with 503 or hangs (status 0). closeTakes is the expected
+	// duration of closing the exporter.
 	for status, closeTakes := range map[int]time.Duration{503: 0, 0: flushTimeout} {
 		synctest.Test(t, func(t *testing.T) {
 			e, _ := startCollector(t, status)
@@ -223,7 +225,7 @@ func TestExporterDrops(t *testing.T) {
 
 func TestSpanIDsAreNeverZero(t *testing.T) {
 	n := uint64(0)
-	random := func() uint64 { n++; return n / 4 } // returns 0 three times at first
+	random := func() uint64 { n++; return n / 4 } // the first three calls return 0
 	tc := newTrace(http.Header{}, random)
 	if tc.id == [16]byte{} || tc.span == [8]byte{} {
 		t.Errorf("newTrace returned the trace ID %s and span ID %s, want neither to be zero",

@@ -81,7 +81,7 @@ func TestForwardedTraceparent(t *testing.T) {
 	for _, c := range []struct {
 		rule      string
 		headers   []string
-		continued bool // the trace ID and tracestate are forwarded
+		continued bool // whether the trace ID and tracestate are forwarded
 		flags     string
 	}{
 		{"no flags", []string{"00" + ids + "00"}, true, "00"},

@@ -48,6 +48,7 @@ components:
         either: { anyOf: [{ type: boolean }, { const: maybe }] }
 `
 
+// newExchange returns a response of GET /items/{id}, with the headers that the spec above requires.
 func newExchange(status int, body string) Exchange {
 	e := Exchange{Method: "GET", Route: "GET /items/{id}", Response: Response{Status: status}}
 	e.Response.Header = http.Header{"Content-Type": {"application/json"}, "Retry-After": {"1"}}

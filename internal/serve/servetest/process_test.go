@@ -12,6 +12,8 @@ import (
 )
 
 func TestProcess(t *testing.T) {
+	// The script imitates a gateway. It logs a child's address and then its own, writes two lines
+	// to stderr, and waits for SIGTERM.
 	const script = `trap 'exit 0' TERM
 echo '{"service":"chat","msg":"listening","addr":"child:1","pid":7}'
 echo '{"msg":"listening","addr":"own:'$PORT'"}'

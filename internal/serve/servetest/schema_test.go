@@ -87,6 +87,8 @@ func TestKeywords(t *testing.T) {
 // "additionalProperties: false".
 func TestUndeclaredFields(t *testing.T) {
 	const declaresB = `{properties: {b: {}}}`
+	// Each row has a schema, a valid body, an invalid body, and the undeclared field in that
+	// invalid body.
 	for _, tt := range []struct{ schema, valid, invalid, field string }{
 		{`{` + refToBase + `}`, `{"a":1}`, `{"a":1,"x":null}`, "body.x"},
 		{`{items: {` + refToBase + `}}`, `[{"a":1}]`, `[{},{"x":1}]`, "body[1].x"},
@@ -118,7 +120,8 @@ func TestVersion30IgnoresSiblingsOfRef(t *testing.T) {
 	}
 }
 
-// A constraint that cannot be checked is an error, even where a mismatch would be fine.
+// A constraint that cannot be checked is an error, even inside "not" or "anyOf", where an ordinary
+// mismatch would be accepted.
 func TestUncheckable(t *testing.T) {
 	const self = `$ref: "#/components/schemas/S"`
 	// Each body is listed with the schemas that cannot be checked against it.
@@ -138,7 +141,8 @@ func TestUncheckable(t *testing.T) {
 		`1e99999999`: {`{maximum: 1}`},
 	} {
 		for _, schema := range schemas {
-			// Each wrapper hides an ordinary mismatch of the schema, which goes in place of the %.
+			// The schema replaces the % in each wrapper. Both wrappers would accept a body that
+			// merely fails to match the schema.
 			for _, wrapper := range []string{`{not: %}`, `{anyOf: [%, {}]}`} {
 				schema := strings.Replace(wrapper, "%", schema, 1)
 				err := checkBody(t, "3.1.0", schema, body)
