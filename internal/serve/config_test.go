@@ -59,8 +59,9 @@ func TestHelpListsEveryVariable(t *testing.T) {
 		t.Errorf("exit code of -h = %d, want 0", code)
 	}
 	for _, v := range withCommon(vars) {
-		if !strings.Contains(out.String(), v.Name) || !strings.Contains(out.String(), v.Default) ||
-			v.Help == "" || !strings.Contains(out.String(), v.Help) {
+		help := out.String()
+		hasNameAndDefault := strings.Contains(help, v.Name) && strings.Contains(help, v.Default)
+		if !hasNameAndDefault || v.Help == "" || !strings.Contains(help, v.Help) {
 			t.Errorf("-h does not show %+v:\n%s", v, out.String())
 		}
 	}
@@ -78,11 +79,11 @@ func TestProgramArguments(t *testing.T) {
 		code        int
 		stderr      string
 	}{
-		{"seven -h", false, 7, ""},
-		{"--port=1", false, 2, `"--port=1"`},
-		{"chat -h", false, 2, `"chat"`},
-		{"chat -h", true, 0, ""},
-		{"chat -x", true, 2, `"-x"`},
+		{args: "seven -h", code: 7},
+		{args: "--port=1", code: 2, stderr: `"--port=1"`},
+		{args: "chat -h", code: 2, stderr: `"chat"`},
+		{args: "chat -h", acceptsArgs: true, code: 0},
+		{args: "chat -x", acceptsArgs: true, code: 2, stderr: `"-x"`},
 	} {
 		var stderr strings.Builder
 		p := Program{Commands: []Command{seven}, AcceptsArgs: tt.acceptsArgs}
@@ -215,9 +216,9 @@ func TestVersionFlag(t *testing.T) {
 
 func TestServiceVariable(t *testing.T) {
 	for _, tt := range []struct{ current, old, want string }{
-		{"", "", "A_B_URL"},
-		{"", "set", "A-B_URL"},
-		{"set", "set", "A_B_URL"},
+		{want: "A_B_URL"},
+		{old: "set", want: "A-B_URL"},
+		{current: "set", old: "set", want: "A_B_URL"},
 	} {
 		env := map[string]string{"A_B_URL": tt.current, "A-B_URL": tt.old}
 		getenv := func(name string) string { return env[name] }

@@ -44,7 +44,7 @@ func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 	for _, c := range []struct {
 		path  string
 		pause time.Duration // before each of the ten bytes that the client sends
-		want  string
+		want  string        // the start of the status and body, separated by a space
 	}{
 		{"/body", readTimeout - 2*time.Second, "200 10"},
 		{"/body", readTimeout + time.Second, "408"},

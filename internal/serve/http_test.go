@@ -212,8 +212,9 @@ func TestStalledRequestTimesOut(t *testing.T) {
 	const stalledPost = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{"
 	const timedOut = `(?s)^HTTP/1.1 408 .*Connection: close.*"body-timeout".*"retryable":true}$`
 	for _, tt := range []struct {
-		request, want string
-		after         time.Duration
+		request string
+		want    string        // a regular expression for everything that the server sends
+		after   time.Duration // when the server closes the connection
 	}{
 		{"GET / HTTP/1.1\r\nHost: local", "^$", headerTimeout},
 		{"POST /json" + stalledPost, timedOut, readTimeout},

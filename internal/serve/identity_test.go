@@ -99,8 +99,11 @@ func newClaims(user string, scopes ...string) *token.Claims {
 // With a verifier, the caller is the subject of the bearer token, and X-User is ignored.
 func TestCallerComesFromBearerToken(t *testing.T) {
 	f := newFakeVerifier(map[string]*token.Claims{
-		"ana": newClaims("ana"), "admin": newClaims("svc", "pay:read", "admin"), "prefix": newClaims("svc", "adm"),
-		"odd": newClaims("a b"), "long": newClaims(strings.Repeat("a", 65)),
+		"ana":    newClaims("ana"),
+		"admin":  newClaims("svc", "pay:read", "admin"),
+		"prefix": newClaims("svc", "adm"),            // the scope is only a prefix of "admin"
+		"odd":    newClaims("a b"),                   // the user ID has an invalid character
+		"long":   newClaims(strings.Repeat("a", 65)), // the user ID is too long
 	})
 	c := serveHandler(t, Service{
 		Verifier: f, Routes: routes{"GET /me": echoUser, "GET /admin": Scoped("admin", echoUser)},
@@ -302,7 +305,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 				report(r, "draining")
 			}),
 			"GET /outlived": afterUser(func(w http.ResponseWriter, r *http.Request) {
-				stops <- AfterTokenInvalid(r, func() { report(r, "after") })
+				stops <- AfterTokenInvalid(r, func() { report(r, "callback") })
 			}),
 		}})
 		for _, path := range []string{
@@ -330,7 +333,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		// A callback that is not canceled after the revocation is called again when the token
 		// expires.
 		want := []string{
-			"after of ana after 30s", "after of ana after 5m0s", "after of bo after 1m30s",
+			"callback of ana after 30s", "callback of ana after 5m0s", "callback of bo after 1m30s",
 			"draining of ana after 30s", "draining of bo after 1m30s",
 		}
 		if diff := cmp.Diff(want, got); diff != "" {

@@ -21,14 +21,38 @@ func TestSessionOver(t *testing.T) {
 		later           func(f *fakeVerifier, s *Server) // runs once the stream has been open for openFor
 		wantClosedAfter time.Duration
 	}{
-		{"nothing happens", nil, func(*fakeVerifier, *Server) {}, maxSessionIdle + 6*time.Minute},
-		{"revoked", nil, func(f *fakeVerifier, _ *Server) { f.revoke("s_ana") }, openFor},
-		{"shutdown", nil, func(_ *fakeVerifier, s *Server) { s.startDraining() }, openFor},
-		{"auth is down from the start",
-			func(f *fakeVerifier, _ *token.Claims) { f.setAge(maxFeedOutage + 1) }, nil, 5 * time.Minute},
-		{"auth goes down", nil, func(f *fakeVerifier, _ *Server) { f.setAge(maxFeedOutage + 1) },
-			openFor + time.Minute/2},
-		{"no session", func(_ *fakeVerifier, c *token.Claims) { c.Session = "" }, nil, 5 * time.Minute},
+		{
+			// The token expires after 5 minutes. The stream closes at the first of the checks,
+			// which are a minute apart, that comes more than maxSessionIdle later.
+			name:            "nothing happens",
+			later:           func(*fakeVerifier, *Server) {},
+			wantClosedAfter: maxSessionIdle + 6*time.Minute,
+		},
+		{
+			name:            "revoked",
+			later:           func(f *fakeVerifier, _ *Server) { f.revoke("s_ana") },
+			wantClosedAfter: openFor,
+		},
+		{
+			name:            "shutdown",
+			later:           func(_ *fakeVerifier, s *Server) { s.startDraining() },
+			wantClosedAfter: openFor,
+		},
+		{
+			name:            "auth is down from the start",
+			setUp:           func(f *fakeVerifier, _ *token.Claims) { f.setAge(maxFeedOutage + 1) },
+			wantClosedAfter: 5 * time.Minute, // when the token expires
+		},
+		{
+			name:            "auth goes down",
+			later:           func(f *fakeVerifier, _ *Server) { f.setAge(maxFeedOutage + 1) },
+			wantClosedAfter: openFor + time.Minute/2, // at the next check
+		},
+		{
+			name:            "no session",
+			setUp:           func(_ *fakeVerifier, c *token.Claims) { c.Session = "" },
+			wantClosedAfter: 5 * time.Minute, // when the token expires
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

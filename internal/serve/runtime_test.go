@@ -27,7 +27,7 @@ func TestReadCgroup(t *testing.T) {
 			"proc/self/cgroup":         file("0::/"),
 			"sys/fs/cgroup/memory.max": file("536870912"),
 			"sys/fs/cgroup/cpu.max":    file("150000 100000"),
-		}, cgroup{536870912, 1.5}},
+		}, cgroup{memory: 536870912, cpus: 1.5}},
 		"v2 without limits": {fstest.MapFS{
 			"proc/self/cgroup":         file("0::/"),
 			"sys/fs/cgroup/memory.max": file("max"),
@@ -39,11 +39,11 @@ func TestReadCgroup(t *testing.T) {
 			"sys/fs/cgroup/pod/memory.max":     file("1000"),
 			"sys/fs/cgroup/pod/app/cpu.max":    file("max 100000"),
 			"sys/fs/cgroup/pod/cpu.max":        file("50000 100000"),
-		}, cgroup{1000, 0.5}},
+		}, cgroup{memory: 1000, cpus: 0.5}},
 		"v2, the path is the host's": {fstest.MapFS{
 			"proc/self/cgroup":         file("0::/kubepods/pod1/app"),
 			"sys/fs/cgroup/memory.max": file("1000"),
-		}, cgroup{1000, 0}},
+		}, cgroup{memory: 1000}},
 		"v1": {fstest.MapFS{
 			"proc/self/cgroup": file(
 				"9:name=systemd:/\n4:memory:/docker/x\n2:cpu,cpuacct:/docker/x\n0::/"),
@@ -53,7 +53,7 @@ func TestReadCgroup(t *testing.T) {
 			"sys/fs/cgroup/cpu/docker/x/cpu.cfs_period_us":        file("100000"),
 			"sys/fs/cgroup/cpu/cpu.cfs_quota_us":                  file("-1"),
 			"sys/fs/cgroup/cpu/cpu.cfs_period_us":                 file("100000"),
-		}, cgroup{1000, 0.25}},
+		}, cgroup{memory: 1000, cpus: 0.25}},
 		"garbage": {fstest.MapFS{
 			"proc/self/cgroup":         file("x\n0::/../../etc\n4:memory"),
 			"sys/fs/cgroup/memory.max": file("-5"),
@@ -102,20 +102,27 @@ func repeatSample(n int, r loadSample) []loadSample { return slices.Repeat([]loa
 func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 	high, low := loadSample{cpu: profileThreshold}, loadSample{cpu: profileThreshold - 0.01}
 	memory := loadSample{memory: 0.9}
-	cooldown := int(profileCooldown / profileInterval)
+	cooldown := int(profileCooldown / profileInterval) // in checks
+	// A peak is one check too short to trigger a profile.
+	cpuPeak := repeatSample(minProfileChecks-1, high)
+	memoryPeak := repeatSample(minProfileChecks-1, memory)
+	pause := []loadSample{low}
 	for name, tt := range map[string]struct {
 		samples []loadSample
-		want    []int
+		want    []int // the checks at which the trigger fires, counting from 1
 	}{
 		"stays high": {repeatSample(minProfileChecks, high), []int{minProfileChecks}},
 		"memory":     {repeatSample(minProfileChecks, memory), []int{minProfileChecks}},
-		"short peak": {append(repeatSample(minProfileChecks-1, high), low), nil},
-		"two short peaks": {append(append(repeatSample(minProfileChecks-1, high), low),
-			repeatSample(minProfileChecks-1, high)...), nil},
-		"a CPU peak, then a memory peak": {append(repeatSample(minProfileChecks-1, high),
-			repeatSample(minProfileChecks-1, memory)...), nil},
-		"cool-down": {repeatSample(minProfileChecks+cooldown+minProfileChecks, high),
-			[]int{minProfileChecks, minProfileChecks + cooldown + minProfileChecks - 1}},
+
+		"short peak":                     {samples: slices.Concat(cpuPeak, pause)},
+		"two short peaks":                {samples: slices.Concat(cpuPeak, pause, cpuPeak)},
+		"a CPU peak, then a memory peak": {samples: slices.Concat(cpuPeak, memoryPeak)},
+
+		// The check at the moment when the cooldown ends already counts, hence the -1.
+		"cool-down": {
+			samples: repeatSample(minProfileChecks+cooldown+minProfileChecks, high),
+			want:    []int{minProfileChecks, minProfileChecks + cooldown + minProfileChecks - 1},
+		},
 	} {
 		var trigger loadTrigger
 		at := time.Unix(0, 0)

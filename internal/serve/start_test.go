@@ -53,8 +53,9 @@ type fixture struct {
 	log     logBuffer
 	network testnet.Network
 
-	stop context.CancelFunc // these two are set by launch
-	done chan error
+	// These two fields are set by launch.
+	stop context.CancelFunc // starts the shutdown
+	done chan error         // receives the result of Server.run
 }
 
 func newFixture(t *testing.T, service Service, pairs ...string) *fixture {

@@ -185,10 +185,10 @@ func TestIsErrorPage(t *testing.T) {
 		status              int
 		want                bool
 	}{
-		{"text/html", "text/html; charset=utf-8", 404, true},
-		{"*/*", "text/html; charset=utf-8", 404, false},
-		{"text/html", "application/problem+json", 404, false},
-		{"text/html", "text/html; charset=utf-8", 200, false},
+		{accept: "text/html", contentType: "text/html; charset=utf-8", status: 404, want: true},
+		{accept: "*/*", contentType: "text/html; charset=utf-8", status: 404},
+		{accept: "text/html", contentType: "application/problem+json", status: 404},
+		{accept: "text/html", contentType: "text/html; charset=utf-8", status: 200},
 	} {
 		var e Exchange
 		e.Request.Header = http.Header{"Accept": {c.accept}}

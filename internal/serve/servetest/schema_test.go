@@ -27,7 +27,9 @@ components:
 const refToBase = `$ref: "#/components/schemas/Base"`
 
 func TestKeywords(t *testing.T) {
-	for _, tt := range []struct{ schema, valid, invalid string }{ // values are separated by spaces
+	// Each row has a schema, the bodies that match it, and the bodies that do not. The bodies in a
+	// list are separated by spaces.
+	for _, tt := range []struct{ schema, valid, invalid string }{
 		{`{type: string, format: email, example: a, readOnly: true, title: T, x-a: 1}`, `"a"`, `1 null`},
 		{`{type: integer, nullable: true}`, `1 1.0 null`, `1.5 "1"`},
 		{`{type: string, enum: [a], nullable: true}`, `"a" null`, `"b"`},

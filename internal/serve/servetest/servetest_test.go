@@ -206,7 +206,7 @@ func TestRecord(t *testing.T) {
 	want := Exchange{
 		Test: "TestRecord/service", Method: "POST", URL: "/echo/7?q=1", Host: host, Route: "POST /echo/{id}",
 		Request:  Message{Body: `{"a": "<동네>"}`},
-		Response: Response{201, Message{Body: "{\"a\":\"<동네>\"}\n"}},
+		Response: Response{Status: 201, Message: Message{Body: "{\"a\":\"<동네>\"}\n"}},
 	}
 	if diff := cmp.Diff(want, e); diff != "" {
 		t.Errorf("exchange mismatch (-want +got):\n%s", diff)
