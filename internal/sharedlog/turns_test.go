@@ -37,13 +37,13 @@ const (
 // reachable. The nodes have different round trips to the store, and different loads.
 type contest struct {
 	*world
-	unfairness   unfairness
-	rng          *rand.Rand
-	clock        time.Duration
-	events       []event // sorted by time
-	request      sharedlog.TurnRequest
-	arrivalSlots map[*clientCall]uint64 // the last slot when a waiting request arrived
-	longestWait  uint64                 // the most slots that a request has waited
+	unfairness        unfairness
+	rng               *rand.Rand
+	clock             time.Duration
+	events            []event // sorted by time
+	storedRequest     sharedlog.TurnRequest
+	lastSlotAtArrival map[*clientCall]uint64 // the last slot when a waiting request arrived
+	longestWait       uint64                 // the most slots that a request has waited
 }
 
 type event struct {
@@ -88,7 +88,7 @@ func (c *contest) sendRequests(i int, n *contestant, interval time.Duration) {
 		id = freshReadID
 	}
 	c.sendRequest(i, id)
-	c.arrivalSlots[c.calls[len(c.calls)-1]] = c.lastSlot()
+	c.lastSlotAtArrival[c.calls[len(c.calls)-1]] = c.lastSlot()
 	if !n.busy {
 		c.drive(n)
 	}
@@ -116,10 +116,10 @@ func (c *contest) drive(n *contestant) {
 func (c *contest) recordWaits(n *contestant) {
 	c.steps++
 	c.collectResponses(n.node)
-	for call, slot := range c.arrivalSlots {
+	for call, slot := range c.lastSlotAtArrival {
 		c.longestWait = max(c.longestWait, c.lastSlot()-slot)
 		if call.endStep != 0 {
-			delete(c.arrivalSlots, call)
+			delete(c.lastSlotAtArrival, call)
 		}
 	}
 }
@@ -132,11 +132,11 @@ func (c *contest) create(n *contestant, op sharedlog.Op) {
 		if outcome == sharedlog.Taken {
 			request, due := n.turns.RecordLoss(c.clock, op.Slot)
 			if due && c.unfairness != neverRequests {
-				c.simulateRoundTrip(n, func() { c.request = request }, func() {})
+				c.simulateRoundTrip(n, func() { c.storedRequest = request }, func() {})
 			}
 		} else if n.turns.RecordWin(start, c.clock, op.Slot) {
 			var request sharedlog.TurnRequest
-			c.simulateRoundTrip(n, func() { request = c.request }, func() { n.turns.Grant(c.clock, request) })
+			c.simulateRoundTrip(n, func() { request = c.storedRequest }, func() { n.turns.Grant(c.clock, request) })
 		}
 		c.drive(n)
 	})
@@ -168,7 +168,7 @@ func (c *contest) get(n *contestant, op sharedlog.Op) {
 // runContest runs two to four nodes. The first is always busy, and the others join later.
 func runContest(seed uint64, u unfairness) (longestWait uint64, err error) {
 	rng := rand.New(rand.NewPCG(seed, 0))
-	c := &contest{unfairness: u, rng: rng, arrivalSlots: map[*clientCall]uint64{}}
+	c := &contest{unfairness: u, rng: rng, lastSlotAtArrival: map[*clientCall]uint64{}}
 	c.world = newWorld(2+rng.IntN(3), true, noMutant)
 	for i, node := range c.nodes {
 		writer := sharedlog.Writer{byte(i + 1)}

@@ -32,11 +32,11 @@ func TestRandomFaults(t *testing.T) {
 	}
 }
 
-func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) error {
+func runWithRandomFaults(t *testing.T, seed uint64, wrapEngine func(live.Engine) live.Engine) error {
 	f := newFake()
 	var logs []*live.Log[string, int]
 	for range 3 {
-		engine := mutant(f.log(t))
+		engine := wrapEngine(f.log(t))
 		log, err := live.Open(t.Context(), engine, &enginetest.Journal{}, live.Options{BatchRequestsMax: 4})
 		if err != nil {
 			return err
