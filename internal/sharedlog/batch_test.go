@@ -45,8 +45,8 @@ func TestBatchRoundTrip(t *testing.T) {
 	})
 }
 
-// Any input that decodes is encoded to the same bytes again. Two different slots therefore never
-// decode to the same batch, and the hash of the bytes identifies the batch.
+// If an input can be decoded, encoding the batch again gives the same bytes. Two different slots
+// therefore never decode to the same batch, and the hash of the bytes identifies the batch.
 func TestBatchIsCanonical(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := drawBatch(t).Encode()

@@ -25,7 +25,8 @@ func (w *world) simulate(rng randomSource, steps int) error {
 	for range steps {
 		w.now += int64(rng.IntN(3)) - 1 // the clock can also go backward
 		i := rng.IntN(len(w.nodes))
-		// The node's clock is briefly ahead, and the node then corrects the log's clock.
+		// Occasionally the node's clock is ahead for one step, and the node then corrects the log's
+		// clock.
 		if rng.IntN(50) == 0 {
 			w.step(i, noFault)
 			w.now += 1000
@@ -65,15 +66,16 @@ func runSeed(seed uint64, m mutant) (*world, error) {
 	if m != noMutant {
 		nodes = 3
 	}
-	// Of the mutants, only endIsEarly needs a linearizable engine.
+	// Without a mutant, half of the runs use a linearizable engine. Of the mutants, only endIsEarly
+	// needs one.
 	linearizable := m == noMutant && rng.IntN(2) == 0 || m == endIsEarly
 	w := newWorld(nodes, linearizable, m)
 	return w, w.simulate(rng, 100+rng.IntN(400))
 }
 
 // TestSimulation runs one to four replicas on an engine that loses requests and responses, delays
-// or rejects creates, and serves stale reads. Replicas also restart, and slots are trimmed. The
-// test runs 15 seeds for each of DONGNE_SEEDS.
+// or rejects creates, and serves stale reads. Replicas also restart, and slots are trimmed. A run
+// is cheap, so the test uses 15 times as many seeds as DONGNE_SEEDS specifies.
 func TestSimulation(t *testing.T) {
 	seeds := testsize.Seeds(t, 20, math.MaxInt)
 	first, seedCount := seeds[0], 15*uint64(len(seeds))
@@ -127,7 +129,8 @@ func TestSimulationCatchesMutants(t *testing.T) {
 	}
 }
 
-// runMutant runs a mutant, and converts a panic to an error, because that catches the mutant too.
+// runMutant runs a mutant with one seed. It converts a panic to an error, because a panic also
+// counts as catching the mutant.
 func runMutant(seed uint64, m mutant) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -211,7 +214,8 @@ func failedResponse(tag string, o sharedlog.Outcome, err error) sharedlog.Respon
 	return sharedlog.Response[int]{Tag: tag, Err: &sharedlog.Error{Outcome: o, Err: err}}
 }
 
-// A rejection after a lost response proves nothing, because the first attempt may have succeeded.
+// If the response to a create was lost, a rejection of the retry must not fail the request, because
+// the first attempt might have succeeded.
 func TestRejectedRetryDoesNotFailRequest(t *testing.T) {
 	r, _ := newScriptedReplica(false, 1000)
 	r.Enqueue("a", 1)
@@ -240,6 +244,8 @@ func TestBatchBytesMax(t *testing.T) {
 		// length, so only one fits in a batch.
 		r.Enqueue(i, 100_000+3*i+1)
 	}
+	// Each of these two commands takes 2 bytes. The first fills the fifth slot, and the second
+	// needs a sixth.
 	r.Enqueue("small", 1)
 	r.Enqueue("small too", 2)
 	slots := 0
@@ -297,8 +303,8 @@ func TestDoneNeedsASlotWhenShared(t *testing.T) {
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "fresh"})
 }
 
-// With a linearizable engine, a read needs no slot. It needs only a get that started after the read
-// arrived.
+// With a linearizable engine, a read does not create a slot. It needs only a get that started after
+// the read arrived.
 func TestReadsWriteNothing(t *testing.T) {
 	m := newIDSet()
 	r := sharedlog.NewReplica(m, sharedlog.Config{
@@ -312,7 +318,7 @@ func TestReadsWriteNothing(t *testing.T) {
 		t.Fatalf("Next() = %v, want a get of slot 1", op)
 	}
 	r.EnqueueFresh("late")
-	// Another writer adds the ID 7, whose varint is 14.
+	// Another writer adds the ID 7, which is encoded as the byte 14 (a zigzag varint).
 	other := &sharedlog.Batch{
 		Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1, Commands: []sharedlog.Command{{Data: []byte{14}}},
 	}
@@ -335,7 +341,8 @@ func TestReadsWriteNothing(t *testing.T) {
 	wantResponses(t, r.Responses(), sharedlog.Response[int]{Tag: "fresh"})
 }
 
-// After Stop, the requests of the batch in progress are Unknown, and all others are NotApplied.
+// After Stop, the requests of the batch in progress have the outcome Unknown, and all other
+// requests have the outcome NotApplied.
 func TestStopReportsOutcomes(t *testing.T) {
 	cause := errors.New("disk died")
 	r, _ := newScriptedReplica(true, 1000)

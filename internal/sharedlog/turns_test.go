@@ -18,9 +18,10 @@ const (
 	minRoundTrip    = 5 * time.Millisecond
 	maxRoundTrip    = 30 * time.Millisecond
 
-	// maxWaitSlots limits how many slots a request may have to wait. It is the number of slots that
-	// the fastest writer can create during one interval between checks (100 ms) and ten round trips
-	// of the slowest writer.
+	// maxWaitSlots limits how many slots can be created while a request waits. The allowed waiting
+	// time is one interval between checks for a TurnRequest (100 ms), plus ten round trips of the
+	// slowest writer. maxWaitSlots is the number of slots that the fastest writer can create in
+	// that time.
 	maxWaitSlots = uint64((100*time.Millisecond + 10*maxRoundTrip) / minRoundTrip)
 )
 
@@ -56,7 +57,7 @@ type contestant struct {
 	*node
 	turns     *sharedlog.Turns
 	roundTrip time.Duration
-	fetched   uint64 // the last slot that a response has included
+	fetched   uint64 // the last slot that this node has fetched from the store
 	busy      bool
 }
 
@@ -142,7 +143,7 @@ func (c *contest) create(n *contestant, op sharedlog.Op) {
 	})
 }
 
-// get reads all following slots in one request, as the real engines do.
+// get performs a get. Like the real engines, it fetches all following slots in the same request.
 func (c *contest) get(n *contestant, op sharedlog.Op) {
 	report := func() {
 		if op.Slot > n.fetched {
@@ -165,7 +166,8 @@ func (c *contest) get(n *contestant, op sharedlog.Op) {
 	})
 }
 
-// runContest runs two to four nodes. The first is always busy, and the others join later.
+// runContest runs two to four nodes. The first node is always busy. The others join later, and some
+// of them receive fewer requests.
 func runContest(seed uint64, u unfairness) (longestWait uint64, err error) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c := &contest{unfairness: u, rng: rng, lastSlotAtArrival: map[*clientCall]uint64{}}
@@ -231,6 +233,9 @@ func TestTurnsIgnoreStaleRequests(t *testing.T) {
 		request sharedlog.TurnRequest
 		want    time.Duration // how long this process waits
 	}{
+		// The request for slot 12 is still pending, and its gap is capped at one second. The last
+		// three requests are ignored: the other writer has already written slot 10, slot 9 is older
+		// than all recorded slots, and writer 1 is this process.
 		"pending":          {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Millisecond}, time.Millisecond},
 		"too long":         {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Hour}, time.Second},
 		"served":           {sharedlog.TurnRequest{Writer: other, Slot: 10, Gap: time.Hour}, 0},
@@ -252,6 +257,7 @@ func TestTurnsIgnoreStaleRequests(t *testing.T) {
 }
 
 func TestTurnRequestEncoding(t *testing.T) {
+	// The encoding has 16 bytes for the writer, and then 300 and 1000 as uvarints.
 	const stored = "0123456789abcdef\xac\x02\xe8\x07"
 	want := sharedlog.TurnRequest{Writer: sharedlog.Writer([]byte(stored)), Slot: 300, Gap: 1000}
 	got, err := sharedlog.DecodeTurnRequest([]byte(stored))

@@ -34,8 +34,8 @@ func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepar
 			continue
 		}
 		commands := [][]byte{binary.AppendVarint(nil, int64(id))}
-		// An ID that is divisible by 3 gets two commands, -id and id. This checks that the request
-		// gets the result of the last one.
+		// An ID that is divisible by 3 gets two commands, -id and id. This checks that a request
+		// gets the result of its last command.
 		if id%3 == 0 && !pending[id] {
 			commands = append([][]byte{binary.AppendVarint(nil, int64(-id))}, commands...)
 		}
@@ -167,7 +167,7 @@ const (
 )
 
 // newWorld returns a world with an empty log and the given number of replicas. A single replica is
-// exclusive. With several, linearizable determines whether reads can be stale.
+// exclusive. With several replicas, reads can be stale unless linearizable is true.
 func newWorld(nodes int, linearizable bool, m mutant) *world {
 	w := &world{
 		mutant:       m,
@@ -266,8 +266,8 @@ func (w *world) create(op sharedlog.Op, f engineFault) (sharedlog.Outcome, error
 	case lostRequest:
 		return outcomeIfLost, lost
 	case delayedCreate:
-		// A single process has exclusive access, so its create cannot take effect after it has
-		// returned.
+		// A single node has exclusive access to the store, so its create cannot take effect after
+		// the call has returned.
 		if len(w.nodes) > 1 {
 			w.delayed = append(w.delayed, op)
 		}
@@ -318,7 +318,9 @@ func (w *world) get(n *node, op sharedlog.Op, f engineFault) {
 
 func (w *world) lastSlot() uint64 { return w.floor - 1 + uint64(len(w.slots)) }
 
-// readDuringCreate completes the fresh reads of node i during a create, if the slot is still empty.
+// readDuringCreate tells node i that the log ends just before the slot that the node is creating,
+// if that slot is still empty. This lets the node's fresh reads complete while the create is in
+// progress.
 func (w *world) readDuringCreate(i int) {
 	w.steps++
 	n := w.nodes[i]
@@ -458,9 +460,12 @@ func (w *world) checkResponses(ids []int) error {
 	return nil
 }
 
-// checkOrder verifies real-time order. If a request completed before another call started, it must
-// come first in the log, unless that call retries an earlier one. If the later call is a fresh
-// read, it must see the request.
+// checkOrder verifies real-time order. For a request that completed before a later call started, it
+// checks two rules:
+//
+//   - If the later call is a fresh read, the read must see the request.
+//   - Otherwise the request must precede the later call in the log, unless the later call retries
+//     an ID that was first requested before the request completed.
 func (w *world) checkOrder() error {
 	firstStart := map[int]int{} // the step at which each ID was first requested
 	for _, call := range w.calls {

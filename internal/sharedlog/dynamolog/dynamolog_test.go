@@ -126,8 +126,8 @@ func TestStoredItems(t *testing.T) {
 }
 
 // If the table has lost a running writer's slots, or another writer has replaced them, the first
-// writer can write no more. The items that it leaves behind do not block other writers. A trimmed
-// slot does not count as lost.
+// writer must stop writing. The items that the first writer leaves behind must not block other
+// writers. A trimmed slot does not count as lost.
 func TestWriterStopsAfterLostSlots(t *testing.T) {
 	const slots = 6
 	data := func(slot uint64, writer string) []byte { return fmt.Append(nil, writer, " ", slot) }
@@ -140,7 +140,8 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
 		"shorter":  {rewritten: slots - 2, want: sharedlog.NotApplied},
 		"replaced": {rewritten: slots, want: sharedlog.NotApplied},
-		// The create is only Taken. The replica then detects the fork from the next slot's hash.
+		// The create just returns Taken. The replica then detects the fork, because the next slot
+		// is not chained to its own last slot.
 		"longer":  {rewritten: slots + 1, want: sharedlog.Taken},
 		"trimmed": {trim: true, want: sharedlog.Created},
 	} {
@@ -191,8 +192,9 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 	}
 }
 
-// A DynamoDB backup is not atomic. After a restore, slots that are newer than the tail are
-// overwritten, and a missing slot causes an error with its number.
+// A DynamoDB backup is not atomic, so its tail can be out of step with its other items. After a
+// restore, slots that are newer than the tail are overwritten. Reading a slot that the backup lacks
+// returns an error with the slot's number.
 func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
@@ -211,6 +213,7 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	for slot := uint64(5); slot <= 7; slot++ {
 		wantCreate(t, log, slot, fmt.Append(nil, "b ", slot), sharedlog.Created)
 	}
+	// The index is the slot. Slots without an expected value are not checked.
 	for slot, want := range []string{4: "a 4", 5: "b 5", 6: "b 6", 7: "b 7"} {
 		if got, err := f.log(t).Get(t.Context(), uint64(slot)); want != "" && string(got) != want {
 			t.Errorf("Get(%d) = %q, %v; want %q", slot, got, err, want)
@@ -224,8 +227,8 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 	}
 }
 
-// Reading many consecutive slots takes few requests. So does a writer that is far behind and tries
-// each slot. A poll that finds no new slot takes one request.
+// Reading many consecutive slots takes few requests. A writer that is far behind and tries to
+// create each slot also needs few requests. A poll that finds no new slot takes one request.
 func TestReadsAhead(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
@@ -262,8 +265,8 @@ func TestReadsAhead(t *testing.T) {
 	}
 }
 
-// faultSequence injects the faults into the first requests of an operation, in order, and none into
-// other requests.
+// faultSequence returns a function for fake.setFaults. It injects the given faults, in order, into
+// the first requests of the given operation. All other requests get no fault.
 func faultSequence(operation string, faults ...fault) func(string) fault {
 	return func(o string) fault {
 		if o != operation || len(faults) == 0 {
@@ -288,6 +291,10 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		cause     string // a part of the error, or "" for none
 		written   bool   // the slot has the data in the end
 	}{
+		// Each row has a name, the DynamoDB operation that fails, its faults, the expected outcome,
+		// a part of the expected error, and whether the slot ends up written. A Create uses
+		// BatchWriteItem for the parts, PutItem to copy the old tail, and UpdateItem to replace the
+		// tail.
 		{"no fault", "", nil, created, "", true},
 		{"throttled for a moment", "UpdateItem", []fault{throttles, throttles, throttles}, created, "", true},
 		{"throttled", "UpdateItem", always(throttles), notApplied, "throttled", false},

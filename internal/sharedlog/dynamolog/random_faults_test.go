@@ -68,7 +68,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, wrapEngine func(live.Engine)
 			for i := range 15 {
 				size := 0
 				if i%5 == 4 {
-					size = 40 << 10 // so that the slot has a part
+					size = 40 << 10 // large enough to be stored as a separate part
 				}
 				// The history records the error.
 				h.Propose(t.Context(), logs[(caller+i)%len(logs)],

@@ -47,7 +47,8 @@ func (f responder) log(t *testing.T) *dynamolog.Log {
 	return log
 }
 
-// emptyPage is a response to Query without items, whose key sorts before all items.
+// emptyPage is a response to Query that has no items but is not the last page. Its LastEvaluatedKey
+// sorts before all items.
 const emptyPage = `{"Items":[],"LastEvaluatedKey":{"log":{"S":"p"},"item":{"S":"0"}}}`
 
 // The engine must handle a server that starts every query with an empty page, and marks the last
@@ -67,6 +68,7 @@ func TestUnusualPages(t *testing.T) {
 			return http.StatusOK, emptyPage
 		}
 		status, response := memory.Do(operation, body)
+		// Unmarshal keeps this empty key unless the response has a key of its own.
 		page := map[string]any{"LastEvaluatedKey": struct{}{}}
 		must(t, json.Unmarshal([]byte(response), &page))
 		edited, err := json.Marshal(page)

@@ -100,7 +100,7 @@ func (n noFloor) Create(ctx context.Context, slot uint64, data []byte) (sharedlo
 	return outcome, err
 }
 
-// oldSnapshots is an engine that silently drops all snapshots after slot 1.
+// oldSnapshots is an engine that silently drops the snapshot of any slot after slot 1.
 type oldSnapshots struct{ *enginetest.Memory }
 
 func (o oldSnapshots) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
