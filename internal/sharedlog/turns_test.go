@@ -41,9 +41,9 @@ type contest struct {
 	unfairness        unfairness
 	rng               *rand.Rand
 	clock             time.Duration
-	events            []event // sorted by time
-	storedRequest     sharedlog.TurnRequest
-	lastSlotAtArrival map[*clientCall]uint64 // the last slot when a waiting request arrived
+	events            []event                // sorted by time
+	storedRequest     sharedlog.TurnRequest  // the TurnRequest that is stored next to the log
+	lastSlotAtArrival map[*clientCall]uint64 // the log's last slot when each waiting call arrived
 	longestWait       uint64                 // the most slots that a request has waited
 }
 

@@ -478,14 +478,16 @@ func (w *world) checkOrder() error {
 			continue
 		}
 		for _, earlier := range w.calls {
-			if earlier.outcome != sharedlog.Applied || earlier.id == freshReadID || earlier.endStep >= later.startStep {
+			isAppliedWrite := earlier.outcome == sharedlog.Applied && earlier.id != freshReadID
+			if !isAppliedWrite || earlier.endStep >= later.startStep {
 				continue
 			}
 			if later.id == freshReadID && later.idsSeen < earlier.position {
 				return fmt.Errorf("a fresh read saw %d IDs, but %d had already returned position %d",
 					later.idsSeen, earlier.id, earlier.position)
 			}
-			if later.id != freshReadID && earlier.endStep < firstStart[later.id] && later.position <= earlier.position {
+			mustComeAfter := later.id != freshReadID && earlier.endStep < firstStart[later.id]
+			if mustComeAfter && later.position <= earlier.position {
 				return fmt.Errorf(
 					"%d has position %d, but %d returned position %d before it was requested",
 					later.id, later.position, earlier.id, earlier.position)
@@ -498,7 +500,7 @@ func (w *world) checkOrder() error {
 // checkChain verifies the stored slots directly. They must be consecutive, chained by their hashes
 // and unique.
 func (w *world) checkChain() error {
-	batches := map[[2]any]uint64{}
+	batches := map[[2]any]uint64{} // the slot of each batch, by its Writer and N
 	slot := w.floor
 	for ; ; slot++ {
 		data, ok := w.slots[slot]

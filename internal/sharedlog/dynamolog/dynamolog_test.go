@@ -320,8 +320,9 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 				data := bytes.Repeat([]byte("data"), 100<<10) // two parts
 				start := time.Now()
 				got, err := log.Create(t.Context(), 2, data)
-				if got != c.want || (err == nil) != (c.cause == "") ||
-					err != nil && !strings.Contains(err.Error(), c.cause) {
+				errorMatches := err == nil && c.cause == "" ||
+					err != nil && c.cause != "" && strings.Contains(err.Error(), c.cause)
+				if got != c.want || !errorMatches {
 					t.Errorf("Create() = %v, %v; want %v, %q", got, err, c.want, c.cause)
 				}
 				if took := time.Since(start); took > 8*time.Second {

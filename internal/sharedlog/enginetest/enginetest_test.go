@@ -48,8 +48,12 @@ func TestCheck(t *testing.T) {
 	}
 	// The arguments are the item, its outcome and position, and the logical start and end times.
 	calls := []enginetest.Call{
-		call("a", applied, 1, 1, 2), call("b", applied, 2, 3, 7), call("c", unknown, 0, 4, 5),
-		call("d", notApplied, 0, 6, 8), call("e", unknown, 0, 9, 0), call("f", applied, 3, 10, 11),
+		call("a", applied, 1, 1, 2),
+		call("b", applied, 2, 3, 7),
+		call("c", unknown, 0, 4, 5),
+		call("d", notApplied, 0, 6, 8),
+		call("e", unknown, 0, 9, 0), // has not returned
+		call("f", applied, 3, 10, 11),
 	}
 	for _, items := range []string{"a b f", "a b f c", "a b f e"} {
 		if err := enginetest.Check(calls, strings.Fields(items)); err != nil {
