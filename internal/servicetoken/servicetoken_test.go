@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// fakeServices issues numbered tokens, and echoes the credentials of any other request.
+// fakeServices plays both the auth service and the service that is called. It issues numbered
+// tokens, responds to /revoked with a 401, and echoes the credentials of any other request.
 type fakeServices struct{ issued int }
 
 func (f *fakeServices) RoundTrip(r *http.Request) (*http.Response, error) {

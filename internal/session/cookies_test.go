@@ -44,6 +44,8 @@ func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 		}
 		chrome.receive(b.Clear)
 		restarted, otherScheme := cookiesOf(first, "", secure), cookiesOf(first, "", !secure)
+		// A restart keeps the cookie names, b's cookies were cleared, and the other scheme uses
+		// different names. Each value is the expected refresh token.
 		for c, want := range map[*Cookies]string{restarted: "a", b: "", shared: "c", otherScheme: ""} {
 			h := chrome.header()
 			if got := c.Take(h); got.Refresh != want || len(h) > 0 {
@@ -54,7 +56,8 @@ func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 	}
 }
 
-// Earlier releases used the same names for all installations.
+// Earlier releases used the same cookie names for all installations. Those cookies must still be
+// read.
 func TestLegacyCookieNamesAreRead(t *testing.T) {
 	for prefix, secure := range map[string]bool{"": false, "__Host-": true} {
 		h := http.Header{"Cookie": {prefix + "dongne_access=a; " + prefix + "dongne_refresh=r"}}

@@ -23,6 +23,8 @@ func TestSiteAtDecidesSecure(t *testing.T) {
 		issuer, host      string
 		https, wantSecure bool
 	}{
+		// Each row has the issuer, the requested host, whether the request is known to have used
+		// HTTPS, and whether the cookies must be Secure.
 		{"http://127.0.0.1:8080/auth", "127.0.0.1:8080", false, false},
 		{"http://127.0.0.1:8080/auth", "shop.example.org", true, true},
 		{"https://id.example.com/auth", "id.example.com", false, true},
@@ -41,7 +43,7 @@ func TestSiteAtDecidesSecure(t *testing.T) {
 	}
 }
 
-// A login leads only to hosts that receive its cookies.
+// A login redirects only to hosts that receive its cookies. Each key is the URL of a login page.
 func TestCheckNext(t *testing.T) {
 	m := newManager("http://127.0.0.1:8080/auth", "example.com")
 	for page, c := range map[string]struct{ allowed, rejected []string }{
