@@ -40,7 +40,7 @@ func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 		shared := cookiesOf(first, "example.com", secure)
 		chrome := browser{}
 		for c, token := range map[*Cookies]string{a: "a", b: "b", shared: "c"} {
-			chrome.receive(func(w http.ResponseWriter) { c.Set(w, Tokens{"access", token}) })
+			chrome.receive(func(w http.ResponseWriter) { c.Set(w, Tokens{Access: "access", Refresh: token}) })
 		}
 		chrome.receive(b.Clear)
 		restarted, otherScheme := cookiesOf(first, "", secure), cookiesOf(first, "", !secure)
@@ -62,7 +62,7 @@ func TestLegacyCookieNamesAreRead(t *testing.T) {
 	for prefix, secure := range map[string]bool{"": false, "__Host-": true} {
 		h := http.Header{"Cookie": {prefix + "dongne_access=a; " + prefix + "dongne_refresh=r"}}
 		cookies := cookiesOf("http://127.0.0.1:8080/auth", "example.com", secure)
-		if got := cookies.Take(h); got != (Tokens{"a", "r"}) {
+		if got := cookies.Take(h); got != (Tokens{Access: "a", Refresh: "r"}) {
 			t.Errorf("prefix %q: Take = %+v, want the tokens a and r", prefix, got)
 		}
 	}
@@ -83,7 +83,7 @@ func TestSetWritesCookieAttributes(t *testing.T) {
 		w := httptest.NewRecorder()
 		cookies := cookiesOf("https://dongne.example/auth", c.domain, c.secure)
 		cookies.Clear(w) // Set must replace these lines
-		cookies.Set(w, Tokens{"a", "r"})
+		cookies.Set(w, Tokens{Access: "a", Refresh: "r"})
 		got := w.Header()["Set-Cookie"]
 		if len(got) != 2 || got[0] != c.want || w.Header().Get("Cache-Control") != "no-store" {
 			t.Errorf("Set-Cookie = %q, want %q and the refresh cookie, with Cache-Control: no-store",

@@ -48,16 +48,16 @@ func TestCheckNext(t *testing.T) {
 	m := newManager("http://127.0.0.1:8080/auth", "example.com")
 	for page, c := range map[string]struct{ allowed, rejected []string }{
 		"http://localhost:8080/login": {
-			[]string{"/", "/chat/?a=b#c", "http://localhost:9000/a?b=c", "http://LOCALHOST/"},
-			[]string{"chat", "//evil.example", "/\\evil.example", "/\t/evil.example", "\\/evil.example",
+			allowed: []string{"/", "/chat/?a=b#c", "http://localhost:9000/a?b=c", "http://LOCALHOST/"},
+			rejected: []string{"chat", "//evil.example", "/\\evil.example", "/\t/evil.example", "\\/evil.example",
 				"/a\r\nSet-Cookie: x", "javascript:alert(1)", "https:evil.example", "https://evil.example/",
 				"http://localhost@evil.example/", "http://u@localhost/", "http://localhost.evil.example/",
 				"ftp://localhost/", "http://127.0.0.1/", "https://app.example.com/"},
 		},
 		"http://[::1]:8080/login": {allowed: []string{"http://[::1]:9000/"}},
 		"https://login.example.com:8443/login": {
-			[]string{"https://app.example.com/x", "https://example.com/"},
-			[]string{"http://app.example.com/x", "https://evilexample.com/", "https://a;b.example.com/"},
+			allowed:  []string{"https://app.example.com/x", "https://example.com/"},
+			rejected: []string{"http://app.example.com/x", "https://evilexample.com/", "https://a;b.example.com/"},
 		},
 	} {
 		r := httptest.NewRequest(http.MethodGet, page, nil)
