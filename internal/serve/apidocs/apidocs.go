@@ -1,5 +1,6 @@
-// Package apidocs holds the page at /docs, which renders a service's OpenAPI spec and sends requests
-// to it. The page is the same for every service: it loads openapi.json from next to its own URL.
+// Package apidocs holds the page at /docs, which renders a service's OpenAPI spec and lets the
+// reader send requests to the service. The page is the same for every service. It loads the spec
+// from openapi.json, relative to its own URL.
 //
 // Start with page.js. Each script's first comment describes its job. Text from the spec or from
 // a response is only ever added as text nodes, never parsed as HTML.
