@@ -27,8 +27,9 @@ function findExample({ example, examples = [] }) {
 
 // generateExample returns a value that matches a schema. An example of a request has only the
 // required fields, because a generated value for an optional field is often rejected or has an
-// unwanted effect. An example of a response has all fields, except in a schema that appears inside
-// itself. The argument parents lists the enclosing schemas, and budget limits the total size.
+// unwanted effect. An example of a response has all fields, except that a recursive schema has only
+// its required fields where it repeats. The argument parents lists the enclosing schemas, and
+// budget limits the total number of values.
 function generateExample(node, inRequest, parents = [], budget = { values: maxExampleValues }) {
   let schema = resolve(node);
   const variants = schema.oneOf ?? schema.anyOf;
@@ -60,6 +61,7 @@ function generateExample(node, inRequest, parents = [], budget = { values: maxEx
       const required = fields.filter((field) => field.required);
       const optional = fields.filter((field) => !field.required);
       const missing = (schema.minProperties ?? 0) - required.length;
+      // extra is the number of optional fields to include.
       const extra = inRequest || recursive ? Math.max(0, missing) : Infinity;
       const chosen = fields.filter((field) => field.required || optional.indexOf(field) < extra);
       const isMap = fields.length === 0 && typeof schema.additionalProperties === 'object';
@@ -74,25 +76,27 @@ function generateExample(node, inRequest, parents = [], budget = { values: maxEx
 // generateNumber returns the allowed number that is closest to 1.
 function generateNumber(schema) {
   let { minimum = -Infinity, maximum = Infinity } = schema;
-  // OpenAPI 3.0 marks a limit as exclusive with true, and 3.1 gives the limit itself.
+  // In OpenAPI 3.0, exclusiveMinimum and exclusiveMaximum are booleans that modify minimum and
+  // maximum. In OpenAPI 3.1, they are the limits themselves.
   const above = schema.exclusiveMinimum === true ? minimum : schema.exclusiveMinimum;
   const below = schema.exclusiveMaximum === true ? maximum : schema.exclusiveMaximum;
-  // A number that need not be an integer steps by 1/16, which binary floating point holds exactly.
+  // Unless the number must be an integer, use steps of 1/16, which are exact in floating point.
   const step = schema.multipleOf ?? (listTypes(schema).includes('integer') ? 1 : 1 / 16);
   if (above || above === 0) minimum = (Math.floor(above / step) + 1) * step;
   if (below || below === 0) maximum = (Math.ceil(below / step) - 1) * step;
   return Math.min(Math.ceil(Math.max(1, minimum) / step), Math.floor(maximum / step)) * step;
 }
 
-// generateString returns a string of an allowed length. If the schema has a pattern, it builds a
-// match: it takes the first alternative of each group, and repeats each part as few times as
-// possible, but at least once.
+// generateString returns a string of an allowed length. If the schema has a pattern, the function
+// builds a string that matches it. It takes the first alternative of each group, and repeats each
+// part as few times as possible, but at least once.
 function generateString({ pattern = '', minLength = 0, maxLength }) {
   const fit = (text) => text.padEnd(Math.min(minLength, maxExampleLength), text.at(-1));
   const word = fit('string').slice(0, maxLength);
   // A part of a pattern is a character class, an escape or a character, with an optional
   // quantifier.
   const part = /(\[(?:\\.|[^\]])+\]|\\.|.)(?:\{(\d+),?\d*\}|[*+?])?/g;
+  // The candidates for each part are a few readable characters, and then all of printable ASCII.
   const characters = [
     ...'a1A0',
     ...Array.from({ length: 95 }, (_, i) => String.fromCharCode(32 + i)),
@@ -112,7 +116,7 @@ function generateString({ pattern = '', minLength = 0, maxLength }) {
 
 const isJSON = (type) => /[/+]json\b/.test(type);
 
-// formatExample returns the example of a body as text. It is empty if there is no useful one.
+// formatExample returns the example of a body as text, or an empty string if it has no useful one.
 function formatExample(type, media, inRequest) {
   const own = findExample(media ?? {}) ?? findExample(resolve(media?.schema));
   if (!isJSON(type)) return typeof own === 'object' ? JSON.stringify(own) : String(own ?? '');

@@ -27,8 +27,8 @@ function addSelect(field, choices) {
 
 // addInput adds the control that suits the schema of a parameter or form field. A required field is
 // prefilled with an example. An ID in the path is prefilled only if the parameter has its own
-// example, because a generated value or the example of a shared schema would name a resource that
-// does not exist.
+// example. A generated value, or the example of a shared schema, would name a resource that does
+// not exist.
 function addInput(field) {
   const schema = resolve(field.schema);
   const choices = schema.enum ?? (schema.type === 'boolean' ? [true, false] : null);
@@ -87,6 +87,7 @@ function chooseAuthentication(operation) {
         '-u "$ID:$SECRET"',
     };
   }
+  // The field open in the response of /whoami means development mode.
   if (caller.open) {
     return {
       controls: [input('user', 'X-User'), hint('Development mode trusts this header.')],
@@ -185,6 +186,7 @@ function renderForm(operation) {
   );
   update();
   curl.id = 'curl';
+  // Until a request is sent, show an example of the first response's first media type.
   const [type = '', media] = Object.entries(operation.responses[0]?.content ?? {})[0] ?? [];
   output.append(renderExample('Example response', type, formatExample(type, media, false)));
   return make('div', { id: 'console' }, form, curl, output);

@@ -1,5 +1,5 @@
-// Loads the spec, and handles navigation and search. The page shows one operation at a time, named
-// by the URL's fragment, so its speed does not depend on the size of the spec.
+// Loads the spec, and handles navigation and search. The page shows only the operation that the
+// URL's fragment names, so the page's speed does not depend on the size of the spec.
 'use strict';
 
 let operations = [];
@@ -33,8 +33,8 @@ function renderTree() {
   });
 }
 
-// searchOperations returns the operations that contain all of the words. Operations that match only
-// through their description come last.
+// searchOperations returns the operations that contain all of the words. An operation comes last if
+// some of the words appear only in its description.
 function searchOperations(words) {
   const matches = (...texts) => words.every((word) => texts.join(' ').toLowerCase().includes(word));
   const names = ({ method, path, summary, id, tag }) => [method, path, summary, id, tag];
@@ -192,6 +192,7 @@ async function start() {
     optional('health'),
   ]);
   spec = loaded[0];
+  // Only the gateway has a login page. A path prefix means that this page is behind a gateway.
   caller = { ...loaded[1], canLogIn: pagePrefix !== '' || loaded[2].service === 'gateway' };
   operations = readOperations();
   $('brand').textContent = spec.info?.title ?? 'API';

@@ -62,7 +62,8 @@ function renderLimits(schema) {
   return limits.length > 0 && make('p', { className: 'limits' }, limits);
 }
 
-// listChildren returns the fields, map values and variants of a schema, or those of its items.
+// listChildren returns the fields, map values and variants of a schema. For an array, it returns
+// those of the item schema instead.
 function listChildren(outer, inRequest) {
   const schema = outer.items ? resolve(outer.items) : outer;
   const children = listFields(schema, inRequest);
@@ -149,6 +150,8 @@ function renderSecurity({ security }) {
 }
 
 function renderResponse({ status, description = '', headers = {}, content }, i) {
+  // The summary has the status and the first sentence of the description. The full description is
+  // shown below it only if there are more sentences.
   const summary = [
     make('b', { className: `status-${status[0]}` }, status),
     ' ',

@@ -13,8 +13,8 @@ function indentJSON(text) {
   }
 }
 
-// showBody adds a response's body to output. It shows the start of a long text and the end of a
-// long stream, and offers everything that arrived as a download.
+// showBody adds a response's body to output. If the body is long, it shows only the start, or only
+// the end for an event stream. It also offers everything that arrived as a download.
 async function showBody(response, output) {
   const type = response.headers.get('Content-Type') ?? '';
   const isText = /^text\/|json|yaml|xml/.test(type);
@@ -61,8 +61,8 @@ function saveFile(chunks, response) {
   URL.revokeObjectURL(href);
 }
 
-// showResponse sends a request and fills output. It returns when the response has ended or failed,
-// or signal was aborted. Like curl, it does not follow redirects.
+// showResponse sends a request and shows the response in output. It returns when the response has
+// ended or failed, or when signal is aborted. Like curl, it does not follow redirects.
 async function showResponse({ url, ...request }, signal, output) {
   const status = make('p', { role: 'status' }, 'Waiting for the response…');
   output.replaceChildren(status);

@@ -6,8 +6,9 @@ const maxReferenceDepth = 8;
 
 let spec;
 
-// parseJSON parses text so that JSON.stringify prints numbers with their original digits, even if a
-// double cannot hold them. Browsers without JSON.rawJSON round such numbers.
+// parseJSON parses JSON text. If a double cannot hold a number exactly, the result remembers the
+// original digits, so that JSON.stringify prints them again. Browsers without JSON.rawJSON round
+// such numbers.
 function parseJSON(text) {
   return JSON.parse(text, (_, value, context) => {
     if (typeof value !== 'number' || !context || context.source === String(value)) return value;
@@ -15,8 +16,9 @@ function parseJSON(text) {
   });
 }
 
-// resolve returns an object with its $ref and allOf merged into it. The last part of the reference
-// becomes refName. A reference that is broken, circular or to another file adds no fields.
+// resolve returns a copy of node with the targets of its $ref and allOf merged into it. The last
+// segment of the $ref is stored in the property refName. A reference adds no fields if it is
+// broken, is circular, or points to another file.
 function resolve(node, depth = 0) {
   if (!node || depth > maxReferenceDepth) return {};
   const { $ref, allOf = [], ...own } = node;
@@ -84,7 +86,8 @@ function readOperation(method, path, item) {
       ...resolve(response),
       status,
     })),
-    // Any one of the alternatives is enough. An empty one means that credentials are optional.
+    // security is a list of alternatives, of which a request must satisfy one. An empty alternative
+    // means that credentials are optional.
     security: (operation.security ?? spec.security ?? []).map((alternative) =>
       Object.entries(alternative).map(([name, scopes]) => ({
         ...resolve(spec.components?.securitySchemes?.[name]),
@@ -102,8 +105,8 @@ function readOperations() {
   });
 }
 
-// groupOperations returns services, each with its tags and their operations, in the spec's order.
-// Tags that are in no x-tagGroups entry belong to a service without a name.
+// groupOperations groups operations by service and then by tag, in the spec's order. Each entry of
+// x-tagGroups is a service. Tags that are in no such entry belong to a service without a name.
 function groupOperations(operations) {
   const declared = new Map((spec.tags ?? []).map((tag) => [tag.name, tag]));
   const ungrouped = new Set([...declared.keys(), ...operations.map(({ tag }) => tag)]);

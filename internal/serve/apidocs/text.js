@@ -17,7 +17,8 @@ function renderInline(text) {
     });
 }
 
-// renderTable renders rows that start and end with "|". The second row is the line under the head.
+// renderTable renders a Markdown table, whose rows start and end with "|". It skips the second row,
+// which only separates the header from the body.
 function renderTable(text) {
   const renderRow = (row, tag) => {
     const cells = row.split(/(?<!\\)\|/).slice(1, -1);
@@ -44,6 +45,7 @@ function renderBlock(text) {
 
 function renderMarkdown(text) {
   if (!text) return null;
+  // After the split at code fences, the parts with odd indexes are blocks of code.
   const blocks = String(text)
     .split(/^```.*\n?/m)
     .flatMap((part, i) =>
