@@ -257,7 +257,7 @@ func (p *Process) Run(t testing.TB, args ...string) Result {
 	command := &Process{Binary: p.Binary, Args: args, Env: p.Env, Dir: p.Dir, Stdin: p.Stdin}
 	command.Launch(t)
 	<-command.run.exited
-	return Result{Code: command.Wait(t), Stdout: command.Stdout(), Stderr: command.Stderr()}
+	return Result{command.Wait(t), command.Stdout(), command.Stderr()}
 }
 
 // MustRun is like Run, but stops the test unless the exit code is 0. It returns the standard output.

@@ -26,11 +26,11 @@ type location struct {
 func newLocation(path string) location { return location{path: path, notes: new([]fieldNote)} }
 
 func (p location) property(name string) location {
-	return location{path: p.path + "." + name, depth: p.depth, notes: p.notes}
+	return location{p.path + "." + name, p.depth, p.notes}
 }
 
 func (p location) item(i int) location {
-	return location{path: fmt.Sprintf("%s[%d]", p.path, i), depth: p.depth, notes: p.notes}
+	return location{fmt.Sprintf("%s[%d]", p.path, i), p.depth, p.notes}
 }
 
 // An uncheckableError means that the schema cannot be evaluated, so it is unknown whether the value

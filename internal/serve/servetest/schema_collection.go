@@ -24,7 +24,7 @@ func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at locatio
 		var err error
 		switch keyword.Key {
 		case "propertyNames":
-			nameAt := location{path: "a property name of " + at.path, depth: at.depth, notes: at.notes}
+			nameAt := location{"a property name of " + at.path, at.depth, at.notes}
 			err = d.validate(keyword, name, nameAt)
 		case "dependentRequired":
 			err = d.checkRequired(schema, keyword.Get(name), object, at)
