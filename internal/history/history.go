@@ -59,7 +59,7 @@ type Store struct {
 	streams         []*stream
 	indexes         []*Index
 	undeclaredFiles []File // the loaded files of parts that have not been declared yet
-	lastRun         uint64 // the highest number of any run
+	lastRunNumber   uint64 // the highest number of any run
 }
 
 // New returns an empty store.

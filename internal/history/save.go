@@ -49,7 +49,7 @@ func (f File) Verify(salt uint32) {
 func Load(salt uint32, files []File) *Store {
 	s := &Store{salt: salt, undeclaredFiles: slices.Clone(files)}
 	for _, f := range files {
-		s.lastRun = max(s.lastRun, f.Run)
+		s.lastRunNumber = max(s.lastRunNumber, f.Run)
 	}
 	return s
 }
@@ -135,10 +135,10 @@ func (s *Store) Freeze() *Flush {
 
 // planRun returns an empty run for at most the given number of groups.
 func (s *Store) planRun(x *Index, groups int) *run {
-	s.lastRun++
+	s.lastRunNumber++
 	return newRun(File{
 		Part:     x.name,
-		Run:      s.lastRun,
+		Run:      s.lastRunNumber,
 		RowBytes: keyBytes + x.valueBytes,
 		Buckets:  1 + groups/groupsPerBucket,
 	}, s.salt)

@@ -75,17 +75,17 @@ func parseTables() *tables {
 
 // findClassRange returns the range that contains r, or nil.
 func findClassRange(r rune) *classRange {
-	spans := unicodeData.classRanges
-	low, high := 0, len(spans)
+	ranges := unicodeData.classRanges
+	low, high := 0, len(ranges)
 	for low < high {
-		if middle := (low + high) / 2; r > spans[middle].last {
+		if middle := (low + high) / 2; r > ranges[middle].last {
 			low = middle + 1
 		} else {
 			high = middle
 		}
 	}
-	if low < len(spans) && r >= spans[low].first {
-		return &spans[low]
+	if low < len(ranges) && r >= ranges[low].first {
+		return &ranges[low]
 	}
 	return nil
 }

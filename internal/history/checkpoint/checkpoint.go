@@ -102,7 +102,7 @@ type Dir struct {
 	config   Config
 	path     string
 	fileLock *os.File // nil while the disk has no space for the directory; guarded by saving
-	files    *files
+	files    *mappedFiles
 	history  *history.Store
 	salt     uint32
 	failure  atomic.Pointer[error]
@@ -116,7 +116,7 @@ type Dir struct {
 	stateBytes   atomic.Int64 // the size of the live state in the last checkpoint
 	saveFailed   atomic.Bool  // the last attempt to save a checkpoint failed
 
-	saving    sync.Mutex // held while a checkpoint is saved, and while its files are opened for sharing
+	saveMu    sync.Mutex // held while a checkpoint is saved, and while its files are opened for sharing
 	saveDue   chan struct{}
 	mergeDue  chan struct{}
 	shareDue  chan struct{}
@@ -234,7 +234,7 @@ func (d *Dir) load(ctx context.Context) error {
 		d.logs = append(d.logs, logPosition{loaded: lastApplied})
 	}
 	d.stateBytes.Store(int64(len(m.state)))
-	return d.files.removeOthers(m.names()...)
+	return d.files.removeAllExcept(m.names()...)
 }
 
 // clear deletes the checkpoint and all of its files.
@@ -242,7 +242,7 @@ func (d *Dir) clear() error {
 	if err := d.removeManifest(); err != nil {
 		return err
 	}
-	return errors.Join(d.files.close(), d.files.removeOthers())
+	return errors.Join(d.files.close(), d.files.removeAllExcept())
 }
 
 func (d *Dir) manifestPath() string { return filepath.Join(d.path, manifestName) }

@@ -78,7 +78,7 @@ func (d *Dir) clearAbandoned() {
 			continue // usually because it is in use
 		}
 		// The lock file stays, because a process that is starting may already have opened it.
-		if err := errors.Join(newFiles(path).removeOthers(), lock.Close()); err != nil {
+		if err := errors.Join(newFiles(path).removeAllExcept(), lock.Close()); err != nil {
 			d.config.Logger.Warn("cannot delete an unused checkpoint", "dir", path, "error", err)
 		}
 	}

@@ -17,10 +17,10 @@ import (
 // log never has to wait until the disk has written an entire large file.
 const syncEveryBytes = 4 << 20
 
-// files maps the history files of a directory into memory. The kernel loads their pages on demand,
+// mappedFiles maps the history files of a directory into memory. The kernel loads their pages on demand,
 // and can reclaim them at any time. Files are never written through a mapping, so a full disk is an
 // ordinary error.
-type files struct {
+type mappedFiles struct {
 	dir string
 
 	mu sync.Mutex
@@ -29,10 +29,12 @@ type files struct {
 	mappings map[string][][]byte
 }
 
-func newFiles(dir string) *files { return &files{dir: dir, mappings: map[string][][]byte{}} }
+func newFiles(dir string) *mappedFiles {
+	return &mappedFiles{dir: dir, mappings: map[string][][]byte{}}
+}
 
 // open returns the files that a manifest lists, with their contents.
-func (fs *files) open(m *manifest) ([]history.File, error) {
+func (fs *mappedFiles) open(m *manifest) ([]history.File, error) {
 	var opened []history.File
 	for _, listed := range m.files {
 		content, err := fs.openFile(listed.Name(), listed.size)
@@ -45,7 +47,7 @@ func (fs *files) open(m *manifest) ([]history.File, error) {
 	return opened, nil
 }
 
-func (fs *files) openFile(name string, size int) ([]byte, error) {
+func (fs *mappedFiles) openFile(name string, size int) ([]byte, error) {
 	f, err := os.Open(filepath.Join(fs.dir, name))
 	if err != nil {
 		return nil, err
@@ -62,7 +64,7 @@ func (fs *files) openFile(name string, size int) ([]byte, error) {
 }
 
 // content returns the first size bytes of an open file.
-func (fs *files) content(name string, f *os.File, size int) ([]byte, error) {
+func (fs *mappedFiles) content(name string, f *os.File, size int) ([]byte, error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	mappings := fs.mappings[name]
@@ -80,7 +82,7 @@ func (fs *files) content(name string, f *os.File, size int) ([]byte, error) {
 // setReadAhead tells the kernel whether to load the neighboring pages when it has to read a page of
 // these files. That speeds up a scan. But if the history does not fit into memory, it makes a lookup
 // several times slower, and evicts the pages that other lookups need.
-func (fs *files) setReadAhead(names []string, on bool) {
+func (fs *mappedFiles) setReadAhead(names []string, on bool) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	for _, name := range names {
@@ -91,7 +93,7 @@ func (fs *files) setReadAhead(names []string, on bool) {
 }
 
 // unmap releases the mappings of a file. The caller must make sure that they are no longer in use.
-func (fs *files) unmap(name string) error {
+func (fs *mappedFiles) unmap(name string) error {
 	fs.mu.Lock()
 	mappings := fs.mappings[name]
 	delete(fs.mappings, name)
@@ -104,7 +106,7 @@ func (fs *files) unmap(name string) error {
 }
 
 // remove unmaps and deletes files.
-func (fs *files) remove(names []string) error {
+func (fs *mappedFiles) remove(names []string) error {
 	var err error
 	for _, name := range names {
 		err = errors.Join(err, fs.unmap(name), os.RemoveAll(filepath.Join(fs.dir, name)))
@@ -112,8 +114,8 @@ func (fs *files) remove(names []string) error {
 	return err
 }
 
-// removeOthers deletes all files except the lock and the given ones.
-func (fs *files) removeOthers(keep ...string) error {
+// removeAllExcept deletes all files except the lock and the given ones.
+func (fs *mappedFiles) removeAllExcept(keep ...string) error {
 	entries, err := os.ReadDir(fs.dir)
 	if err != nil {
 		return err
@@ -128,7 +130,7 @@ func (fs *files) removeOthers(keep ...string) error {
 }
 
 // close releases all mappings. No other method may be running.
-func (fs *files) close() error {
+func (fs *mappedFiles) close() error {
 	var err error
 	for name := range fs.mappings {
 		err = errors.Join(err, fs.unmap(name))
@@ -139,11 +141,11 @@ func (fs *files) close() error {
 // A writer is the history.Disk for one flush or merge.
 type writer struct {
 	ctx     context.Context
-	files   *files
+	files   *mappedFiles
 	created []string
 }
 
-func (fs *files) newWriter(ctx context.Context) *writer { return &writer{ctx: ctx, files: fs} }
+func (fs *mappedFiles) newWriter(ctx context.Context) *writer { return &writer{ctx: ctx, files: fs} }
 
 // Write implements history.Disk.
 func (w *writer) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte, error) {

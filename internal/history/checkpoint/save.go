@@ -84,8 +84,8 @@ func (d *Dir) Throttle() {
 	if !d.unsavedReaches(throttleFactor) {
 		return
 	}
-	d.saving.Lock()
-	defer d.saving.Unlock()
+	d.saveMu.Lock()
+	defer d.saveMu.Unlock()
 	if d.unsavedReaches(failFactor) && d.Err() == nil {
 		if err := d.save(); err != nil {
 			d.fail(fmt.Errorf("cannot save the history; free some disk space or repair the disk: %w", err))
@@ -138,8 +138,8 @@ func (d *Dir) saveIfDue(context.Context) error {
 // Save saves a checkpoint now. Do not call it with Config.Lock held. If it fails, the previous
 // checkpoint stays valid, no data is lost, and the Dir keeps trying in the background.
 func (d *Dir) Save() error {
-	d.saving.Lock()
-	defer d.saving.Unlock()
+	d.saveMu.Lock()
+	defer d.saveMu.Unlock()
 	err := d.save()
 	d.saveFailed.Store(err != nil)
 	if err != nil {

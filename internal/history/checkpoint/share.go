@@ -80,9 +80,9 @@ func (d *Dir) share(ctx context.Context) error {
 }
 
 // openSaved reads the manifest of the last checkpoint and maps its files.
-func (d *Dir) openSaved(mapped *files) (*manifest, []history.File, error) {
-	d.saving.Lock()
-	defer d.saving.Unlock()
+func (d *Dir) openSaved(mapped *mappedFiles) (*manifest, []history.File, error) {
+	d.saveMu.Lock()
+	defer d.saveMu.Unlock()
 	m, err := readManifest(d.manifestPath())
 	if err != nil {
 		return nil, nil, err
