@@ -8,7 +8,7 @@ import (
 )
 
 // All returns every key with its value. The order depends only on the keys, and not on when the
-// index was saved or merged. All reads the entire index, so it is for offline checks.
+// index was saved or merged. All reads the entire index, so use it only for offline checks.
 func (x *Index) All() iter.Seq2[Key, []byte] {
 	return func(yield func(Key, []byte) bool) {
 		lists := x.rowLists()
@@ -74,7 +74,7 @@ func firstRow(lists []*rowList) row {
 	return first
 }
 
-// sortedRows returns the entries as the rows of a run.
+// sortedRows returns the buffer's entries in the format and order that the rows of a run have.
 func (b *buffer) sortedRows() []row {
 	var rows []row
 	for _, hash := range slices.Sorted(maps.Keys(b.groups)) {

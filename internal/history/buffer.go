@@ -7,7 +7,8 @@ import (
 
 // A buffer holds the entries of an index that are not in a run yet.
 type buffer struct {
-	groups     map[uint64][]entry // by the hash of the group, and sorted by item
+	// groups maps the hash of each group to the group's entries, which are sorted by item.
+	groups     map[uint64][]entry
 	values     []byte
 	valueBytes int
 	entryCount int
@@ -39,7 +40,7 @@ func (b *buffer) put(hash, item uint64, value []byte) {
 	entries := b.groups[hash]
 	i, found := searchEntries(entries, item)
 	e := entry{item: item, offset: len(b.values)}
-	b.values = append(b.values, value...) // never overwrite an old value, which a reader might still use
+	b.values = append(b.values, value...) // keep the old value, which a reader might be using
 	if found {
 		entries[i] = e
 		return
@@ -60,8 +61,8 @@ func (b *buffer) moveTo(older *buffer) {
 
 func (b *buffer) value(e entry) []byte { return b.values[e.offset:][:b.valueBytes:b.valueBytes] }
 
-// searchEntries returns the position at which an item is or would be inserted, and reports whether
-// it is there.
+// searchEntries returns the position of an item among the entries, and true. If the item is absent,
+// it returns the position at which to insert the item, and false.
 func searchEntries(entries []entry, item uint64) (int, bool) {
 	if len(entries) == 0 || entries[len(entries)-1].item < item {
 		return len(entries), false // the common case: a new item belongs at the end

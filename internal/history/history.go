@@ -1,8 +1,8 @@
-// Package history stores the part of a state machine's data that grows without limit, such as pay's
-// transfers and chat's messages. It is pure: it uses no I/O, clock or goroutines. Used alone, a
-// [Store] keeps everything in memory, which is how the simulator and the harness use it. A service
-// adds package checkpoint, which regularly moves the data to files. The state machine's code is the
-// same in both cases.
+// Package history stores the part of a state machine's data that grows without limit, such as the
+// transfers of the pay service and the messages of the chat service. It is pure: it uses no I/O,
+// clock or goroutines. By default, a [Store] keeps everything in memory, which is how the simulator
+// and the harness use it. A service also uses package checkpoint, which regularly moves the data to
+// files. The state machine's code is the same in both cases.
 //
 // A Store has named parts of three types:
 //
@@ -24,9 +24,10 @@
 //
 // # Damage
 //
-// Every read from a file verifies a checksum. If that fails, the state machine must not continue
-// with a wrong value, so the read panics with a [*DamageError]. Package checkpoint converts that
-// panic to an error, and the history is then rebuilt from the log.
+// Every read from a file verifies a checksum. If the checksum does not match, the state machine
+// must not continue with a wrong value, so the read panics with a [*DamageError]. Package
+// checkpoint converts that panic to an error. The service then rebuilds the history by replaying
+// its event log.
 package history
 
 import (
@@ -59,7 +60,7 @@ type Store struct {
 	streams         []*stream
 	indexes         []*Index
 	undeclaredFiles []File // the loaded files of parts that have not been declared yet
-	lastRunNumber   uint64 // the highest number of any run
+	lastRunNumber   uint64 // the highest number that has been assigned to a run file
 }
 
 // New returns an empty store.
@@ -75,14 +76,15 @@ func newChecksummer(file string, salt uint32) checksummer {
 	return checksummer{file: file, seed: wire.Checksum([]byte(file)) ^ salt}
 }
 
-// sum returns the checksum of data at an offset in the file. It depends on the store, the file's
-// name and the offset, so that data in the wrong place is detected too.
+// sum returns the checksum of data that is stored at the given offset in the file. The checksum
+// also depends on the store's salt, the file's name and the offset, so that intact data in the
+// wrong place is detected too.
 func (c checksummer) sum(data []byte, offset int) uint32 {
 	return crc32.Update(c.seed+uint32(offset), wire.Castagnoli, data)
 }
 
-// read returns size bytes at an offset in the file's content, and verifies the checksum that follows
-// them. It panics with a *DamageError if they are missing or damaged.
+// read returns size bytes from the given offset in the file's content, and verifies the checksum
+// that follows them. It panics with a *DamageError if the bytes are missing or damaged.
 func (c checksummer) read(content []byte, offset, size int) []byte {
 	if size < 0 || size > len(content)-offset-wire.ChecksumBytes {
 		panic(&DamageError{File: c.file, Offset: offset})

@@ -25,8 +25,8 @@ type Index struct {
 	spare      *buffer   // a saved buffer whose memory can be reused, or nil
 }
 
-// Index declares an index. Call it once for each name, which must be valid as a file name.
-// valueBytes may be 0.
+// Index declares an index whose values all have the size valueBytes, which can be 0. Call it once
+// for each name. The name must be valid as a file name.
 func (s *Store) Index(name string, valueBytes int) *Index {
 	x := &Index{name: name, valueBytes: valueBytes, buffers: []*buffer{newBuffer(valueBytes)}}
 	for _, f := range s.takeFiles(name) {
@@ -45,9 +45,10 @@ func (x *Index) Put(key Key, value []byte) {
 	x.buffers[len(x.buffers)-1].put(hashGroup(key.Group), key.Item, value)
 }
 
-// freezeBuffer sets the current buffer aside to be saved and starts a new one, unless the current
-// one is empty. If a failed Flush has left a frozen buffer, freezeBuffer moves the current entries
-// into that buffer instead, so that an index never has more than two buffers.
+// freezeBuffer sets the current buffer aside to be saved, and starts a new one. It does nothing if
+// the current buffer is empty. If a failed Flush has left a frozen buffer behind, freezeBuffer
+// moves the current entries into that buffer instead, so that an index never has more than two
+// buffers.
 func (x *Index) freezeBuffer() {
 	current := x.buffers[len(x.buffers)-1]
 	if len(current.groups) == 0 {
@@ -94,29 +95,32 @@ func (x *Index) Get(key Key) ([]byte, bool) {
 	return nil, false
 }
 
-// Ascend returns the items of a group that are at least from.Item, with their values, in ascending
-// order.
+// Ascend returns the items of the group from.Group, with their values, in ascending order. It skips
+// items that are less than from.Item.
 func (x *Index) Ascend(from Key) iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) { x.scan(from, ascending, yield) }
 }
 
-// Descend returns the items of a group that are at most from.Item, with their values, in descending
-// order.
+// Descend returns the items of the group from.Group, with their values, in descending order. It
+// skips items that are greater than from.Item.
 func (x *Index) Descend(from Key) iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) { x.scan(from, descending, yield) }
 }
 
-// These are the directions of a scan, as the step from one position to the next.
+// These are the directions of a scan. Each value is the step from one position to the next.
 const (
 	ascending  = 1
 	descending = -1
 )
 
-// scan merges the group's entries in all buffers and runs.
+// scan implements Ascend and Descend. It merges the entries that the buffers and runs have for the
+// group, and passes the newest value of each item to yield.
 func (x *Index) scan(from Key, step int, yield func(uint64, []byte) bool) {
 	cursors := x.seek(make([]cursor, 0, 8), from, step)
 	for len(cursors) > 0 {
-		next := &cursors[0] // if several cursors are at the same item, the first has the newest value
+		// Find the cursor whose item comes next. If several cursors are at that item, choose the
+		// first one, which has the newest value.
+		next := &cursors[0]
 		for i := range cursors {
 			c := &cursors[i]
 			if step == ascending && c.item < next.item || step == descending && c.item > next.item {
@@ -139,8 +143,8 @@ func (x *Index) scan(from Key, step int, yield func(uint64, []byte) bool) {
 	}
 }
 
-// seek appends a cursor for each buffer and run that has entries for a scan, newest first. Each
-// cursor is at the first entry to visit.
+// seek appends a cursor for each buffer and run that has entries for the scan, starting with the
+// newest buffer. Each cursor points to the first entry that the scan must visit there.
 func (x *Index) seek(cursors []cursor, from Key, step int) []cursor {
 	hash := hashGroup(from.Group)
 	add := func(c cursor, position int, found bool) {
@@ -165,20 +169,23 @@ func (x *Index) seek(cursors []cursor, from Key, step int) []cursor {
 	return cursors
 }
 
-// A cursor is a position among the entries of one group, in either a buffer or a run.
+// A cursor is a position among the entries of one group. A cursor in a buffer has the fields buffer
+// and entries set. A cursor in a run has the fields run and hash set, where hash is the hash of the
+// group.
 type cursor struct {
 	buffer  *buffer
 	entries []entry
 	run     *run
 	hash    uint64
 
-	start, end int // the positions that may belong to the group
+	start, end int // the range of positions that might belong to the group
 	position   int
 	item       uint64
 	value      []byte
 }
 
-// moveTo loads the entry at a position. It returns false if that is outside the group.
+// moveTo loads the entry at the given position. It returns false if the position is outside the
+// group.
 func (c *cursor) moveTo(position int) bool {
 	if position < c.start || position >= c.end {
 		return false

@@ -10,7 +10,7 @@ import (
 )
 
 // A run is an immutable file with some of the entries of an index. It consists of buckets and then
-// rows. Integers are little endian, and sizes are in bytes:
+// rows. Integers are little endian. The numbers in parentheses are sizes in bytes:
 //
 //	bucket   number of its first row (5), number of rows (5), Bloom filter (50), checksum (4)
 //	row      hash of the group (8), item (8), value, checksum (4)
@@ -69,18 +69,20 @@ func bucketOf(hash uint64, buckets int) int {
 	return int(number)
 }
 
-// filterBit returns the position of one of the bits that a hash sets in its bucket's filter. The
-// hashes in a bucket have the same high bits, so it first multiplies the hash by a constant, which
-// mixes the low bits into the high ones. Each probe then takes a different 10 bits of the product,
-// and scales them to the size of the filter.
+// filterBit returns the position of one of the Bloom filter bits that a hash sets in its bucket.
+// The argument probe selects which of these bits.
+//
+// All hashes in a bucket have the same high bits. filterBit therefore first multiplies the hash by
+// a constant, which mixes the low bits into the high ones. Each probe then takes a different 10
+// bits of the product, and scales them to the size of the filter.
 func filterBit(hash uint64, probe int) (byteOffset uint64, mask byte) {
 	tenBits := hash * 0x9e3779b97f4a7c15 >> (4 + 10*probe) & 1023
 	bit := tenBits * filterBytes * 8 >> 10
 	return filterOffset + bit/8, 1 << (bit % 8)
 }
 
-// candidates returns the range of rows that contains a group. The range is empty if the filter
-// shows that the run does not have the group.
+// candidates returns the range of rows in which to search for the group with the given hash. The
+// range is empty if the Bloom filter shows that the run does not have the group.
 func (r *run) candidates(hash uint64) (start, end int) {
 	bucket := r.bucket(bucketOf(hash, r.Buckets))
 	for probe := range filterProbes {
@@ -93,6 +95,7 @@ func (r *run) candidates(hash uint64) (start, end int) {
 	return start, start + rowNumber(bucket[rowNumberBytes:])
 }
 
+// rowNumber decodes a row number or a row count, which is a little-endian integer of 5 bytes.
 func rowNumber(b []byte) int { return int(binary.LittleEndian.Uint32(b)) | int(b[4])<<32 }
 
 func putRowNumber(b []byte, number int) {
@@ -100,8 +103,8 @@ func putRowNumber(b []byte, number int) {
 	b[4] = byte(number >> 32)
 }
 
-// search returns the position in a range of rows at which a key is or would be, and reports whether
-// it is there.
+// search looks for a key in the rows from start up to, but not including, end. It returns the
+// position at which the key is or would be, and reports whether the key is there.
 func (r *run) search(start, end int, hash, item uint64) (int, bool) {
 	for start < end {
 		middle := start + (end-start)/2
@@ -117,7 +120,8 @@ func (r *run) search(start, end int, hash, item uint64) (int, bool) {
 	return start, false
 }
 
-// mergeRuns adds the rows of two runs to a new one. If both have a key, the newer run wins.
+// mergeRuns writes the rows of two runs to w. If both runs have the same key, it keeps the row of
+// the newer run.
 func mergeRuns(w *runWriter, older, newer *run) {
 	i := 0 // the next row of older
 	olderRow := older.rowOrNil(i)
@@ -159,8 +163,8 @@ type runWriter struct {
 	lastHash     uint64
 }
 
-// newRunWriter returns a writer for a run whose Buckets field is set. The writer updates r.Rows and
-// r.Groups as entries are added.
+// newRunWriter returns a writer for r. The caller must have set r.Buckets. The writer updates
+// r.Rows and r.Groups as entries are added.
 func newRunWriter(r *run, file io.WriterAt) *runWriter {
 	return &runWriter{
 		run:     r,
@@ -192,6 +196,7 @@ func (w *runWriter) startGroup(hash uint64) {
 	w.run.Groups++
 }
 
+// endBucketsBefore writes all remaining buckets that precede the bucket with the given number.
 func (w *runWriter) endBucketsBefore(number int) {
 	for ; w.bucketNumber < number; w.bucketNumber++ {
 		putRowNumber(w.bucket[:], w.bucketStart)
@@ -213,7 +218,8 @@ func (w *runWriter) finish() (int, error) {
 
 func (w *runWriter) err() error { return cmp.Or(w.buckets.err, w.rows.err) }
 
-// A section buffers consecutive records of a file. It writes nothing after its first error.
+// A section buffers the writes to one part of a run's file: either the buckets or the rows. It
+// writes nothing after its first error.
 type section struct {
 	checksummer
 	file   io.WriterAt
@@ -222,7 +228,7 @@ type section struct {
 	err    error
 }
 
-// endRecord appends the checksum of the last size bytes.
+// endRecord appends a checksum for the record that consists of the last size bytes of s.chunk.
 func (s *section) endRecord(size int) {
 	start := len(s.chunk) - size
 	s.chunk = binary.LittleEndian.AppendUint32(s.chunk, s.sum(s.chunk[start:], s.offset+start))

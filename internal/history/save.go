@@ -11,10 +11,10 @@ import (
 // A File describes a saved table, blob list or run.
 type File struct {
 	Part     string // the name of the table, blob list or index
-	Run      uint64 // the number of a run; 0 for a table or blob list
-	RowBytes int    // without the checksum; 0 for a blob list
+	Run      uint64 // the number of the run; 0 for a table or blob list
+	RowBytes int    // the size of a row without its checksum; 0 for a blob list
 
-	Rows, Groups, Buckets int // only for a run
+	Rows, Groups, Buckets int // set only for a run
 
 	Content []byte
 }
@@ -44,8 +44,9 @@ func (f File) Verify(salt uint32) {
 	}
 }
 
-// Load returns a store that consists of the files that [Flush.Files] has listed. The salt must be
-// the same whenever a store is loaded, and should be random for a new one.
+// Load returns a store that consists of the given files, which [Flush.Files] must have listed. The
+// salt is mixed into every checksum. Choose a random salt for a new store, and pass the same salt
+// whenever you load that store again.
 func Load(salt uint32, files []File) *Store {
 	s := &Store{salt: salt, undeclaredFiles: slices.Clone(files)}
 	for _, f := range files {
@@ -54,7 +55,7 @@ func Load(salt uint32, files []File) *Store {
 	return s
 }
 
-// takeFiles returns the loaded files of a part that is being declared.
+// takeFiles removes the files of the given part from s.undeclaredFiles, and returns them.
 func (s *Store) takeFiles(part string) []File {
 	var taken, others []File
 	for _, f := range s.undeclaredFiles {
@@ -100,7 +101,7 @@ type Flush struct {
 
 type streamFlush struct {
 	stream  *stream
-	saved   []byte // replaced by Write
+	saved   []byte // the file's content, which Flush.Write updates
 	unsaved []byte
 }
 
@@ -133,7 +134,8 @@ func (s *Store) Freeze() *Flush {
 	return f
 }
 
-// planRun returns an empty run for at most the given number of groups.
+// planRun returns a new, empty run of the index, with enough buckets for the given number of
+// groups.
 func (s *Store) planRun(x *Index, groups int) *run {
 	s.lastRunNumber++
 	return newRun(File{
@@ -144,8 +146,8 @@ func (s *Store) planRun(x *Index, groups int) *run {
 	}, s.salt)
 }
 
-// write creates the file of a run from planRun. It calls addEntries to add the entries to the run's
-// writer.
+// write creates the file of a run that planRun has returned. It calls addEntries to add the entries
+// to the run's writer.
 func (r *run) write(disk Disk, addEntries func(*runWriter)) error {
 	var err error
 	r.Content, err = disk.Write(r.Name(), func(file io.WriterAt) (int, error) {
@@ -182,9 +184,9 @@ func (f *Flush) Write(disk Disk) error {
 	return nil
 }
 
-// Files lists all files that the store had at the time of Freeze, including the new ones. Call it
-// after Write. A Merge might have replaced some runs since Freeze, so their Content might no longer
-// be readable. Use only its length.
+// Files lists the files that hold the data that the store had at the time of Freeze, including the
+// files that Write has created. Call it after Write. A Merge might have replaced some runs since
+// Freeze, so the Content of a file might no longer be readable. Use only the length of Content.
 func (f *Flush) Files() []File {
 	var files []File
 	for _, part := range f.streams {
@@ -201,8 +203,8 @@ func (f *Flush) Files() []File {
 	return files
 }
 
-// Commit makes the store read the written data from the files. The memory that held that data is
-// reused for new data.
+// Commit switches the store to the files that Write has written. The memory that held the data of
+// those files is reused for new data.
 func (f *Flush) Commit() {
 	for _, part := range f.streams {
 		st := part.stream
@@ -223,8 +225,8 @@ type Merge struct {
 	older, newer, merged *run
 }
 
-// PlanMerge returns the smallest merge that is due, or nil. A merge is due if a run is less than
-// twice as large as the next newer one.
+// PlanMerge returns the smallest merge that is due, or nil if none is due. Two adjacent runs are
+// due for a merge if the older one has fewer than twice as many rows as the newer one.
 func (s *Store) PlanMerge() *Merge {
 	var best *Merge
 	for _, x := range s.indexes {

@@ -15,7 +15,7 @@ type stream struct {
 	rowBytes   int    // 0 for a blob list
 	saved      []byte // the records that are in the file
 	unsaved    []byte // the later records, which are only in memory
-	frozenSize int    // the size up to which records are saved or being saved
+	frozenSize int    // the number of bytes that are saved or are being saved
 }
 
 func (s *Store) declareStream(name string, rowBytes int) *stream {
@@ -51,6 +51,7 @@ func (s *Store) Table(name string, rowBytes int) *Table {
 	return &Table{s.declareStream(name, rowBytes)}
 }
 
+// stride returns the size of a row including its checksum.
 func (t *Table) stride() int { return t.stream.rowBytes + wire.ChecksumBytes }
 
 // Len returns the number of rows.
@@ -78,8 +79,8 @@ func (t *Table) Row(number int) []byte {
 	return st.unsaved[offset-len(st.saved):][:st.rowBytes:st.rowBytes]
 }
 
-// Truncate removes all rows except the first n. It can undo only the appends that were made since
-// the caller acquired its lock, because earlier rows may have been saved.
+// Truncate removes all rows except the first n. It can remove only rows that were appended since
+// the caller locked the store, because earlier rows might already have been saved.
 func (t *Table) Truncate(n int) { t.stream.truncate(n * t.stride()) }
 
 // Blobs is an append-only list of byte strings.
@@ -110,7 +111,8 @@ func (b *Blobs) Get(ref uint64) []byte {
 	return record[prefixBytes:][:length:length]
 }
 
-// readBlob verifies and returns the blob at an offset in a file, and the offset of the next one.
+// readBlob verifies and returns the blob at the given offset in a file's content. It also returns
+// the offset of the next blob.
 func (c checksummer) readBlob(content []byte, offset int) (blob []byte, next int) {
 	length, prefixBytes := binary.Uvarint(content[offset:])
 	if prefixBytes <= 0 || length > uint64(len(content)) {
@@ -123,6 +125,7 @@ func (c checksummer) readBlob(content []byte, offset int) (blob []byte, next int
 // Size returns the number of bytes that the blobs occupy.
 func (b *Blobs) Size() uint64 { return uint64(b.stream.size()) }
 
-// Truncate removes the blobs that were appended since [Blobs.Size] returned the given size. It has
-// the same restriction as [Table.Truncate].
+// Truncate removes the blobs that were appended since [Blobs.Size] returned the given size. It can
+// remove only blobs that were appended since the caller locked the store, because earlier blobs
+// might already have been saved.
 func (b *Blobs) Truncate(size uint64) { b.stream.truncate(int(size)) }

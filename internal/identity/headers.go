@@ -8,19 +8,21 @@ import (
 // An Attribute is a part of the caller's identity that an app can receive in a header.
 type Attribute string
 
-// The attributes. Their values are the names that a gateway route lists in its "identity" field.
+// These are the attributes. A gateway route selects attributes by listing these values in its
+// "identity" field.
 const (
 	User   Attribute = "user"   // the user ID, which never changes
 	Name   Attribute = "name"   // the login name
-	Email  Attribute = "email"  // only if it is verified or an operator entered it
-	Groups Attribute = "groups" // comma-separated
+	Email  Attribute = "email"  // the address, if it is verified or an operator entered it
+	Groups Attribute = "groups" // the user's groups, separated by commas
 )
 
 // Attributes lists all attributes.
 var Attributes = [...]Attribute{User, Name, Email, Groups}
 
-// Header returns the name of the attribute's header, or "" for an unknown attribute. Many apps support
-// these names, because oauth2-proxy uses them (--set-xauthrequest).
+// Header returns the name of the attribute's header, or "" for an unknown attribute. Many apps
+// support these names, because oauth2-proxy sends the same headers when it runs with
+// --set-xauthrequest.
 func (a Attribute) Header() string {
 	switch a {
 	case User:
@@ -35,7 +37,8 @@ func (a Attribute) Header() string {
 	return ""
 }
 
-// Value returns the value of an attribute's header, or "" if the caller does not have it.
+// Value returns the value of an attribute's header, or "" if the caller does not have the
+// attribute.
 func (c Caller) Value(a Attribute) string {
 	switch a {
 	case User:

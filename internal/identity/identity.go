@@ -26,12 +26,12 @@ import (
 
 // refreshTokenPattern matches auth's refresh tokens. They are not valid in the Authorization
 // header, but Credential must still recognize them so that they are not forwarded. An app that
-// received one could take over the session.
+// received a refresh token could take over the session.
 var refreshTokenPattern = regexp.MustCompile(`^dr_[\w-]{70}$`)
 
 // Credential returns the dongne token or API key in the Authorization header, regardless of the
-// header's scheme. It returns "" if there is no such header, or if it holds something else, which
-// then belongs to the app. The credential is not verified, and may be invalid.
+// header's scheme. It returns "" if the header is missing or holds some other credential, which is
+// assumed to be meant for the app. Credential does not verify its result, which might be invalid.
 func Credential(h http.Header) string {
 	authorization := h.Get("Authorization")
 	credential := authorization[strings.LastIndexAny(authorization, " \t")+1:]
@@ -49,9 +49,9 @@ func Credential(h http.Header) string {
 	return ""
 }
 
-// AppAudience is the prefix of the audience that binds an upstream token to one app. The upstream
-// token also has the audience of the caller's token that it was exchanged for, so dongne's services
-// accept it.
+// AppAudience is the prefix of the audience that binds an upstream token to one app. An upstream
+// token is issued in exchange for the caller's token, and it also inherits the audience of the
+// caller's token. dongne's services therefore accept an upstream token too.
 const AppAudience = "dongne:app:"
 
 // ErrOtherApp is the error response to a request for which IsForOtherApp is true.
@@ -60,15 +60,16 @@ var ErrOtherApp = serve.Problem(http.StatusForbidden, "scope-missing",
 
 // IsForOtherApp reports whether the Authorization header has an upstream token that is bound to an
 // app other than the one with the given audience. It does not verify the token, because a forged
-// audience can only cause a rejection. Tokens from older versions of auth name no app, and are not
-// bound.
+// audience can only cause a rejection. Tokens from older versions of auth have no app audience, so
+// the result for them is false.
 func IsForOtherApp(h http.Header, audience string) bool {
 	return slices.ContainsFunc(token.Unverified(Credential(h)).Audience, func(other string) bool {
 		return strings.HasPrefix(other, AppAudience) && other != audience
 	})
 }
 
-// Bearer returns the bearer token in the Authorization header, whoever issued it, or "".
+// Bearer returns the bearer token in the Authorization header, or "" if there is none. The token
+// can be from any issuer.
 func Bearer(h http.Header) string {
 	scheme, text, _ := strings.Cut(h.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
@@ -78,16 +79,16 @@ func Bearer(h http.Header) string {
 }
 
 // hasToken reports whether an API client has tried to authenticate. Basic credentials count only if
-// they contain a dongne token or API key, because a browser adds a saved password to all requests
-// for an app.
+// they contain a dongne token or API key. Other Basic credentials might be from a browser, which
+// adds the password that it has saved for an app to every request.
 func hasToken(h http.Header) bool { return Bearer(h) != "" || Credential(h) != "" }
 
 // NeedsLogin reports whether an unauthenticated request is from a person who opens a page,
 // and should be redirected to the login page.
 func NeedsLogin(h http.Header) bool { return serve.Navigates(h) && !hasToken(h) }
 
-// Unauthenticated returns the 401 problem for a request without a valid credential, and sets its
-// challenge in the response (RFC 6750, section 3).
+// Unauthenticated returns the serve.Problem with status 401 for a request without a valid
+// credential. It also sets the response's WWW-Authenticate header (RFC 6750, section 3).
 func Unauthenticated(w http.ResponseWriter, h http.Header) error {
 	if hasToken(h) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="dongne", error="invalid_token"`)
@@ -100,11 +101,11 @@ func Unauthenticated(w http.ResponseWriter, h http.Header) error {
 }
 
 // IsCrossOriginWrite reports whether a page on another origin has sent a request that can modify
-// data. That includes a WebSocket, although it starts with a GET.
+// data. A WebSocket handshake counts as such a request, although its method is GET.
 func IsCrossOriginWrite(method, host string, h http.Header) bool {
-	// Proxies leave Upgrade out of their requests to auth, because it is a hop-by-hop header.
-	// Sec-WebSocket-Key still identifies a WebSocket then. Check such a request as if it were a
-	// POST.
+	// Check a WebSocket handshake as if it were a POST. When a proxy asks auth about a request, it
+	// omits Upgrade, which is a hop-by-hop header. The handshake can then still be recognized by
+	// its Sec-WebSocket-Key header.
 	if len(h["Upgrade"]) > 0 || len(h["Sec-Websocket-Key"]) > 0 {
 		method = http.MethodPost
 	}
@@ -121,7 +122,8 @@ type Caller struct {
 	LimitedKey *token.Claims
 }
 
-// FromClaims returns the caller of a verified token, without Login and TrustedEmail.
+// FromClaims returns the Caller that the claims of a verified token identify. It leaves Login and
+// TrustedEmail empty.
 func FromClaims(claims *token.Claims) Caller {
 	caller := Caller{User: claims.Subject, Groups: claims.Groups}
 	if claims.Limited() {
@@ -130,10 +132,12 @@ func FromClaims(claims *token.Claims) Caller {
 	return caller
 }
 
-// Admit returns a serve.Problem with status 403 unless the caller is in at least one of the groups.
-// An empty list admits every caller, except that a limited API key always needs one of the groups
-// as a scope. If a browser's user lacks the group, the error page has a logout button that posts to
-// logoutURL. An empty logoutURL omits the button.
+// Admit returns nil if the caller is in at least one of the groups, or if the list is empty. A
+// limited API key must also have one of the groups as a scope, so an empty list rejects such a key.
+// The error is a serve.Problem with status 403.
+//
+// If the user is in none of the groups, a browser shows an error page with a logout button that
+// posts to logoutURL. An empty logoutURL omits the button.
 func (c Caller) Admit(groups []string, logoutURL string) error {
 	if c.LimitedKey != nil && !slices.ContainsFunc(groups, c.LimitedKey.Has) {
 		return serve.KeyLimited(serve.Identity{User: c.User, Claims: c.LimitedKey})

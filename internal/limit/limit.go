@@ -1,13 +1,13 @@
 // Package limit implements rate limits with the generic cell rate algorithm (GCRA, ITU-T I.371,
 // "virtual scheduling"). It is pure: time is an argument, and callers do their own locking.
 //
-// GCRA behaves like a token bucket, but its whole state is one time, here called fullAt: the time
-// at which the bucket will be full again. Each event moves that time forward by one interval, and
-// an event is allowed if the result is at most Burst intervals ahead. Any period d therefore has at
-// most Burst + d/Interval events.
+// GCRA behaves like a token bucket, but its entire state is one timestamp, here called fullAt: the
+// time at which the bucket will be full again. Each event moves fullAt forward by one interval. An
+// event is allowed if the new fullAt is at most Burst intervals in the future. Any period of length
+// d therefore has at most Burst + d/Interval events.
 //
-// Use Bucket for one limit and Keyed for one limit per user. A caller with its own table stores the
-// time itself and uses the methods of Rate.
+// Use Bucket for one limit and Keyed for one limit per user. A caller that already has a table of
+// its clients can store fullAt in that table and use the methods of Rate.
 package limit
 
 import (
@@ -49,7 +49,8 @@ type Bucket struct {
 
 // Take reports whether the rate allows an event at the given time, and counts the event if it does.
 func (b *Bucket) Take(rate Rate, now time.Time) bool {
-	fullAt := int64(max(b.fullAt.Sub(now), 0)) // relative to now, which is therefore 0 below
+	// Use now as the epoch, so the current time is 0 in the calls below.
+	fullAt := int64(max(b.fullAt.Sub(now), 0))
 	if rate.Wait(fullAt, 0) > 0 {
 		return false
 	}
@@ -57,21 +58,23 @@ func (b *Bucket) Take(rate Rate, now time.Time) bool {
 	return true
 }
 
-// minSweepKeys is the smallest number of keys at which Keyed looks for full buckets.
+// minSweepKeys is the smallest number of keys at which Keyed does a sweep, which deletes the full
+// buckets.
 const minSweepKeys = 1024
 
 // Keyed applies one Rate to each key separately. Set Rate before the first call.
 //
-// It drops full buckets whenever the number of keys has doubled, so its memory is proportional to
-// the keys that were active within the last Burst intervals. Use it for keys that a client cannot
-// invent, such as authenticated users.
+// Keyed deletes the full buckets whenever the number of keys has doubled, so its memory use is
+// proportional to the number of keys that were active within the last Burst intervals. Use it for
+// keys that a client cannot invent, such as the IDs of authenticated users.
 type Keyed struct {
 	Rate    Rate
 	buckets map[string]Bucket
 	sweepAt int // the number of keys that triggers the next sweep
 }
 
-// Take reports whether key may have an event at now, and counts the event if it may.
+// Take reports whether the rate allows an event for the key at the given time, and counts the event
+// if it does.
 func (k *Keyed) Take(key string, now time.Time) bool {
 	bucket := k.buckets[key]
 	if !bucket.Take(k.Rate, now) {
@@ -88,8 +91,8 @@ func (k *Keyed) Take(key string, now time.Time) bool {
 	return true
 }
 
-// Charge counts more events for a key that Take has just allowed, even beyond the burst. Use it if
-// the cost of a request is known only afterwards.
+// Charge counts additional events for a key, even if they exceed the burst. Call it after a
+// successful Take if the cost of a request is known only once the request has been served.
 func (k *Keyed) Charge(key string, events int) {
 	if bucket, ok := k.buckets[key]; ok {
 		bucket.fullAt = bucket.fullAt.Add(time.Duration(events) * k.Rate.Interval)

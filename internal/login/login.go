@@ -1,5 +1,6 @@
-// Package login serves the login page, for auth and for the gateway on every host. The page offers
-// every login method that auth has enabled, as well as sign-up, invitations and password resets.
+// Package login serves the login page. Both auth and the gateway use it, and the gateway serves the
+// page on each of its hosts. The page offers every login method that auth has enabled, as well as
+// sign-up, invitations and password resets.
 //
 // The page's script gets tokens from auth's JSON API, exchanges them for session cookies by posting
 // to the endpoint "session", and then opens the next URL. It does not submit an HTML form, because
@@ -36,11 +37,12 @@ type Links struct {
 	// Account is the prefix of auth's other endpoints, or "" if this host does not serve them. The
 	// page needs them to show the user's name, and to ask a new user to choose a name.
 	Account string
-	// Next is opened after the login, so the caller must have validated it. If it is "", the page
-	// opens auth's account page, or the root of the host if API is set.
+	// Next is the URL that the page opens after the login. The caller must have validated it. If
+	// Next is "", the page opens the root of the host when API is set, and auth's account page
+	// otherwise.
 	Next string
-	// Summary describes the site at Next, and replaces the page's general greeting. Korean readers
-	// see KoreanSummary instead, if it is set.
+	// Summary describes the site that Next points to, and replaces the page's default greeting. If
+	// KoreanSummary is set, the Korean version of the page shows it instead of Summary.
 	Summary, KoreanSummary string
 }
 

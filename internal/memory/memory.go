@@ -2,7 +2,7 @@
 // provides, so it finds no limits on other systems. See proc_meminfo(5), proc_pid_limits(5), and
 // the kernel's Documentation/admin-guide/cgroup-v2.rst and cgroup-v1/memory.rst.
 //
-// The argument root is os.DirFS("/"), except in tests.
+// Several functions take a file system called root. Pass os.DirFS("/"), except in tests.
 package memory
 
 import (
@@ -30,8 +30,9 @@ func Available(root fs.FS) int64 {
 		if len(parts) != 3 || (parts[1] != "" && parts[1] != "memory") {
 			continue
 		}
-		// The limits of parent groups also apply. Inside a container the path may be the host's,
-		// which does not exist here, and the container's group is then the root.
+		// The limits of parent groups also apply, so walk up to the root group. This also handles
+		// containers. There, the listed path might exist only on the host, and the container's own
+		// group is mounted as the root group.
 		for group := path.Clean("/" + parts[2]); ; group = path.Dir(group) {
 			dir := path.Join("sys/fs/cgroup", parts[1], group)
 			available = min(available, availableInGroup(root, dir))
@@ -43,7 +44,8 @@ func Available(root fs.FS) int64 {
 	return available
 }
 
-// availableInGroup returns the number of bytes that are left in one cgroup of either version.
+// availableInGroup returns the number of bytes that are left in the cgroup at dir. It supports
+// cgroups version 1 and version 2.
 func availableInGroup(root fs.FS, dir string) int64 {
 	// Each version of cgroups has its own name for the file with the limit, and for the lines of
 	// memory.stat that count anonymous and shared memory.
@@ -62,7 +64,8 @@ func availableInGroup(root fs.FS, dir string) int64 {
 }
 
 // DataLimit returns this process's RLIMIT_DATA in bytes, as set by ulimit -d or prlimit --data. A
-// child process inherits the limit, but its memory is counted separately.
+// child process inherits the limit, but the child's memory does not count toward the parent's
+// limit.
 func DataLimit(root fs.FS) int64 {
 	if limit := findNumber(readFile(root, "proc/self/limits"), "Max data size"); limit > 0 {
 		return limit
@@ -79,7 +82,8 @@ func DataOverhead(root fs.FS) int64 {
 	return max(0, mapped-int64(stats.Sys))
 }
 
-// Used returns the number of bytes that the Go runtime has from the system.
+// Used returns the number of bytes that the Go runtime has obtained from the operating system and
+// has not released.
 func Used() int64 {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)

@@ -8,7 +8,7 @@
 //	attempts.Sample(failed, "outcome", "failed")
 //
 // Write all samples of one metric before you start the next. Write errors are ignored, because the
-// server collects the text in memory.
+// server passes a writer that collects the text in memory.
 package metrics
 
 import (
@@ -36,7 +36,8 @@ func Counter(w io.Writer, name, help string) Metric { return start(w, name, "cou
 // Gauge starts a metric whose value goes up and down.
 func Gauge(w io.Writer, name, help string) Metric { return start(w, name, "gauge", help) }
 
-// Histogram starts a histogram, and returns the three series in which it has samples.
+// Histogram starts a histogram, and returns a Metric for each of its series: NAME_bucket, NAME_sum
+// and NAME_count.
 func Histogram(w io.Writer, name, help string) (bucket, sum, count Metric) {
 	start(w, name, "histogram", help)
 	return Metric{w, name + "_bucket"}, Metric{w, name + "_sum"}, Metric{w, name + "_count"}
@@ -47,8 +48,8 @@ func start(w io.Writer, name, kind, help string) Metric {
 	return Metric{w, name}
 }
 
-// Sample writes one sample. The value is a number, a formatted number, or a bool, which is written
-// as 1 or 0. The labels are pairs of a name and a value.
+// Sample writes one sample. The value is a number, a string that contains a number, or a bool. A
+// bool is written as 1 or 0. The labels alternate between a label's name and its value.
 func (m Metric) Sample(value any, labels ...string) {
 	switch value {
 	case true:
@@ -67,7 +68,8 @@ func (m Metric) Sample(value any, labels ...string) {
 	fmt.Fprintf(m.w, "%s %v\n", series, value)
 }
 
-// SampleBy writes one sample for each key of values, in sorted order, with the key as its label.
+// SampleBy writes one sample for each entry of the map, sorted by key. Each sample has one label,
+// with the given name and with the entry's key as its value.
 func (m Metric) SampleBy(label string, values map[string]uint64) {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		m.Sample(values[key], label, key)

@@ -1,6 +1,6 @@
 // Package nfc implements Unicode canonical composition (NFC), as specified in Unicode Standard
-// Annex #15. For example, it composes 가 from two jamo, and é from e and a combining accent. Start
-// reading at String.
+// Annex #15. For example, it composes the Hangul syllable 가 from its two letters (jamo), and é from
+// e and a combining accent. Start reading at String.
 package nfc
 
 import (
@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// A Hangul syllable consists of one of 19 leading consonants, one of 21 vowels, and one of 27 final
-// consonants or none.
+// A Hangul syllable consists of a leading consonant (19 choices), a vowel (21 choices) and an
+// optional final consonant (27 choices, plus one for no final consonant).
 const (
 	syllableBase = '가'
 	syllables    = leads * vowels * finals
@@ -44,10 +44,13 @@ func parseTables() *tables {
 		composed:   make(map[[2]rune]rune, len(compositions)/5),
 		decomposed: make(map[rune][3]rune, len(compositions)/5),
 	}
+	// A word is a character followed by its two or three parts. The NUL pads a word with two parts.
 	for word := range strings.SplitSeq(decompositions, " ") {
 		r := [4]rune([]rune(word + "\x00")[:4])
 		t.decomposed[r[0]] = [3]rune(r[1:])
 	}
+	// A word is a combining character followed by pairs. Each pair is a base character and the
+	// result of composing it with the combining character.
 	for word := range strings.SplitSeq(compositions, " ") {
 		r := []rune(word)
 		for i := 1; i < len(r); i += 2 {
@@ -55,6 +58,7 @@ func parseTables() *tables {
 			t.decomposed[r[i+1]] = [3]rune{r[i], r[0]}
 		}
 	}
+	// A word is a combining class, a colon, and a list of hexadecimal code points or ranges.
 	for word := range strings.SplitSeq(marks, " ") {
 		class, ranges, _ := strings.Cut(word, ":")
 		n, _ := strconv.Atoi(class)
@@ -92,7 +96,8 @@ func findClassRange(r rune) *classRange {
 
 func isSyllable(r rune) bool { return uint32(r-syllableBase) < syllables }
 
-// Combines reports whether r combines with the preceding character or selects its appearance.
+// Combines reports whether r combines with the preceding character, or is a variation selector,
+// which modifies that character's appearance.
 func Combines(r rune) bool { return r >= 0x300 && !isSyllable(r) && findClassRange(r) != nil }
 
 // combiningClass returns r's canonical combining class.
@@ -115,7 +120,7 @@ func Parts(r rune) [3]rune {
 		return parts
 	}
 	parts := unicodeData.decomposed[r]
-	// The tables contain only lowercase letters.
+	// The tables omit uppercase letters, so derive their parts from those of the lowercase letter.
 	if lower := lowercaseOf(r); parts[0] == 0 && lower != 0 {
 		parts = unicodeData.decomposed[lower]
 		if parts[0] != 0 {
@@ -149,7 +154,7 @@ func Compose(cluster []rune) []rune {
 	}
 	kept := cluster[:0]
 	starter := -1             // the index in kept of the last character with class 0
-	previousClass := uint8(0) // of the last character in kept
+	previousClass := uint8(0) // the class of the last character in kept
 	for _, r := range cluster {
 		class := combiningClass(r)
 		// A mark can combine with the starter unless a mark of the same or a higher class is
@@ -180,7 +185,7 @@ func composePair(a, b rune) rune {
 	composite := unicodeData.composed[[2]rune{a, b}]
 	if lower := lowercaseOf(a); composite == 0 && lower != 0 {
 		composite = unicodeData.composed[[2]rune{lower, b}]
-		// Some letters, such as ẖ, have no uppercase form.
+		// Return 0 if the composite has no uppercase form, as is the case for ẖ.
 		if capital := unicode.ToUpper(composite); capital != composite {
 			return capital
 		}
@@ -189,8 +194,8 @@ func composePair(a, b rune) rune {
 	return composite
 }
 
-// String returns s in composed form. Unlike full NFC, it does not replace a character whose
-// canonical equivalent is another single character (a singleton), such as a CJK compatibility
+// String returns s in composed form. Unlike full NFC, it leaves singletons unchanged. A singleton
+// is a character that is canonically equivalent to one other character, such as a CJK compatibility
 // ideograph.
 func String(s string) string {
 	if !strings.ContainsFunc(s, Combines) {

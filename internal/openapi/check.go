@@ -9,7 +9,8 @@ import (
 	"dongne/internal/yaml"
 )
 
-// check returns the first error that would make a merged spec invalid.
+// check looks for errors in the document that would make the merged spec invalid, and returns the
+// first one.
 func (d *Document) check() error {
 	return cmp.Or(d.checkPaths(), d.checkComponents(), d.checkReferences(), d.checkOperationIDs(),
 		d.checkTags(), d.checkSecurity())
@@ -62,7 +63,8 @@ func (d *Document) checkReferences() error {
 			if err != nil {
 				return err
 			}
-			if target == d.Root.Get("components") { // merging would nest the components inside themselves
+			// Merging would nest the components inside themselves if this reference were allowed.
+			if target == d.Root.Get("components") {
 				return errorAt(uri, "%q is not a component; add a section and a name", uri.Text())
 			}
 			if steps == maxReferenceChain {

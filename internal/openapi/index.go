@@ -27,6 +27,7 @@ var componentKinds = []kind{
 	callback, example, header, link, parameter, pathItem, requestBody, response, schema, securityScheme,
 }
 
+// These kinds cannot be components. The value is a description for error messages.
 const (
 	components    kind = "components"
 	discriminator kind = "discriminator"
@@ -40,7 +41,7 @@ const (
 	tag           kind = "tag"
 )
 
-// A field holds objects of one kind.
+// A field describes a field of an OpenAPI object whose value is one or more objects of one kind.
 type field struct {
 	kind  kind
 	shape yaml.Kind // Sequence or Mapping for several objects; Scalar for one
@@ -50,12 +51,13 @@ func one(k kind) field    { return field{k, yaml.Scalar} }
 func listOf(k kind) field { return field{k, yaml.Sequence} }
 func mapOf(k kind) field  { return field{k, yaml.Mapping} }
 
-// anyKey stands for all keys of an object, except extensions.
+// anyKey is a wildcard in the fields table. It matches every key except "$ref" and extensions,
+// whose keys start with "x-".
 const anyKey = "*"
 
-// fields maps each kind of object to those of its fields that contain other objects (OpenAPI 3.1.1,
-// section 4.8, and JSON Schema 2020-12). All other values are plain data, so a "$ref" in an example
-// or an extension is not treated as a reference.
+// fields lists, for each kind of object, the fields that contain other objects (OpenAPI 3.1.1,
+// section 4.8, and JSON Schema 2020-12). The values of all other fields are plain data, so a "$ref"
+// in an example or an extension is not treated as a reference.
 var fields = map[kind]map[string]field{
 	document: {
 		"paths": one(paths), "webhooks": mapOf(pathItem), "components": one(components),
@@ -96,15 +98,16 @@ var fields = map[kind]map[string]field{
 	},
 }
 
-// index finds all objects and references of the document. It also follows the references, whose
-// targets may be anywhere, such as under an extension. It fails if a value has the wrong shape.
+// index records all objects and references of the document. It also indexes the target of each
+// reference, because a target can be anywhere, even under an extension. It fails if a value has the
+// wrong shape, such as a list in place of a mapping.
 func (d *Document) index() error {
 	d.objects, d.references, d.anchors = map[kind][]*yaml.Node{}, nil, map[string]*yaml.Node{}
 	visited := map[*yaml.Node]bool{}
 	if err := d.visit(d.Root, document, visited); err != nil {
 		return err
 	}
-	for i := 0; i < len(d.references); i++ { // visit adds more
+	for i := 0; i < len(d.references); i++ { // visit can append more references
 		target, err := d.Resolve(d.references[i].uri)
 		if err != nil {
 			continue // checkReferences reports the error
@@ -117,6 +120,7 @@ func (d *Document) index() error {
 	return nil
 }
 
+// visit records n as an object of kind k, and then visits the objects that n contains.
 func (d *Document) visit(n *yaml.Node, k kind, visited map[*yaml.Node]bool) error {
 	isBoolean := n.Literal() == "true" || n.Literal() == "false"
 	isEmptySection := n.Literal() == "null" && (k == paths || k == components)
@@ -162,7 +166,7 @@ func (f field) objects(value *yaml.Node) ([]*yaml.Node, error) {
 	return nil, errorAt(value, "%q must be a mapping", value.Key)
 }
 
-// addObject records an object, and the references and the anchor that it has.
+// addObject records an object, together with its references and its $anchor.
 func (d *Document) addObject(n *yaml.Node, k kind) {
 	d.objects[k] = append(d.objects[k], n)
 	if uri := n.Get("$ref"); uri != nil {

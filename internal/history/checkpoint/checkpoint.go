@@ -29,8 +29,8 @@
 //	log.Close()
 //	dir.Close() // saves a last checkpoint
 //
-// Start reading at [Open], and then read save.go. manifest.go describes the files, and share.go
-// copies a checkpoint through a shared store to processes that have none.
+// Start reading at [Open], and then read save.go. manifest.go describes the files. share.go uploads
+// a checkpoint to a shared store, from which a process without a checkpoint downloads it.
 package checkpoint
 
 import (
@@ -58,8 +58,8 @@ const (
 	// SaveBytes is the default for Config.SaveBytes.
 	SaveBytes = 16 << 20
 
-	// verifyOnOpenBytes is the size up to which Open verifies all files. Damage in a larger history
-	// is found when it is read.
+	// verifyOnOpenBytes is the largest total size of the history files for which Open verifies all
+	// checksums. In a larger history, damage is found only when the damaged data is read.
 	verifyOnOpenBytes = 128 << 20
 )
 
@@ -68,40 +68,45 @@ type Config struct {
 	// DataDir and Name select the directory, which is DataDir/history/Name. If another process is
 	// using that directory, a number is added to the name.
 	DataDir, Name string
-	// Format identifies the encoding of the live state and of the history. Change it whenever one of
-	// them changes. A checkpoint with another format is discarded.
+	// Format identifies the encoding of the live state and of the history. Change it whenever
+	// either encoding changes. A checkpoint with another format is discarded.
 	Format string
-	// Logs are the engines of the logs that the owner applies. If the first one is a [Remote],
-	// checkpoints are shared through it.
+	// Logs are the engines of the logs that the owner applies. If the first engine implements
+	// [Remote], the Dir uses that engine to share checkpoints with other processes.
 	Logs []live.Engine
 
-	// Load replaces the owner's state with one that uses the given history. If there is no
-	// checkpoint, the history is empty and state is nil. If Load fails for a checkpoint, Open
-	// discards that checkpoint and calls Load again with the shared checkpoint or an empty history.
+	// Load replaces the owner's state with one that is built from the given history and encoded
+	// live state. If there is no checkpoint, the history is empty and the state argument is nil. If
+	// Load fails for a checkpoint, Open discards that checkpoint and calls Load again with the
+	// shared checkpoint or an empty history.
 	Load func(h *history.Store, state []byte) error
 	// Lock excludes all readers and writers of the owner's state.
 	Lock sync.Locker
-	// Capture is called with Lock held. It returns a function that is called without Lock, and that
-	// returns the encoding of the live state as it was during Capture.
+	// Capture takes a snapshot of the live state, and is called with Lock held. It returns a
+	// function that encodes the snapshot, which is called without Lock.
 	Capture func() (encode func() []byte)
-	// OnFailure is called at most once, on any goroutine and possibly with Lock held, when the owner
-	// must stop. If the error wraps history.ErrDamaged, the next Open rebuilds the history.
+	// OnFailure tells the owner that it must stop. It is called at most once, on any goroutine, and
+	// possibly with Lock held. If the error wraps history.ErrDamaged, the next Open rebuilds the
+	// history.
 	OnFailure func(error)
 
-	// RebuildIfAhead makes Open discard a checkpoint whose slots are not in the logs, instead of failing.
+	// RebuildIfAhead applies to a checkpoint that includes slots that are not in the logs. By
+	// default, Open fails for such a checkpoint. With this option, Open discards the checkpoint.
 	// Set it only if the owner has another way to detect or repair a log that has lost slots.
 	RebuildIfAhead bool
-	// SaveBytes is the amount of unsaved history at which a checkpoint is due. If twice the size of
-	// the live state is larger than SaveBytes, the Dir uses that amount instead.
+	// SaveBytes is the amount of unsaved history at which a checkpoint is due. For a large live
+	// state, the Dir raises this threshold to twice the size of the live state.
 	SaveBytes int
 	Logger    *slog.Logger
 }
 
 // A Dir is an open checkpoint directory. Its methods are safe for concurrent use.
 type Dir struct {
-	config   Config
-	path     string
-	fileLock *os.File // nil while the disk has no space for the directory; guarded by saving
+	config Config
+	path   string
+	// fileLock keeps other processes out of the directory. It is nil while the disk has no space
+	// for the directory. saveMu guards it.
+	fileLock *os.File
 	files    *mappedFiles
 	history  *history.Store
 	salt     uint32
@@ -111,12 +116,14 @@ type Dir struct {
 	logs         []logPosition
 	replacedRuns []string // files that merges have replaced since the last checkpoint began
 
-	unsavedBytes atomic.Int64 // the history that is only in memory
+	unsavedBytes atomic.Int64 // the size of the history that is only in memory
 	unsavedSlots atomic.Int64
 	stateBytes   atomic.Int64 // the size of the live state in the last checkpoint
 	saveFailed   atomic.Bool  // the last attempt to save a checkpoint failed
 
-	saveMu    sync.Mutex // held while a checkpoint is saved, and while its files are opened for sharing
+	// saveMu is held while a checkpoint is saved, and while the checkpoint's files are opened for
+	// an upload.
+	saveMu    sync.Mutex
 	saveDue   chan struct{}
 	mergeDue  chan struct{}
 	shareDue  chan struct{}
@@ -125,9 +132,10 @@ type Dir struct {
 	closeOnce func() error
 }
 
-// Open loads the newest checkpoint from the directory, or else from the shared store, and starts to
-// save new ones in the background. It fails if the directory has a checkpoint whose slots are not in
-// the logs; see live.CheckSnapshot. On a full disk, the history stays in memory until it can be saved.
+// Open loads the checkpoint from the directory, or from the shared store if the directory has no
+// usable checkpoint. It then starts to save new checkpoints in the background. It fails if the
+// directory's checkpoint includes slots that are not in the logs; see live.CheckSnapshot. If the
+// disk is full, the history stays in memory until it can be saved.
 //
 // A background save can start before Open returns, so always hold Config.Lock while you use the
 // history, even during startup.
@@ -160,13 +168,14 @@ func Open(ctx context.Context, config Config) (*Dir, error) {
 	return d, nil
 }
 
-// errUnusable is wrapped by the errors of a checkpoint that must be discarded and rebuilt from the
+// errUnusable marks an error which means that the checkpoint must be discarded and rebuilt from the
 // logs.
 var errUnusable = errors.New("the checkpoint cannot be used")
 
 func unusable(cause error) error { return fmt.Errorf("%w: %w", errUnusable, cause) }
 
-// loadOrReset passes the local checkpoint, the shared one or an empty history to the owner.
+// loadOrReset passes the local checkpoint to the owner. If that checkpoint is missing or unusable,
+// it tries the shared checkpoint, and finally passes an empty history.
 func (d *Dir) loadOrReset(ctx context.Context) error {
 	err := d.load(ctx)
 	if !errors.Is(err, errUnusable) {
@@ -255,11 +264,11 @@ func (d *Dir) removeManifest() error {
 	return err
 }
 
-// Path returns the directory.
+// Path returns the path of the directory.
 func (d *Dir) Path() string { return d.path }
 
-// Close saves a checkpoint if there are new slots, and releases the files. Close the logs first. Once
-// Close has returned, Guard fails with sharedlog.ErrClosed.
+// Close saves a checkpoint if slots have been applied since the last one, and releases the files.
+// Close the logs first. Once Close has returned, Guard fails with sharedlog.ErrClosed.
 func (d *Dir) Close() error { return d.closeOnce() }
 
 func (d *Dir) close() error {
@@ -272,7 +281,8 @@ func (d *Dir) close() error {
 	}
 	var err error
 	if errors.Is(d.Err(), history.ErrDamaged) {
-		err = d.removeManifest() // a save that overlapped the failure might have written a new manifest
+		// A save that ran during the failure might have written a new manifest.
+		err = d.removeManifest()
 	}
 	d.config.Lock.Lock()
 	defer d.config.Lock.Unlock()

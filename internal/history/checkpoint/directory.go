@@ -14,14 +14,14 @@ import (
 const (
 	// maxProcesses limits how many processes can use one data directory at the same time.
 	maxProcesses = 64
-	// abandonedAfter is how long an unused checkpoint in a numbered directory (see numberedPath) is
-	// kept, in case another process starts and can use it.
+	// abandonedAfter is how long the checkpoint of an additional process is kept after its last
+	// change, in case another process starts and can use it.
 	abandonedAfter = 24 * time.Hour
 )
 
-// numberedPath returns the path of the checkpoint directory with the given number. Each process
-// that uses the data directory at the same time needs its own. The first has the number 1 and no
-// suffix.
+// numberedPath returns the path of the checkpoint directory with the given number. Processes that
+// share a data directory each need their own checkpoint directory. Numbers start at 1. The
+// directories are called NAME, NAME.2, NAME.3 and so on.
 func (d *Dir) numberedPath(number int) string {
 	path := filepath.Join(d.config.DataDir, DirName, d.config.Name)
 	if number > 1 {
@@ -65,7 +65,8 @@ func (d *Dir) lockDirectory() error {
 }
 
 // clearAbandoned deletes the checkpoints that additional processes have left behind, for example
-// after a restart in which the old and the new process overlapped. Each is a copy of the entire history.
+// after a restart in which the old and the new process overlapped. They waste space, because each
+// of them is a copy of the entire history.
 func (d *Dir) clearAbandoned() {
 	for number := 2; number <= maxProcesses; number++ {
 		path := d.numberedPath(number)
@@ -75,9 +76,10 @@ func (d *Dir) clearAbandoned() {
 		}
 		lock, err := disk.Lock(filepath.Join(path, lockName), 0o600)
 		if err != nil {
-			continue // usually because it is in use
+			continue // usually because another process holds the lock
 		}
-		// The lock file stays, because a process that is starting may already have opened it.
+		// Keep the lock file, because a process that is starting might already have opened that
+		// file.
 		if err := errors.Join(newFiles(path).removeAllExcept(), lock.Close()); err != nil {
 			d.config.Logger.Warn("cannot delete an unused checkpoint", "dir", path, "error", err)
 		}

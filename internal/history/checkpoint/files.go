@@ -13,13 +13,14 @@ import (
 	"dongne/internal/history"
 )
 
-// syncEveryBytes limits how much is written between two syncs of a file, so that an append to the
-// log never has to wait until the disk has written an entire large file.
+// syncEveryBytes limits how much is written to a history file between two syncs. The service's log
+// might be on the same disk, and an append to that log should not have to wait until the disk has
+// written an entire large file.
 const syncEveryBytes = 4 << 20
 
-// mappedFiles maps the history files of a directory into memory. The kernel loads their pages on demand,
-// and can reclaim them at any time. Files are never written through a mapping, so a full disk is an
-// ordinary error.
+// mappedFiles maps the history files of a directory into memory. The kernel loads their pages on
+// demand, and can reclaim the pages at any time. Files are never written through a mapping, so a
+// full disk causes an ordinary error instead of a memory fault.
 type mappedFiles struct {
 	dir string
 
@@ -63,7 +64,8 @@ func (fs *mappedFiles) openFile(name string, size int) ([]byte, error) {
 	return fs.content(name, f, size)
 }
 
-// content returns the first size bytes of an open file.
+// content returns the first size bytes of an open file. It maps the file into memory, unless an
+// existing mapping is long enough.
 func (fs *mappedFiles) content(name string, f *os.File, size int) ([]byte, error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -79,9 +81,10 @@ func (fs *mappedFiles) content(name string, f *os.File, size int) ([]byte, error
 	return mapping[:size:size], nil
 }
 
-// setReadAhead tells the kernel whether to load the neighboring pages when it has to read a page of
-// these files. That speeds up a scan. But if the history does not fit into memory, it makes a lookup
-// several times slower, and evicts the pages that other lookups need.
+// setReadAhead turns the kernel's read-ahead on or off for the named files. With read-ahead, the
+// kernel also loads the neighboring pages when it has to read a page, which speeds up a scan. But
+// if the history does not fit into memory, read-ahead makes a lookup several times slower, and
+// evicts the pages that other lookups need.
 func (fs *mappedFiles) setReadAhead(names []string, on bool) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -114,7 +117,7 @@ func (fs *mappedFiles) remove(names []string) error {
 	return err
 }
 
-// removeAllExcept deletes all files except the lock and the given ones.
+// removeAllExcept deletes all files in the directory except the lock file and the given files.
 func (fs *mappedFiles) removeAllExcept(keep ...string) error {
 	entries, err := os.ReadDir(fs.dir)
 	if err != nil {
@@ -129,7 +132,7 @@ func (fs *mappedFiles) removeAllExcept(keep ...string) error {
 	return fs.remove(others)
 }
 
-// close releases all mappings. No other method may be running.
+// close releases all mappings. Do not call it concurrently with another method.
 func (fs *mappedFiles) close() error {
 	var err error
 	for name := range fs.mappings {
@@ -178,11 +181,12 @@ func (w *writer) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte
 	return content, err
 }
 
-// discard deletes the files that the writer has created, to free their space after a failure. The
-// next Open deletes any that remain.
+// discard deletes the files that the writer has created, to free their space after a failure. If a
+// file cannot be deleted now, the next Open deletes it.
 func (w *writer) discard() { w.files.remove(w.created) }
 
-// A syncingFile syncs after every syncEveryBytes, and fails once its context is done.
+// A syncingFile syncs its file whenever syncEveryBytes have been written. Its writes fail once its
+// context is done.
 type syncingFile struct {
 	ctx      context.Context
 	file     *os.File

@@ -8,10 +8,13 @@ import (
 	"dongne/internal/history"
 )
 
-// Guard calls f, which may use the history. If f reads damaged data, Guard interrupts it, discards
-// the checkpoint and returns an error that wraps history.ErrDamaged. f must therefore release its
-// locks with defer. After any failure of the Dir, Guard returns that error without calling f, because
-// the owner's state may be incomplete. Call Guard with Config.Lock held, at least for reading.
+// Guard calls f, which is allowed to use the history. Call Guard with Config.Lock held, at least
+// for reading.
+//
+// If f reads damaged data, the read panics, so f must release its own locks with defer. Guard
+// recovers, discards the checkpoint and returns an error that wraps history.ErrDamaged. Once the
+// Dir has failed for any reason, Guard returns the error of that failure without calling f, because
+// the owner's state might be incomplete.
 func (d *Dir) Guard(f func()) error {
 	if err := d.Err(); err != nil {
 		return err
@@ -44,8 +47,9 @@ func (d *Dir) fail(err error) {
 	d.config.OnFailure(err)
 }
 
-// catchDamage calls f, and converts a checksum mismatch to an error. It does the same for a memory
-// fault, which is how the kernel reports that a mapped file is unreadable or has been truncated.
+// catchDamage calls f, and converts the panic of a checksum mismatch to an error. It also converts
+// a memory fault, which is how the kernel reports that a mapped file is unreadable or has been
+// truncated.
 func catchDamage(f func()) (err error) {
 	previous := debug.SetPanicOnFault(true)
 	defer func() {
@@ -64,7 +68,7 @@ func catchDamage(f func()) (err error) {
 	return nil
 }
 
-// verify reads all files, and returns an error for the first damage.
+// verify reads all files, and returns an error as soon as it finds damaged data.
 func verify(files []history.File, salt uint32) error {
 	return catchDamage(func() {
 		for _, f := range files {

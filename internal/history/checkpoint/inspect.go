@@ -13,9 +13,9 @@ import (
 )
 
 // Inspect passes the checkpoint in a directory to config.Load, and changes nothing on disk. The
-// history is valid only during that call. Inspect does nothing if there is no checkpoint with
-// config.Format. It fails if the checkpoint is damaged, or if its slots are not in config.Logs. No
-// process may be using the directory.
+// history is valid only until config.Load returns. Inspect does nothing if there is no checkpoint
+// in the format config.Format. It fails if the checkpoint is damaged, or includes slots that are
+// not in config.Logs. Do not call it while a process is using the directory.
 func Inspect(ctx context.Context, config Config) error {
 	path := filepath.Join(config.DataDir, DirName, config.Name)
 	damaged := func(err error) error {

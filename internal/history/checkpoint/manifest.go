@@ -49,7 +49,8 @@ type manifest struct {
 	state  []byte
 }
 
-// A listedFile is a history file without its Content.
+// A listedFile is the manifest's entry for a history file. Its Content is nil, and size is the
+// length of the content.
 type listedFile struct {
 	history.File
 	size int
@@ -154,7 +155,8 @@ func decodeListedFile(r *wire.Reader) listedFile {
 	for _, number := range []*int{&f.RowBytes, &f.Rows, &f.Groups, &f.Buckets, &f.size} {
 		*number = r.Below(math.MaxInt)
 	}
-	// A manifest may come from the shared store, so it must not name a file outside the directory.
+	// A manifest might have been downloaded from the shared store, so do not trust it. Reject names
+	// that could refer to a file outside the directory.
 	if !fs.ValidPath(f.Part) || strings.ContainsAny(f.Part, `/\:`) {
 		r.Failf("invalid file name %q", f.Part)
 	}

@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// mapFile maps at least size bytes of a file for reading. The mapping is twice that long, so that a
-// growing file rarely needs a new one. The part beyond the end of the file uses only address space.
+// mapFile maps the first size bytes of a file for reading. The mapping is twice as long as
+// requested, so that a growing file rarely needs a new mapping. The part beyond the end of the file
+// uses only address space.
 func mapFile(f *os.File, size int) ([]byte, error) {
 	return syscall.Mmap(int(f.Fd()), 0, 2*size, syscall.PROT_READ, syscall.MAP_SHARED)
 }

@@ -10,8 +10,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// maxRebuilds limits how often one process rebuilds its history, because a failing disk would damage
-// every new one too.
+// maxRebuilds limits how many times one process rebuilds its history, because a failing disk would
+// also damage every rebuilt history.
 const maxRebuilds = 3
 
 // RunWithRebuild calls the function run, which must open a service, serve requests and close the

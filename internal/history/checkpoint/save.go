@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	// slotBytes is how many bytes each unsaved slot counts toward the next checkpoint. Replaying a
-	// slot takes about as long as replaying this much history. Counting slots limits the startup
-	// time even if they add nothing to the history.
+	// slotBytes is added to the amount of unsaved data for each slot since the last checkpoint.
+	// Replaying a slot takes about as long as replaying this many bytes of history. Because slots
+	// are counted, the startup time stays limited even if the slots add nothing to the history.
 	slotBytes = 64
 
 	// These are multiples of the amount of unsaved data at which a checkpoint is due.
 	throttleFactor = 2 // at this multiple, Throttle waits for the checkpoint in progress
-	failFactor     = 8 // at this multiple, a failed save stops the process, before memory runs out
+	failFactor     = 8 // at this multiple, a failed save stops the service, to limit its memory
 
 	retryPause = 5 * time.Second
 )
@@ -56,9 +56,9 @@ func (d *Dir) Position(log int) *sharedlog.Snapshot {
 	return d.logs[log].snapshot()
 }
 
-// Applied records that the owner has applied a slot of the log with the given index. clock is the
-// log's clock after that slot. The caller must not have released Config.Lock since it applied the
-// slot.
+// Applied records that the owner has applied the slot b of the log with the given index. The
+// argument clock is the log's clock after that slot. The caller must hold Config.Lock from before
+// it applies the slot until Applied returns.
 func (d *Dir) Applied(log int, b *sharedlog.Batch, clock sharedlog.Clock) {
 	d.logs[log] = logPosition{batch: b, clock: clock}
 	d.unsavedSlots.Add(1)
@@ -102,7 +102,8 @@ func (d *Dir) startBackgroundWork() {
 	wait.Wake(d.mergeDue)
 }
 
-// onSignal starts a goroutine that runs a task after each signal. It logs a failure and then pauses.
+// onSignal starts a goroutine that runs the task whenever it receives from the signal channel. If
+// the task fails, the goroutine logs failureMessage and pauses for retryPause.
 func (d *Dir) onSignal(ctx context.Context, signal <-chan struct{}, failureMessage string,
 	task func(context.Context) error) {
 	d.running.Go(func() {
@@ -148,7 +149,8 @@ func (d *Dir) Save() error {
 	return err
 }
 
-// Metrics writes the state of a service's checkpoints in the Prometheus text format.
+// Metrics writes a Prometheus gauge that shows whether any of the directories is failing to save
+// checkpoints.
 func Metrics(w io.Writer, dirs ...*Dir) {
 	failing := slices.ContainsFunc(dirs, func(d *Dir) bool { return d.saveFailed.Load() })
 	metrics.Gauge(w, "history_checkpoint_failing",
@@ -156,8 +158,8 @@ func Metrics(w io.Writer, dirs ...*Dir) {
 	).Sample(failing)
 }
 
-// save saves a checkpoint. The caller must hold d.saving. The owner can continue to read and write
-// while the files are written.
+// save saves a checkpoint. The caller must hold d.saveMu. The owner can continue to read and write
+// its state while the files are written.
 func (d *Dir) save() error {
 	start := time.Now()
 	if err := d.lockDirectory(); err != nil {
@@ -189,7 +191,8 @@ func (d *Dir) save() error {
 	}
 	m.setFiles(flush.Files())
 
-	// The files are complete, so the memory can be released even if the manifest cannot be written.
+	// The history files are complete, so the memory that held their data can be released even if
+	// the manifest cannot be written.
 	d.config.Lock.Lock()
 	flush.Commit()
 	d.unsavedBytes.Store(int64(d.history.UnsavedBytes()))
@@ -209,9 +212,9 @@ func (d *Dir) save() error {
 	return d.files.remove(replacedRuns)
 }
 
-// mergeAll merges runs until no merge is due. The replaced files stay on disk until the next
-// checkpoint, because the current checkpoint still lists them. If they are large, mergeAll saves a
-// checkpoint immediately to free their space.
+// mergeAll merges index runs until no merge is due. The files of the replaced runs stay on disk
+// until the next checkpoint, because the current checkpoint still lists them. If those files are
+// large, mergeAll saves a checkpoint immediately to free their space.
 func (d *Dir) mergeAll(ctx context.Context) error {
 	for {
 		d.config.Lock.Lock()

@@ -13,17 +13,19 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A Remote is a log in a shared store, which can keep a checkpoint for processes that have none. The
-// logs of package store implement it.
+// A Remote is a log in a shared store that can also hold one checkpoint. A process without a
+// checkpoint of its own downloads this shared checkpoint. The logs of package store implement
+// Remote.
 //
-// A shared checkpoint is one stream: the size of the manifest (8 bytes, little endian), the manifest,
-// and the files in the order in which it lists them.
+// A shared checkpoint is one byte stream. It consists of the size of the manifest (8 bytes, little
+// endian), the manifest, and the history files in the manifest's order.
 type Remote interface {
 	// WantsCheckpoint reports whether a checkpoint at this position should replace the shared one.
 	WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error)
-	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log. It must call
-	// content, and read from the returned reader, on the goroutine that called ShareCheckpoint.
-	// Reading a damaged file causes a panic, which the Dir can recover only on that goroutine.
+	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log. It must not
+	// use another goroutine to call the content function or to read from the returned reader.
+	// Reading a damaged file causes a panic, which the Dir can recover only on the calling
+	// goroutine.
 	ShareCheckpoint(ctx context.Context, logger *slog.Logger, slot uint64, size int64,
 		content func() io.Reader) error
 	// FetchCheckpoint writes the shared checkpoint to w. The error wraps sharedlog.ErrAbsent if there
@@ -31,7 +33,8 @@ type Remote interface {
 	FetchCheckpoint(ctx context.Context, w io.Writer) error
 }
 
-// share uploads the last checkpoint if the store wants it.
+// share uploads the last checkpoint if the first log is a Remote whose WantsCheckpoint returns
+// true.
 func (d *Dir) share(ctx context.Context) error {
 	remote, ok := d.config.Logs[0].(Remote)
 	if !ok {
@@ -58,8 +61,8 @@ func (d *Dir) share(ctx context.Context) error {
 	header := binary.LittleEndian.AppendUint64(nil, uint64(len(encoded)))
 	verified := false
 	content := func() io.Reader {
-		// Verify the files only when the store asks for their content. It might decline
-		// the upload for lack of space, and reading all files would then be wasted.
+		// Verify the files only when the store asks for their content. The store might decline the
+		// upload for lack of space, and the work of reading all files would then be wasted.
 		if !verified {
 			for _, f := range files {
 				f.Verify(m.salt)
@@ -91,8 +94,9 @@ func (d *Dir) openSaved(mapped *mappedFiles) (*manifest, []history.File, error) 
 	return m, files, err
 }
 
-// loadShared downloads the shared checkpoint and passes it to the owner. It reports whether that
-// worked. A failure is only logged, because replaying the logs gives the same result.
+// loadShared downloads the shared checkpoint and passes it to the owner. It reports whether it
+// succeeded. It logs a failure instead of returning an error, because the owner can get the same
+// state by replaying the logs.
 func (d *Dir) loadShared(ctx context.Context) bool {
 	remote, ok := d.config.Logs[0].(Remote)
 	if !ok {
