@@ -232,7 +232,8 @@ func (s *Store) PlanMerge() *Merge {
 	for _, x := range s.indexes {
 		for i := 1; i < len(x.runs); i++ {
 			m := &Merge{index: x, older: x.runs[i-1], newer: x.runs[i]}
-			if m.older.Rows < 2*m.newer.Rows && (best == nil || m.rows() < best.rows()) {
+			isDue := m.older.Rows < 2*m.newer.Rows
+			if isDue && (best == nil || m.rows() < best.rows()) {
 				best = m
 			}
 		}

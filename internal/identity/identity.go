@@ -2,10 +2,11 @@
 // headers the app receives. The gateway and auth's endpoints for nginx, Caddy, Traefik and Envoy
 // all follow these steps, and differ only in how they verify a token:
 //
-//  1. [Credential] finds a dongne token or API key in the Authorization header. If there is one,
-//     it identifies the caller, and the app receives an upstream token in its place. Otherwise the
-//     session cookies identify the caller, and the app receives the header unchanged.
-//     [IsForOtherApp] keeps one app from sending its upstream token to another app.
+//  1. [Credential] looks for a dongne token or API key in the Authorization header. If there is
+//     one, it identifies the caller, and the app receives an upstream token instead, which is a
+//     token that auth issues for that app. Otherwise the session cookies identify the caller, and
+//     the app receives the Authorization header unchanged. [IsForOtherApp] keeps one app from
+//     sending its upstream token to another app.
 //  2. An unauthenticated request gets the login page if [NeedsLogin] is true, and otherwise
 //     the 401 error from [Unauthenticated].
 //  3. Cookies and Basic credentials are ignored if [IsCrossOriginWrite] is true.

@@ -50,8 +50,8 @@ func availableInGroup(root fs.FS, dir string) int64 {
 	// Each version of cgroups has its own name for the file with the limit, and for the lines of
 	// memory.stat that count anonymous and shared memory.
 	for _, version := range []struct{ limit, anonymous, shared string }{
-		{"memory.max", "anon ", "shmem "},
-		{"memory.limit_in_bytes", "total_rss ", "total_shmem "},
+		{limit: "memory.max", anonymous: "anon ", shared: "shmem "}, // version 2
+		{limit: "memory.limit_in_bytes", anonymous: "total_rss ", shared: "total_shmem "},
 	} {
 		limit := findNumber(readFile(root, path.Join(dir, version.limit)), "")
 		if limit > 0 && limit < 1<<62 { // version 1 represents "no limit" as a huge number

@@ -82,7 +82,8 @@ func findClassRange(r rune) *classRange {
 	ranges := unicodeData.classRanges
 	low, high := 0, len(ranges)
 	for low < high {
-		if middle := (low + high) / 2; r > ranges[middle].last {
+		middle := (low + high) / 2
+		if r > ranges[middle].last {
 			low = middle + 1
 		} else {
 			high = middle

@@ -122,9 +122,9 @@ func (d *Document) index() error {
 
 // visit records n as an object of kind k, and then visits the objects that n contains.
 func (d *Document) visit(n *yaml.Node, k kind, visited map[*yaml.Node]bool) error {
-	isBoolean := n.Literal() == "true" || n.Literal() == "false"
+	isBooleanSchema := k == schema && (n.Literal() == "true" || n.Literal() == "false")
 	isEmptySection := n.Literal() == "null" && (k == paths || k == components)
-	if visited[n] || k == schema && isBoolean || isEmptySection {
+	if visited[n] || isBooleanSchema || isEmptySection {
 		return nil
 	}
 	if n.Kind != yaml.Mapping {

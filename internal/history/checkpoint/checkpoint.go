@@ -3,7 +3,7 @@
 //
 //   - the files of a [history.Store],
 //   - the live state, such as accounts or rooms, in an encoding that its owner chooses, and
-//   - the last slot of each log that both of them include.
+//   - for each log, the last slot that was applied to that history and live state.
 //
 // All of this is derived from the logs, which must never be trimmed. If the directory is missing or
 // damaged, or has another format, the owner (the service whose state is saved) starts empty and
