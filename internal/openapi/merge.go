@@ -9,9 +9,9 @@ import (
 // A Merger adds the specs of services to the spec of a gateway. It modifies the documents that it
 // is given. Each document must have been parsed without an error.
 type Merger struct {
-	root         *yaml.Node
-	operationIDs map[string]bool
-	tags, groups *yaml.Node
+	root            *yaml.Node
+	operationIDs    map[string]bool
+	tags, tagGroups *yaml.Node
 }
 
 // NewMerger starts with the gateway's own spec. The given name becomes the prefix of that spec's
@@ -21,7 +21,7 @@ func NewMerger(name string, own *Document) *Merger {
 		root:         own.Root,
 		operationIDs: map[string]bool{},
 		tags:         yaml.NewSequence(),
-		groups:       yaml.NewSequence(),
+		tagGroups:    yaml.NewSequence(),
 	}
 	m.register(name, own, own.renameTags(name, ""))
 	return m
@@ -41,16 +41,16 @@ func (m *Merger) Add(name string, d *Document) error {
 	for _, k := range componentKinds {
 		sections = append(sections, []string{"components", string(k)})
 	}
-	const taken = "%q is already used by another service; rename it"
+	const nameTakenFormat = "%q is already used by another service; rename it"
 	for _, id := range d.operationIDs() {
 		if m.operationIDs[id.Text()] {
-			return errorAt(id, taken, id.Text())
+			return errorAt(id, nameTakenFormat, id.Text())
 		}
 	}
 	for _, keys := range sections {
 		for _, entry := range d.Root.Get(keys...).Children() {
 			if m.root.Get(keys...).Get(entry.Key) != nil {
-				return errorAt(entry, taken, entry.Key)
+				return errorAt(entry, nameTakenFormat, entry.Key)
 			}
 		}
 	}
@@ -76,14 +76,14 @@ func (m *Merger) register(name string, d *Document, tags []*yaml.Node) {
 		names.Append(t.Get("name"))
 	}
 	m.tags.Append(tags...)
-	m.groups.Append(yaml.NewMapping(yaml.Entry("name", yaml.NewString(name)), yaml.Entry("tags", names)))
+	m.tagGroups.Append(yaml.NewMapping(yaml.Entry("name", yaml.NewString(name)), yaml.Entry("tags", names)))
 }
 
 // YAML returns the merged spec.
 func (m *Merger) YAML() []byte {
 	m.root.Set("openapi", yaml.NewString("3.1.0"))
 	m.root.SetAfter("info", "tags", m.tags)
-	m.root.SetAfter("tags", "x-tagGroups", m.groups) // Redoc's extension
+	m.root.SetAfter("tags", "x-tagGroups", m.tagGroups) // Redoc's extension
 	return m.root.YAML()
 }
 

@@ -55,23 +55,23 @@ func allowNull(s *yaml.Node) {
 	}
 	appendMissing(s.Get("type"), yaml.NewString("null"))
 	appendMissing(s.Get("enum"), yaml.NewNull())
-	others := yaml.NewMapping()
+	alternative := yaml.NewMapping()
 	for _, keyword := range []string{"$ref", "allOf", "anyOf", "oneOf", "not", "const"} {
 		if value := s.Get(keyword); value != nil {
-			others.Append(value)
+			alternative.Append(value)
 		}
 	}
-	if len(others.Children()) == 0 {
+	if len(alternative.Children()) == 0 {
 		return
 	}
 	if value := s.Get("discriminator"); value != nil { // it belongs next to oneOf or anyOf
-		others.Append(value)
+		alternative.Append(value)
 	}
-	for _, keyword := range others.Children() {
+	for _, keyword := range alternative.Children() {
 		s.Delete(keyword.Key)
 	}
 	null := yaml.NewMapping(yaml.Entry("type", yaml.NewString("null")))
-	s.Set("anyOf", yaml.NewSequence(others, null))
+	s.Set("anyOf", yaml.NewSequence(alternative, null))
 }
 
 // appendMissing adds an item to a sequence that does not have it. It ignores other nodes.

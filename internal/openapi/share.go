@@ -18,7 +18,7 @@ import (
 func (m *Merger) shareProblem(d *Document, name string) {
 	schemas := d.Root.Get("components", "schemas")
 	own := schemas.Get(name)
-	if !refines(own, m.root.Get("components", "schemas", "Problem")) || d.refersInside(own) {
+	if !isReplaceable(own, m.root.Get("components", "schemas", "Problem")) || d.refersInside(own) {
 		return
 	}
 	for _, ref := range d.references {
@@ -29,10 +29,10 @@ func (m *Merger) shareProblem(d *Document, name string) {
 	schemas.Delete(name)
 }
 
-// refines reports whether gatewaySchema can stand in for serviceSchema. That is the case if
+// isReplaceable reports whether gatewaySchema can stand in for serviceSchema. That is the case if
 // serviceSchema requires every field that gatewaySchema requires, and each of its fields is also in
 // gatewaySchema, with the same type.
-func refines(serviceSchema, gatewaySchema *yaml.Node) bool {
+func isReplaceable(serviceSchema, gatewaySchema *yaml.Node) bool {
 	required := serviceSchema.Get("required")
 	if required == nil || gatewaySchema == nil {
 		return false

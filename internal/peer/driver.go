@@ -50,12 +50,12 @@ type Driver struct {
 
 // link holds the messages that wait for one node.
 type link struct {
-	mu         sync.Mutex
-	gossip     []gossip.Message // guarded by mu; sent before all other messages
-	queued     chan struct{}    // signals that gossip is not empty
-	broadcasts chan []byte
-	hint       chan struct{}
-	down       atomic.Bool
+	mu           sync.Mutex
+	gossip       []gossip.Message // guarded by mu; sent before all other messages
+	gossipQueued chan struct{}    // signals that gossip is not empty
+	broadcasts   chan []byte
+	hintDue      chan struct{}
+	down         atomic.Bool
 }
 
 // NewDriver returns a Driver that queues messages until Run is called.
@@ -69,9 +69,9 @@ func NewDriver(c *Cluster, options DriverOptions) *Driver {
 	}
 	for name := range c.URLs {
 		d.links[name] = &link{
-			queued:     make(chan struct{}, 1),
-			broadcasts: make(chan []byte, maxQueuedBroadcasts),
-			hint:       make(chan struct{}, 1),
+			gossipQueued: make(chan struct{}, 1),
+			broadcasts:   make(chan []byte, maxQueuedBroadcasts),
+			hintDue:      make(chan struct{}, 1),
 		}
 	}
 	return d
@@ -93,10 +93,10 @@ func (d *Driver) runLink(ctx context.Context, name string, l *link) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-l.queued:
+			case <-l.gossipQueued:
 				continue
 			case body = <-l.broadcasts:
-			case <-l.hint:
+			case <-l.hintDue:
 				body = d.options.Hint()
 			}
 		}
@@ -127,7 +127,7 @@ func (l *link) pushGossip(m gossip.Message) bool {
 		return false
 	}
 	l.gossip = append(l.gossip, m)
-	wait.Wake(l.queued)
+	wait.Wake(l.gossipQueued)
 	return true
 }
 
@@ -158,7 +158,7 @@ func (d *Driver) Broadcast(body []byte) {
 // link is busy result in one message.
 func (d *Driver) SendHint() {
 	for _, l := range d.links {
-		wait.Wake(l.hint)
+		wait.Wake(l.hintDue)
 	}
 }
 

@@ -135,8 +135,8 @@ func (c *Client) Resolve(ctx context.Context, authorization, reference string) (
 
 // cannotExist reports whether name is invalid both as an ID and as a login. Sending it would make
 // the entire request fail.
-func cannotExist(name string) bool {
-	return name == "" || len(name) > maxIDBytes || strings.Contains(name, ",")
+func cannotExist(idOrLogin string) bool {
+	return idOrLogin == "" || len(idOrLogin) > maxIDBytes || strings.Contains(idOrLogin, ",")
 }
 
 // get sends one request to GET /people and returns its items.

@@ -90,19 +90,19 @@ func (f *docFilter) filterPage(page, text string) string {
 // filterBlocks filters the blocks of a section. A sentence that ends with a colon introduces the
 // next block. If either the sentence or that block is removed, the other one is removed too.
 func (f *docFilter) filterBlocks(page string, blocks []string) (kept []string) {
-	introduced := false // the last kept block introduces this one
-	orphaned := false   // the introduction of this block was removed
+	isIntroduced := false     // the last kept block introduces this one
+	lostIntroduction := false // the introduction of this block was removed
 	for _, block := range blocks {
 		filtered := f.filterBlock(page, block)
-		if orphaned {
+		if lostIntroduction {
 			filtered = ""
 		}
-		if filtered == "" && introduced {
+		if filtered == "" && isIntroduced {
 			sentences := splitSentences(kept[len(kept)-1])
 			kept[len(kept)-1] = strings.TrimSpace(strings.Join(sentences[:len(sentences)-1], ""))
 		}
-		introduced = strings.HasSuffix(filtered, ":")
-		orphaned = strings.HasSuffix(block, ":") && !introduced
+		isIntroduced = strings.HasSuffix(filtered, ":")
+		lostIntroduction = strings.HasSuffix(block, ":") && !isIntroduced
 		kept = append(kept, filtered)
 	}
 	return slices.DeleteFunc(kept, func(block string) bool { return block == "" })

@@ -69,16 +69,16 @@ func Cells(sites []Site) [][]Corner {
 	}
 	slices.SortFunc(byY, func(a, b int) int { return cmp.Or(cmp.Compare(sites[a].Y, sites[b].Y), a-b) })
 	cells := make([][]Corner, len(sites))
-	for at, i := range byY {
-		cells[i] = voronoiCell(sites, byY, at)
+	for position, i := range byY {
+		cells[i] = voronoiCell(sites, byY, position)
 	}
 	return cells
 }
 
 // voronoiCell returns the cell of the site byY[at]. It starts with a square and clips it against
 // nearby sites, scanning north and south until the sites are too far away to matter.
-func voronoiCell(sites []Site, byY []int, at int) []Corner {
-	site := sites[byY[at]]
+func voronoiCell(sites []Site, byY []int, position int) []Corner {
+	site := sites[byY[position]]
 	polygon := []Corner{}
 	for _, c := range [][2]float64{{-1, -1}, {1, -1}, {1, 1}, {-1, 1}} {
 		corner := Point{X: site.X + maxCellRadiusKm*c[0], Y: site.Y + maxCellRadiusKm*c[1]}
@@ -89,7 +89,7 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 	radius := maxCellRadiusKm * math.Sqrt2
 	for offset, inReach := 1, true; inReach; offset++ {
 		inReach = false
-		for _, i := range [...]int{at + offset, at - offset} {
+		for _, i := range [...]int{position + offset, position - offset} {
 			if i < 0 || i >= len(byY) || math.Abs(sites[byY[i]].Y-site.Y) >= 2*radius {
 				continue
 			}

@@ -49,7 +49,7 @@ type area struct {
 	width, height float64 // the semi-axes, in km
 	districts     int
 	regions       int     // its share of DefaultRegions
-	towns         float64 // the fraction of its neighborhoods that are in towns
+	townFraction  float64 // the fraction of its neighborhoods that are in towns
 }
 
 // Each row has the fields of an area in order: province, city, island, lon, lat, width, height,
@@ -127,9 +127,9 @@ func (g *generator) populateArea(i, n, firstDistrict int) int {
 		centers[d] = g.bestCandidate(func() Point { return g.randomInArea(i) })
 	}
 	// Each district has one town at its center, which is large enough for its urban neighborhoods.
-	radius := townKm * math.Sqrt(float64(n)*a.towns/float64(districtCount)/math.Pi)
+	radius := townKm * math.Sqrt(float64(n)*a.townFraction/float64(districtCount)/math.Pi)
 	for range n {
-		urban, town := g.rng.Float64() < a.towns, centers[g.rng.IntN(districtCount)]
+		urban, town := g.rng.Float64() < a.townFraction, centers[g.rng.IntN(districtCount)]
 		at := g.bestCandidate(func() Point {
 			if urban {
 				return g.randomInEllipse(town, radius, radius)
