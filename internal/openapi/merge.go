@@ -7,15 +7,15 @@ import (
 )
 
 // A Merger adds the specs of services to the spec of a gateway. It modifies the documents that it
-// is given. Each document must have been parsed without an error.
+// is given. Parse must have returned each of them without an error.
 type Merger struct {
 	root            *yaml.Node
 	operationIDs    map[string]bool
 	tags, tagGroups *yaml.Node
 }
 
-// NewMerger starts with the gateway's own spec. The given name becomes the prefix of that spec's
-// tags, as a service's name does in Add.
+// NewMerger returns a Merger that contains only the gateway's own spec. Each tag of that spec gets
+// the gateway's name as a prefix, in the form "NAME: tag".
 func NewMerger(name string, own *Document) *Merger {
 	m := &Merger{
 		root:         own.Root,
@@ -27,10 +27,16 @@ func NewMerger(name string, own *Document) *Merger {
 	return m
 }
 
-// Add moves a service's paths under /name, and adds them with its webhooks, components and tags.
-// Operation IDs, webhooks and components get the prefix "name_", and tags get "name: ". The
-// schema Problem and the security schemes are replaced with equivalent ones that the merged spec
-// already has. If a resulting name is taken, Add returns an error and adds nothing.
+// Add merges the spec of the service with the given name, written NAME here. It adds the service's
+// paths, webhooks, components and tags, with these changes:
+//
+//   - Paths get the prefix "/NAME".
+//   - Operation IDs, webhooks and components get the prefix "NAME_".
+//   - Tags get the prefix "NAME: ".
+//   - The Problem schema and the security schemes are replaced with equivalent ones, if the merged
+//     spec already has them.
+//
+// If a prefixed name is already in use, Add returns an error and adds nothing.
 func (m *Merger) Add(name string, d *Document) error {
 	d.inheritSecurity()
 	tags := d.renameTags(name, pagePath)
@@ -83,13 +89,14 @@ func (m *Merger) register(name string, d *Document, tags []*yaml.Node) {
 func (m *Merger) YAML() []byte {
 	m.root.Set("openapi", yaml.NewString("3.1.0"))
 	m.root.SetAfter("info", "tags", m.tags)
-	m.root.SetAfter("tags", "x-tagGroups", m.tagGroups) // Redoc's extension
+	m.root.SetAfter("tags", "x-tagGroups", m.tagGroups) // an extension that Redoc uses to group tags
 	return m.root.YAML()
 }
 
-// renameTags turns each tag into "service: tag", and tags the operations that have none with the
-// service's name. It returns the declarations of the tags that are in use, in the document's order.
-// A tag that only the operations of ignoredPath use does not count as in use.
+// renameTags gives each tag the prefix "SERVICE: ", where SERVICE is the service's name. An
+// operation without tags gets the service's name as its tag. renameTags returns the declarations of
+// the tags that are in use, in the document's order. To find those tags, it ignores the operations
+// of ignoredPath.
 func (d *Document) renameTags(service, ignoredPath string) []*yaml.Node {
 	prefix := service + ": "
 	for _, op := range d.objects[operation] {
@@ -127,7 +134,8 @@ func (d *Document) renameTags(service, ignoredPath string) []*yaml.Node {
 	return tags
 }
 
-// inheritSecurity copies the top-level security to each operation that has none of its own.
+// inheritSecurity copies the document's top-level security requirements to each operation that has
+// none of its own.
 func (d *Document) inheritSecurity() {
 	security := d.Root.Get("security")
 	if security == nil || security.Kind != yaml.Sequence {
@@ -140,8 +148,8 @@ func (d *Document) inheritSecurity() {
 	}
 }
 
-// RequireToken makes the scheme "token" the only way to call any operation. If the document does
-// not define that scheme, it is a bearer token.
+// RequireToken makes the security scheme "token" the only way to call any operation. If the
+// document does not define that scheme, RequireToken defines it as a bearer token.
 func (d *Document) RequireToken() {
 	schemes := ensureMapping(d.Root, "components", "securitySchemes")
 	if schemes.Get("token") == nil {

@@ -1,8 +1,8 @@
 // Package openapi reads OpenAPI 3.0 and 3.1 specs, and merges several specs into one.
 //
-// The gateway and servetest both read specs with Parse, so a spec that passes a service's test is a
-// spec that the gateway can merge. Parse checks what merging depends on: the structure, references,
-// operation IDs, tags and security requirements. It is not a complete validator.
+// The gateway and package servetest both read specs with Parse, so the gateway can merge any spec
+// that passes a service's test. Parse is not a complete validator. It checks only what merging
+// depends on: the structure, references, operation IDs, tags and security requirements.
 package openapi
 
 import (
@@ -18,7 +18,7 @@ import (
 type Document struct {
 	Root *yaml.Node
 
-	// These are set by index.
+	// The index method sets these fields.
 	objects    map[kind][]*yaml.Node // in document order
 	references []reference
 	anchors    map[string]*yaml.Node // schemas by their $anchor
@@ -27,7 +27,8 @@ type Document struct {
 var supportedVersion = regexp.MustCompile(`^3\.[01](\.[0-9]+)?$`)
 
 // Parse reads a spec in YAML or JSON, and converts it to OpenAPI 3.1. Errors start with "line N: ".
-// The document is never nil. After an error it contains what could be read, and cannot be merged.
+// The returned document is never nil. After an error, the document contains the parts that could be
+// read, and must not be merged.
 func Parse(text []byte) (*Document, error) {
 	root, err := yaml.Parse(text)
 	d := &Document{Root: root}
@@ -75,7 +76,8 @@ func (d *Document) operationsIn(section string) (operations []Operation) {
 			continue
 		}
 		items := []*yaml.Node{path}
-		if target, _ := d.Deref(path); target != path { // a path item may have both methods and a $ref
+		// A path item can have both its own methods and a $ref to an item with more methods.
+		if target, _ := d.Deref(path); target != path {
 			items = append(items, target)
 		}
 		for _, item := range items {
@@ -92,7 +94,8 @@ func (d *Document) operationsIn(section string) (operations []Operation) {
 
 func isExtension(key string) bool { return strings.HasPrefix(key, "x-") }
 
-// ensureMapping returns the mapping at keys under n, and creates the levels that are missing or null.
+// ensureMapping follows the keys down from n, and returns the mapping that they lead to. It puts an
+// empty mapping at each level that is missing or is not a mapping.
 func ensureMapping(n *yaml.Node, keys ...string) *yaml.Node {
 	for _, key := range keys {
 		if inner := n.Get(key); inner == nil || inner.Kind != yaml.Mapping {

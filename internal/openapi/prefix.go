@@ -7,16 +7,17 @@ import (
 	"dongne/internal/yaml"
 )
 
-// pagePath is the path of a service's web page. Merger.Add leaves it out: it is not part of the API,
-// and its merged path would end in a slash, which linters report as a mistake.
+// pagePath is the path of a service's web page. Merger.Add omits this path, because the page is not
+// part of the API. Also, the merged path would end in a slash, which linters report as a mistake.
 const pagePath = "/"
 
-// addPrefixes adds the service's name to everything that must be unique in a merged spec, and
-// updates the references to it. Security requirements are the exception, because
-// shareSecuritySchemes has renamed them already. It also removes the paths that are not merged.
+// addPrefixes adds the service's name to every name that must be unique in a merged spec, and
+// updates the references to those names. It does not update security requirements, because
+// shareSecuritySchemes has already done that. It also removes the paths that are not merged.
 func (d *Document) addPrefixes(service string) {
 	prefix := service + "_"
-	for _, op := range d.Operations() { // a service is reached only through the gateway
+	// Remove the service's own addresses, because clients reach it only through the gateway.
+	for _, op := range d.Operations() {
 		op.Node.Delete("servers")
 		op.Item.Delete("servers")
 	}
@@ -72,12 +73,12 @@ func isMerged(keys []string) bool {
 	return false
 }
 
-// prefixReferences updates each reference to the place that its target will have in the merged
-// spec. If the target is in a part that is not merged, such as an extension, it is first added to
-// the components.
+// prefixReferences changes each reference so that it points to where its target will be in the
+// merged spec. If a target is in a part of the document that is not merged, such as an extension,
+// the target is first added to the components.
 func (d *Document) prefixReferences(service string) {
 	prefix := service + "_"
-	moved := map[string][]string{} // maps an old reference to its target's path of keys
+	moved := map[string][]string{} // the keys of each added component, by its old JSON pointer
 	for _, ref := range d.references {
 		fragment, isLocal := strings.CutPrefix(ref.uri.Text(), "#")
 		if !isLocal {
@@ -106,8 +107,9 @@ func (d *Document) prefixReferences(service string) {
 	}
 }
 
-// addComponent adds the target of a reference to the components, and returns its keys there. The
-// component shares its content with the original, so later changes apply to both.
+// addComponent adds the target of a reference to the components, and returns the path of keys that
+// leads to the new component. The component shares its content with the original, so later changes
+// apply to both.
 func (d *Document) addComponent(ref reference, name string) []string {
 	section := ensureMapping(d.Root, "components", string(ref.kind))
 	name = invalidInName.ReplaceAllString(name, "_")

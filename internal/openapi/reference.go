@@ -8,17 +8,19 @@ import (
 	"dongne/internal/yaml"
 )
 
-// maxReferenceChain limits references to references, so that a cycle is an error.
+// maxReferenceChain limits the length of a chain in which each $ref points to another $ref. A
+// longer chain is reported as a cycle.
 const maxReferenceChain = 100
 
 // A reference is a $ref, a link's operationRef, or a value in a discriminator's mapping.
 type reference struct {
 	uri    *yaml.Node
-	kind   kind       // of the target
-	target *yaml.Node // nil if it is not in the document
+	kind   kind       // the kind of the target
+	target *yaml.Node // nil if the target is not in the document
 }
 
-// isRemote reports whether a reference is an absolute URL. Clients can follow it from any document.
+// isRemote reports whether a reference is an absolute URL. Merging does not need to change such a
+// reference, because clients can follow it from any document.
 func isRemote(uri *yaml.Node) bool {
 	return strings.HasPrefix(uri.Text(), "https://") || strings.HasPrefix(uri.Text(), "http://")
 }
@@ -62,7 +64,8 @@ func (d *Document) Deref(object *yaml.Node) (*yaml.Node, error) {
 	return nil, errorAt(object, "the references here form a cycle")
 }
 
-// splitPointer returns the keys of a JSON pointer in a URI fragment: RFC 6901, sections 4 and 6.
+// splitPointer returns the keys of a JSON pointer that is written as a URI fragment. See RFC 6901,
+// sections 4 and 6.
 func splitPointer(fragment string) []string {
 	if decoded, err := url.PathUnescape(fragment); err == nil {
 		fragment = decoded
@@ -74,7 +77,7 @@ func splitPointer(fragment string) []string {
 	return tokens
 }
 
-// joinPointer returns the reference to the value at keys.
+// joinPointer returns a reference, such as "#/components/schemas/Room", for a path of keys.
 func joinPointer(keys ...string) string {
 	uri := "#"
 	for _, key := range keys {
@@ -83,7 +86,8 @@ func joinPointer(keys ...string) string {
 	return uri
 }
 
-// child returns the entry or item of n that a token of a JSON pointer names, or nil.
+// child returns the child of n that one token of a JSON pointer selects, or nil. The token is a key
+// in a mapping or an index in a sequence.
 func child(n *yaml.Node, token string) *yaml.Node {
 	i, err := strconv.Atoi(token)
 	if err == nil && i >= 0 && i < len(n.Children()) && n.Kind == yaml.Sequence {

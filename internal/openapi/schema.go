@@ -8,8 +8,9 @@ import (
 )
 
 // upgradeSchemas converts the schema keywords of OpenAPI 3.0 to their form in 3.1. It converts
-// "nullable" and boolean exclusive bounds even in a 3.1 spec, because authors use them there too,
-// and 3.1 gives them no other meaning.
+// "nullable", and boolean values of exclusiveMinimum and exclusiveMaximum, even if the spec
+// declares version 3.1. Authors use these 3.0 forms in such specs too, and 3.1 gives them no other
+// meaning.
 func (d *Document) upgradeSchemas(isVersion30 bool) {
 	for _, s := range d.objects[schema] {
 		if isVersion30 && s.Get("$ref") != nil {
@@ -24,7 +25,8 @@ func (d *Document) upgradeSchemas(isVersion30 bool) {
 	}
 }
 
-// dropIgnoredSiblings removes the constraints next to a $ref, which 3.0 ignores and 3.1 applies.
+// dropIgnoredSiblings removes the constraints next to a $ref. OpenAPI 3.0 ignores these
+// constraints, but 3.1 would apply them.
 func dropIgnoredSiblings(s *yaml.Node) {
 	kept := []string{"$ref", "title", "description", "example", "deprecated", "nullable"}
 	for _, keyword := range s.Children() {
@@ -55,6 +57,8 @@ func allowNull(s *yaml.Node) {
 	}
 	appendMissing(s.Get("type"), yaml.NewString("null"))
 	appendMissing(s.Get("enum"), yaml.NewNull())
+	// These keywords could still reject null. Move them into one alternative of a new anyOf, whose
+	// other alternative is null.
 	alternative := yaml.NewMapping()
 	for _, keyword := range []string{"$ref", "allOf", "anyOf", "oneOf", "not", "const"} {
 		if value := s.Get(keyword); value != nil {
@@ -64,7 +68,7 @@ func allowNull(s *yaml.Node) {
 	if len(alternative.Children()) == 0 {
 		return
 	}
-	if value := s.Get("discriminator"); value != nil { // it belongs next to oneOf or anyOf
+	if value := s.Get("discriminator"); value != nil { // it must stay next to oneOf or anyOf
 		alternative.Append(value)
 	}
 	for _, keyword := range alternative.Children() {
@@ -74,7 +78,8 @@ func allowNull(s *yaml.Node) {
 	s.Set("anyOf", yaml.NewSequence(alternative, null))
 }
 
-// appendMissing adds an item to a sequence that does not have it. It ignores other nodes.
+// appendMissing appends an item to a list, unless the list already has it. It does nothing if the
+// list is nil or is not a sequence.
 func appendMissing(list, item *yaml.Node) {
 	isEqual := func(n *yaml.Node) bool { return string(n.JSON()) == string(item.JSON()) }
 	if list != nil && list.Kind == yaml.Sequence && !slices.ContainsFunc(list.Children(), isEqual) {
@@ -85,8 +90,8 @@ func appendMissing(list, item *yaml.Node) {
 const schemasPointer = "#/components/schemas/"
 
 // completeDiscriminators gives every discriminator an explicit mapping from values to references.
-// Without a mapping, a value is implicitly the name of a schema, which would break when merging
-// renames the schemas.
+// Without a mapping, each value selects the schema that has the same name. That rule would stop
+// working when merging renames the schemas.
 func (d *Document) completeDiscriminators() {
 	for _, s := range d.objects[schema] {
 		if s.Get("discriminator") == nil {
@@ -108,9 +113,9 @@ func (d *Document) completeDiscriminators() {
 	}
 }
 
-// variantNames returns the names of the schemas that the discriminator of s chooses from. These are
-// the alternatives of its oneOf and anyOf. If it has none, they are s itself and the schemas that
-// extend s with allOf, directly or indirectly.
+// variantNames returns the names of the schemas that the discriminator of s chooses from. If s has
+// oneOf or anyOf, these are the listed alternatives. Otherwise they are s itself and the schemas
+// that extend s with allOf, directly or indirectly.
 func (d *Document) variantNames(s *yaml.Node) (names []string) {
 	alternatives := slices.Concat(s.Get("oneOf").Children(), s.Get("anyOf").Children())
 	for _, alternative := range alternatives {

@@ -12,9 +12,9 @@ import (
 // This file removes the components that every service repeats, so that a generated client has one
 // error type and one way to send a token.
 
-// shareProblem replaces a service's schema Problem with the gateway's. It keeps the service's
-// schema if that describes another error format, or if a reference points to a part of it. Call
-// addPrefixes first, and pass the schema's prefixed name.
+// shareProblem replaces a service's Problem schema with the gateway's. It keeps the service's
+// schema if that schema describes another error format, or if a reference points to a part of it.
+// Call addPrefixes first, and pass the schema's prefixed name.
 func (m *Merger) shareProblem(d *Document, name string) {
 	schemas := d.Root.Get("components", "schemas")
 	own := schemas.Get(name)
@@ -29,16 +29,17 @@ func (m *Merger) shareProblem(d *Document, name string) {
 	schemas.Delete(name)
 }
 
-// isReplaceable reports whether gatewaySchema can stand in for serviceSchema. That is the case if
-// serviceSchema requires every field that gatewaySchema requires, and each of its fields is also in
-// gatewaySchema, with the same type.
+// isReplaceable reports whether gatewaySchema can be used in place of serviceSchema. That is the
+// case if serviceSchema requires every field that gatewaySchema requires, and if every field of
+// serviceSchema is also in gatewaySchema, with the same type.
 func isReplaceable(serviceSchema, gatewaySchema *yaml.Node) bool {
 	required := serviceSchema.Get("required")
 	if required == nil || gatewaySchema == nil {
 		return false
 	}
 	for _, name := range gatewaySchema.Get("required").Children() {
-		if !bytes.Contains(required.JSON(), name.JSON()) { // the quotes make this match a whole name
+		// The JSON of a name includes its quotes, so it cannot match a part of a longer name.
+		if !bytes.Contains(required.JSON(), name.JSON()) {
 			return false
 		}
 	}
@@ -51,7 +52,7 @@ func isReplaceable(serviceSchema, gatewaySchema *yaml.Node) bool {
 	return true
 }
 
-// refersInside reports whether the target of a reference is inside n.
+// refersInside reports whether any reference of the document points to a descendant of n.
 func (d *Document) refersInside(n *yaml.Node) bool {
 	for _, ref := range d.references {
 		if slices.Contains(n.Children(), ref.target) {
@@ -84,21 +85,25 @@ func (m *Merger) shareSecuritySchemes(d *Document, prefix string) {
 	}
 }
 
-// credentialKind returns the same string for schemes whose credentials a client sends to the gateway
-// in the same way. It returns "" for types other than http and apiKey, which are never shared.
+// credentialKind returns a string that identifies how a client sends the credentials of a security
+// scheme to the gateway. Schemes with the same string are interchangeable. The result is "" for
+// scheme types other than http and apiKey, and such schemes are never shared.
 func credentialKind(scheme *yaml.Node) string {
 	if scheme.Get("type").Text() != "apiKey" {
 		return strings.ToLower(scheme.Get("scheme").Text())
 	}
 	place := strings.ToLower(scheme.Get("in").Text() + " " + scheme.Get("name").Text())
 	if place == "header x-user" || place == "header x-auth-request-user" {
-		return "bearer" // the gateway removes these headers, and identifies callers by their token
+		// The gateway removes these headers from a client's request, and identifies the caller by a
+		// bearer token instead.
+		return "bearer"
 	}
 	return place
 }
 
-// renameSchemes returns a list of security requirements with new names, and without the requirements
-// that become duplicates.
+// renameSchemes returns a copy of a list of security requirements, in which the schemes are
+// renamed. The map has the new name for each old name. Requirements that become duplicates are
+// omitted.
 func renameSchemes(security *yaml.Node, names map[string]string) *yaml.Node {
 	result := yaml.NewSequence()
 	seen := map[string]bool{}

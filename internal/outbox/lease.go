@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	leaseTTL = 20 * time.Second // how long a crashed holder blocks deliveries
-	// exclusiveLeaseTTL is the TTL if the log is exclusive, which means that it is in files that
-	// only one process can open. Such a lease needs no renewals.
+	leaseTTL = 20 * time.Second // how long a crashed lease holder blocks deliveries
+	// exclusiveLeaseTTL replaces leaseTTL if the log is exclusive, which means that the log is
+	// stored in files that only one process can open. Such a lease needs no renewals.
 	exclusiveLeaseTTL = 10 * 365 * 24 * time.Hour
-	// A lease with more time left than orphanedLeaseThreshold was written to an exclusive log. If a
-	// shared log has such a lease, the log was moved from files to a shared store, and the holder
-	// no longer exists.
+	// A lease with more time left than orphanedLeaseThreshold must have been acquired with
+	// exclusiveLeaseTTL. If a shared log has such a lease, the log was moved from files to a shared
+	// store, and the lease's holder no longer exists.
 	orphanedLeaseThreshold = 365 * 24 * time.Hour
 
 	pollInterval  = 2 * time.Second // between polls of a shared log for other processes' writes
 	flushInterval = time.Second     // between saves of the delivery progress
-	retryInterval = time.Second     // after a write to the log failed
+	retryInterval = time.Second     // before a failed write to the log is retried
 	idleInterval  = time.Minute     // between checks when there is nothing to do
 	writeTimeout  = 5 * time.Second // for background writes to the log
-	maxReports    = 16              // endpoints per progress command
+	maxReports    = 16              // progress reports per command
 	snapshotSlots = 4096            // log slots between snapshots
 )
 
@@ -43,7 +43,7 @@ func (h *Hooks) run() {
 	}
 }
 
-// step performs the coordinator's due tasks, and returns when it should run next.
+// step performs the coordinator's tasks that are due, and returns the time for the next step.
 func (h *Hooks) step() time.Time {
 	idleUntil := h.config.Now().Add(idleInterval)
 	leaseDue := h.maintainLease()
@@ -52,14 +52,15 @@ func (h *Hooks) step() time.Time {
 	return slices.MinFunc([]time.Time{idleUntil, leaseDue, workersDue, flushDue}, time.Time.Compare)
 }
 
-// maintainLease acquires the lease when it is free and renews it after half of its TTL, as long as
-// an endpoint is enabled. It returns when it should be called again.
+// maintainLease acquires the lease when it is free, and renews it after half of its TTL. It does
+// nothing while no endpoint is enabled. It returns the time at which to call it again.
 func (h *Hooks) maintainLease() time.Time {
 	ttl := leaseTTL
 	if !h.log.Shared() {
 		ttl = exclusiveLeaseTTL
 	}
-	// nextAttempt returns when to acquire or renew the lease. The zero time means immediately.
+	// nextAttempt returns the time at which to acquire or renew the lease. The zero time means
+	// immediately.
 	nextAttempt := func() time.Time {
 		l := h.lease()
 		until := fromUnixNano(l.Until)
@@ -98,10 +99,11 @@ func (h *Hooks) maintainLease() time.Time {
 	return nextAttempt()
 }
 
-// shouldChallengeLease reports whether to request a lease that another process holds, because the
-// lease expires implausibly late. That means that it was written with a clock that was ahead. The
-// request is a write, which gives the log a chance to correct its stored times (see
-// registry.Correct). It returns true at most once per idleInterval.
+// shouldChallengeLease reports whether to request the lease although another process holds it until
+// the given time. That is worthwhile if the time is implausibly late, because the holder's clock
+// must then have been ahead. The request is a write, which gives the log a chance to correct its
+// stored times (see registry.Correct). shouldChallengeLease returns true at most once per
+// idleInterval.
 func (h *Hooks) shouldChallengeLease(until time.Time) bool {
 	now := h.config.Now()
 	if until.Sub(now) <= 2*leaseTTL || now.Sub(h.lastChallenge) < idleInterval {
@@ -111,15 +113,16 @@ func (h *Hooks) shouldChallengeLease(until time.Time) bool {
 	return true
 }
 
-// holdsLease reports whether this process holds an unexpired lease, and so may deliver events.
+// holdsLease reports whether this process holds an unexpired lease, which allows it to deliver
+// events.
 func (h *Hooks) holdsLease() bool {
 	l := h.lease()
 	return l.Holder == h.holder && h.config.Now().UnixNano() < l.Until
 }
 
 // reconcileWorkers runs a worker for each enabled endpoint while this process holds the lease, and
-// stops all other workers. It returns when it should be called again, which for the holder is when
-// the lease expires.
+// stops all other workers. It returns the time at which to call it again. If this process holds the
+// lease, that is the lease's expiry time.
 func (h *Hooks) reconcileWorkers() time.Time {
 	l, holdsLease := h.lease(), h.holdsLease()
 	h.mu.Lock()
@@ -130,9 +133,9 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	}
 	for id, w := range h.workers {
 		e := registered[id]
-		// A worker is current if its endpoint is still enabled, in the same generation and lease
-		// epoch. It then stays in h.workers even while it is stopped, so that its unsaved progress
-		// is not lost.
+		// A worker is current if its endpoint is still enabled, and neither the endpoint's
+		// generation nor the lease's epoch has changed. A current worker stays in h.workers even
+		// while it is stopped, so that its unsaved progress is not lost.
 		isCurrent := e.DisabledReason == "" && e.Generation == w.generation && l.Epoch == h.epoch
 		if !isCurrent || !holdsLease {
 			w.stop()
@@ -161,8 +164,9 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	return fromUnixNano(l.Until)
 }
 
-// flushIfDue saves changed progress at most once per flushInterval, or immediately if it is urgent.
-// It returns when it should be called again.
+// flushIfDue saves the workers' progress if it has changed. It saves at most once per
+// flushInterval, unless a worker has marked its progress as urgent. It returns the time at which to
+// call it again.
 func (h *Hooks) flushIfDue() time.Time {
 	now := h.config.Now()
 	dirty, urgent := h.unsavedProgress()
@@ -182,8 +186,8 @@ func (h *Hooks) flushIfDue() time.Time {
 	return h.lastFlush.Add(flushInterval)
 }
 
-// unsavedProgress reports whether any worker has unsaved progress, and whether any of that must be
-// saved immediately.
+// unsavedProgress reports whether any worker has unsaved progress, and whether any worker's
+// progress must be saved immediately.
 func (h *Hooks) unsavedProgress() (dirty, urgent bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

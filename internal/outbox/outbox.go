@@ -1,26 +1,27 @@
 // Package outbox delivers a service's events to registered webhook endpoints. It tracks each
 // endpoint's progress and retries failures. Package internal/webhook signs and sends the requests.
 //
-// A service implements [Outbox] to supply its events, and calls [Open] to get a [Hooks], which
-// manages the endpoints and runs the deliveries. [Routes] exposes it over HTTP. Start reading in
-// this file. The stored state is in registry.go, the lease in lease.go, and the delivery loop in
-// worker.go.
+// A service implements [Outbox] to supply its events, and calls [Open] to get a [Hooks] value,
+// which manages the endpoints and runs the deliveries. [Routes] exposes the methods of Hooks over
+// HTTP. Start reading in this file. The stored state is in registry.go, the lease is in lease.go,
+// and the delivery loop is in worker.go.
 //
 // # Guarantees
 //
-// An enabled endpoint receives, at least once, every event that occurs after it was created and
-// matches its type filters. An event counts as delivered when the endpoint responds with 2xx.
+// An enabled endpoint receives every event that matches its type filters and occurs after the
+// endpoint was created. Each such event is delivered at least once. An event counts as delivered
+// when the endpoint responds with 2xx.
 //
 // An event is not sent until the previous one has been delivered, so first deliveries arrive in the
-// outbox's order. A duplicate can arrive at any later time. It has the same webhook-id header,
-// which is the event's ID. Each endpoint has one delivery in flight at a time, and a slow endpoint
-// does not delay any other.
+// outbox's order. A duplicate can arrive at any later time. Its webhook-id header is the event's
+// ID, as in the first delivery. Each endpoint has one delivery in flight at a time, and a slow
+// endpoint does not delay any other.
 //
 // # Failures
 //
 // An attempt fails if there is no response within 15 seconds or the status is not 2xx. Redirects
-// are not followed. The event is retried for about three days while later events wait, and then the
-// endpoint is disabled. A 410 response disables it immediately.
+// are not followed. A failed event is retried for about three days while later events wait, and
+// then the endpoint is disabled. A 410 response disables the endpoint immediately.
 //
 // A disabled endpoint retains its position. When it is enabled again, delivery resumes with the
 // event that failed. Enabling an endpoint that is waiting to retry triggers the retry immediately.
@@ -80,18 +81,19 @@ type Event struct {
 // receiver that cannot store an event rejects it, which blocks all later events.
 func Storable(text string) string { return strings.ReplaceAll(text, "\x00", "\uFFFD") }
 
-// A Source is an ordered sequence of events. The events before a returned cursor never change. A
-// cursor is valid in every process that shares the Hooks' log. The methods must be safe for
-// concurrent use.
+// A Source is an ordered sequence of events. A cursor is a string that marks a position in the
+// sequence. Once the Source has returned a cursor, the events before that cursor never change. A
+// cursor must be valid in all processes that store their webhooks in the same log. The methods must
+// be safe for concurrent use.
 type Source interface {
-	// Events returns up to limit events after a cursor, and the cursor after the last of them. The
-	// empty cursor is the beginning. If there are no events yet, it returns none, and the cursor
-	// may still advance. The error wraps ErrGone if the events after the cursor are no longer
-	// stored. Any other error is treated as temporary.
+	// Events returns up to limit events after a cursor, and the cursor after the last returned
+	// event. The empty cursor marks the beginning. If there are no new events, the list is empty,
+	// but the returned cursor can still advance. The error wraps ErrGone if the events after the
+	// cursor are no longer stored. Any other error is treated as temporary.
 	Events(after string, limit int) (events []Event, next string, err error)
 	// End returns the cursor after the latest event.
 	End() string
-	// Wait blocks until there may be events after the cursor, or ctx is done.
+	// Wait blocks until there might be events after the cursor, or until ctx is done.
 	Wait(ctx context.Context, after string) error
 }
 
@@ -110,8 +112,8 @@ var (
 	ErrInvalid = errors.New("outbox: invalid request")
 	// ErrUnknown means that the endpoint does not exist.
 	ErrUnknown = errors.New("outbox: endpoint not found")
-	// ErrLimit means that there are too many endpoints, or that too many idempotency keys or
-	// rotations of one endpoint were used within a day.
+	// ErrLimit means that there are too many endpoints, that too many idempotency keys were used
+	// within a day, or that an endpoint's secret was rotated too often within a day.
 	ErrLimit = errors.New("outbox: limit reached")
 	// ErrKeyReused means that the idempotency key belongs to a different request.
 	ErrKeyReused = errors.New("outbox: the idempotency key was already used for a different request")
@@ -126,7 +128,9 @@ var (
 
 // InvalidError describes an invalid field. It wraps ErrInvalid.
 type InvalidError struct {
-	Field  string // a JSON path such as "url" or "types[0]", or else "key" or "user"
+	// Field is a path in the request's JSON, such as "url" or "types[0]". It is "key" for the
+	// idempotency key, and "user" for the caller.
+	Field  string
 	Detail string
 }
 
@@ -141,14 +145,17 @@ type Config struct {
 	Source Outbox
 	// AllowPrivate allows endpoints with private addresses and http:// URLs.
 	AllowPrivate bool
-	// Types lists all event types, so that filters that match none of them can be rejected. If it
-	// is nil, any filter is allowed.
-	Types     []string
-	Name      string            // identifies this process in the lease
-	Now       func() time.Time  // nil: time.Now
-	Rand      *mathrand.Rand    // for retry jitter; never used concurrently; nil: randomly seeded
-	Logger    *slog.Logger      // nil: nothing is logged
-	Transport http.RoundTripper // sends the deliveries; nil: a transport that enforces AllowPrivate
+	// Types lists all event types that the Source can produce. Create rejects a filter that matches
+	// none of them. If Types is nil, any filter is allowed.
+	Types []string
+	Name  string           // identifies this process in the lease
+	Now   func() time.Time // defaults to time.Now
+	// Rand provides the jitter of retries, and is never used concurrently. It defaults to a
+	// randomly seeded generator.
+	Rand   *mathrand.Rand
+	Logger *slog.Logger // if nil, nothing is logged
+	// Transport sends the deliveries. The default transport enforces AllowPrivate.
+	Transport http.RoundTripper
 }
 
 func (c Config) withDefaults() Config {
@@ -177,9 +184,10 @@ type Hooks struct {
 	client     *webhook.Client
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
-	wake       chan struct{}  // capacity 1; wakes run
-	goroutines sync.WaitGroup // run and the workers
+	wake       chan struct{}  // wakes the coordinator goroutine (run); capacity 1
+	goroutines sync.WaitGroup // the coordinator and the workers
 
+	// Only the coordinator goroutine uses these fields.
 	lastFlush     time.Time // last attempt to save progress; owned by run
 	lastChallenge time.Time // last time shouldChallengeLease returned true; owned by run
 
@@ -225,10 +233,10 @@ func Open(ctx context.Context, config Config) (*Hooks, error) {
 // randomHex returns 16 random hexadecimal digits.
 func randomHex() string { return fmt.Sprintf("%016x", mathrand.Uint64()) }
 
-// Create registers an endpoint for future events, and returns it with its secret. Each entry of
-// types is an event type, or a prefix followed by ".*". An empty list selects all events. key is an
-// idempotency key: a repeated call with the same key within a day returns the same endpoint, with
-// replayed set to true.
+// Create registers an endpoint for future events, and returns the endpoint with its secret. Each
+// entry of types is an event type, or a prefix followed by ".*". An empty list selects all events.
+// The key is an idempotency key. A repeated call with the same key within a day returns the same
+// endpoint, with replayed set to true.
 func (h *Hooks) Create(
 	ctx context.Context, user, key, url string, types []string,
 ) (e Endpoint, replayed bool, err error) {
@@ -260,9 +268,10 @@ func (h *Hooks) proposeWithSecret(ctx context.Context, c command) (e Endpoint, r
 	return e, res.replayed, nil
 }
 
-// Rotate gives an endpoint a new secret, and returns the endpoint with that secret. Deliveries are
-// also signed with the old secret for 24 hours. The result omits the delivery status, so that a
-// repeated call with the same key within a day returns the same result.
+// Rotate gives an endpoint a new secret, and returns the endpoint with that secret. For the next 24
+// hours, deliveries are signed with both the new and the old secret. The result omits the delivery
+// progress, so that a repeated call with the same idempotency key within a day returns the same
+// result.
 func (h *Hooks) Rotate(ctx context.Context, user, key, id string) (Endpoint, error) {
 	if err := checkRequest(user, key); err != nil {
 		return Endpoint{}, err
@@ -272,7 +281,7 @@ func (h *Hooks) Rotate(ctx context.Context, user, key, id string) (Endpoint, err
 }
 
 // Skip skips an endpoint's failing event and resumes delivery immediately, even if the endpoint was
-// disabled. A repeated call with the same key within a day changes nothing.
+// disabled. A repeated call with the same idempotency key within a day changes nothing.
 func (h *Hooks) Skip(ctx context.Context, user, key, id, event string) error {
 	if err := checkRequest(user, key); err != nil {
 		return err
@@ -281,7 +290,7 @@ func (h *Hooks) Skip(ctx context.Context, user, key, id, event string) error {
 	return err
 }
 
-// Delete removes an endpoint. An attempt that is in flight may still reach it.
+// Delete removes an endpoint. A request that is already in flight might still reach the endpoint.
 func (h *Hooks) Delete(ctx context.Context, user, id string) error {
 	_, err := h.propose(ctx, command{Kind: "delete", User: user, ID: id})
 	return err
@@ -306,8 +315,8 @@ func (h *Hooks) List() []Endpoint {
 	return views
 }
 
-// Close stops the deliveries, saves their progress, releases the lease and closes the log. An
-// attempt that it cancels does not count as failed.
+// Close stops the deliveries, saves their progress, releases the lease and closes the log. It
+// cancels the attempts that are in flight, which do not count as failed.
 func (h *Hooks) Close() error {
 	h.stopGoroutines()
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)

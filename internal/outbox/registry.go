@@ -19,14 +19,15 @@ const (
 	MaxEndpoints = 100            // across all users
 	MaxSecrets   = 4              // active secrets per endpoint, including the newest
 	MaxKeys      = 4096           // stored idempotency keys
-	KeyLifetime  = 24 * time.Hour // how long an idempotency key is stored, by the log's clock
+	KeyLifetime  = 24 * time.Hour // how long an idempotency key is stored, in log time
 	MaxAttempts  = 100            // recent attempts stored per endpoint
 
 	// RotationOverlap is how long a replaced secret is still used for signing.
 	RotationOverlap = 24 * time.Hour
 )
 
-// command is one entry of the log, encoded as JSON. Each kind uses these fields:
+// command is one entry of the log, encoded as JSON. This table lists the JSON fields that each kind
+// of command uses. The JSON field "take" is Force.
 //
 //	create    user, key, url, types, secret, cursor
 //	rotate    user, key, id, secret
@@ -54,7 +55,7 @@ type command struct {
 	// Force takes the lease even if it has not expired, because its holder no longer exists.
 	Force bool `json:"take,omitempty"`
 
-	Attempts []attempt `json:"attempts,omitempty"` // from Resend or Test
+	Attempts []attempt `json:"attempts,omitempty"` // the attempts that Resend or Test made
 }
 
 // progressReport saves the delivery progress of one endpoint.
@@ -64,7 +65,7 @@ type progressReport struct {
 	Progress       progress `json:"progress"`
 	DisabledReason string   `json:"disabled,omitempty"` // if not empty, disables the endpoint
 
-	Attempts []attempt `json:"attempts,omitempty"` // since the last report
+	Attempts []attempt `json:"attempts,omitempty"` // the attempts since the last report
 }
 
 // progress is an endpoint's delivery position and retry state. Times are Unix nanoseconds, or 0 for
@@ -75,7 +76,7 @@ type progress struct {
 	// slice is never modified in place.
 	DeliveredIDs  []string `json:"done,omitempty"`
 	Failures      int      `json:"attempts,omitempty"` // consecutive failed attempts
-	FailingEvent  string   `json:"failing,omitempty"`  // its last attempt failed
+	FailingEvent  string   `json:"failing,omitempty"`  // the event whose last attempt failed
 	NextAttemptAt int64    `json:"next,omitempty"`     // earliest time to retry
 	LastEvent     string   `json:"last_event,omitempty"`
 	LastSuccess   int64    `json:"last_success,omitempty"`
@@ -98,8 +99,8 @@ type attempt struct {
 	Error      string `json:"error,omitempty"`  // empty if the event was delivered
 }
 
-// endpoint is a stored registration. A shallow copy is a stable snapshot, because its slices and
-// pointers are replaced, never modified.
+// endpoint is the stored registration of a webhook endpoint. Its slices and pointers are replaced
+// instead of modified, so later changes do not affect a shallow copy.
 type endpoint struct {
 	ID      string   `json:"id"`
 	User    string   `json:"user"`
@@ -116,8 +117,8 @@ type endpoint struct {
 	Attempts []attempt `json:"attempts,omitempty"` // the most recent attempts, oldest first
 }
 
-// secret is a signing secret. The first one in endpoint.Secrets is the current one, and its Until
-// is 0. In the others, Until is the expiry time in Unix nanoseconds.
+// secret is a signing secret. The first element of endpoint.Secrets is the current secret, whose
+// Until is 0. For a replaced secret, Until is the expiry time in Unix nanoseconds.
 type secret struct {
 	Text  string `json:"text"`
 	Until int64  `json:"until,omitempty"`
@@ -149,7 +150,7 @@ type result struct {
 	err      error
 }
 
-// Internal errors in a result, in addition to the exported ones.
+// A result can have these internal errors, in addition to the exported ones.
 var (
 	errLeaseLost      = errors.New("outbox: another process has taken over delivery")
 	errLeaseHeld      = errors.New("outbox: another process holds the lease")
@@ -216,8 +217,8 @@ func (r *registry) Apply(b *sharedlog.Batch) []result {
 // SetClock implements sharedlog.Timed.
 func (r *registry) SetClock(c sharedlog.Clock) { r.clock = c }
 
-// Correct implements sharedlog.Timed. It moves back the times that were computed with a clock that
-// was ahead.
+// Correct implements sharedlog.Timed. The log calls it after a clock was found to be ahead. It
+// moves back the stored times that were computed with that clock.
 func (r *registry) Correct(now, _ int64) {
 	now = r.clock.TimeOfDay(now)
 	r.Lease.Until = min(r.Lease.Until, now)
@@ -250,8 +251,8 @@ func (r *registry) Restore(state []byte) error {
 	return nil
 }
 
-// evaluate returns a command's result, and a function that applies its change, or nil if it changes
-// nothing. index is the command's position in the slot.
+// evaluate returns a command's result, and a function that applies the command to the registry. The
+// function is nil if the command changes nothing. The index is the command's position in its slot.
 func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result, func()) {
 	switch c.Kind {
 	case "create", "rotate", "skip":
@@ -275,7 +276,8 @@ func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result
 	return result{err: errUnknownCommand}, nil
 }
 
-// enable starts a new generation, with an immediate attempt.
+// enable enables the endpoint, starts a new generation, and resets the retry state so that the next
+// attempt is made immediately.
 func (e *endpoint) enable(slot uint64) {
 	e.Generation = slot
 	e.DisabledReason = ""
@@ -288,22 +290,24 @@ func (e *endpoint) addAttempts(attempts []attempt) {
 	e.Attempts = mergeAttempts(e.Attempts, withoutAttempts(attempts, e.Attempts))
 }
 
-// withoutAttempts returns a new slice with the attempts that are not in known.
+// withoutAttempts returns a copy of attempts, without the elements that are also in the known list.
 func withoutAttempts(attempts, known []attempt) []attempt {
 	return slices.DeleteFunc(slices.Clone(attempts), func(a attempt) bool {
 		return slices.Contains(known, a)
 	})
 }
 
-// mergeAttempts returns a new slice with the most recent MaxAttempts of both lists, sorted by time.
+// mergeAttempts combines two lists into a new slice that is sorted by time. It keeps only the
+// newest MaxAttempts attempts.
 func mergeAttempts(older, newer []attempt) []attempt {
 	all := slices.Concat(older, newer)
 	slices.SortStableFunc(all, func(a, b attempt) int { return cmp.Compare(a.At, b.At) })
 	return all[max(0, len(all)-MaxAttempts):]
 }
 
-// evaluateIdempotent evaluates a create, rotate or skip command. The first request with a key is
-// applied, and an identical request gets the same result.
+// evaluateIdempotent evaluates a create, rotate or skip command. The first request with an
+// idempotency key is applied. An identical request with that key gets the same result, and a
+// different one gets ErrKeyReused.
 func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index int) (result, func()) {
 	records := r.unexpiredKeys(at.Time)
 	for _, k := range records {
@@ -374,8 +378,8 @@ func (r *registry) createEndpoint(c command, at sharedlog.Position, index int) (
 	}, nil
 }
 
-// rotateSecret returns a copy of the endpoint with the command's secret first. It sets an expiry
-// time on the previous secret, and drops expired ones.
+// rotateSecret returns a copy of the endpoint in which the command's secret is the current one. It
+// sets an expiry time on the previous secret, and drops expired secrets.
 func (r *registry) rotateSecret(c command, at sharedlog.Position) (endpoint, error) {
 	e, err := r.get(c.ID)
 	if err != nil {
@@ -397,7 +401,7 @@ func (r *registry) rotateSecret(c command, at sharedlog.Position) (endpoint, err
 	return e, nil
 }
 
-// skipEvent returns a copy of the endpoint that is enabled and has its failing event marked as
+// skipEvent returns a copy of the endpoint. The copy is enabled, and its failing event is marked as
 // delivered.
 func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error) {
 	e, err := r.get(c.ID)
@@ -413,8 +417,8 @@ func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error)
 	return e, nil
 }
 
-// evaluateProgress rejects reports from an earlier lease epoch, and ignores those from an earlier
-// generation of their endpoint.
+// evaluateProgress evaluates a command with progress reports. It rejects a command from an earlier
+// lease epoch, and ignores each report from an earlier generation of its endpoint.
 func (r *registry) evaluateProgress(c command) (result, func()) {
 	if c.Epoch != r.Lease.Epoch {
 		return result{err: errLeaseLost}, nil
@@ -435,8 +439,8 @@ func (r *registry) evaluateProgress(c command) (result, func()) {
 	}
 }
 
-// endpointForReport returns the report's endpoint, or nil if it was deleted or has a different
-// generation.
+// endpointForReport returns the report's endpoint. It returns nil if the endpoint was deleted, or
+// if the endpoint and the report have different generations.
 func (r *registry) endpointForReport(p progressReport) *endpoint {
 	i, ok := r.find(p.ID)
 	if !ok || r.Endpoints[i].Generation != p.Generation {
@@ -488,9 +492,9 @@ func (r *registry) find(id string) (int, bool) {
 
 const idPrefix = "wh_"
 
-// endpointID returns an ID that sorts by time. It encodes 64 bits of Unix nanoseconds and 16 bits
-// of the command's index in its slot as base32hex. IDs are unique, because no two slots have the
-// same time.
+// endpointID returns an ID that sorts by time. After its prefix, the ID is the base32hex encoding
+// of the slot's time in Unix nanoseconds (64 bits) and the command's index in the slot (16 bits).
+// IDs are unique, because no two slots have the same time.
 func endpointID(at int64, index int) string {
 	var b [10]byte
 	binary.BigEndian.PutUint64(b[:], uint64(at))

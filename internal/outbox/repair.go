@@ -12,8 +12,8 @@ import (
 // TestType is the type of the events that Test sends.
 const TestType = "dongne.webhook.test"
 
-// Attempts returns an endpoint's most recent delivery attempts, newest first. Like List, it reads
-// from memory.
+// Attempts returns an endpoint's most recent delivery attempts, newest first. It reads from memory,
+// so attempts by another process might take a few seconds to appear.
 func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -28,9 +28,9 @@ func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 	return views, nil
 }
 
-// Resend immediately sends an event from the outbox to an endpoint once, and returns the attempt.
-// It does so even if the endpoint is disabled or filters out that type. Regular deliveries are not
-// affected.
+// Resend makes one immediate attempt to send an event from the outbox to an endpoint, and returns
+// that attempt. It sends the event even if the endpoint is disabled or filters out the event's
+// type. Regular deliveries are not affected.
 func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
 	e, err := h.endpoint(id)
 	if err != nil {
@@ -43,7 +43,8 @@ func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
 	return h.sendNow(ctx, e, found)
 }
 
-// Test sends an event of type TestType to an endpoint, in the same way as Resend.
+// Test makes one immediate attempt to send an event of type TestType to an endpoint, even a
+// disabled one, and returns that attempt.
 func (h *Hooks) Test(ctx context.Context, id string) (Attempt, error) {
 	e, err := h.endpoint(id)
 	if err != nil {

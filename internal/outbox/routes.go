@@ -6,9 +6,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// A Route handles a webhook management request. user is the caller, whom the service has already
-// authorized, and key is the Idempotency-Key of a POST. The error is a serve.Problem or an error
-// from Hooks, which the service maps to a response.
+// A Route handles a webhook management request. The user argument is the caller, whom the service
+// has already authorized. The key argument is the Idempotency-Key header of a POST. The error is a
+// serve.Problem, or an error from Hooks that the service must map to a response.
 type Route func(w http.ResponseWriter, r *http.Request, user, key string) error
 
 // Routes returns the handlers of the webhook management API, by route pattern. The handlers call

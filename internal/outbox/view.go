@@ -28,15 +28,15 @@ type Endpoint struct {
 	ID             string    `json:"id"`   // sorts by time
 	User           string    `json:"user"` // the user who registered it
 	URL            string    `json:"url"`
-	Types          []string  `json:"types"` // empty: all
+	Types          []string  `json:"types"` // an empty list selects all events
 	CreatedAt      time.Time `json:"created_at"`
 	Secret         string    `json:"secret,omitempty"`          // only in the results of Create and Rotate
 	OldSecretUntil time.Time `json:"old_secret_until,omitzero"` // when the previous secret expires
 	Status         string    `json:"status"`                    // enabled or disabled
 	DisabledReason string    `json:"disabled_reason,omitempty"`
-	LastEventID    string    `json:"last_event_id,omitempty"` // the last one delivered
+	LastEventID    string    `json:"last_event_id,omitempty"` // the last event that was delivered
 	LastSuccessAt  time.Time `json:"last_success_at,omitzero"`
-	LastFailure    *Failure  `json:"last_failure,omitempty"` // may be older than the last success
+	LastFailure    *Failure  `json:"last_failure,omitempty"` // can be older than the last success
 	// Failures is the number of failed attempts to deliver the current event.
 	Failures       int       `json:"consecutive_failures,omitempty"`
 	FailingEventID string    `json:"failing_event_id,omitempty"` // the event whose last attempt failed

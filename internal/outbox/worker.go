@@ -16,8 +16,8 @@ const (
 	// maxDeliveredIDs limits the length of progress.DeliveredIDs. Dropping an ID from that list
 	// only risks a duplicate delivery.
 	maxDeliveredIDs    = pageSize
-	sourceRetryDelay   = time.Second // after the source failed
-	leaseCheckInterval = time.Second // how often a worker without the lease checks for it
+	sourceRetryDelay   = time.Second // before a failed read from the source is retried
+	leaseCheckInterval = time.Second // between checks while this process lacks the lease
 )
 
 // worker delivers events to one generation of one endpoint.
@@ -115,7 +115,7 @@ func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 }
 
 // deliverEvent makes one attempt to send an event, unless the endpoint filters it out. It reports
-// whether the worker may continue with the next event.
+// whether the worker can continue with the next event.
 func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	e, err := h.endpoint(w.id)
 	switch {
@@ -128,6 +128,7 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	if outcome.Delivered() {
 		h.updateProgress(w, func(p *progress) string {
 			w.attempts = mergeAttempts(w.attempts, []attempt{record})
+			// Drop the oldest ID if the list is full.
 			recent := p.DeliveredIDs[max(0, len(p.DeliveredIDs)+1-maxDeliveredIDs):]
 			p.DeliveredIDs = append(slices.Clone(recent), event.ID)
 			p.Failures, p.NextAttemptAt, p.FailingEvent = 0, 0, ""
@@ -137,7 +138,7 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 		return true
 	}
 	if ctx.Err() != nil {
-		return false // we canceled the request, so it is not the endpoint's failure
+		return false // the worker canceled the request, so the endpoint has not failed
 	}
 	reason := h.recordFailure(w, outcome, record)
 	h.config.Logger.Warn("webhook attempt failed",
@@ -201,9 +202,10 @@ func (h *Hooks) workerProgress(w *worker) (progress, bool) {
 	return w.progress, w.disabledReason != ""
 }
 
-// updateProgress calls change with h.mu held, and schedules the progress to be saved. The change
-// function returns the reason to disable the endpoint, or "" to leave it enabled. A failed attempt
-// is saved immediately, because Skip accepts only the failing event that is recorded in the log.
+// updateProgress calls the change function with h.mu held, and schedules the progress to be saved.
+// The change function returns the reason to disable the endpoint, or "" to leave it enabled. A
+// failed attempt is saved immediately, because Skip can skip an event only after the log has
+// recorded the event's failure.
 func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabledReason string)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -216,9 +218,9 @@ func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabledReason
 	}
 }
 
-// withUnsavedProgress returns e with the unsaved progress of this process's worker, if it has one.
-// The caller must have held h.mu since before it read e. Otherwise progress that was saved in
-// between would be missing.
+// withUnsavedProgress returns e with the unsaved progress of the endpoint's worker, if this process
+// has such a worker. The caller must lock h.mu before it reads e from the registry, and must still
+// hold the lock. Otherwise the result would lack any progress that was saved after e was read.
 func (h *Hooks) withUnsavedProgress(e endpoint) endpoint {
 	if w := h.workers[e.ID]; w != nil && w.generation == e.Generation && e.DisabledReason == "" {
 		e.Progress, e.DisabledReason = w.progress, w.disabledReason

@@ -14,9 +14,10 @@ import (
 	"dongne/internal/wait"
 )
 
-// The queue limits of one link. Messages beyond them are dropped and counted.
+// These are the queue limits of one link, which is the connection to one other node. If a queue is
+// full, new messages are dropped and counted.
 const (
-	maxQueuedGossip     = 64 // anti-entropy sends dropped entries again
+	maxQueuedGossip     = 64 // the gossip protocol later resends any dropped entries
 	maxQueuedBroadcasts = 8
 )
 
@@ -28,10 +29,11 @@ type DriverOptions struct {
 	// Prefix is sent at the start of each gossip message, so that the receiver can distinguish
 	// gossip from the cluster's other messages.
 	Prefix []byte
-	// Hint returns the message for SendHint. It is called just before the message is sent.
+	// Hint returns the message that SendHint sends. A hint is a message of which only the newest
+	// version matters, so Hint is called just before each send.
 	Hint func() []byte
-	// Report is called with the result of every send, from the goroutine of that link.
-	// wasDown is true if the previous send on the link failed.
+	// Report is called with the result of every send, on the goroutine that sends to that node.
+	// wasDown is true if the previous send to the node failed.
 	Report func(to string, err error, wasDown bool)
 }
 
@@ -48,11 +50,11 @@ type Driver struct {
 	failed  atomic.Int64
 }
 
-// link holds the messages that wait for one node.
+// link holds the messages that are waiting to be sent to one node.
 type link struct {
 	mu           sync.Mutex
 	gossip       []gossip.Message // guarded by mu; sent before all other messages
-	gossipQueued chan struct{}    // signals that gossip is not empty
+	gossipQueued chan struct{}    // signals that a gossip message has been queued
 	broadcasts   chan []byte
 	hintDue      chan struct{}
 	down         atomic.Bool
@@ -154,8 +156,8 @@ func (d *Driver) Broadcast(body []byte) {
 	}
 }
 
-// SendHint makes every link send the result of DriverOptions.Hint. All calls that arrive while a
-// link is busy result in one message.
+// SendHint sends the result of DriverOptions.Hint to every other node. If it is called several
+// times while the link to a node is busy, that node receives only one hint.
 func (d *Driver) SendHint() {
 	for _, l := range d.links {
 		wait.Wake(l.hintDue)
@@ -171,8 +173,9 @@ func (d *Driver) Dropped() int64 { return d.dropped.Load() }
 // Failed returns the number of messages whose delivery failed.
 func (d *Driver) Failed() int64 { return d.failed.Load() }
 
-// NewGossip returns a gossip node for the cluster. The vector restored lists the entries that are
-// already in storage. The node gets its own random source, which is seeded from the given one.
+// NewGossip returns a gossip node for the cluster. The restored argument is the version vector of
+// the entries that are already in storage. The node gets its own random source, which is seeded
+// from the given one.
 func (d *Driver) NewGossip(restored gossip.Vector, storage gossip.Storage, random *rand.Rand) *gossip.Node {
 	return gossip.New(gossip.Config{
 		Self:        d.cluster.Self,
@@ -188,8 +191,8 @@ func (d *Driver) NewGossip(restored gossip.Vector, storage gossip.Storage, rando
 // Elapsed returns the time since NewDriver. Use it as the current time in calls to the gossip node.
 func (d *Driver) Elapsed() time.Duration { return d.cluster.Now().Sub(d.start) }
 
-// RunGossip queues the messages of node when they are due, until ctx is canceled.
-// It holds mu whenever it calls node.
+// RunGossip queues the gossip node's outgoing messages when they are due, until ctx is canceled. It
+// holds mu whenever it calls a method of the node.
 func (d *Driver) RunGossip(ctx context.Context, mu sync.Locker, node *gossip.Node) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -213,11 +216,12 @@ func (d *Driver) RunGossip(ctx context.Context, mu sync.Locker, node *gossip.Nod
 	}
 }
 
-// Kick makes RunGossip check for messages now. Call it after the node's Receive and Persisted.
+// Kick makes RunGossip check for outgoing messages now. Call it after each call to the gossip
+// node's Receive or Persisted method.
 func (d *Driver) Kick() { wait.Wake(d.kick) }
 
-// ParseGossip decodes a gossip message and calls check with the data of each entry.
-// If either fails, the error wraps ErrMessage.
+// ParseGossip decodes a gossip message, and calls the check function with the data of each entry.
+// If decoding or a check fails, the error wraps ErrMessage.
 func ParseGossip(body []byte, check func(data []byte) error) (*gossip.Message, error) {
 	m, err := gossip.ParseMessage(body)
 	if err != nil {

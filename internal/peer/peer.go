@@ -1,11 +1,12 @@
-// Package peer carries messages between the nodes of a cluster. A message is a POST to /gossip at the
-// other node's URL, and a query is a POST to /peer/<name>. [Cluster] signs, sends and verifies them.
-// [Driver] adds a queue for each node and runs the send loop of a gossip.Node. Start reading at
-// peer.go, and then driver.go.
+// Package peer carries messages between the nodes of a cluster. A message is a POST to /gossip at
+// the other node's URL, and has no response body. A query is a POST to /peer/<name>, and has a
+// response body. [Cluster] signs, sends and verifies both. [Driver] adds a queue for each node and
+// runs the send loop of a gossip.Node. Start reading at peer.go, and then read driver.go.
 //
-// The signature uses a secret that all nodes share. It covers the cluster's purpose, the sender, the
-// receiver, the time and the body, so a message cannot be redirected. It can be replayed for two
-// minutes, so messages must be idempotent, as gossip is. Use https URLs for encryption.
+// The signature uses a secret that all nodes share. It covers the protocol's name
+// (Cluster.Purpose), the sender, the receiver, the time and the body, so a message cannot be
+// redirected. An attacker can replay a message for two minutes, so messages must be idempotent.
+// Gossip messages are idempotent. Use https URLs for encryption.
 package peer
 
 import (
@@ -47,8 +48,8 @@ const (
 	headerSignature = "X-Peer-Signature"
 )
 
-// ErrSignature means that a request was not recently signed for this node by a node of this
-// cluster.
+// ErrSignature means that a request lacks a valid signature. A valid signature is recent, was made
+// by a node of this cluster, and names this node as the receiver.
 var ErrSignature = errors.New("invalid peer signature; " +
 	"check that NODE_ID, PEERS and PEER_SECRET are consistent on all nodes")
 
@@ -63,8 +64,9 @@ type Cluster struct {
 	Client  *http.Client
 }
 
-// Parse is like ParseAll, for a list that must contain only the other nodes. It fails if the list
-// contains this node's name, self, which usually means that two nodes have the same NODE_ID.
+// Parse returns the URLs in a list of the other nodes, such as "n2=http://127.0.0.1:9082,n3=…", by
+// node name. It fails if the list contains self, which is this node's name. That usually means that
+// two nodes have the same NODE_ID.
 func Parse(list, self string) (map[string]string, error) {
 	urls, err := ParseAll(list)
 	if _, ok := urls[self]; ok {
@@ -73,8 +75,8 @@ func Parse(list, self string) (map[string]string, error) {
 	return urls, err
 }
 
-// ParseAll returns the URLs in a list such as "n2=http://127.0.0.1:9082,n3=…", by name. Its errors
-// name the variable PEERS.
+// ParseAll returns the URLs in a list such as "n2=http://127.0.0.1:9082,n3=…", by node name. The
+// list is allowed to include this node. Error messages refer to the list as the variable PEERS.
 func ParseAll(list string) (map[string]string, error) {
 	urls := make(map[string]string)
 	for item := range strings.SplitSeq(list, ",") {
@@ -111,7 +113,7 @@ func (c *Cluster) Check() error {
 	return nil
 }
 
-// Names returns the other nodes' names in order.
+// Names returns the other nodes' names, sorted.
 func (c *Cluster) Names() []string { return slices.Sorted(maps.Keys(c.URLs)) }
 
 // Send delivers a message to another node, and waits up to 5 seconds for its acknowledgment. If
@@ -129,8 +131,8 @@ func (c *Cluster) Ask(ctx context.Context, to, name string, body []byte) ([]byte
 	return c.post(ctx, to, "/peer/"+name, c.queryPurpose(name), http.StatusOK, body)
 }
 
-// queryPurpose returns the purpose that a query is signed with, so that it cannot be replayed as a
-// message or as a different query.
+// queryPurpose returns the value that replaces c.Purpose in the signature of the named query. It
+// keeps the query from being replayed as a message or as a different query.
 func (c *Cluster) queryPurpose(name string) string { return c.Purpose + "/" + name }
 
 // post sends a signed request and returns the response body. It fails unless the status is
@@ -170,7 +172,8 @@ func (c *Cluster) Verify(h http.Header, body []byte) (from string, err error) {
 	return c.verify(h, c.Purpose, body)
 }
 
-// VerifyAsk is like Verify, for the named query from [Cluster.Ask].
+// VerifyAsk checks the signature of the named query, which [Cluster.Ask] has sent, and returns its
+// sender. The error wraps ErrSignature.
 func (c *Cluster) VerifyAsk(h http.Header, name string, body []byte) (from string, err error) {
 	return c.verify(h, c.queryPurpose(name), body)
 }

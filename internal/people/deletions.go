@@ -10,17 +10,19 @@ import (
 	"dongne/internal/servicetoken"
 )
 
-// Deletions follows auth's feed for a service that removes the data of deleted users. To react to
-// disabled users too, use a feed.Follower directly. All fields are required.
+// Deletions follows auth's feed of account events, so that a service can remove the data of deleted
+// users. To react to disabled users too, use a feed.Follower directly. All fields are required.
 type Deletions struct {
-	Credentials servicetoken.Credentials // the client must be granted the scope in the constant Scope
+	// Credentials identify the service to auth. The client needs the scope [Scope].
+	Credentials servicetoken.Credentials
 	Log         *slog.Logger
 
-	// Position and Save read and store the position in the feed, as in feed.Follower.
+	// Position reads the service's stored position in the feed, and Save stores a new position. See
+	// feed.Follower for their requirements.
 	Position func(ctx context.Context) (string, error)
 	Save     func(ctx context.Context, step feed.Step) error
-	// Users returns the IDs of all users whose data the service has. They are checked at the first
-	// start, and after events were missed.
+	// Users returns the IDs of all users whose data the service has. Run asks auth about these
+	// users at the first start, and whenever it has missed events.
 	Users func(ctx context.Context) ([]string, error)
 	// Remove removes a user's data. It is called at least once for each deleted user, even for one
 	// that the service has never seen, so it must be safe to repeat.
@@ -45,7 +47,8 @@ func (d Deletions) Run(ctx context.Context) {
 		Position: d.Position,
 		Save:     d.Save,
 		Handle:   d.handle,
-		// Resync ignores its guard step. A deletion is final, so no newer event can contradict it.
+		// Resync does not need its feed.Step argument, which protects against overwriting the
+		// result of a newer event. A deletion is final, so no newer event can contradict it.
 		Resync: func(ctx context.Context, _ feed.Step) error { return d.resync(ctx, auth) },
 	}.Run(ctx)
 }
@@ -64,8 +67,8 @@ func (d Deletions) handle(ctx context.Context, data []byte, step feed.Step) erro
 	return d.Save(ctx, step)
 }
 
-// resync removes the data of every user whom auth reports as deleted. It leaves unknown users alone,
-// because auth may have been restored from an old backup.
+// resync removes the data of every user whom auth reports as deleted. It keeps the data of users
+// whom auth does not know, because auth might have been restored from an old backup.
 func (d Deletions) resync(ctx context.Context, auth *Client) error {
 	users, err := d.Users(ctx)
 	if err != nil {

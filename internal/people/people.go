@@ -1,7 +1,8 @@
-// Package people looks up users in the auth service: their public name and login, and whether their
-// account still exists. It also defines the events of auth's feed GET /people/events.
+// Package people looks up users in the auth service. A lookup returns a user's public name and
+// login, and whether the account still exists. The package also defines the events of auth's feed
+// GET /people/events.
 //
-// Store only user IDs, and look up names when you need them, because users can change them.
+// Store only user IDs, and look up names when you need them, because users can change their names.
 package people
 
 import (
@@ -30,7 +31,7 @@ const (
 	Deleted  = "deleted"  // final; the ID is never reused
 )
 
-// MaxIDs is the number of IDs that one request to GET /people may contain.
+// MaxIDs is the maximum number of IDs in one request to GET /people.
 const MaxIDs = 100
 
 const (
@@ -42,13 +43,14 @@ const (
 // A Person is the public profile of a user.
 type Person struct {
 	ID     string `json:"id"`
-	Name   string `json:"name,omitempty"`   // empty if the user has no public name or is gone
-	Login  string `json:"login,omitempty"`  // empty if the login is private or the user is gone
+	Name   string `json:"name,omitempty"`   // empty if Gone is true or there is no public name
+	Login  string `json:"login,omitempty"`  // empty if Gone is true or the login is private
 	Gone   bool   `json:"gone"`             // the account is disabled or deleted
 	Status string `json:"status,omitempty"` // only for callers with Scope
 }
 
-// An Event is the data of an event of GET /people/events: the status of an account has changed.
+// An Event reports that the status of an account has changed. It is the data of an event in the
+// feed GET /people/events.
 type Event struct {
 	User   string `json:"user"`
 	Status string `json:"status"`
@@ -57,14 +59,16 @@ type Event struct {
 var (
 	// ErrUnknown means that no user has the ID or public login.
 	ErrUnknown = errors.New("no user has this ID or login")
-	// ErrUnsupported means that there is no GET /people to call: the service runs without auth,
-	// with another identity provider, or with an older auth. It says nothing about the user.
+	// ErrUnsupported means that there is no GET /people to call, because the service runs without
+	// auth, with another identity provider, or with an older version of auth. The user might or
+	// might not exist.
 	ErrUnsupported = errors.New("the identity provider cannot look up users")
 	// ErrThrottled means that the caller has exceeded auth's rate limit for lookups.
 	ErrThrottled = errors.New("too many user lookups; try again later")
 )
 
-// AuthURL returns the setting AUTH_URL, or nil if it is unset or names another identity provider.
+// AuthURL returns the setting AUTH_URL. It returns nil if the setting is empty, or if AUDIENCE is
+// set, which means that the URL belongs to an identity provider other than dongne's auth.
 func AuthURL(env *serve.Settings) *url.URL {
 	if env.String("AUDIENCE") != "" {
 		return nil
@@ -87,8 +91,8 @@ func NewClient(authURL *url.URL, httpClient *http.Client) *Client {
 	return &Client{authURL: authURL, http: httpClient}
 }
 
-// ByIDs returns the users with these IDs, each once, ordered by ID. It leaves out the IDs that auth
-// does not know. It sends one request for every MaxIDs IDs, and fails if any of them fails.
+// ByIDs returns the users with the given IDs, sorted by ID and without duplicates. It omits the IDs
+// that auth does not know. It sends the IDs in batches of MaxIDs, and fails if any request fails.
 func (c *Client) ByIDs(ctx context.Context, authorization string, ids []string) ([]Person, error) {
 	if c.authURL == nil {
 		return nil, ErrUnsupported
@@ -106,9 +110,9 @@ func (c *Client) ByIDs(ctx context.Context, authorization string, ids []string) 
 	return all, nil
 }
 
-// Resolve returns the user that a reference names, even if the account is disabled or deleted.
-// "@sujin" is a login. A bare "sujin" is an ID if a user has or had that ID, and otherwise a login.
-// Resolve returns ErrUnknown if there is no such user.
+// Resolve returns the user that a reference names, even if the account is disabled or deleted. A
+// reference such as "@sujin" is a login. Without the "@", the reference is first looked up as an
+// ID, and then as a login. Resolve returns ErrUnknown if there is no such user.
 func (c *Client) Resolve(ctx context.Context, authorization, reference string) (Person, error) {
 	if c.authURL == nil {
 		return Person{}, ErrUnsupported
@@ -133,8 +137,8 @@ func (c *Client) Resolve(ctx context.Context, authorization, reference string) (
 	return Person{}, ErrUnknown
 }
 
-// cannotExist reports whether name is invalid both as an ID and as a login. Sending it would make
-// the entire request fail.
+// cannotExist reports whether a string is invalid both as an ID and as a login. Sending such a
+// string would make the entire request fail.
 func cannotExist(idOrLogin string) bool {
 	return idOrLogin == "" || len(idOrLogin) > maxIDBytes || strings.Contains(idOrLogin, ",")
 }

@@ -14,9 +14,9 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// reservedNames lists valid route names that a new service cannot have, as patterns for the entire
-// name. They are reserved even in a module made by the take command that lacks the command or
-// service with that name.
+// reservedNames lists names that are valid for a gateway route, but that a new service cannot have.
+// Each pattern must match the entire name. The names of commands and built-in services stay
+// reserved even if the "take" command has left those commands and services out of this module.
 var reservedNames = []struct{ pattern, reason string }{
 	{`[^a-z].*|.*-`, "it must start with a letter, and end with a letter or digit"},
 	{`new|take|backup|restore|move|backup-key|confirm-upgrade|backup-count`,
@@ -41,7 +41,8 @@ func checkName(name string) error {
 	return nil
 }
 
-// findConflict returns the reason why a valid route name is not available, or "".
+// findConflict returns the reason why a new service cannot have the given name, or "" if the name
+// is available. The name must be valid for a gateway route.
 func findConflict(name string) string {
 	for _, existing := range []string{name, "examples/" + name} {
 		if _, err := os.Lstat(existing); err == nil {
@@ -85,8 +86,9 @@ func isIgnored(name string) bool {
 	return ignored
 }
 
-// findVariableOwner returns the Go file that declares an environment variable, or the service whose
-// URL the variable holds. It returns "" if the variable is unused.
+// findVariableOwner returns what already uses an environment variable. That is either the Go file
+// that declares the variable, or the service whose URL the variable holds. It returns "" if the
+// variable is unused.
 func findVariableOwner(variable string) (owner string) {
 	declaration := regexp.MustCompile(`Name:\s+"` + variable + `"`)
 	filepath.WalkDir(".", func(file string, entry fs.DirEntry, err error) error {

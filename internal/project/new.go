@@ -15,7 +15,8 @@ import (
 	"strings"
 )
 
-// example is the template. It is an ordinary service, which the system tests build and test.
+// example is the template for the "new" command. It is an ordinary service, which the system tests
+// build and test.
 //
 //go:embed testdata/example
 var example embed.FS
@@ -105,7 +106,8 @@ func nextDefaultPort() int {
 // renderTemplate returns the template's files by name, for a service with the given name and port.
 func renderTemplate(name string, port int) map[string]string {
 	replacer := strings.NewReplacer(
-		// Replacing the module's path with itself keeps the later pairs from changing it in imports.
+		// The first pair replaces the module's import prefix with itself. The later pairs then
+		// cannot change the prefix, even if it contains the template's name.
 		`"`+module+"/", `"`+module+"/",
 		exampleName, name,
 		capitalize(exampleName), capitalize(name),

@@ -53,8 +53,8 @@ func Command(starter fs.FS) serve.Command {
 	}
 }
 
-// parseArgs parses flags in any position, and returns the other arguments. For -h it prints the
-// usage and returns flag.ErrHelp.
+// parseArgs parses the flags, which can be anywhere in args, and returns the other arguments. For
+// -h it prints the usage and returns flag.ErrHelp.
 func parseArgs(flags *flag.FlagSet, usage string, args []string, stdout io.Writer) ([]string, error) {
 	var help strings.Builder
 	command := terminal.Command{Usage: usage, Stderr: &help}

@@ -22,8 +22,8 @@ const standaloneSummary = `Created the module %s in %s. It needs only the standa
 Next, read main.go and README.md.
 `
 
-// writeStandalone writes the standalone example into dir as a separate module, named after the last
-// element of modulePath.
+// writeStandalone writes the standalone example into dir as a separate module. The service is named
+// after the last element of modulePath.
 func writeStandalone(starter fs.FS, dir, modulePath string, stdout io.Writer) error {
 	if err := errors.Join(checkModulePath(modulePath), checkTarget(dir)); err != nil {
 		return err

@@ -26,7 +26,8 @@ and a CI workflow. DIR must be outside the checkout, and new, empty or fresh fro
 See docs/take.md.
 `
 
-// A plan describes the contents of the new module, which the comments call the copy.
+// A plan describes the contents of the module that the "take" command creates. The comments in this
+// package call that module the copy.
 type plan struct {
 	Dir      string
 	Module   string
@@ -38,11 +39,12 @@ type plan struct {
 	notes []string // messages for the user about the copy
 }
 
-// An engine is a kind of store that a copy can leave out. For the engine etcd, for example, the
-// file etcd.go in storeDir declares etcdKind, and a test file declares etcdEngine.
+// An engine is a kind of shared store that a copy can leave out. Its name determines the names of
+// its code. For example, the engine "etcd" has the file etcd.go in storeDir, which declares
+// etcdKind, and a test file that declares etcdEngine.
 type engine struct {
 	Name    string
-	Example string   // a value of STORE
+	Example string   // a sample value of the setting STORE
 	dirs    []string // the packages that exist only for this engine
 }
 
@@ -103,7 +105,8 @@ func runTake(args []string, stdout io.Writer) error {
 	return nil
 }
 
-// editGoMod gives the written copy its module path, and removes the requirements that it does not need.
+// editGoMod sets the module path in the go.mod of the copy, which must be on disk already. It also
+// removes the requirements that the copy does not need.
 func (p *plan) editGoMod(ctx context.Context) error {
 	if _, err := runTool(ctx, p.Dir, "go", "mod", "edit", "-module="+p.Module); err != nil {
 		return err
@@ -198,7 +201,8 @@ func (p *plan) chooseServices(names []string) error {
 			p.Services = append(p.Services, all[name])
 		}
 	}
-	for i := 0; i < len(p.Services); i++ { // p.Services grows in the loop, so indirect needs are added too
+	// p.Services grows in the loop, so the needs of each added service are checked too.
+	for i := 0; i < len(p.Services); i++ {
 		s := p.Services[i]
 		for _, need := range s.needs {
 			switch {
@@ -218,8 +222,8 @@ func (p *plan) chooseServices(names []string) error {
 	return p.chooseAuth(all["auth"])
 }
 
-// chooseAuth adds auth if the copy cannot be built without it. Otherwise, if auth is not included,
-// it adds a note about the consequences.
+// chooseAuth adds the auth service to the plan if the copy cannot be built without it. If the copy
+// ends up without auth, chooseAuth adds a note about the consequences.
 func (p *plan) chooseAuth(auth service) error {
 	// The gateway embeds */openapi.yaml, and does not compile unless that pattern matches a file.
 	// It therefore needs at least one top-level service.

@@ -22,7 +22,7 @@ import (
 // A service is a directory with an openapi.yaml.
 type service struct {
 	Name, Dir, Summary string
-	needs              []string // from x-needs
+	needs              []string // the services that it depends on, from info.x-needs in its spec
 }
 
 // findServices returns the services of the checkout by name. As in the gateway, a top-level service
@@ -55,9 +55,9 @@ func readService(dir string) service {
 // A sourceTree describes the checkout. Its paths are relative to the root and use slashes.
 type sourceTree struct {
 	files  []string            // every file that git does not ignore, sorted
-	embeds map[string][]string // the embedded files by the directory of their package
+	embeds map[string][]string // the embedded files, by the directory of their package
 	commit string              // empty outside a repository
-	url    string              // empty unless the remote origin is an https URL
+	url    string              // the URL of the git remote "origin"; empty unless it is https
 }
 
 // readCheckout describes the working directory, using git and the go command.
@@ -74,7 +74,7 @@ func readCheckout(ctx context.Context) (*sourceTree, error) {
 	if !isRepository() {
 		return source, nil
 	}
-	// A repository may have no commit and no remote.
+	// Ignore errors, because a repository might have no commit or no remote.
 	commit, _ := runTool(ctx, ".", "git", "rev-parse", "--verify", "--short=12", "HEAD")
 	source.commit = string(bytes.TrimSpace(commit))
 	remote, _ := runTool(ctx, ".", "git", "config", "remote.origin.url")
@@ -87,7 +87,8 @@ func isRepository() bool {
 	return err == nil
 }
 
-// publicURL returns an https URL without credentials, or "" for any other remote.
+// publicURL returns the https URL of a git remote without its credentials and its ".git" suffix. It
+// returns "" if the remote does not use https.
 func publicURL(remote string) string {
 	u, err := url.Parse(remote)
 	if err != nil || u.Scheme != "https" {
@@ -99,7 +100,8 @@ func publicURL(remote string) string {
 // listFiles returns the files that git tracks or would track.
 func listFiles(ctx context.Context) ([]string, error) {
 	args := []string{"ls-files", "-z", "--cached", "--others", "--exclude-standard"}
-	// An unpacked archive has a .gitignore too, but git needs a repository to apply it.
+	// A checkout that was unpacked from an archive has a .gitignore but no repository. git needs a
+	// repository to apply that file, so create an empty one.
 	if !isRepository() {
 		empty, err := os.MkdirTemp("", "take-")
 		if err != nil {

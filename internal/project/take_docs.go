@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// pages returns the pages in docs that apply to the copy. The pages of a service or topic are
-// NAME.md and NAME-SUBTOPIC.md. Pages that belong to neither a copied service nor a topic below are
-// left out, because they describe the original project.
+// pages returns the pages in docs that apply to the copy. Each service or topic has pages called
+// NAME.md and NAME-SUBTOPIC.md. The result has the pages of the copied services and of the topics
+// that are listed below. All other pages describe the original project.
 func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 	topics := []string{"operate-backups", "operate-monitoring", "problems", "services", "settings",
 		"troubleshooting", "your-service"}
@@ -34,8 +34,9 @@ func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 	return pages
 }
 
-// addDocs adds the pages that apply to the copy, and their images. It then edits the pages: it
-// removes instructions for parts that the copy lacks, and links to missing files and sections.
+// addDocs adds the pages that apply to the copy, and their images. It then edits the pages to
+// remove two things: instructions for parts that the copy lacks, and links that lead to missing
+// files or sections.
 func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 	pages := p.pages(files, source)
 	for _, page := range pages {
@@ -67,8 +68,9 @@ func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 	return nil
 }
 
-// gatewayCommand matches a line of a shell transcript that runs the gateway's executable, if a
-// service's executable would accept the same arguments.
+// gatewayCommand matches a command in a shell transcript that runs the gateway's executable, either
+// without arguments or with backup, restore or move. A service's executable accepts those arguments
+// too.
 var gatewayCommand = regexp.MustCompile(`(?m)(\$ (?:\S+=\S+ )*)dongne( backup| restore| move|$)`)
 
 // adaptExamples changes the import paths on a page to those of the copy. If the copy has no
@@ -96,18 +98,19 @@ const matchNothing = `[^\s\S]`
 
 func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 	absent := slices.Clone(p.Without)
-	commands := []string{"kubectl"} // no copy has the manifests
+	commands := []string{"kubectl"} // a copy never has the Kubernetes manifests
 	for _, name := range p.Without {
 		switch {
 		case name == gatewayPart:
 			commands = append(commands, "go run \\.([ `]|$)", `127\.0\.0\.1:8080`, "(\\$ |`)dongne ",
 				"dongne backup")
-		// Without any engine, remove every mention of one. PostgreSQL is an exception, because the
-		// pages also mention it for other reasons.
+		// If the copy has no engine at all, remove every mention of this engine. PostgreSQL is an
+		// exception, because the pages also mention it for other reasons.
 		case len(p.Engines) == 0 && name != "postgres":
 			commands = append(commands, `(?i:\b`+name+`)`)
 		default:
-			// Match only commands, because a sentence that names this engine may apply to others too.
+			// Match only this engine's URLs and its command-line tool. A sentence that merely names
+			// the engine might apply to other engines too.
 			commands = append(commands, `\b`+name+`(s?://|ctl)`)
 		}
 	}
@@ -134,7 +137,7 @@ func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 	}
 }
 
-// withParents returns the set of the files and all their directories.
+// withParents returns a set that contains the given files and all directories above them.
 func withParents(files []string) map[string]bool {
 	set := map[string]bool{".": true}
 	for _, name := range files {
@@ -172,7 +175,8 @@ func (f *docFilter) shouldOmitSection(s section) bool {
 	return s.level > 1 && f.headings.MatchString(s.heading)
 }
 
-// isInstructionForAbsentPart reports whether a text has a command or a path that the copy lacks.
+// isInstructionForAbsentPart reports whether the text mentions a command or a path that the copy
+// lacks.
 func (f *docFilter) isInstructionForAbsentPart(text string) bool {
 	for _, match := range sourcePath.FindAllStringSubmatch(text, -1) {
 		if f.lacksPath(path.Clean(match[1])) {

@@ -82,15 +82,17 @@ func (files fileSet) hasStore() bool {
 	return ok
 }
 
-// runtimeFiles returns the files and directories that the services may read while they run. That is
-// everything in their directories except code, embedded files, testdata and documentation.
+// runtimeFiles returns the files and directories that the services might read while they run. That
+// is everything in the services' directories except code, embedded files, testdata and
+// documentation.
 func (p *plan) runtimeFiles(files fileSet, source *sourceTree) (paths []string) {
 	var embedded []string
 	for _, names := range source.embeds {
 		embedded = append(embedded, names...)
 	}
 	for _, s := range p.Services {
-		if p.Gateway && s.Dir != s.Name { // the gateway needs these files to discover an example
+		// The gateway needs these files to discover a service in examples/.
+		if p.Gateway && s.Dir != s.Name {
 			paths = append(paths, "go.mod", s.Dir+"/openapi.yaml")
 		}
 		for name := range files {
@@ -106,8 +108,8 @@ func (p *plan) runtimeFiles(files fileSet, source *sourceTree) (paths []string) 
 	return slices.Compact(paths)
 }
 
-// In the Debian settings file, a setting is commented out, as in "#PORT=8080". A group is a run of
-// settings, with the comment lines above them.
+// In the Debian settings file, each setting is commented out, as in "#PORT=8080". A group consists
+// of consecutive settings and the comment lines above them.
 var (
 	settingGroup = regexp.MustCompile(`(?m)(^# .*\n)*(^#[A-Z_]+=.*\n)+`)
 	settingLine  = regexp.MustCompile(`(?m)^#([A-Z_]+)=.*\n`)
@@ -115,7 +117,8 @@ var (
 )
 
 // filterDebianSettings edits the settings file of the Debian package. It removes each variable that
-// no program of the copy reads, and the comment of a group that has no variables left.
+// no program of the copy reads. If that leaves a group without variables, it also removes the
+// group's comment.
 func (p *plan) filterDebianSettings(files fileSet) {
 	const settingsFile = "deploy/debian/default"
 	if _, ok := files[settingsFile]; !ok {
@@ -129,7 +132,7 @@ func (p *plan) filterDebianSettings(files fileSet) {
 	}
 	filterLine := func(line string) string {
 		variable := settingLine.FindStringSubmatch(line)[1]
-		service, _, _ := strings.Cut(strings.ToLower(variable), "_") // as in CHAT_URL
+		service, _, _ := strings.Cut(strings.ToLower(variable), "_") // "chat" for CHAT_URL
 		if p.Has(service) || strings.Contains(code.String(), `{Name: "`+variable+`"`) {
 			return line
 		}

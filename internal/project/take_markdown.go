@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// This file reads the Markdown that docs/ uses: ATX headings, fenced code, tables, lists and
-// paragraphs, with blank lines between them.
+// This file parses and filters the subset of Markdown that docs/ uses: headings that start with #,
+// fenced code, tables, lists and paragraphs. Each of these, except a heading, is called a block.
+// Blank lines separate the blocks.
 
 // A section is a heading and the blocks up to the next heading.
 type section struct {
@@ -28,7 +29,7 @@ var (
 	codeOrLink = regexp.MustCompile("`[^`]*`|!?\\[([^\\]]*)\\]\\(([^)\\s]+)\\)")
 )
 
-// anchor returns the fragment that GitHub gives the heading.
+// anchor returns the URL fragment with which GitHub links to the section's heading.
 func (s section) anchor() string {
 	title := strings.ToLower(strings.TrimLeft(s.heading, "# "))
 	return strings.ReplaceAll(nonAnchorChars.ReplaceAllString(title, ""), " ", "-")
@@ -90,7 +91,7 @@ func (f *docFilter) filterPage(page, text string) string {
 // filterBlocks filters the blocks of a section. A sentence that ends with a colon introduces the
 // next block. If either the sentence or that block is removed, the other one is removed too.
 func (f *docFilter) filterBlocks(page string, blocks []string) (kept []string) {
-	isIntroduced := false     // the last kept block introduces this one
+	isIntroduced := false     // the previous block ends with a sentence that introduces this one
 	lostIntroduction := false // the introduction of this block was removed
 	for _, block := range blocks {
 		filtered := f.filterBlock(page, block)
@@ -129,9 +130,10 @@ func (f *docFilter) filterBlock(page, block string) string {
 	return strings.Join(items, "\n")
 }
 
-// filterCode truncates a transcript before the first command that does not apply, because later
-// commands may depend on it. If the remaining commands show no output, they were only preparation,
-// and the entire transcript is removed. Any other code block is kept or removed entirely.
+// filterCode filters a code block. It truncates a shell transcript before the first command that
+// does not apply to the copy, because later commands might depend on that command. If the remaining
+// commands show no output, they were only preparation, and the entire transcript is removed. Any
+// other code block is either kept or removed entirely.
 func (f *docFilter) filterCode(block string) string {
 	parts := splitBefore(prompt, block) // the opening fence, then each command with its output
 	i := slices.IndexFunc(parts, f.isInstructionForAbsentPart)
@@ -163,8 +165,9 @@ func (f *docFilter) filterTable(page, block string) string {
 	return strings.Join(rows, "\n")
 }
 
-// filterParagraph removes the sentences that do not apply to the copy. If the first sentence is
-// among them, it removes the entire paragraph, because the other sentences depend on the first.
+// filterParagraph removes the sentences that do not apply to the copy. If the first sentence does
+// not apply, filterParagraph removes the entire paragraph, because the other sentences depend on
+// the first.
 func (f *docFilter) filterParagraph(page, paragraph string) string {
 	var kept strings.Builder
 	for i, sentence := range splitSentences(paragraph) {
@@ -179,8 +182,9 @@ func (f *docFilter) filterParagraph(page, paragraph string) string {
 	return strings.TrimRight(kept.String(), " \n")
 }
 
-// filterText replaces the dead links in a sentence or table row with their labels. applies is false
-// if the text is an instruction for an absent part, or refers the reader to an absent file.
+// filterText replaces the dead links in a sentence or table row with their labels. It also reports
+// whether the text applies to the copy. The text does not apply if it is an instruction for an
+// absent part, or if it refers the reader to an absent file.
 func (f *docFilter) filterText(page, text string) (filtered string, applies bool) {
 	applies = true
 	filtered = codeOrLink.ReplaceAllStringFunc(text, func(link string) string {
@@ -190,6 +194,7 @@ func (f *docFilter) filterText(page, text string) (filtered string, applies bool
 			return link
 		}
 		before, _, _ := strings.Cut(text, link)
+		// A link in parentheses or after "see" exists only to refer the reader to its target.
 		isReference := strings.Contains(text, "("+link+")") || endsWithSee.MatchString(before)
 		if isReference || fileName.MatchString(label) || strings.HasPrefix(link, "!") {
 			applies = false

@@ -12,10 +12,11 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// rootFiles are in every copy, if the checkout has them.
+// rootFiles lists the top-level files that every copy gets, if the checkout has them.
 var rootFiles = []string{"go.mod", "go.sum", "LICENSE", ".gitignore"}
 
-// gatewayDirs are the packages that are copied with the gateway, in addition to its imports.
+// gatewayDirs lists the packages that are copied with the gateway, in addition to the packages that
+// the gateway imports.
 var gatewayDirs = []string{".", "deploy", gateway.StandaloneExample}
 
 // checkoutOnly lists the files and directories that are never copied, because they work only with
@@ -25,8 +26,8 @@ var checkoutOnly = []string{
 	"deploy/installed_test.go", "internal/project/take_system_test.go",
 }
 
-// selectFiles returns the files of the services, of the gateway, and of all packages that they or
-// their tests import on any platform and with any build tags.
+// selectFiles returns the files to copy. They belong to the services, to the gateway, and to all
+// packages that those programs or their tests import, on any platform and with any build tags.
 func (p *plan) selectFiles(source *sourceTree) (fileSet, error) {
 	files := fileSet{}
 	for _, name := range rootFiles {
@@ -69,7 +70,7 @@ func (p *plan) selectFiles(source *sourceTree) (fileSet, error) {
 }
 
 // groupByPackage assigns each file to the nearest directory above it that is a Go package. The root
-// package gets only its Go files and its spec.
+// package gets only the Go files and the openapi.yaml of the root directory.
 func groupByPackage(files []string) map[string][]string {
 	packages := map[string][]string{}
 	for _, name := range files {
@@ -93,7 +94,8 @@ func groupByPackage(files []string) map[string][]string {
 	return packages
 }
 
-// addPackage adds the files of one package to the copy, and returns the directories that they import.
+// addPackage adds the files of the package in dir to the copy. It returns the directories of this
+// module's packages that those files import.
 func (p *plan) addPackage(files fileSet, source *sourceTree, dir string, names []string) ([]string, error) {
 	embedded := source.embeds[dir]
 	// The gateway embeds every service's spec, but only the copied services' specs are needed.
@@ -191,8 +193,8 @@ func (p *plan) omitsPackage(dir string) bool {
 	return slices.ContainsFunc(omitted, func(parent string) bool { return isUnder(dir, parent) })
 }
 
-// omitsFile reports whether a test, or a file of package store, is named after an omitted engine,
-// as etcd.go and timeout_etcd_test.go are.
+// omitsFile reports whether a file is named after an omitted engine, such as etcd.go or
+// timeout_etcd_test.go. This rule applies only to test files and to the files of package store.
 func (p *plan) omitsFile(name string) bool {
 	if !isTest(name) && path.Dir(name) != storeDir {
 		return false
@@ -205,8 +207,8 @@ func (p *plan) omitsFile(name string) bool {
 
 var secretName = regexp.MustCompile(`^\.env($|\.)|\.(env|pem|key|p12|pfx|backup)$|^id_(rsa|ecdsa|ed25519)$`)
 
-// skipReason returns a note for the user if a file must not be copied although git does not ignore
-// it. Otherwise it returns "". dir is the directory of the file's package.
+// skipReason checks whether a file must be skipped even though git does not ignore it. If so, it
+// returns a note for the user, and otherwise "". dir is the directory of the file's package.
 func skipReason(name, dir string) string {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return fmt.Sprintf("Skipped %s: it is not a regular file.", name)
@@ -232,7 +234,7 @@ func skipReason(name, dir string) string {
 	return ""
 }
 
-// isUnder reports whether name is parent or a path inside it.
+// isUnder reports whether the path name equals the path parent or is inside it.
 func isUnder(name, parent string) bool { return strings.HasPrefix(name+"/", parent+"/") }
 
 func isGo(name string) bool       { return path.Ext(name) == ".go" }

@@ -40,7 +40,8 @@ func parseGoFile(name string, text []byte) (*goFile, error) {
 			f.imports = append(f.imports, dir)
 		}
 	}
-	// The parser resolves names within one file, which is enough for package-level names.
+	// The parser resolves names only within one file. Names that it leaves unresolved might be
+	// declared at the package level of another file.
 	declared, unresolved := tree.Scope.Objects, tree.Unresolved
 	for name := range declared {
 		f.declares = append(f.declares, name)
@@ -56,8 +57,9 @@ func parseGoFile(name string, text []byte) (*goFile, error) {
 		case *ast.SelectorExpr:
 			f.uses["."+node.Sel.Name] = true
 		case *ast.FuncDecl:
-			// Record only the methods of types from other files. A file that uses a type from this
-			// file already depends on this file through the type's name.
+			// Record a method only if its type is declared in another file. If this file declares
+			// the type, any file that uses the type already depends on this file through the type's
+			// name.
 			if node.Recv.NumFields() == 1 && declared[receiverType(node)] == nil {
 				f.declares = append(f.declares, "."+node.Name.Name)
 			}
@@ -71,7 +73,7 @@ func receiverType(method *ast.FuncDecl) string {
 	return strings.TrimPrefix(name, "*")
 }
 
-// dependsOn reports whether f may use a declaration of another file.
+// dependsOn reports whether f might use a declaration of the other file.
 func (f *goFile) dependsOn(other *goFile) bool {
 	isUsed := func(name string) bool { return f.uses[name] }
 	return path.Dir(f.name) == path.Dir(other.name) && slices.ContainsFunc(other.declares, isUsed)
@@ -95,14 +97,15 @@ func renameModule(files fileSet, newModule string) error {
 	return nil
 }
 
-// renameImports replaces this module's path in a file's imports. Other strings keep the old name,
-// because stored data and tokens contain it.
+// renameImports replaces this module's path in a file's imports. It leaves the old module path in
+// all other strings, because stored data and tokens contain that name.
 func renameImports(source []byte, newModule string) ([]byte, error) {
 	tree, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ImportsOnly)
 	if err != nil {
 		return nil, err
 	}
-	for _, spec := range slices.Backward(tree.Imports) { // so that the earlier offsets stay valid
+	// Edit from the end of the file, so that the offsets of the earlier imports stay valid.
+	for _, spec := range slices.Backward(tree.Imports) {
 		if strings.HasPrefix(spec.Path.Value[1:], module+"/") {
 			offset := int(spec.Path.Pos()-tree.FileStart) + len(`"`)
 			source = slices.Concat(source[:offset], []byte(newModule), source[offset+len(module):])

@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// checkTarget returns an error unless a new module can be written to dir. The directory must be
-// missing, empty, or contain only .git. If the command runs in a checkout, dir must be outside it.
+// checkTarget returns an error unless a new module can be written to dir. The directory must not
+// exist, or must be empty except for .git. If the command runs in a checkout, dir must be outside
+// the checkout.
 func checkTarget(dir string) error {
 	if dir == "" {
 		return errors.New("the directory name is empty; use one such as ../shop")
@@ -56,7 +57,8 @@ func isInCheckout(dir string) (bool, error) {
 // exist.
 func resolvePath(name string) (string, error) {
 	if !filepath.IsAbs(name) {
-		// The working directory is resolved first, because that is where ".." starts.
+		// Resolve the links in the working directory first, because ".." refers to the parent of
+		// the real directory.
 		workDir, err := os.Getwd()
 		if err != nil {
 			return "", err
@@ -84,7 +86,8 @@ var (
 	validVersionSuffix = regexp.MustCompile(`/v([2-9]|[1-9][0-9]+)$`)
 )
 
-// goReserved are the first path elements that belong to the standard library or the go command.
+// goReserved lists the names that cannot be the first element of a module path, because they belong
+// to the standard library or the go command.
 var goReserved = strings.Fields(`C all archive bufio builtin bytes cmd cmp compress container context
 	crypto database debug embed encoding errors expvar flag fmt go hash html image index internal io
 	iter log main maps math mime net os path plugin reflect regexp runtime slices sort std strconv

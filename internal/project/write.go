@@ -18,8 +18,8 @@ type copiedFile struct {
 	mode fs.FileMode
 }
 
-// read adds a file from the checkout to the set. The copy is always readable and writable by its
-// owner.
+// read adds a file from the checkout to the set. It keeps the file's permissions, and adds read and
+// write permission for the owner.
 func (files fileSet) read(name string) error {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -34,7 +34,8 @@ func (files fileSet) put(name, text string) { files[name] = copiedFile{[]byte(te
 
 func (files fileSet) names() []string { return slices.Sorted(maps.Keys(files)) }
 
-// writeFiles writes text files, given by their slash-separated names, as fileSet.write does.
+// writeFiles writes text files into dir. The map has each file's content, by its slash-separated
+// name. If a write fails, writeFiles removes everything that it has created.
 func writeFiles(dir string, texts map[string]string) error {
 	files := fileSet{}
 	for name, text := range texts {
@@ -43,9 +44,9 @@ func writeFiles(dir string, texts map[string]string) error {
 	return files.write(dir, func() error { return nil })
 }
 
-// write writes the files into a directory, which it creates if necessary and which must not contain
-// any of them yet. It then calls the finish function. If either step fails, it removes everything
-// that it has created.
+// write writes the files into dir, and then calls the finish function. It creates dir if necessary.
+// None of the files may exist yet. If a write or the finish function fails, write removes
+// everything that it has created.
 func (files fileSet) write(dir string, finish func() error) (err error) {
 	created := newPaths(dir, files)
 	defer func() {
@@ -68,7 +69,8 @@ func (files fileSet) write(dir string, finish func() error) (err error) {
 	return finish()
 }
 
-// newPaths returns the outermost files and directories that writing files to dir will create.
+// newPaths returns the paths that do not exist yet, and that will be created when the files are
+// written to dir. It lists only the outermost new directories, and not their contents.
 func newPaths(dir string, files fileSet) (paths []string) {
 	for name := range files {
 		first, _, _ := strings.Cut(name, "/")

@@ -24,15 +24,15 @@ type command struct {
 	commits     []Commit
 }
 
-// encodedSend is a Send whose messages stay in the encoded command. It records only their number,
-// and the byte offset and size of their encoding.
+// encodedSend is a Send whose messages stay in the encoded command. It records only the number of
+// messages, and the byte offset and size of their encoding within the command.
 type encodedSend struct {
 	partition                      string
 	messageCount, byteOffset, size int
 }
 
-// Encode returns the log command for a request. Every Send must have a message, and no number may
-// be negative.
+// Encode returns the log command for a request. Every Send must have at least one message, and the
+// request must not contain negative numbers.
 func Encode(req *Request) []byte {
 	size := len(req.ID) + len(req.Group) + 64 // an estimate that includes the length prefixes
 	for _, send := range req.Sends {

@@ -9,11 +9,11 @@ import (
 // Encode, so that callers can encode them concurrently instead of in the log's single goroutine.
 type Machine struct {
 	State  *State
-	Memory Memory // nil: messages are read from the log
+	Memory Memory // if nil, messages are read from the log
 }
 
-// Prepare implements sharedlog.StateMachine. A request with a known ID gets its result without
-// using a slot.
+// Prepare implements sharedlog.StateMachine. If a request's ID has been used before, Prepare
+// returns the result immediately, and the request is not written to the log.
 func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(requests))
 	for i, req := range requests {
@@ -47,8 +47,9 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	return results
 }
 
-// Snapshot implements sharedlog.StateMachine. A Machine with a Memory creates no snapshot, because
-// a snapshot contains no messages and they could not be read back from the log after a restore.
+// Snapshot implements sharedlog.StateMachine. A Machine with a Memory creates no snapshot. A
+// snapshot contains no messages, and such a Machine cannot read them from the log, so they would be
+// lost after a restore.
 func (m Machine) Snapshot() ([]byte, bool) {
 	if m.Memory != nil {
 		return nil, false
@@ -56,7 +57,8 @@ func (m Machine) Snapshot() ([]byte, bool) {
 	return m.State.Snapshot(), true
 }
 
-// SetClock implements sharedlog.Timed. The state stores wall-clock times.
+// SetClock implements sharedlog.Timed. The State needs the clock to convert log times to the
+// wall-clock times that it stores.
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 
 // Correct implements sharedlog.Timed.

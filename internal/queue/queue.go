@@ -6,12 +6,12 @@
 // Start with [Request] and [State]. [Machine] connects a State to a shared log.
 //
 // A State does not hold the messages. They remain in the log's slots, and the State records their
-// locations as [Run] values. [Read] fetches them from the log, or from a [Memory] if the log cannot
-// be read back.
+// locations as [Run] values. [Read] fetches the messages from the log, or from a [Memory] if the
+// log does not support random reads.
 //
 // A partition is created by the first message that is sent to it, and its name can be any string.
-// For a fixed number of partitions, in which messages with the same key stay together, use
-// Config.Partitions and [PartitionOf].
+// To use a fixed number of partitions and keep messages with the same key in the same partition,
+// set Config.Partitions and call [PartitionOf].
 package queue
 
 import "hash/crc32"
@@ -19,12 +19,12 @@ import "hash/crc32"
 // Limits of a State.
 const (
 	MaxPartitions = 10_000
-	// MaxCommits applies across all groups and partitions. At the limit, the commits that are older
-	// than commitRetention are dropped.
+	// MaxCommits limits the number of committed offsets across all groups and partitions. When the
+	// limit is reached, the commits that are older than commitRetention are dropped.
 	MaxCommits      = 100_000
-	commitRetention = int64(30 * 24 * 3600e9) // ns
-	maxIDs          = 1 << 18                 // stored request IDs
-	idRetention     = int64(3600e9)           // ns
+	commitRetention = int64(30 * 24 * 3600e9) // 30 days, in nanoseconds
+	maxIDs          = 1 << 18                 // how many request IDs are stored
+	idRetention     = int64(3600e9)           // how long an ID is stored: 1 hour, in nanoseconds
 )
 
 // Message is a value with an optional key.
@@ -41,8 +41,8 @@ type Send struct {
 }
 
 // Commit records a consumer group's progress in a partition. The consumers define the meaning of
-// Offset. In the HTTP API, it is the next message to read. In Maelstrom's workload, it is the last
-// one read.
+// Offset. In the HTTP API, it is the offset of the next message to read. In Maelstrom's workload,
+// it is the offset of the last message that was read.
 type Commit struct {
 	Partition string `json:"partition"`
 	Offset    int64  `json:"offset"`
@@ -50,7 +50,7 @@ type Commit struct {
 
 // Config holds a queue's settings. The zero value retains all messages forever.
 type Config struct {
-	Partitions int `json:"partitions,omitempty"` // for senders to pass to PartitionOf
+	Partitions int `json:"partitions,omitempty"` // the partition count that senders pass to PartitionOf
 	// RetainBytes is the size of the log above which the oldest messages are dropped.
 	RetainBytes int64 `json:"retain_bytes,omitempty"`
 	RetainFor   int64 `json:"retain_for,omitempty"` // age in ns at which messages are dropped
@@ -59,7 +59,8 @@ type Config struct {
 // Request is a set of operations that are applied atomically.
 type Request struct {
 	ID string `json:"id,omitempty"` // optional idempotency key
-	// Fingerprint is a hash of the content. Reusing an ID with another fingerprint is rejected.
+	// Fingerprint is a hash of the request's content. A request that reuses an ID with a different
+	// fingerprint is rejected.
 	Fingerprint uint64   `json:"print,omitempty"`
 	Sends       []Send   `json:"sends,omitempty"`
 	Group       string   `json:"group,omitempty"` // the consumer group of Commits

@@ -8,9 +8,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// A Run locates the messages of one Send in the log. Their encoding starts at the byte offset At
-// within the slot, and its size is Bytes. It has this format, in the notation of the comment on the
-// type command:
+// A Run locates the messages of one Send in the log. The field At is the byte offset of their
+// encoding within the slot, and the field Bytes is its size. The encoding has this format, where
+// "text" means a uvarint length followed by that many bytes:
 //
 //	time (8 bytes, little endian), and for each message: key (text; empty if none), value (text)
 type Run struct {

@@ -11,8 +11,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// snapshotMagic starts a snapshot, and its digit is the format version. The rest uses the same
-// number and text encodings as a command; see Snapshot.
+// snapshotMagic starts a snapshot, and its digit is the format version. In the rest of a snapshot,
+// a number is a uvarint, a string has a length prefix, and a fingerprint has 8 bytes. The Snapshot
+// method shows the order of the fields.
 const snapshotMagic = "dQS1"
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

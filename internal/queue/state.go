@@ -19,8 +19,8 @@ type State struct {
 	appliedByID          map[string]*appliedRequest
 	appliedOrder         []*appliedRequest // oldest first
 	spans                []span            // sorted by slot; the last one is still growing
-	bytes                int64             // total size of spans
-	addedAndDroppedBytes int64             // sum over all time; it never decreases
+	bytes                int64             // the total size of the spans
+	addedAndDroppedBytes int64             // all bytes ever added, plus all bytes ever dropped
 }
 
 type partition struct {
@@ -64,8 +64,8 @@ func NewState() *State {
 	}
 }
 
-// replay returns the result for a request whose ID was already used. known is false if the ID is
-// new or empty.
+// replay returns the result for a request whose ID was already used, and true. It returns false if
+// the ID is new or empty.
 func (s *State) replay(id string, fingerprint uint64) (result Result, known bool) {
 	earlier := s.appliedByID[id]
 	switch {
@@ -118,8 +118,8 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 	return result
 }
 
-// checkLimits returns the limit that a command would exceed, or "". If there would be too many
-// commits, it first drops the expired ones.
+// checkLimits returns the reason to reject a command that would exceed a limit, or "" if the
+// command can be applied. If there would be too many commits, it first drops the expired ones.
 func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 	partitions, commits := len(s.partitions), len(s.commits)
 	for _, send := range c.sends {
@@ -151,8 +151,8 @@ func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 	return ""
 }
 
-// finishSlot accounts for an applied slot, and drops the request IDs and messages that have
-// expired.
+// finishSlot adds an applied slot to the retained size of the log, and drops the request IDs and
+// messages that have expired.
 func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	s.position = at
 	// Nothing expires by age right after the clock has jumped, since the new time may be wrong.
@@ -201,8 +201,8 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	}
 }
 
-// clampTimes limits all stored times to the given current time. Any later times came from a clock
-// that was ahead.
+// clampTimes replaces each stored time that is later than now with now. Such times came from a
+// clock that was ahead.
 func (s *State) clampTimes(now int64) {
 	for _, applied := range s.appliedOrder {
 		applied.time = min(applied.time, now)
@@ -260,9 +260,9 @@ func (s *State) Committed(group, partition string) (offset int64, ok bool) {
 	return commit.offset, ok
 }
 
-// Find returns the runs that contain a partition's messages, starting at offset or at the oldest
-// retained message, whichever is later. It stops as soon as the runs cover maxMessages or maxBytes.
-// The result stays valid when the State changes.
+// Find returns the runs that contain the messages of the named partition. It starts at the given
+// offset, or at the oldest retained message if that is later. It stops as soon as the runs contain
+// maxMessages messages or maxBytes bytes. The result stays valid when the State changes.
 func (s *State) Find(name string, offset int64, maxMessages, maxBytes int) []Run {
 	p := s.partitions[name]
 	if p == nil || offset >= p.next || len(p.runs) == 0 || maxMessages <= 0 {
@@ -278,8 +278,9 @@ func (s *State) Find(name string, offset int64, maxMessages, maxBytes int) []Run
 	return slices.Clip(p.runs[start:end])
 }
 
-// Floor returns the first slot that has retained messages. After a snapshot, the log may be trimmed
-// up to that slot.
+// Floor returns the first slot that has retained messages. If there are no messages, it returns the
+// next slot. Once a snapshot has been saved, the slots before the result can be trimmed from the
+// log.
 func (s *State) Floor() uint64 {
 	floor := s.position.Slot + 1
 	for _, p := range s.partitions {
@@ -290,8 +291,8 @@ func (s *State) Floor() uint64 {
 	return floor
 }
 
-// Due reports whether some messages have exceeded the age limit. Applying any slot, even an empty
-// one, drops them.
+// Due reports whether some messages have exceeded the age limit. To drop those messages, apply any
+// slot, even an empty one.
 func (s *State) Due(now int64) bool {
 	_, maxAge := s.config.limits()
 	return len(s.spans) > 0 && s.spans[0].lastTime < now-maxAge && s.Floor() <= s.position.Slot

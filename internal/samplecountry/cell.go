@@ -11,7 +11,8 @@ const (
 	minBorderKm     = 0.02 // cells that share a shorter edge only touch at a corner
 )
 
-// Coordinates are projected onto a plane around the center of the country.
+// Coordinates are projected onto a plane whose origin is the center of the country. KmPerLat and
+// KmPerLon are the lengths of one degree there.
 const (
 	centerLon, centerLat = 127.8, 36.3
 	KmPerLat, KmPerLon   = 111.2, 89.6
@@ -28,15 +29,15 @@ func (p Point) Km(q Point) float64 { return math.Sqrt(p.squaredDistance(q)) }
 
 func (p Point) squaredDistance(q Point) float64 { return (p.X-q.X)*(p.X-q.X) + (p.Y-q.Y)*(p.Y-q.Y) }
 
-// A Site is the center of a Voronoi cell. The cell contains the points that are nearer to it than
-// to any other site on the same island.
+// A Site is the center of a Voronoi cell. The cell contains the points that are nearer to this site
+// than to any other site on the same island.
 type Site struct {
 	Point
 	Island int
 }
 
-// A Corner is a vertex of a cell. Neighbor is the index of the site across the edge that starts at
-// this vertex, or -1 if there is none.
+// A Corner is a vertex of a cell. An edge of the cell starts at each vertex. Neighbor is the index
+// of the site on the other side of that edge, or -1 if there is no such site.
 type Corner struct {
 	Point
 	Neighbor int
@@ -75,8 +76,9 @@ func Cells(sites []Site) [][]Corner {
 	return cells
 }
 
-// voronoiCell returns the cell of the site byY[at]. It starts with a square and clips it against
-// nearby sites, scanning north and south until the sites are too far away to matter.
+// voronoiCell returns the cell of the site byY[position], where byY lists the indexes of the sites
+// from south to north. It starts with a square and clips it against nearby sites, scanning north
+// and south until the sites are too far away to matter.
 func voronoiCell(sites []Site, byY []int, position int) []Corner {
 	site := sites[byY[position]]
 	polygon := []Corner{}
@@ -84,8 +86,8 @@ func voronoiCell(sites []Site, byY []int, position int) []Corner {
 		corner := Point{X: site.X + maxCellRadiusKm*c[0], Y: site.Y + maxCellRadiusKm*c[1]}
 		polygon = append(polygon, Corner{Point: corner, Neighbor: -1})
 	}
-	// radius is the distance to the farthest corner. Only a site within twice that can clip the
-	// cell.
+	// radius is the distance from the site to the cell's farthest corner. Another site can clip the
+	// cell only if it is less than 2*radius away.
 	radius := maxCellRadiusKm * math.Sqrt2
 	for offset, inReach := 1, true; inReach; offset++ {
 		inReach = false

@@ -2,7 +2,7 @@
 // neighborhoods resemble Korea's in number, size, population and approximate location.
 //
 // [New] returns the neighborhoods, and always returns the same ones for the same arguments. [Cells]
-// computes the area around each of them.
+// computes the polygon around each neighborhood.
 package samplecountry
 
 import (
@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// DefaultRegions is the number of neighborhoods of the full-size country. For any other number, New
-// scales the country's area so that the density stays the same.
+// DefaultRegions is the number of neighborhoods (regions) of the full-size country. For any other
+// number, New scales the country's area so that the density stays the same.
 const DefaultRegions = 3500
 
 // DemoSeed and DemoRegions define the country that geo and search both use in development.
@@ -24,7 +24,9 @@ const (
 )
 
 const (
-	rngStream = 1   // the PCG stream; other generators use the same seed with other streams
+	// rngStream is the second seed of the PCG random source. Other generators of sample data use
+	// the same first seed, and another value in place of rngStream.
+	rngStream = 1
 	townKm    = 1.5 // the distance between neighborhoods in a rural town
 )
 
@@ -39,8 +41,8 @@ type Place struct {
 	Neighbors                  []int   // sorted indexes of the places that share a land border with it
 }
 
-// An area is an elliptical part of a province. Where areas overlap, the land belongs to the earlier
-// one.
+// An area is an elliptical part of a province. Where areas overlap, the land belongs to the one
+// that comes first in the areas table.
 type area struct {
 	province      string
 	city          bool
@@ -48,7 +50,7 @@ type area struct {
 	lon, lat      float64
 	width, height float64 // the semi-axes, in km
 	districts     int
-	regions       int     // its share of DefaultRegions
+	regions       int     // its number of neighborhoods in the full-size country
 	townFraction  float64 // the fraction of its neighborhoods that are in towns
 }
 
@@ -118,7 +120,7 @@ func New(seed uint64, n int) []Place {
 }
 
 // populateArea places n neighborhoods in areas[i], and returns the number of districts that it
-// created. They are numbered from firstDistrict.
+// created. The numbers of those districts start at firstDistrict.
 func (g *generator) populateArea(i, n, firstDistrict int) int {
 	a, districtCount := areas[i], max(1, areas[i].districts*n/areas[i].regions)
 	g.taken = g.taken[:0]
@@ -126,7 +128,8 @@ func (g *generator) populateArea(i, n, firstDistrict int) int {
 	for d := range centers {
 		centers[d] = g.bestCandidate(func() Point { return g.randomInArea(i) })
 	}
-	// Each district has one town at its center, which is large enough for its urban neighborhoods.
+	// Each district has one town at its center. Make the town large enough for the district's urban
+	// neighborhoods.
 	radius := townKm * math.Sqrt(float64(n)*a.townFraction/float64(districtCount)/math.Pi)
 	for range n {
 		urban, town := g.rng.Float64() < a.townFraction, centers[g.rng.IntN(districtCount)]
@@ -212,6 +215,7 @@ func (g *generator) buildPlaces() []Place {
 		randomCount := func(typical float64) float64 {
 			return math.Ceil(typical * density * math.Exp(0.35*g.rng.NormFloat64()))
 		}
+		// The factor makes each district start at a different name.
 		name := g.baseName(loc.district*31+indexInDistrict) +
 			nameSuffix(loc.urban, indexInDistrict, "동", "읍", "면")
 		district := g.baseName(loc.district) + nameSuffix(a.city, loc.district%3, "구", "시", "군")
@@ -241,8 +245,9 @@ func nameSuffix(urban bool, index int, urbanSuffix, townSuffix, ruralSuffix stri
 	return ruralSuffix
 }
 
-// baseName returns the nth name. Different numbers give different names, so no two districts and no
-// two neighborhoods of a district share one.
+// baseName returns the nth place name, without its suffix. Different numbers give different names.
+// As a result, no two districts have the same name, and neither do two neighborhoods of one
+// district.
 func (g *generator) baseName(n int) string {
 	first, second := g.names[0], g.names[1]
 	// 397 is coprime to the number of names, so this shuffles them without collisions.
