@@ -75,7 +75,8 @@ func (h *Hooks) maintainLease() time.Time {
 		return time.Time{}
 	}
 	now := h.config.Now()
-	hasEnabled := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.DisabledReason == "" })
+	isEnabled := func(e endpoint) bool { return e.DisabledReason == "" }
+	hasEnabled := slices.ContainsFunc(h.endpoints(), isEnabled)
 	if !hasEnabled {
 		return now.Add(idleInterval)
 	}
@@ -93,7 +94,8 @@ func (h *Hooks) maintainLease() time.Time {
 	if err != nil && !errors.Is(err, errLeaseHeld) && h.ctx.Err() == nil {
 		h.config.Logger.Warn("cannot acquire or renew the webhook lease", "error", err)
 	}
-	if retryAt := h.config.Now().Add(retryInterval); nextAttempt().Before(retryAt) {
+	retryAt := h.config.Now().Add(retryInterval)
+	if nextAttempt().Before(retryAt) {
 		return retryAt
 	}
 	return nextAttempt()

@@ -188,8 +188,8 @@ type Hooks struct {
 	goroutines sync.WaitGroup // the coordinator and the workers
 
 	// Only the coordinator goroutine uses these fields.
-	lastFlush     time.Time // last attempt to save progress; owned by run
-	lastChallenge time.Time // last time shouldChallengeLease returned true; owned by run
+	lastFlush     time.Time // the last attempt to save progress
+	lastChallenge time.Time // the last time that shouldChallengeLease returned true
 
 	mu      sync.Mutex
 	workers map[string]*worker // by endpoint ID; guarded by mu

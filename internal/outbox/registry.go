@@ -316,7 +316,8 @@ func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index in
 		}
 		isSameRequest := k.Kind == c.Kind && k.Endpoint.ID == c.ID && k.Event == c.Event
 		if c.Kind == "create" {
-			isSameRequest = k.Kind == c.Kind && k.Endpoint.URL == c.URL && slices.Equal(k.Endpoint.Types, c.Types)
+			isSameRequest = k.Kind == c.Kind && k.Endpoint.URL == c.URL &&
+				slices.Equal(k.Endpoint.Types, c.Types)
 		}
 		if !isSameRequest {
 			return result{err: ErrKeyReused}, nil
@@ -467,7 +468,8 @@ func (r *registry) evaluateLease(c command, at sharedlog.Position) (result, func
 
 // unexpiredKeys returns the idempotency records that have not expired at the given time.
 func (r *registry) unexpiredKeys(now int64) []idempotencyRecord {
-	first := slices.IndexFunc(r.Keys, func(k idempotencyRecord) bool { return k.At+int64(KeyLifetime) > now })
+	isUnexpired := func(k idempotencyRecord) bool { return k.At+int64(KeyLifetime) > now }
+	first := slices.IndexFunc(r.Keys, isUnexpired)
 	if first < 0 {
 		return nil
 	}

@@ -22,14 +22,16 @@ const (
 
 // worker delivers events to one generation of one endpoint.
 type worker struct {
-	id             string
-	generation     uint64
-	progress       progress           // guarded by Hooks.mu
-	attempts       []attempt          // not saved yet; guarded by Hooks.mu
-	disabledReason string             // if not empty, disables the endpoint; guarded by Hooks.mu
-	dirty          bool               // there are unsaved changes; guarded by Hooks.mu
-	urgent         bool               // the change must be saved immediately; guarded by Hooks.mu
-	cancel         context.CancelFunc // stops the goroutine; nil if none is running; guarded by Hooks.mu
+	id         string
+	generation uint64
+
+	// Hooks.mu guards these fields.
+	progress       progress
+	attempts       []attempt          // the attempts that are not saved yet
+	disabledReason string             // if not empty, the endpoint must be disabled
+	dirty          bool               // there are unsaved changes
+	urgent         bool               // the changes must be saved immediately
+	cancel         context.CancelFunc // stops the goroutine; nil if none is running
 }
 
 // startWorker starts the worker's goroutine, unless it is running or the endpoint is being
@@ -65,7 +67,8 @@ func (h *Hooks) deliver(ctx context.Context, w *worker) {
 		if disabled {
 			return
 		}
-		if delay := fromUnixNano(p.NextAttemptAt).Sub(h.config.Now()); p.NextAttemptAt != 0 && delay > 0 {
+		delay := fromUnixNano(p.NextAttemptAt).Sub(h.config.Now())
+		if p.NextAttemptAt != 0 && delay > 0 {
 			wait.Sleep(ctx, delay)
 			continue
 		}

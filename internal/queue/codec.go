@@ -11,9 +11,10 @@ import (
 // a length followed by that many bytes:
 //
 //	ID (text), fingerprint (8 bytes, little endian)
-//	0 without a Config, or 1 and then partitions, retained bytes, retention in ns
-//	number of sends, and for each: partition (text), number of messages, run (text; see Run)
-//	number of commits; if not 0: group (text), allow rewind (0 or 1), and for each: partition (text), offset
+//	a flag for the Config (0 or 1); if it is 1: partitions, retained bytes, retention in ns
+//	number of sends; for each send: partition (text), number of messages, run (text; see Run)
+//	number of commits; if it is not 0: group (text), a flag for AllowRewind (0 or 1)
+//	for each commit: partition (text), offset
 type command struct {
 	id          string
 	fingerprint uint64
@@ -79,7 +80,7 @@ func decode(data []byte) (*command, error) {
 	if n := r.Count(1); n > 0 {
 		c.group, c.allowRewind = r.Text(), r.Uvarint() == 1
 		for range n {
-			c.commits = append(c.commits, Commit{r.Text(), int64(r.Uvarint())})
+			c.commits = append(c.commits, Commit{Partition: r.Text(), Offset: int64(r.Uvarint())})
 		}
 	}
 	return c, r.Close()

@@ -91,7 +91,8 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 			p = &partition{}
 			s.partitions[send.partition] = p
 		}
-		result.Placed = append(result.Placed, Placed{send.partition, p.next, send.messageCount})
+		result.Placed = append(result.Placed,
+			Placed{Partition: send.partition, Offset: p.next, Messages: send.messageCount})
 		p.runs = append(p.runs, Run{
 			First: p.next,
 			Slot:  at.Slot,
@@ -105,13 +106,18 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 		if previous, ok := s.commits[key]; ok && !c.allowRewind {
 			commit.Offset = max(commit.Offset, previous.offset)
 		}
-		s.commits[key] = commitRecord{commit.Offset, at.Time}
+		s.commits[key] = commitRecord{offset: commit.Offset, time: at.Time}
 	}
 	if c.config != nil {
 		s.config = *c.config
 	}
 	if c.id != "" {
-		applied := &appliedRequest{c.id, c.fingerprint, at.Time, result.Placed}
+		applied := &appliedRequest{
+			id:          c.id,
+			fingerprint: c.fingerprint,
+			time:        at.Time,
+			placed:      result.Placed,
+		}
 		s.appliedByID[c.id] = applied
 		s.appliedOrder = append(s.appliedOrder, applied)
 	}
@@ -212,7 +218,7 @@ func (s *State) clampTimes(now int64) {
 		s.spans[i].lastTime = min(s.spans[i].lastTime, now)
 	}
 	for key, c := range s.commits {
-		s.commits[key] = commitRecord{c.offset, min(c.time, now)}
+		s.commits[key] = commitRecord{offset: c.offset, time: min(c.time, now)}
 	}
 }
 

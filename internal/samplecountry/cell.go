@@ -96,7 +96,8 @@ func voronoiCell(sites []Site, byY []int, position int) []Corner {
 				continue
 			}
 			inReach = true
-			if other := sites[byY[i]]; other.Island == site.Island && site.Km(other.Point) < 2*radius {
+			other := sites[byY[i]]
+			if other.Island == site.Island && site.Km(other.Point) < 2*radius {
 				polygon = clip(polygon, site.Point, other.Point, byY[i])
 				radius = 0
 				for _, c := range polygon {
@@ -126,7 +127,8 @@ func clip(polygon []Corner, site, otherSite Point, otherIndex int) []Corner {
 		}
 		if (from <= 0) != (to <= 0) { // the edge crosses the bisector
 			fraction := from / (from - to)
-			c := Corner{Point{a.X + fraction*(b.X-a.X), a.Y + fraction*(b.Y-a.Y)}, a.Neighbor}
+			crossing := Point{X: a.X + fraction*(b.X-a.X), Y: a.Y + fraction*(b.Y-a.Y)}
+			c := Corner{Point: crossing, Neighbor: a.Neighbor}
 			if from <= 0 { // the edge shared with otherSite starts here
 				c.Neighbor = otherIndex
 			}

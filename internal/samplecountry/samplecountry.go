@@ -55,7 +55,7 @@ type area struct {
 }
 
 // Each row has the fields of an area in order: province, city, island, lon, lat, width, height,
-// districts, regions and towns.
+// districts, regions and townFraction.
 var areas = []area{
 	{"한빛특별시", true, 0, 126.99, 37.55, 17, 11, 25, 425, 0},
 	{"너른바다광역시", true, 0, 129.06, 35.2, 15, 15, 16, 205, 0},
