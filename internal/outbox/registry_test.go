@@ -441,21 +441,21 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 			l.now += int64(rapid.SampledFrom([]time.Duration{0, time.Hour, 25 * time.Hour}).Draw(t, "later"))
 		}
 		want := snapshotJSON(t, l.registry)
-		for cut := range len(l.batches) + 1 {
+		for snapshotAfter := range len(l.batches) + 1 {
 			r := &registry{}
-			for _, batch := range l.batches[:cut] {
+			for _, batch := range l.batches[:snapshotAfter] {
 				r.Apply(batch)
 			}
 			restored := &registry{}
 			if err := restored.Restore([]byte(snapshotJSON(t, r))); err != nil {
 				t.Fatal(err)
 			}
-			for _, batch := range l.batches[cut:] {
+			for _, batch := range l.batches[snapshotAfter:] {
 				restored.Apply(batch)
 			}
 			if diff := cmp.Diff(want, snapshotJSON(t, restored)); diff != "" {
 				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s",
-					cut, len(l.batches), diff)
+					snapshotAfter, len(l.batches), diff)
 			}
 		}
 	})

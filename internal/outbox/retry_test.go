@@ -240,7 +240,7 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		create(t, a, "k", "http://a.example/")
 		want := source.add(10, "t")
 		advance(30 * time.Second) // until a has saved its progress
-		release := link.close()
+		healPartition := link.close()
 		b := open(t, configFor(engine, source, r))
 		advance(2 * leaseTTL)
 		want = append(want, source.add(10, "t")...)
@@ -251,7 +251,7 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		if n := len(r.requests()); n < 30 {
 			t.Errorf("%d requests, want every one of the last ten events twice", n)
 		}
-		release()
+		healPartition()
 		advance(time.Minute)
 		if a.holdsLease() || !b.holdsLease() || a.discardedReports.Load() == 0 {
 			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports discarded; want false, true and some",

@@ -45,8 +45,8 @@ func buildGenerated(t *testing.T, edits ...string) (binary string) {
 // first.
 func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 	servetest.DependOn(t, "./testdata/example")
-	first := buildGenerated(t)
-	second := buildGenerated(t,
+	firstRelease := buildGenerated(t)
+	secondRelease := buildGenerated(t,
 		"`json:\"text\"`", "`json:\"text\"`\nStars int `json:\"stars\"`",
 		"Text: in.Text}", "Text: in.Text, Stars: in.Stars}")
 	storeVar := "STORE=" + postgrestest.Start(t).URL()
@@ -69,9 +69,9 @@ func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 		}
 	}
 
-	old := start(primary, first)
+	old := start(primary, firstRelease)
 	old.With("Idempotency-Key", "k").Post("/items", `{"text":"a"}`).Want(201)
-	candidate := start(canary, second)
+	candidate := start(canary, secondRelease)
 	candidate.With("Idempotency-Key", "k").Post("/items", `{"text":"a"}`).Want(201) // a retry
 	candidate.Post("/items", `{"text":"b","stars":4}`).Want(201)
 	candidate.Post("/items", `{"text":"c","stars":5}`).Want(201)
@@ -80,15 +80,15 @@ func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 	wantItems(candidate, "[{d 0} {c 5} {b 4} {a 0}]")
 
 	canary.End(t) // saves a snapshot with the new field
-	old = start(canary, first)
+	old = start(canary, firstRelease)
 	old.Put("/items/3", `{"text":"replaced"}`).Want(200)
 	canary.AwaitLine(t, "not compacted.*items.*stars")
 	canary.End(t)
 	primary.End(t)
-	wantItems(start(primary, first), "[{d 0} {replaced 0} {b 0} {a 0}]")
+	wantItems(start(primary, firstRelease), "[{d 0} {replaced 0} {b 0} {a 0}]")
 	primary.End(t)
 
 	for _, p := range []*servetest.Process{primary, canary} {
-		wantItems(start(p, second), "[{d 0} {replaced 0} {b 4} {a 0}]")
+		wantItems(start(p, secondRelease), "[{d 0} {replaced 0} {b 4} {a 0}]")
 	}
 }

@@ -159,9 +159,9 @@ func TestRenameImports(t *testing.T) {
 		const layout = "package x\n\nimport (\n\t%s\n\t%s\n)\n\nconst prefix = %q\n"
 		return fmt.Sprintf(layout, first, second, module+"/chat")
 	}
-	ours, other := `y "`+module+`/a"`, `"`+module+`x/a"`
-	got, err := renameImports([]byte(source(ours, other)), "~copy")
-	if diff := cmp.Diff(source(other, `y "~copy/a"`), string(got)); diff != "" || err != nil {
+	ownImport, foreignImport := `y "`+module+`/a"`, `"`+module+`x/a"`
+	got, err := renameImports([]byte(source(ownImport, foreignImport)), "~copy")
+	if diff := cmp.Diff(source(foreignImport, `y "~copy/a"`), string(got)); diff != "" || err != nil {
 		t.Errorf("error %v; (-want +got):\n%s", err, diff)
 	}
 }

@@ -45,14 +45,14 @@ func TestNew(t *testing.T) {
 		if components := countComponents(places); components != 6 {
 			t.Errorf("the mainland and the islands form %d components, want 6", components)
 		}
-		near := make([]float64, n)
-		for i := range near {
-			near[i] = nearestNeighborKm(places, i)
+		nearestKm := make([]float64, n)
+		for i := range nearestKm {
+			nearestKm[i] = nearestNeighborKm(places, i)
 		}
-		slices.Sort(near)
-		if near[n/10] < 0.5 || near[n/2] > 2 || near[n*9/10] < 5 || near[n*9/10] > 15 {
+		slices.Sort(nearestKm)
+		if nearestKm[n/10] < 0.5 || nearestKm[n/2] > 2 || nearestKm[n*9/10] < 5 || nearestKm[n*9/10] > 15 {
 			t.Errorf("km to the nearest neighbor at the 10th, 50th and 90th percentile: %.1f, %.1f, %.1f; "+
-				"want at least 0.5, at most 2, and 5 to 15", near[n/10], near[n/2], near[n*9/10])
+				"want at least 0.5, at most 2, and 5 to 15", nearestKm[n/10], nearestKm[n/2], nearestKm[n*9/10])
 		}
 	}
 	if !reflect.DeepEqual(New(7, 50), New(7, 50)) || reflect.DeepEqual(New(7, 50), New(8, 50)) {

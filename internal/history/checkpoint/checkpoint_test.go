@@ -31,11 +31,11 @@ type notebook struct {
 	log      *live.Log[string, int]
 	failures chan error
 
-	mu       sync.RWMutex
-	notes    *history.Blobs
-	byNumber *history.Index
-	count    uint64
-	replayed int // the slots that this process has applied
+	mu           sync.RWMutex
+	notes        *history.Blobs
+	byNumber     *history.Index
+	count        uint64
+	appliedSlots int // the slots that this process has applied
 }
 
 func (n *notebook) load(h *history.Store, state []byte) error {
@@ -65,7 +65,7 @@ func (n *notebook) Apply(b *sharedlog.Batch) []int {
 		n.byNumber.Put(history.Key{Group: n.count}, binary.LittleEndian.AppendUint64(nil, ref))
 		n.count++
 	}
-	n.replayed++
+	n.appliedSlots++
 	n.dir.Applied(0, b, nil)
 	n.mu.Unlock()
 	n.dir.Throttle()
@@ -140,11 +140,11 @@ func (n *notebook) readAll() error {
 
 // wantNotes checks the text of every note, the number of notes, and how many slots this process has
 // applied. Its arguments are the expected number of notes and of applied slots.
-func (n *notebook) wantNotes(t *testing.T, count uint64, replayed int) {
+func (n *notebook) wantNotes(t *testing.T, count uint64, appliedSlots int) {
 	t.Helper()
 	testcheck.NoError(t, n.readAll())
-	if n.count != count || n.replayed != replayed {
-		t.Errorf("%d notes after %d applied slots, want %d after %d", n.count, n.replayed, count, replayed)
+	if n.count != count || n.appliedSlots != appliedSlots {
+		t.Errorf("%d notes after %d applied slots, want %d after %d", n.count, n.appliedSlots, count, appliedSlots)
 	}
 }
 
