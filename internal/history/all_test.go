@@ -7,7 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestAllIsIndependentOfFlushes compares an index in memory with one that is spread over runs and buffers.
+// TestAllIsIndependentOfFlushes puts the same keys into two indexes. One index is never flushed,
+// and the other is spread over runs and buffers. All must return the same entries in the same order
+// for both.
 func TestAllIsIndependentOfFlushes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	groups := []uint64{0, 1, 2, random.Uint64(), random.Uint64(), 1<<64 - 1}

@@ -69,7 +69,7 @@ func (p parts) mergeAll(t testcheck.T, disk Disk) {
 	}
 }
 
-// model is the naive implementation of parts.
+// model is a naive implementation of the table, blob list and index in parts.
 type model struct {
 	rows  []string
 	blobs map[uint64]string
@@ -80,7 +80,7 @@ func (m model) clone() model {
 	return model{slices.Clone(m.rows), maps.Clone(m.blobs), maps.Clone(m.index)}
 }
 
-// scan returns the entries that Ascend and Descend must return.
+// scan returns the entries that Ascend (up) and Descend (down) must return for a key.
 func (m model) scan(from Key) (up, down []string) {
 	var items []uint64
 	for key := range m.index {
@@ -101,6 +101,8 @@ func (m model) scan(from Key) (up, down []string) {
 	return up, down
 }
 
+// check compares the content of the store with the model, and also the scans that start at the
+// given key.
 func (m model) check(t *rapid.T, p parts, key Key) {
 	got := model{blobs: map[uint64]string{}, index: map[Key]string{}}
 	for i := range p.table.Len() {
@@ -132,8 +134,8 @@ func (m model) check(t *rapid.T, p parts, key Key) {
 	}
 }
 
-// TestModel interleaves writes with the steps of flushes and merges, with failed flushes and with
-// restarts, and compares the store with the model after each action.
+// TestModel runs random actions: writes, single steps of flushes and merges, failed flushes, and
+// restarts. After each action, it compares the store with the model.
 func TestModel(t *testing.T) {
 	number := rapid.OneOf(rapid.Uint64Range(0, 6), rapid.Just[uint64](math.MaxUint64))
 	keys := rapid.Custom(func(t *rapid.T) Key {
@@ -146,6 +148,8 @@ func TestModel(t *testing.T) {
 		disk := newDisk()
 		p := declare(Load(7, nil))
 		want := model{blobs: map[uint64]string{}, index: map[Key]string{}}
+		// saved is the model at the last successful flush, and frozen is the model at the start of
+		// the flush in progress.
 		saved, frozen := want.clone(), want.clone()
 		var savedFiles []File
 		var flush *Flush
@@ -169,6 +173,8 @@ func TestModel(t *testing.T) {
 				p.table.Truncate(rows)
 				p.blobs.Truncate(size)
 			},
+			// The "flush" and "merge" actions each take two calls. The first call starts the work
+			// and the second finishes it, so other actions can run in between.
 			"flush": func(t *rapid.T) {
 				if flush == nil {
 					flush = p.store.Freeze()
@@ -194,6 +200,7 @@ func TestModel(t *testing.T) {
 				merge = nil
 			},
 			"restart": func(t *rapid.T) {
+				// Restart only one time in four, so that unsaved data can accumulate.
 				if rapid.IntRange(0, 3).Draw(t, "chance") != 3 {
 					return
 				}
@@ -243,13 +250,15 @@ func TestIndexScalesToManyGroups(t *testing.T) {
 	}
 }
 
+// detectsDamage reports whether f panics with a *DamageError.
 func detectsDamage(f func()) (detected bool) {
 	defer func() { _, detected = recover().(*DamageError) }()
 	f()
 	return false
 }
 
-// TestEveryDamagedByteIsDetected changes every byte of every file. Both Verify and the reads must notice it.
+// TestEveryDamagedByteIsDetected changes each byte of each file in turn. Both Verify and ordinary
+// reads must detect the change.
 func TestEveryDamagedByteIsDetected(t *testing.T) {
 	p := declare(Load(7, nil))
 	var refs []uint64
@@ -282,8 +291,8 @@ func TestEveryDamagedByteIsDetected(t *testing.T) {
 	}
 }
 
-// A full disk can make saves fail for days. Lookups must not slow down with each attempt, and the
-// save that finally succeeds must not write a file for each of them.
+// A full disk can make flushes fail for days. Lookups must not get slower with each failed flush,
+// and the flush that finally succeeds must not write a separate file for each failed one.
 func TestManyFailedFlushes(t *testing.T) {
 	disk := newDisk()
 	disk.err = errors.New("the disk is full")

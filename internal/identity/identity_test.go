@@ -11,15 +11,18 @@ import (
 	"dongne/internal/token"
 )
 
+// jwt returns a token with the given claims, an empty header and a fake signature.
 func jwt(claims string) string {
 	return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".c2ln"
 }
 
+// basic returns a Basic Authorization header with the given password.
 func basic(password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte("user:"+password))
 }
 
 func TestCredential(t *testing.T) {
+	// These are dongne's credentials: an API key, a refresh token, and tokens for its audiences.
 	for _, credential := range []string{
 		"dk_1", "dr_" + strings.Repeat("A", 70),
 		jwt(`{"aud":"dongne"}`), jwt(`{"aud":["a","dongne"],"exp":1}`), jwt(`{"aud":"dongne:limited"}`),
@@ -45,6 +48,8 @@ func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 		method, headerLines     string
 		needsLogin, crossOrigin bool
 	}{
+		// Each case has the method, the headers, and the expected results of NeedsLogin and
+		// IsCrossOriginWrite. The request's host is shop.example:8443.
 		{"GET", "Sec-Fetch-Mode: navigate, Sec-Fetch-Site: cross-site", true, false},
 		{"GET", "Accept: text/html, Authorization: " + basic("saved"), true, false},
 		{"GET", "Accept: text/html, Authorization: " + basic("dk_1"), false, false},
@@ -80,6 +85,8 @@ func TestAdmit(t *testing.T) {
 		caller           Caller
 		groups, wantCode string
 	}{
+		// Each case has the caller, the required groups separated by spaces, and the expected
+		// problem code. An empty code means that the caller is admitted.
 		{user, "", ""},
 		{user, "books staff", ""},
 		{user, "staffing", "group-missing"},

@@ -9,8 +9,8 @@ import (
 
 var epoch = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
-// The test compares GCRA with a plain token bucket. That bucket gains one token per nanosecond,
-// holds up to 30, and pays 10 (one interval) for each event.
+// The test compares GCRA with a plain token bucket. That bucket gains one token per nanosecond and
+// holds up to 30 tokens. Each event costs 10 tokens, which corresponds to one interval.
 func TestMatchesTokenBucket(t *testing.T) {
 	rate := Rate{Interval: 10, Burst: 3}
 	const capacity = 30
@@ -46,6 +46,8 @@ func TestKeyedForgetsOnlyFullBuckets(t *testing.T) {
 		if !k.Take(strconv.Itoa(i), now) {
 			t.Fatalf("the first event of key %d was rejected", i)
 		}
+		// Keys are added 10 ms apart, so the key that was added 99 steps ago is 990 ms old. Its
+		// bucket is not full yet, and must not have been forgotten.
 		if recent := max(0, i-99); k.Take(strconv.Itoa(recent), now) {
 			t.Fatalf("key %d had two events within a second", recent)
 		}
@@ -59,6 +61,8 @@ func TestKeyedChargeExceedsBurst(t *testing.T) {
 	k := Keyed{Rate: Rate{Interval: time.Second, Burst: 3}}
 	k.Take("ana", epoch)
 	k.Charge("ana", 9)
+	// ana has had 10 events. With a burst of 3, the next one is allowed once 8 of them have
+	// expired.
 	if ana, bo := k.Wait("ana", epoch), k.Wait("bo", epoch); ana != 8*time.Second || bo != 0 {
 		t.Errorf("ana waits %v and bo %v, want 8s and 0s", ana, bo)
 	}

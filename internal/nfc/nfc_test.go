@@ -26,8 +26,8 @@ func TestString(t *testing.T) {
 	}
 }
 
-// Composing the decomposition of a character gives that character or an equivalent one, or leaves
-// the decomposition unchanged.
+// The test decomposes each character and composes the parts again. The result must be the original
+// character, an equivalent character, or the unchanged parts.
 func TestEveryDecompositionRecomposes(t *testing.T) {
 	composed := 0
 	for r := range rune(0x30000) {

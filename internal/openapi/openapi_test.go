@@ -26,7 +26,8 @@ func mustParse(t *testing.T, text string) *Document {
 	return d
 }
 
-// merge merges one service. The result must be a spec whose references resolve.
+// merge adds a spec to testdata/gateway.yaml as the service "pet-shop", and returns the merged
+// spec. It fails the test unless Parse accepts the result.
 func merge(t *testing.T, d *Document) string {
 	t.Helper()
 	m := NewMerger("gateway", mustParse(t, readFile(t, "gateway.yaml")))
@@ -77,6 +78,8 @@ components:
 	}
 }
 
+// sharingGateway is a gateway's spec with the components that services can share: a bearer token
+// scheme and the Problem schema.
 const sharingGateway = `openapi: 3.1.0
 components:
   securitySchemes: { token: { type: http, scheme: bearer } }
@@ -141,6 +144,8 @@ components:
     query: { type: apiKey, in: query, name: Key }
     oauth: { type: oauth2, flows: {} }
 `)
+	// Service b must use the gateway's scheme "token" where possible, and otherwise the schemes
+	// that service a has added. Only its OAuth scheme is not shared.
 	for path, want := range map[string]string{
 		"/b/inherited": `[{"token":[]}]`,
 		"/b/public":    `[]`,
@@ -163,11 +168,12 @@ components:
 		t.Errorf("schemes (-want +got):\n%s", diff)
 	}
 
+	// A scheme that a $ref points to must be kept. mergeShared fails if the reference is broken.
 	mergeShared(t, `components:
   securitySchemes:
     jwt: { type: http, scheme: bearer }
     alias: { $ref: "#/components/securitySchemes/jwt" }
-`) // the reference must still resolve
+`)
 }
 
 func TestMergeRejectsTakenNames(t *testing.T) {
@@ -178,6 +184,7 @@ func TestMergeRejectsTakenNames(t *testing.T) {
 			return mustParse(t, "openapi: 3.1.0\n"+strings.Replace(template, "NAME", name, 1))
 		}
 		m := NewMerger("gateway", mustParse(t, "openapi: 3.1.0"))
+		// With their prefixes, both names become "a_b_c".
 		first := m.Add("a", spec("b_c"))
 		before := string(m.YAML())
 		second := m.Add("a_b", spec("c"))
@@ -191,6 +198,7 @@ func TestMergeRejectsTakenNames(t *testing.T) {
 }
 
 func TestParseErrors(t *testing.T) {
+	// Each key is the second line of a spec, and each value is a part of the expected error.
 	for text, want := range map[string]string{
 		"info: a: b":                                               "quote",
 		"paths: [a]":                                               "expected a mapping",
@@ -221,7 +229,8 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
-// A spec that Parse accepts can be merged, and the result is a spec that Parse accepts.
+// If Parse accepts a spec, merging that spec must succeed, and Parse must accept the merged spec
+// too.
 func FuzzMerge(f *testing.F) {
 	f.Add(readFile(f, "shop.yaml"))
 	f.Fuzz(func(t *testing.T, text string) {

@@ -25,13 +25,14 @@ type fakeOutbox struct {
 	mu      sync.Mutex
 	events  []Event
 	trimmed int           // the number of leading events that are no longer available
-	failing bool          // Events fails
+	failing bool          // if true, Events returns an error
 	changed chan struct{} // closed and replaced when something changes
 }
 
 func newFakeOutbox() *fakeOutbox { return &fakeOutbox{changed: make(chan struct{})} }
 
-// add appends events of a type and returns their ids.
+// add appends n events of the given type and returns their IDs. The IDs are "e00000", "e00001" and
+// so on.
 func (o *fakeOutbox) add(n int, eventType string) (ids []string) {
 	o.update(func() {
 		for range n {
@@ -107,8 +108,8 @@ type arrival struct {
 	At       time.Time
 }
 
-// receiver is a webhook endpoint that records its requests. Its function respond writes each
-// response. If respond is nil, the status is 204.
+// receiver is a webhook endpoint that records its requests. It calls the respond function to write
+// each response. If respond is nil, the status is 204.
 type receiver struct {
 	respond func(w http.ResponseWriter, r *http.Request, id string)
 
@@ -175,8 +176,9 @@ func acceptedIDs(arrivals []arrival) (ids []string) {
 	return ids
 }
 
-// checkArrivals returns the violations of the delivery guarantees. Every event in want must be
-// accepted, none may be sent before its predecessor is accepted, and no other event may be sent.
+// checkArrivals returns the violations of the delivery guarantees. The want argument lists the
+// expected event IDs in order. Each of these events must be accepted, and must not be sent before
+// its predecessor is accepted. No other event may be sent.
 func checkArrivals(want []string, arrivals []arrival) (problems []string) {
 	indexByID := map[string]int{}
 	for i, id := range want {
@@ -222,7 +224,7 @@ func (p inProcessTransport) RoundTrip(req *http.Request) (*http.Response, error)
 // gate blocks the callers of pass while it is closed.
 type gate struct {
 	mu     sync.Mutex
-	closed chan struct{} // nil: open
+	closed chan struct{} // nil while the gate is open
 }
 
 // pass blocks while the gate is closed. It has the signature of the test engine's hooks, such as
@@ -237,6 +239,7 @@ func (g *gate) pass(uint64) error {
 	return nil
 }
 
+// close closes the gate, and returns a function that opens it again.
 func (g *gate) close() (open func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -263,7 +266,7 @@ func countSlots(t *testing.T, e live.Engine) (n int) {
 	}
 }
 
-// exclusive is an engine that claims to have a single writer.
+// exclusive wraps an engine so that it claims to have a single writer, as a log in files does.
 type exclusive struct{ live.Engine }
 
 func (exclusive) Exclusive() bool { return true }
@@ -295,7 +298,8 @@ func create(t *testing.T, h *Hooks, key, url string, types ...string) Endpoint {
 	return e
 }
 
-// configFor returns a configuration whose deliveries to a.example reach r, without a network.
+// configFor returns a configuration in which requests to the host a.example go directly to the
+// receiver, without a network.
 func configFor(engine live.Engine, source *fakeOutbox, r *receiver) Config {
 	return Config{
 		Engine:       engine,

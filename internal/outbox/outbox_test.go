@@ -31,8 +31,8 @@ func openFile(t *testing.T, dir string) *filelog.Log {
 	return engine
 }
 
-// Only matching events after the registration are delivered. They are signed with the secret that
-// Create returned.
+// An endpoint receives only the events that match its filter and occur after its registration. They
+// are signed with the secret that Create returned.
 func TestNewEventsAreDeliveredOnceInOrderAndSigned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := newFakeOutbox()
@@ -111,7 +111,8 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	}
 	_, _, err = h.Create(t.Context(), "ann", "k1", "https://b.example/", nil)
 	wantErr(t, "another request with the key", err, ErrKeyReused)
-	// Each request is the user, the key, the URL and then the types, by the field that is invalid.
+	// Each map key names the invalid field. Each value lists the arguments of Create: the user, the
+	// idempotency key, the URL and then any types.
 	for field, request := range map[string][]string{
 		"user":     {"", "k", "https://a.example/"},
 		"key":      {"ann", "", "https://a.example/"},
@@ -151,7 +152,8 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	}
 }
 
-// No event is lost after Close or a crash. After Close, only a canceled request is repeated.
+// No event is lost after Close or a crash. After Close, the only duplicate is the request that
+// Close canceled.
 func TestRestartResumesFromSavedPosition(t *testing.T) {
 	for _, graceful := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -173,7 +175,7 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 			}
 			advance(time.Minute)
 			r.wantDelivered(t, want)
-			// In each round, one request that Close canceled may have arrived.
+			// In each of the 6 rounds, one request that Close canceled might have arrived.
 			if duplicates := len(r.requests()) - len(want); graceful && duplicates > 6 {
 				t.Errorf("%d of %d events were sent twice, want at most 6", duplicates, len(want))
 			}
@@ -213,7 +215,8 @@ type trimmable struct{ *enginetest.Memory }
 func (trimmable) Exclusive() bool          { return true }
 func (e trimmable) Trim(slot uint64) error { return e.Memory.Trim(context.Background(), slot) }
 
-// After thousands of slots the log is trimmed, and reopens to the same state from its snapshot.
+// After snapshotSlots slots, the log is trimmed. A process that then starts from the snapshot must
+// have the same endpoints.
 func TestLogIsTrimmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		engine := trimmable{enginetest.NewMemory()}

@@ -15,7 +15,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// testLog drives a registry the way the shared log does, with one slot per call.
+// testLog drives a registry the way the shared log does. Each call to propose or proposeAll writes
+// at most one slot.
 type testLog struct {
 	t        interface{ Fatalf(string, ...any) }
 	registry *registry
@@ -163,8 +164,8 @@ func TestRegistryLimits(t *testing.T) {
 	wantErr(t, "one more key", l.propose(createCommand("more")).err, ErrLimit)
 }
 
-// Commands for an unknown endpoint change nothing, and commands for another user's endpoint
-// succeed.
+// A command for an unknown endpoint fails and changes nothing. A command for another user's
+// endpoint succeeds.
 func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
@@ -227,7 +228,8 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	}
 }
 
-// Only the most recent attempts are stored, each once, although reports overlap.
+// The registry stores only the most recent attempts. It stores each attempt once, even though
+// consecutive commands report the same attempt.
 func TestAttemptsAreBounded(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
@@ -305,8 +307,8 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	}
 }
 
-// The lease of a file log never expires, so it must not block delivery after the log is moved to a
-// shared store.
+// The lease in a log that is stored in files lasts for years. It must not block delivery after the
+// log is moved to a shared store.
 func TestExclusiveLeaseIsTakenOverOnce(t *testing.T) {
 	l := newTestLog(t)
 	acquire := func(holder string, ttl time.Duration) error {
@@ -332,6 +334,7 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 	l.propose(command{Kind: "enable", User: "ann", ID: id})
 	// The same report now belongs to the previous generation.
 	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
+	// The enable command was in slot 4, which is therefore the new generation.
 	want := endpoint{
 		ID: id, User: "ann", URL: "https://a.example/", Generation: 4,
 		Secrets: []secret{{Text: "whsec_1"}}, Progress: progress{Cursor: "8"},
@@ -381,7 +384,7 @@ func TestUnknownEntriesStopTheLog(t *testing.T) {
 	}
 }
 
-// drawCommand generates a random command, which may be invalid.
+// drawCommand generates a random command, which might be invalid.
 func drawCommand(t *rapid.T, r *registry) command {
 	id := "wh_0"
 	var generation uint64
@@ -427,8 +430,8 @@ func drawCommand(t *rapid.T, r *registry) command {
 	return c
 }
 
-// Replaying all slots gives the same state as restoring a snapshot of any slot and applying the
-// later ones.
+// Two ways to build the state must give the same result. One replays all slots. The other restores
+// a snapshot that was taken after any slot, and applies the later slots.
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newTestLog(t)
@@ -502,7 +505,8 @@ func TestCheckTypes(t *testing.T) {
 	}
 }
 
-// This snapshot is from before endpoints stored their attempts and their failing event.
+// This snapshot was written by a version in which endpoints did not store their attempts and their
+// failing event.
 func TestOlderSnapshotRoundTrips(t *testing.T) {
 	const earlier = `{"lease":{"holder":"p","epoch":2,"until":9},"endpoints":[{"id":"wh_1","user":"ann","url":"https://a.example/","created":1,"turn":1,` +
 		`"secrets":[{"text":"whsec_1"}],"disabled":"10 attempts in a row failed","progress":{"cursor":"5","done":["e6"],"attempts":10,` +

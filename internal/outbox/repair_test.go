@@ -22,8 +22,9 @@ func rejectOnly(rejectedID string) func(http.ResponseWriter, *http.Request, stri
 	}
 }
 
-// A rejected event is skipped, both during the retries and after the endpoint was disabled. All
-// other events arrive once and in order, and the skipped event is not sent again.
+// The test skips an event that the endpoint rejects. It does so once while the event is still being
+// retried, and once after the endpoint was disabled. All other events must arrive once and in
+// order, and the skipped event must not be sent again.
 func TestSkipUnblocksLaterEvents(t *testing.T) {
 	for _, beforeSkip := range []time.Duration{time.Minute, 5 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -36,6 +37,7 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 			if got := h.List()[0]; got.FailingEventID != want[7] || got.LastEventID != want[6] {
 				t.Fatalf("List() after %v = %+v, want event 6 delivered and event 7 failing", beforeSkip, got)
 			}
+			// The second call has the same idempotency key, and must change nothing.
 			for range 2 {
 				wantErr(t, "Skip", h.Skip(t.Context(), "bob", "s", e.ID, want[7]), nil)
 			}
@@ -55,8 +57,8 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 	}
 }
 
-// Any process can send a manual attempt, even if it does not hold the lease. The attempt is sent
-// immediately and signed, even to a disabled endpoint.
+// Any process can make a manual attempt with Resend or Test, even if it does not hold the lease.
+// The request is signed and is sent immediately, even to a disabled endpoint.
 func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, engine := newFakeOutbox(), enginetest.NewMemory()
@@ -138,7 +140,8 @@ func TestAttemptsSurviveRestart(t *testing.T) {
 	})
 }
 
-// A failure is saved without waiting for flushInterval, so Skip works as soon as List shows it.
+// A failure is saved without waiting for flushInterval, so Skip works as soon as List shows the
+// failure.
 func TestFailingEventCanBeSkippedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r := newFakeOutbox(), newReceiver(rejectOnly("e00002"))

@@ -28,8 +28,8 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-// An endpoint that fails for three days is tried ten times, according to the schedule, and is then
-// disabled. When it is enabled again, it receives all events in order.
+// An endpoint that keeps failing gets ten attempts over three days, according to webhook.Schedule,
+// and is then disabled. When it is enabled again, it receives all events in order.
 func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r := newFakeOutbox(), newReceiver(alwaysRespond(500))
@@ -44,6 +44,7 @@ func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 		}
 		for i, d := range webhook.Schedule {
 			gap := arrivals[i+1].At.Sub(arrivals[i].At)
+			// The jitter changes each delay by up to 20%. Allow slightly more.
 			if low, high := d*79/100, d*121/100+leaseCheckInterval; gap < low || gap > high {
 				t.Errorf("attempt %d came %v after the one before, want %v to %v", i+2, gap, low, high)
 			}
@@ -108,7 +109,8 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 				t.Errorf("%s is disabled for %q, want %q", got.URL, got.DisabledReason, want)
 			}
 		}
-		// Make the source fail while it trims events that the second endpoint has not received.
+		// Make the source fail, so that the healthy endpoint receives nothing. Then add five
+		// events, trim four of them away, and let the source recover.
 		source.update(func() { source.failing = true })
 		advance(time.Minute)
 		source.update(func() {
@@ -126,8 +128,9 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 	})
 }
 
-// An endpoint that never responds has one request in flight, which times out after 15 seconds. A
-// request that Close cancels does not count as a failure.
+// An endpoint that never responds has only one request in flight at a time, and does not delay
+// other endpoints. The request times out after 15 seconds. A request that Close cancels does not
+// count as a failure.
 func TestHangingEndpointDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hung := func(_ http.ResponseWriter, req *http.Request, _ string) { <-req.Context().Done() }
@@ -181,8 +184,8 @@ func TestProgressIsSavedOncePerSecond(t *testing.T) {
 	})
 }
 
-// Only one process delivers. Another takes over promptly after Close, or after the lease expires if
-// the holder crashed.
+// Only one process delivers events. If the lease holder calls Close, another process takes over
+// promptly. If the holder crashes, another process takes over when the lease expires.
 func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
@@ -224,9 +227,9 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 	})
 }
 
-// A process with a slow clock is cut off from the log, and continues to deliver after its lease has
-// expired. Its progress is discarded, no event is lost, and it stops once it can read the log
-// again.
+// The lease holder has a slow clock and is cut off from the log, so it continues to deliver after
+// its lease has expired. No event may be lost. Once that process can read the log again, it must
+// stop delivering, and its progress must be discarded.
 func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
@@ -284,9 +287,10 @@ func (d *lockedRand) intN(n int) int {
 	return d.rng.IntN(n)
 }
 
-// runRandomFaults runs one random scenario in which endpoints fail and hang, processes crash and
-// restart, and responses from their shared log are lost. It returns the events that each endpoint
-// should receive, and the receivers. The function wrap can replace the transport with a mutant.
+// runRandomFaults runs one random scenario with two endpoints and two processes. The endpoints fail
+// and hang, the processes crash and restart, and responses from the shared log are lost. It returns
+// the events that each endpoint should receive, and the endpoints' receivers. The wrap function can
+// replace the transport with a mutant.
 func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, receivers [2]*receiver) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	source, log, transport := newFakeOutbox(), enginetest.NewMemory(), inProcessTransport{}
@@ -294,6 +298,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 	for i := range receivers {
 		faults := newLockedRand(seed, uint64(i))
 		receivers[i] = newReceiver(func(w http.ResponseWriter, req *http.Request, _ string) {
+			// Of ten requests, about seven succeed, one hangs, and two fail.
 			switch n := faults.intN(10); {
 			case healed.Load() || n < 7:
 				w.WriteHeader(http.StatusNoContent)
@@ -328,6 +333,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 		create(t, processes[0], "k0", "http://0.example/").ID,
 		create(t, processes[0], "k1", "http://1.example/", "b.*").ID,
 	}
+	// Events alternate between the types a.x and b.x. Endpoint 1 subscribes only to b.x.
 	for step := range uint64(30) {
 		added := source.add(1+rng.IntN(8), []string{"a.x", "b.x"}[step%2])
 		want[0] = append(want[0], added...)
@@ -335,6 +341,7 @@ func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2]
 			want[1] = append(want[1], added...)
 		}
 		advance(time.Duration(rng.Int64N(int64(6 * time.Minute))))
+		// In one of three steps, stop a random process and start a new one.
 		if i := rng.IntN(6); i < len(processes) {
 			if rng.IntN(2) == 0 {
 				kill(processes[i])

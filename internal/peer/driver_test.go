@@ -15,7 +15,8 @@ import (
 	"dongne/internal/gossip"
 )
 
-// transport passes the body of each request to a function, which decides whether it arrives.
+// transport is an http.RoundTripper that passes the body of each request to the function. If the
+// function returns an error, the request fails.
 type transport func(body []byte) error
 
 func (deliver transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -53,6 +54,7 @@ func TestDriverSendsGossip(t *testing.T) {
 		if body[0] != 'g' || d.Elapsed() != before {
 			t.Errorf("sent %q after %v, want the prefix g and no delay", body, d.Elapsed()-before)
 		}
+		// The check returns the entry's data as its error, which shows that the entry was sent.
 		_, err := ParseGossip(body[1:], func(data []byte) error { return errors.New(string(data)) })
 		want := fmt.Sprintf("malformed message: entry 1 of %v: hello", storage.Vector().Origins()[0])
 		if !errors.Is(err, ErrMessage) || err.Error() != want {
@@ -64,6 +66,7 @@ func TestDriverSendsGossip(t *testing.T) {
 
 func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		// Each send blocks until the test supplies its result on this channel.
 		results := make(chan error)
 		// events records each body that is sent and each call of Report.
 		var events []string
@@ -93,6 +96,7 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		for range maxQueuedBroadcasts + 1 {
 			d.Broadcast([]byte("more"))
 		}
+		// Closing the channel makes all further sends succeed.
 		close(results)
 		synctest.Wait()
 		if events[3] != "n2 failed=false wasDown=true" || d.Down("n2") || d.Dropped() != 1 {

@@ -13,8 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// newClusterPair returns the node n1 as a, and the node n2 as b. A test server passes each message
-// from a to b.Verify, and stores the results in *from and *verifyErr. b reads the time from *now.
+// newClusterPair returns two nodes: a is the sender n1, and b is the receiver n2. A test server
+// passes each message from a to b.Verify, and stores the results in *from and *verifyErr. The clock
+// of a is fixed, and b reads the time from *now.
 func newClusterPair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, verifyErr *error) {
 	from, verifyErr = new(string), new(error)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -131,6 +132,8 @@ func TestModifiedMessageIsRejected(t *testing.T) {
 	if from, err := c.Verify(sent, []byte("body")); err != nil || from != "n1" {
 		t.Fatalf("Verify of the original = %q, %v; want n1", from, err)
 	}
+	// Replace each header in turn with a plausible wrong value, an empty value and a malformed
+	// value.
 	for name, value := range map[string]string{
 		headerFrom: "n3", headerTo: "n1", headerTime: "6", headerSignature: strings.Repeat("0", 64),
 	} {
@@ -175,6 +178,7 @@ func TestCheck(t *testing.T) {
 	if err := (&Cluster{Self: "n1"}).Check(); err != nil {
 		t.Errorf("Check of a single node without a secret = %v, want nil", err)
 	}
+	// Each key is the variable that the error must name.
 	for want, bad := range map[string]Cluster{
 		"PEER_SECRET": {Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1)},
 		"NODE_ID":     {Self: "n 1"},

@@ -12,8 +12,8 @@ import (
 	"dongne/internal/people"
 )
 
-// clientOf returns a client of a fake auth service that calls handle for each request. The tests of
-// the auth service cover the client against the real one.
+// clientOf returns a client for a fake auth service, which calls handle for each request. The auth
+// service's own tests check the client against the real service.
 func clientOf(t *testing.T, handle http.HandlerFunc) *people.Client {
 	t.Helper()
 	server := httptest.NewServer(handle)
@@ -75,6 +75,7 @@ func TestByIDsSendsBatches(t *testing.T) {
 		}
 		fmt.Fprintf(w, `{"items":[{"id":"%s"}]}`, strings.Join(ids, `"},{"id":"`))
 	})
+	// ByIDs must drop all four of these: "u7" is added again below, and the others are invalid.
 	ids := []string{"u7", "", "two,ids", strings.Repeat("x", 5000)}
 	for i := range 250 {
 		ids = append(ids, fmt.Sprint("u", i))

@@ -17,6 +17,7 @@ func TestNewFillsInNameAndFreePort(t *testing.T) {
 		"examples/desk/main.go": `serve.Common(name, 8082)`,
 		"pay/main.go":           `serve.Common("pay", 8084)`,
 	})
+	// Each new service gets the lowest port that is still free.
 	for _, tt := range []struct{ name, title, port string }{
 		{"user-profile", "User-profile", "8083"},
 		{"oauth2", "Oauth2", "8085"},
@@ -33,6 +34,7 @@ func TestNewFillsInNameAndFreePort(t *testing.T) {
 	}
 }
 
+// wantText fails the test unless the text contains all of the parts.
 func wantText(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
@@ -101,6 +103,7 @@ func TestNewRejectsNames(t *testing.T) {
 
 func TestNewArguments(t *testing.T) {
 	chdirToCheckout(t, nil)
+	// Each key has the arguments, and each value is a part of the expected error.
 	for args, want := range map[string]string{
 		"":                            "want either",
 		"one two":                     "want either",

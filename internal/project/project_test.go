@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// chdirToCheckout changes to a temporary checkout with the given files. It adds a go.mod unless
-// they include one.
+// chdirToCheckout changes to a temporary checkout with the given files. It adds a go.mod unless the
+// files include one.
 func chdirToCheckout(t *testing.T, files map[string]string) {
 	t.Helper()
 	t.Chdir(t.TempDir())

@@ -15,8 +15,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// buildGenerated builds a service as if the "new" command had written it into the checkout. edits
-// has pairs of old and new text, and each old text must occur in a Go file.
+// buildGenerated builds a service as if the "new" command had written it into the checkout. The
+// edits are pairs of an old text and its replacement. Each old text must occur in main.go or
+// handlers.go.
 func buildGenerated(t *testing.T, edits ...string) (binary string) {
 	root, err := filepath.Abs("../..")
 	testcheck.NoError(t, err)
@@ -40,9 +41,9 @@ func buildGenerated(t *testing.T, edits ...string) (binary string) {
 	return binary
 }
 
-// A generated service gets a new field. Both releases run side by side, the new one is rolled back,
-// and then both processes are upgraded. The expected lists show each item's text and stars, newest
-// first.
+// The second release of a generated service adds the field "stars". The test runs both releases
+// side by side, rolls the second one back, and then upgrades both processes. Each expected list
+// shows the items as {text stars}, newest first.
 func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 	servetest.DependOn(t, "./testdata/example")
 	firstRelease := buildGenerated(t)
@@ -82,6 +83,7 @@ func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 	canary.End(t) // saves a snapshot with the new field
 	old = start(canary, firstRelease)
 	old.Put("/items/3", `{"text":"replaced"}`).Want(200)
+	// The first release must not write a snapshot, which would lose the unknown field.
 	canary.AwaitLine(t, "not compacted.*items.*stars")
 	canary.End(t)
 	primary.End(t)

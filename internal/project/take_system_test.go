@@ -18,8 +18,8 @@ import (
 )
 
 // These tests need neither a container runtime nor a CI service, because they run the commands of
-// the Dockerfile and of the workflow directly. The large copies keep this module's path, so that
-// with -trimpath they share its build cache.
+// the Dockerfile and of the workflow directly. The copies with all services keep this module's
+// path, so that builds with -trimpath can reuse this module's entries in the build cache.
 
 // TestTake copies all services and runs the copy's image. It then makes the smallest possible copy
 // from that copy.
@@ -58,11 +58,14 @@ func TestTake(t *testing.T) {
 	t.Run("smallest", func(t *testing.T) { checkSmallestCopy(t, small, report) })
 }
 
-// TestTakeWithoutEtcd checks that the remaining tests of all services compile.
+// TestTakeWithoutEtcd copies all services without the gateway and etcd, and checks that the tests
+// that remain in the copy compile.
 func TestTakeWithoutEtcd(t *testing.T) {
 	checkCopy(t, takeAll(t, "-without", "gateway,etcd"))
 }
 
+// checkSmallestCopy checks the copy in dir, which has only the service "notes". The report is the
+// output of the take command that created the copy.
 func checkSmallestCopy(t *testing.T, dir, report string) {
 	count := func(filter string) string {
 		return strings.TrimSpace(shell(t, dir, "find . -name '*.go' "+filter+" -exec cat {} + | wc -l"))
@@ -145,6 +148,8 @@ func checkDocs(t *testing.T, dir, forbiddenPattern string) {
 			if match[1] != "" {
 				target = filepath.Join(filepath.Dir(page), match[1])
 			}
+			// Build a pattern for a heading that has the anchor's letters, with any punctuation
+			// between them.
 			letters := strings.Split(strings.ReplaceAll(anchor, "-", ""), "")
 			heading := `(?im)^#+ \W*` + strings.Join(letters, `\W*`) + `\W*$`
 			if isMissing(target) || anchor != "" && !regexp.MustCompile(heading).MatchString(readFile(t, target)) {
@@ -185,7 +190,8 @@ func buildImage(t *testing.T, dir string) image {
 			shell(t, dir, strings.Join(img.env, " ")+" "+argument)
 		case "COPY":
 			from, to := strings.TrimPrefix(words[len(words)-2], "/src/"), img.root+words[len(words)-1]
-			if from != "." && !path.IsAbs(from) { // neither the context nor a file of the base image
+			// Skip the entire context (".") and the base image's files.
+			if from != "." && !path.IsAbs(from) {
 				shell(t, dir, "mkdir -p "+path.Dir(to)+" && cp -R "+from+" "+to)
 			}
 		}
@@ -196,7 +202,7 @@ func buildImage(t *testing.T, dir string) image {
 	return img
 }
 
-// process returns the image's command, which listens on a free loopback port.
+// process returns a process that runs the image's command and listens on a free loopback port.
 func (img image) process(env ...string) *servetest.Process {
 	p := &servetest.Process{Dir: img.root + img.workDir}
 	for _, variable := range img.env {

@@ -44,6 +44,7 @@ func TestTakeArguments(t *testing.T) {
 	chdirToCheckout(t, map[string]string{
 		"chat/openapi.yaml": "", "examples/minimal/openapi.yaml": "", "../full/x": "",
 	})
+	// Each key has the arguments. Each value is a part of the expected error, or "" for success.
 	for args, want := range map[string]string{
 		"../new -module m -services chat":               "",
 		"-module m ../new -services chat,chat,":         "",
@@ -95,6 +96,7 @@ func TestTakeAddsNeededServices(t *testing.T) {
 }
 
 func TestTakeSelectsFiles(t *testing.T) {
+	// The copy must have exactly these files.
 	wanted := map[string]string{
 		"go.mod":                     "module " + module,
 		"shop/openapi.yaml":          "",
@@ -108,6 +110,9 @@ func TestTakeSelectsFiles(t *testing.T) {
 		"internal/used/a.go":         goSource(""),
 		"internal/windows/a.go":      goSource(""),
 	}
+	// The checkout also has these files, which the copy must omit. For example, a_test.go imports
+	// the omitted etcd engine, b_test.go calls a function in a_test.go, and c_test.go calls a
+	// method in b_test.go.
 	all := map[string]string{
 		"main.go":                 goSource(""),
 		"shop/.env":               "",
@@ -160,6 +165,7 @@ func TestRenameImports(t *testing.T) {
 		return fmt.Sprintf(layout, first, second, module+"/chat")
 	}
 	ownImport, foreignImport := `y "`+module+`/a"`, `"`+module+`x/a"`
+	// The new path sorts last, so the two imports swap places. The constant must not change.
 	got, err := renameImports([]byte(source(ownImport, foreignImport)), "~copy")
 	if diff := cmp.Diff(source(foreignImport, `y "~copy/a"`), string(got)); diff != "" || err != nil {
 		t.Errorf("error %v; (-want +got):\n%s", err, diff)
@@ -214,7 +220,8 @@ func TestTakeWithoutGatewayAdaptsTheGuide(t *testing.T) {
 }
 
 func TestTakeFiltersDocs(t *testing.T) {
-	// In the page, ' stands for a backtick, and a line that starts with ~ must be removed.
+	// In this page, ' stands for a backtick. A line that starts with ~ is in the input without the
+	// ~, and addDocs must remove that line.
 	const page = `# Shop
 
 ~<!-- Generated. To update it, run 'go run ./chat'. -->

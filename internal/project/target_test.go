@@ -24,6 +24,7 @@ func TestCheckTarget(t *testing.T) {
 	if err := os.Symlink(root, "../link"); err != nil {
 		t.Fatal(err)
 	}
+	// Each value is a part of the expected error, or "" for success.
 	for dir, want := range map[string]string{
 		"../new":        "",
 		"../new/nested": "",
@@ -41,6 +42,7 @@ func TestCheckTarget(t *testing.T) {
 }
 
 func TestCheckModulePath(t *testing.T) {
+	// Each value is a part of the expected error, or "" for success.
 	for path, want := range map[string]string{
 		"shop":                      "",
 		"example.com/You/my-shop_2": "",

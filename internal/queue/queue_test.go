@@ -71,6 +71,7 @@ func (l *testLog) read(t interface{ Fatal(...any) }, partition string, from int6
 	return found
 }
 
+// send returns a Send with one message for each value.
 func send(partition string, values ...string) Send {
 	s := Send{Partition: partition, Time: 7}
 	for _, v := range values {
@@ -79,6 +80,7 @@ func send(partition string, values ...string) Send {
 	return s
 }
 
+// formatMessages returns each message in the form "OFFSET VALUE".
 func formatMessages(found []Stored) (texts []string) {
 	for _, m := range found {
 		texts = append(texts, fmt.Sprintf("%d %s", m.Offset, m.Value))
@@ -86,7 +88,8 @@ func formatMessages(found []Stored) (texts []string) {
 	return texts
 }
 
-// The test makes the four kinds of requests in Maelstrom's kafka workload.
+// The test makes the four kinds of requests in Maelstrom's kafka workload: send, poll,
+// commit_offsets and list_committed_offsets. The partitions are called "9" and "10".
 func TestKafkaWorkload(t *testing.T) {
 	l := newTestLog()
 	results := l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}},
@@ -247,7 +250,8 @@ func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 	}
 }
 
-// The retained amount stays within 1/64 of the configured limit.
+// The retained size or age differs from the configured limit by at most one span, which is 1/64 of
+// the limit.
 func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 	req := &Request{Sends: []Send{send("0", "")}}
 	// Size the value so that each slot takes 1000 bytes. Subtract 2, because the length prefixes of
@@ -315,8 +319,8 @@ func TestRequestIDsExpireAfterAnHour(t *testing.T) {
 	}
 }
 
-// A clock that is briefly ahead must not drop messages early. After the correction, they expire on
-// time.
+// A clock that is briefly ahead must not cause messages to be dropped early. After the clock is
+// corrected, the messages must expire on time.
 func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 	const day = 24 * 3600 * second
 	l := newTestLog()
@@ -376,8 +380,9 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 	}
 }
 
-// TestStoredBytes pins the encodings of a command and a snapshot from version 69627d4. It also
-// checks that truncated ones are rejected, and that bit flips cause no panic.
+// TestStoredBytes checks that a command and a snapshot have the same encodings as in version
+// 69627d4. It also checks that truncated encodings are rejected, and that flipped bits cause no
+// panic.
 func TestStoredBytes(t *testing.T) {
 	l := newTestLog()
 	l.submit(&Request{

@@ -25,7 +25,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A notebook is a small owner of a Dir. Its history has every note, and its live state counts them.
+// A notebook is a small state machine that owns a Dir. Its history has every note, and its live
+// state is the number of notes.
 type notebook struct {
 	dir      *Dir
 	log      *live.Log[string, int]
@@ -35,7 +36,7 @@ type notebook struct {
 	notes        *history.Blobs
 	byNumber     *history.Index
 	count        uint64
-	appliedSlots int // the slots that this process has applied
+	appliedSlots int // the number of slots applied since the notebook was opened
 }
 
 func (n *notebook) load(h *history.Store, state []byte) error {
@@ -113,6 +114,7 @@ func (n *notebook) close(t *testing.T) {
 
 func noteText(number uint64) string { return fmt.Sprintf("note %d", number) }
 
+// write appends the given number of notes, each in its own slot.
 func (n *notebook) write(t *testing.T, count int) {
 	t.Helper()
 	for range count {
@@ -138,8 +140,10 @@ func (n *notebook) readAll() error {
 	return errors.Join(err, wrong)
 }
 
-// wantNotes checks the text of every note, the number of notes, and how many slots this process has
-// applied. Its arguments are the expected number of notes and of applied slots.
+// wantNotes checks that the notebook has count notes with the right texts, and that it has applied
+// appliedSlots slots since it was opened. Slots that were loaded from a checkpoint do not count as
+// applied. So wantNotes(t, 3, 0) means that a checkpoint had all three notes, and wantNotes(t, 3,
+// 3) means that all three were applied from the log.
 func (n *notebook) wantNotes(t *testing.T, count uint64, appliedSlots int) {
 	t.Helper()
 	testcheck.NoError(t, n.readAll())
@@ -159,11 +163,12 @@ func TestRestartReplaysNoSlots(t *testing.T) {
 	if !disk.IsCache(filepath.Join(config.DataDir, DirName)) {
 		t.Error("the directory is not marked as a cache")
 	}
+	// All 5 notes come from the checkpoint, so no slot is applied.
 	open(t, config).wantNotes(t, 5, 0)
 }
 
-// A crash during a save leaves the old manifest, together with files that are longer than it says
-// and runs that it does not list.
+// A crash during a save leaves the old manifest in place. Some files are then longer than that
+// manifest says, and some runs are not listed in it.
 func TestCrashDuringSave(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
@@ -213,6 +218,7 @@ func TestBackgroundWork(t *testing.T) {
 	open(t, config).wantNotes(t, 400, 0)
 }
 
+// flipByte damages a file by overwriting one byte near its start.
 func flipByte(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
@@ -235,6 +241,7 @@ func TestDamageAtStartup(t *testing.T) {
 				n.write(t, 3)
 				n.close(t)
 				testcheck.NoError(t, damage(filepath.Join(n.dir.Path(), name)))
+				// The notebook must apply all 3 slots from the log again.
 				open(t, config).wantNotes(t, 3, 3)
 			})
 		}
@@ -310,12 +317,15 @@ func TestStoreBrieflyUnreachable(t *testing.T) {
 		}
 		return nil
 	}
+	// The first read of the log fails. Open must retry it and keep the checkpoint.
 	config.Logs = []live.Engine{engine}
 	open(t, config).wantNotes(t, 3, 0)
 }
 
 func TestOnlyAbandonedCheckpointsAreDeleted(t *testing.T) {
 	config := newConfig(t)
+	// Each notebook uses the next numbered directory. A checkpoint is abandoned only if it is old,
+	// is not in use, and is not in the first directory.
 	first, abandoned, running, recent := open(t, config), open(t, config), open(t, config), open(t, config)
 	for _, n := range []*notebook{first, abandoned, running, recent} {
 		testcheck.NoError(t, n.dir.Save())
@@ -336,8 +346,9 @@ func TestOnlyAbandonedCheckpointsAreDeleted(t *testing.T) {
 	}
 }
 
-// The runs that a merge has replaced might fill the disk. No further write could then trigger the
-// checkpoint that deletes them, so the merge itself must save one.
+// The files of runs that a merge has replaced might fill the disk. Writes would then fail, so no
+// write could trigger the checkpoint that deletes those files. The merge itself must therefore save
+// a checkpoint.
 func TestLargeMergeFreesSpace(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
@@ -361,6 +372,7 @@ func TestTwoProcessesInOneDirectory(t *testing.T) {
 	first := open(t, config)
 	first.write(t, 3)
 	testcheck.NoError(t, first.dir.Save())
+	// The second notebook gets its own checkpoint directory, so it applies all 3 slots.
 	open(t, config).wantNotes(t, 3, 3)
 	first.wantNotes(t, 3, 3)
 }
@@ -404,7 +416,7 @@ func TestMetricShowsFailingSaves(t *testing.T) {
 		wantMetric("1")
 
 		testcheck.NoError(t, os.Remove(obstacle))
-		time.Sleep(retryPause) // no further write is needed
+		time.Sleep(retryPause) // the Dir retries without another write
 		wantMetric("0")
 	})
 }
@@ -421,7 +433,8 @@ func TestOwnerStopsIfSavesKeepFailing(t *testing.T) {
 	}
 }
 
-// remoteLog is a Remote that accepts one checkpoint.
+// remoteLog is a fake Remote. If uploads is not nil, it accepts one checkpoint and sends it to that
+// channel. FetchCheckpoint returns the stored field.
 type remoteLog struct {
 	live.Engine
 	uploads chan []byte
@@ -456,13 +469,15 @@ func TestSharedCheckpoint(t *testing.T) {
 	}
 	uploads := make(chan []byte, 1)
 	config := configWith(&remoteLog{uploads: uploads})
-	config.SaveBytes = 100 // the first slot is enough
+	config.SaveBytes = 100 // so small that the first slot triggers a checkpoint
 	first := open(t, config)
 	first.write(t, 1)
 	shared := testwait.Receive(t, "the upload", uploads)
 	first.write(t, 2)
+	// A new process gets the first note from the shared checkpoint, and applies the other 2 slots.
 	open(t, configWith(&remoteLog{stored: shared})).wantNotes(t, 3, 2)
 
+	// If the shared checkpoint is damaged, a new process applies all 3 slots.
 	for _, damaged := range [][]byte{
 		shared[:len(shared)-1],
 		bytes.ReplaceAll(shared, []byte("note 0"), []byte("note 9")),
@@ -470,7 +485,7 @@ func TestSharedCheckpoint(t *testing.T) {
 	} {
 		open(t, configWith(&remoteLog{stored: damaged})).wantNotes(t, 3, 3)
 	}
-	engine = enginetest.NewMemory() // the checkpoint is now from another log
+	engine = enginetest.NewMemory() // the shared checkpoint does not match this empty log
 	open(t, configWith(&remoteLog{stored: shared})).wantNotes(t, 0, 0)
 }
 
@@ -485,8 +500,8 @@ func (*fullRemote) ShareCheckpoint(context.Context, *slog.Logger, uint64, int64,
 	return sharedlog.ErrFull
 }
 
-// A store that is too small rejects every checkpoint, and such an attempt must not cost a scan of
-// the history. The test damages a file to find out whether share reads it.
+// A store that is too small rejects every checkpoint. Such a rejected upload must not read the
+// entire history. The test damages a file, so that share returns ErrDamaged if it reads the file.
 func TestShareReadsFilesOnlyToUpload(t *testing.T) {
 	config := newConfig(t)
 	engine := config.Logs[0]

@@ -55,7 +55,8 @@ func TestDirectoryOfAnotherUser(t *testing.T) {
 	config := newConfig(t)
 	open(t, config).close(t)
 
-	runtime.LockOSThread() // the ID applies only to this thread; see setfsuid(2)
+	// Setfsuid changes the user ID only for the current thread; see setfsuid(2).
+	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	const nobody = 65534
 	testcheck.NoError(t, syscall.Setfsuid(nobody))
