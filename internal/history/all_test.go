@@ -36,10 +36,10 @@ func TestAllIsIndependentOfFlushes(t *testing.T) {
 			orders[i] = append(orders[i], key)
 		}
 		if diff := cmp.Diff(want, got); diff != "" || len(orders[i]) != len(want) {
-			t.Errorf("%d keys, want %d (-want +got):\n%s", len(orders[i]), len(want), diff)
+			t.Errorf("All() returned %d keys, want %d (-want +got):\n%s", len(orders[i]), len(want), diff)
 		}
 	}
 	if diff := cmp.Diff(orders[0], orders[1]); diff != "" {
-		t.Errorf("order (-memory +saved):\n%s", diff)
+		t.Errorf("the order of All() differs (-memory +saved):\n%s", diff)
 	}
 }

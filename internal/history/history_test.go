@@ -18,6 +18,9 @@ import (
 	"pgregory.net/rapid"
 )
 
+// testSalt is the salt of the stores that the tests load. Its value is arbitrary.
+const testSalt = 7
+
 // memoryDisk is a Disk in memory.
 type memoryDisk struct {
 	files map[string]*memoryFile
@@ -130,7 +133,7 @@ func (m model) check(t *rapid.T, p parts, key Key) {
 	}
 	wantUp, wantDown := m.scan(key)
 	if !slices.Equal(up, wantUp) || !slices.Equal(down, wantDown) {
-		t.Fatalf("scans from %v: got %q and %q, want %q and %q", key, up, down, wantUp, wantDown)
+		t.Fatalf("Ascend and Descend from %v = %q and %q, want %q and %q", key, up, down, wantUp, wantDown)
 	}
 }
 
@@ -146,7 +149,7 @@ func TestModel(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		disk := newDisk()
-		p := declare(Load(7, nil))
+		p := declare(Load(testSalt, nil))
 		want := model{blobs: map[uint64]string{}, index: map[Key]string{}}
 		// saved is the model at the last successful flush, and frozen is the model at the start of
 		// the flush in progress.
@@ -205,9 +208,9 @@ func TestModel(t *testing.T) {
 					return
 				}
 				for _, f := range savedFiles {
-					f.Verify(7)
+					f.Verify(testSalt)
 				}
-				p = declare(Load(7, savedFiles))
+				p = declare(Load(testSalt, savedFiles))
 				want = saved.clone()
 				flush, merge = nil, nil
 			},
@@ -260,7 +263,7 @@ func detectsDamage(f func()) (detected bool) {
 // TestEveryDamagedByteIsDetected changes each byte of each file in turn. Both Verify and ordinary
 // reads must detect the change.
 func TestEveryDamagedByteIsDetected(t *testing.T) {
-	p := declare(Load(7, nil))
+	p := declare(Load(testSalt, nil))
 	var refs []uint64
 	for i := range uint64(4) {
 		p.table.Append([]byte{0, 0, byte(i)})
@@ -276,14 +279,15 @@ func TestEveryDamagedByteIsDetected(t *testing.T) {
 			p.index.Get(Key{Group: 1, Item: uint64(i)})
 		}
 	}
-	read(7)
-	if !detectsDamage(func() { read(8) }) {
+	read(testSalt)
+	if !detectsDamage(func() { read(testSalt + 1) }) {
 		t.Error("reading the files with another store's salt succeeded, want a DamageError")
 	}
 	for _, f := range files {
 		for offset := range f.Content {
 			f.Content[offset] ^= 0x81
-			if !detectsDamage(func() { f.Verify(7) }) || !detectsDamage(func() { read(7) }) {
+			if !detectsDamage(func() { f.Verify(testSalt) }) ||
+				!detectsDamage(func() { read(testSalt) }) {
 				t.Errorf("damage in %s at byte %d is not detected", f.Name(), offset)
 			}
 			f.Content[offset] ^= 0x81
@@ -307,7 +311,7 @@ func TestManyFailedFlushes(t *testing.T) {
 	disk.err = nil
 	files := p.flush(t, disk)
 	if len(files) != 1 || files[0].Rows != 100 {
-		t.Fatalf("%d files, and %d rows in the first, want 1 and 100", len(files), files[0].Rows)
+		t.Fatalf("the flush wrote %d files, and the first has %d rows; want 1 file with 100 rows", len(files), files[0].Rows)
 	}
 	if value, _ := p.index.Get(Key{Group: 0}); !bytes.Equal(value, []byte{0, 99}) {
 		t.Errorf("Get(group 0) = %v, want the newest value [0 99]", value)

@@ -64,9 +64,9 @@ func TestKeyedChargeExceedsBurst(t *testing.T) {
 	// ana has had 10 events. With a burst of 3, the next one is allowed once 8 of them have
 	// expired.
 	if ana, bo := k.Wait("ana", epoch), k.Wait("bo", epoch); ana != 8*time.Second || bo != 0 {
-		t.Errorf("ana waits %v and bo %v, want 8s and 0s", ana, bo)
+		t.Errorf("Wait = %v for ana and %v for bo, want 8s and 0s", ana, bo)
 	}
 	if k.Take("ana", epoch.Add(7*time.Second)) || !k.Take("ana", epoch.Add(8*time.Second)) {
-		t.Error("Take does not agree with Wait")
+		t.Error("want Take to reject ana's event after 7s and to allow it after 8s")
 	}
 }

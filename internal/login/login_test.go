@@ -24,6 +24,6 @@ func TestServeEscapesNext(t *testing.T) {
 	}
 	const policy = "Content-Security-Policy"
 	if got, want := w.Header().Get(policy), record("").Header().Get(policy); got != want {
-		t.Errorf("next changed the policy to %q, want %q", got, want)
+		t.Errorf("with a value for Next, the Content-Security-Policy is %q, want it unchanged: %q", got, want)
 	}
 }

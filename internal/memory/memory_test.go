@@ -31,20 +31,20 @@ func TestAvailable(t *testing.T) {
 			"proc/self/cgroup":         "0::/\n",
 			"sys/fs/cgroup/memory.max": "9999999999\n",
 		}, 4000 << 10},
-		{"version 2, with a fuller parent", map[string]string{
+		{"version 2, where the parent group has less memory left", map[string]string{
 			"proc/meminfo":                      meminfo,
 			"proc/self/cgroup":                  "0::/pod/geo\n",
 			"sys/fs/cgroup/pod/geo/memory.max":  "1000\n",
 			"sys/fs/cgroup/pod/geo/memory.stat": "anon 100\n",
 			"sys/fs/cgroup/pod/memory.max":      "2000\n",
 			"sys/fs/cgroup/pod/memory.stat":     "anon_thp 1\nanon 1300\nfile 600\nshmem 50\n",
-		}, 650},
+		}, 2000 - 1300 - 50}, // the parent's limit, minus its anon and shmem
 		{"version 1, with the host's path", map[string]string{
 			"proc/meminfo":     meminfo,
 			"proc/self/cgroup": "5:cpu:/\n4:memory:/docker/1f\n0::/\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "1000\n",
 			"sys/fs/cgroup/memory/memory.stat":           "rss 1\ntotal_rss 300\n",
-		}, 700},
+		}, 1000 - 300}, // the limit, minus total_rss
 	}
 	for _, test := range tests {
 		if got := Available(newRoot(test.files)); got != test.want {

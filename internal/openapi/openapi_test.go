@@ -100,13 +100,21 @@ func mergeShared(t *testing.T, spec string) *Document {
 }
 
 func TestMergeSharesProblem(t *testing.T) {
+	// code is the start of a schema with a required field "code". Each case that uses it can add
+	// more properties, and must close the "properties" mapping.
 	const code = `required: [code], properties: {code: {type: string}`
+	// Each case has the service's Problem schema, and the name of the schema that its references
+	// must point to after merging: the gateway's "Problem" or its own "b_Problem".
 	for _, tt := range []struct{ problem, want string }{
+		// The gateway's schema has all of these fields.
 		{`{` + code + `}}`, "Problem"},
 		{`{required: [detail, code], properties: {code: {$ref: "#/components/schemas/Code"}}}`, "Problem"},
+		// The gateway's schema lacks a field, or has it with another type.
 		{`{` + code + `, field: {type: string}}}`, "b_Problem"},
 		{`{` + code + `, detail: {type: array}}}`, "b_Problem"},
+		// A reference points to a part of the service's schema.
 		{`{` + code + `, detail: {$ref: "#/components/schemas/Problem/properties/code"}}}`, "b_Problem"},
+		// The service's schema does not require "code".
 		{`{required: [codes]}`, "b_Problem"},
 		{`{type: string}`, "b_Problem"},
 	} {
@@ -189,7 +197,8 @@ func TestMergeRejectsTakenNames(t *testing.T) {
 		before := string(m.YAML())
 		second := m.Add("a_b", spec("c"))
 		if first != nil || second == nil || !strings.HasPrefix(second.Error(), `line 2: "a_b_c"`) {
-			t.Errorf("%s: the two calls of Add returned %v and %v, want nil and a name conflict on line 2", template, first, second)
+			t.Errorf("%s: the two calls of Add returned %v and %v, "+
+				"want nil and a name conflict on line 2", template, first, second)
 		}
 		if string(m.YAML()) != before {
 			t.Errorf("%s: the failed Add changed the spec", template)

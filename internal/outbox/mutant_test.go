@@ -19,8 +19,9 @@ func (s skipOnFailure) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 func TestSkippingIsCaught(t *testing.T) {
+	mutate := func(r http.RoundTripper) http.RoundTripper { return skipOnFailure{r} }
 	for seed := range uint64(3) {
-		if findViolations(t, seed, func(r http.RoundTripper) http.RoundTripper { return skipOnFailure{r} }) == nil {
+		if findViolations(t, seed, mutate) == nil {
 			t.Errorf("seed %d: the mutant that skips an event on failure was not caught", seed)
 		}
 	}

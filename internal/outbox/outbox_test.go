@@ -196,12 +196,12 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 	testcheck.NoError(t, h.Close())
 	source.add(1, "t")
 	h = open(t, Config{Engine: openFile(t, dir), Source: source})
-	testwait.Eventually(t, "both failed", func() bool {
+	testwait.Eventually(t, "both endpoints have a failed attempt", func() bool {
 		return !slices.ContainsFunc(h.List(), func(e Endpoint) bool { return e.LastFailure == nil })
 	})
 	for i, want := range []string{"the URL must start with https://", "the address is not public"} {
 		if got := h.List()[i]; got.LastFailure.Error != want || got.NextAttemptAt.IsZero() {
-			t.Errorf("endpoint %s: %+v, want %q", got.URL, got.LastFailure, want)
+			t.Errorf("endpoint %s has the last failure %+v, want the error %q and a scheduled retry", got.URL, got.LastFailure, want)
 		}
 	}
 	if n := len(r.requests()); n != 0 {

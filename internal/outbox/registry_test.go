@@ -208,11 +208,11 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	skip := func(key, event string) command {
 		return command{Kind: "skip", User: "ann", Key: key, ID: id, Event: event}
 	}
-	wantErr(t, "nothing failed", l.propose(skip("s0", "e2")).err, ErrNotFailing)
-	wantErr(t, "no event", l.propose(skip("s0", "")).err, ErrNotFailing)
+	wantErr(t, "skip while no event is failing", l.propose(skip("s0", "e2")).err, ErrNotFailing)
+	wantErr(t, "skip with an empty event ID", l.propose(skip("s0", "")).err, ErrNotFailing)
 	reportFailure("e2")
-	wantErr(t, "another event", l.propose(skip("s1", "e3")).err, ErrNotFailing)
-	wantErr(t, "the event", l.propose(skip("s1", "e2")).err, nil)
+	wantErr(t, "skip of e3 while e2 is failing", l.propose(skip("s1", "e3")).err, ErrNotFailing)
+	wantErr(t, "skip of the failing event e2", l.propose(skip("s1", "e2")).err, nil)
 	want := progress{Cursor: "8", DeliveredIDs: []string{"e1", "e2"}}
 	if e := l.registry.Endpoints[0]; !cmp.Equal(want, e.Progress) || e.DisabledReason != "" {
 		t.Errorf("endpoint after the skip = %+v, want enabled with e1 and e2 done", e)
@@ -222,7 +222,7 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	if a := l.propose(skip("s1", "e2")); a.err != nil || !a.replayed {
 		t.Errorf("repeated skip = %+v, want a replay", a)
 	}
-	wantErr(t, "the key for another event", l.propose(skip("s1", "e3")).err, ErrKeyReused)
+	wantErr(t, "skip of another event with the same key", l.propose(skip("s1", "e3")).err, ErrKeyReused)
 	if diff := cmp.Diff(before, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("the registry changed (-before +after):\n%s", diff)
 	}
@@ -283,11 +283,11 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	}
 	wantErr(t, "a acquires", acquire("a"), nil)
 	epoch := l.registry.Lease.Epoch
-	wantErr(t, "b while a holds", acquire("b"), errLeaseHeld)
+	wantErr(t, "b acquires while a holds the lease", acquire("b"), errLeaseHeld)
 	l.now += int64(time.Second) / 2
 	wantErr(t, "a renews", acquire("a"), nil)
 	l.now += int64(time.Second) / 2
-	wantErr(t, "b while a still holds", acquire("b"), errLeaseHeld)
+	wantErr(t, "b acquires while a's renewed lease is valid", acquire("b"), errLeaseHeld)
 	wantErr(t, "a reports", reportCursor(epoch, generation, "8"), nil)
 	l.now += int64(time.Second)
 	wantErr(t, "a reports after expiry, before a takeover", reportCursor(epoch, generation, "9"), nil)
@@ -298,9 +298,9 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 		t.Errorf("cursor = %q, want 9 because stale reports must be ignored", got)
 	}
 	l.propose(command{Kind: "release", Holder: "a"})
-	wantErr(t, "a acquires after releasing b's lease", acquire("a"), errLeaseHeld)
+	wantErr(t, "a acquires after it tried to release b's lease", acquire("a"), errLeaseHeld)
 	l.propose(command{Kind: "release", Holder: "b"})
-	wantErr(t, "a after b's release", acquire("a"), nil)
+	wantErr(t, "a acquires after b's release", acquire("a"), nil)
 	forced := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Force: true})
 	if forced.err != nil || l.registry.Lease.Holder != "c" {
 		t.Errorf("lease with Force = %+v, lease %+v; want c to hold it", forced, l.registry.Lease)
@@ -457,7 +457,7 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 				restored.Apply(batch)
 			}
 			if diff := cmp.Diff(want, snapshotJSON(t, restored)); diff != "" {
-				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s",
+				t.Fatalf("state from a snapshot after %d of %d slots and the later slots (-replay +snapshot):\n%s",
 					snapshotAfter, len(l.batches), diff)
 			}
 		}

@@ -45,7 +45,8 @@ func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 		for i, d := range webhook.Schedule {
 			gap := arrivals[i+1].At.Sub(arrivals[i].At)
 			// The jitter changes each delay by up to 20%. Allow slightly more.
-			if low, high := d*79/100, d*121/100+leaseCheckInterval; gap < low || gap > high {
+			low, high := d*79/100, d*121/100+leaseCheckInterval
+			if gap < low || gap > high {
 				t.Errorf("attempt %d came %v after the one before, want %v to %v", i+2, gap, low, high)
 			}
 			if arrivals[i].Header.Get("webhook-timestamp") == arrivals[i+1].Header.Get("webhook-timestamp") ||
@@ -120,7 +121,7 @@ func TestGoneEndpointOrTrimmedOutboxDisablesImmediately(t *testing.T) {
 		})
 		advance(time.Minute)
 		if n := len(gone.requests()); n != 1 {
-			t.Errorf("%d attempts after 410, want 1 in all", n)
+			t.Errorf("the endpoint that responded with 410 received %d requests, want 1", n)
 		}
 		if got := h.List()[1]; got.Status != StatusDisabled || got.Failures != 0 {
 			t.Errorf("List() after the next event was trimmed = %+v, want disabled with no failures", got)
@@ -257,7 +258,8 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		healPartition()
 		advance(time.Minute)
 		if a.holdsLease() || !b.holdsLease() || a.discardedReports.Load() == 0 {
-			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports discarded; want false, true and some",
+			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, "+
+				"%d reports discarded; want false, true and some",
 				a.holdsLease(), b.holdsLease(), a.discardedReports.Load())
 		}
 		want = append(want, source.add(10, "t")...)

@@ -141,7 +141,7 @@ func TestModifiedMessageIsRejected(t *testing.T) {
 			h := sent.Clone()
 			h.Set(name, v)
 			if _, err := c.Verify(h, []byte("body")); !errors.Is(err, ErrSignature) {
-				t.Errorf("Verify with %s: %q = %v, want ErrSignature", name, v, err)
+				t.Errorf("Verify with the header %s set to %q = %v, want ErrSignature", name, v, err)
 			}
 		}
 	}

@@ -168,7 +168,7 @@ func TestRenameImports(t *testing.T) {
 	// The new path sorts last, so the two imports swap places. The constant must not change.
 	got, err := renameImports([]byte(source(ownImport, foreignImport)), "~copy")
 	if diff := cmp.Diff(source(foreignImport, `y "~copy/a"`), string(got)); diff != "" || err != nil {
-		t.Errorf("error %v; (-want +got):\n%s", err, diff)
+		t.Errorf("renameImports: error %v; result (-want +got):\n%s", err, diff)
 	}
 }
 
@@ -181,7 +181,7 @@ func TestFailedFinishLeavesNothing(t *testing.T) {
 		wantError(t, dir, err, "no network")
 	}
 	if !isMissing("new") || !isMissing("fresh/a") || isMissing("fresh/.git/HEAD") {
-		t.Error("the failed writes did not restore the directories")
+		t.Error("after the failed writes, want new and fresh/a removed, and fresh/.git/HEAD kept")
 	}
 }
 

@@ -97,7 +97,9 @@ func TestKafkaWorkload(t *testing.T) {
 		&Request{ID: "n1-2", Sends: []Send{send("10", "1")}})
 	l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // a duplicate from another node
 	want := []Result{
-		{Placed: []Placed{{"9", 0, 1}}}, {Placed: []Placed{{"9", 1, 1}}}, {Placed: []Placed{{"10", 0, 1}}},
+		{Placed: []Placed{{Partition: "9", Offset: 0, Messages: 1}}},
+		{Placed: []Placed{{Partition: "9", Offset: 1, Messages: 1}}},
+		{Placed: []Placed{{Partition: "10", Offset: 0, Messages: 1}}},
 	}
 	if diff := cmp.Diff(want, results); diff != "" {
 		t.Errorf("send (-want +got):\n%s", diff)
@@ -105,15 +107,17 @@ func TestKafkaWorkload(t *testing.T) {
 	if diff := cmp.Diff([]string{"0 17", "1 18"}, formatMessages(l.read(t, "9", 0, 100))); diff != "" {
 		t.Errorf("poll (-want +got):\n%s", diff)
 	}
-	l.submit(&Request{Commits: []Commit{{"9", 1}}}, &Request{Commits: []Commit{{"9", 0}}})
+	// Without AllowRewind, the second commit is ignored.
+	l.submit(&Request{Commits: []Commit{{Partition: "9", Offset: 1}}},
+		&Request{Commits: []Commit{{Partition: "9", Offset: 0}}})
 	if offset, ok := l.machine.State.Committed("", "9"); !ok || offset != 1 {
 		t.Errorf("list_committed_offsets: %d, %v; want 1", offset, ok)
 	}
 	if _, ok := l.machine.State.Committed("", "10"); ok {
 		t.Error("list_committed_offsets returned an offset for partition 10, want none")
 	}
-	l.submit(&Request{Commits: []Commit{{"9", 0}}, AllowRewind: true})
-	if got := l.machine.State.commits[commitKey{"", "9"}].offset; got != 0 {
+	l.submit(&Request{Commits: []Commit{{Partition: "9", Offset: 0}}, AllowRewind: true})
+	if got := l.machine.State.commits[commitKey{partition: "9"}].offset; got != 0 {
 		t.Errorf("offset after a commit with AllowRewind = %d, want 0", got)
 	}
 }
@@ -135,7 +139,9 @@ func (n *naiveQueue) apply(req *Request) (result Result) {
 	}
 	for _, send := range req.Sends {
 		result.Placed = append(result.Placed, Placed{
-			send.Partition, int64(len(n.messages[send.Partition])), len(send.Messages),
+			Partition: send.Partition,
+			Offset:    int64(len(n.messages[send.Partition])),
+			Messages:  len(send.Messages),
 		})
 		for _, m := range send.Messages {
 			n.messages[send.Partition] = append(n.messages[send.Partition], string(m.Value))
@@ -261,8 +267,9 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 		config           Config
 		wantMin, wantMax int // retained messages
 	}{
-		"bytes": {Config{RetainBytes: 64_000}, 64, 64},
-		"time":  {Config{RetainFor: 640 * second}, 641, 650},
+		// The test writes one message of 1000 bytes per second.
+		"bytes": {config: Config{RetainBytes: 64_000}, wantMin: 64, wantMax: 64},
+		"time":  {config: Config{RetainFor: 640 * second}, wantMin: 641, wantMax: 650},
 	} {
 		l := newTestLog()
 		l.submit(&Request{Config: &c.config})
@@ -270,8 +277,10 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 		for i := range 2000 {
 			l.time += second - 1 // submit adds the last nanosecond
 			l.submit(req)
-			if first, next := l.machine.State.Bounds("0"); i > 1000 {
-				minRetained, maxRetained = min(minRetained, int(next-first)), max(maxRetained, int(next-first))
+			if i > 1000 { // the limit has been reached by now
+				first, next := l.machine.State.Bounds("0")
+				retained := int(next - first)
+				minRetained, maxRetained = min(minRetained, retained), max(maxRetained, retained)
 			}
 		}
 		if minRetained != c.wantMin || maxRetained != c.wantMax {
@@ -391,7 +400,7 @@ func TestStoredBytes(t *testing.T) {
 		Sends:       []Send{send("0", "x", "yy")},
 		Group:       "g",
 		AllowRewind: true,
-		Commits:     []Commit{{"0", 300}},
+		Commits:     []Commit{{Partition: "0", Offset: 300}},
 		Config:      &Config{Partitions: 9, RetainBytes: 1000, RetainFor: 2000},
 	})
 	command := []byte("\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x0f" +

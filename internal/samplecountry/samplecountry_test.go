@@ -28,12 +28,13 @@ func TestNew(t *testing.T) {
 			borders += len(p.Neighbors)
 			for _, other := range p.Neighbors {
 				if other == i || !slices.Contains(places[other].Neighbors, i) {
-					t.Fatalf("%s has the neighbor %s, want a different place that lists it as a neighbor too", p.ID, places[other].ID)
+					t.Fatalf("%s has the neighbor %s, want a different place that lists it as a neighbor too",
+						p.ID, places[other].ID)
 				}
 			}
 		}
 		if len(places) != n || len(ids) != n || len(names) != n {
-			t.Fatalf("%d places, %d ids, %d names, want %d", len(places), len(ids), len(names), n)
+			t.Fatalf("New returned %d places with %d distinct IDs and %d distinct names, want %d of each", len(places), len(ids), len(names), n)
 		}
 		if n < DefaultRegions {
 			continue
@@ -50,9 +51,10 @@ func TestNew(t *testing.T) {
 			nearestKm[i] = nearestNeighborKm(places, i)
 		}
 		slices.Sort(nearestKm)
-		if nearestKm[n/10] < 0.5 || nearestKm[n/2] > 2 || nearestKm[n*9/10] < 5 || nearestKm[n*9/10] > 15 {
+		p10, p50, p90 := nearestKm[n/10], nearestKm[n/2], nearestKm[n*9/10]
+		if p10 < 0.5 || p50 > 2 || p90 < 5 || p90 > 15 {
 			t.Errorf("km to the nearest neighbor at the 10th, 50th and 90th percentile: %.1f, %.1f, %.1f; "+
-				"want at least 0.5, at most 2, and 5 to 15", nearestKm[n/10], nearestKm[n/2], nearestKm[n*9/10])
+				"want at least 0.5, at most 2, and 5 to 15", p10, p50, p90)
 		}
 	}
 	if !reflect.DeepEqual(New(7, 50), New(7, 50)) || reflect.DeepEqual(New(7, 50), New(8, 50)) {

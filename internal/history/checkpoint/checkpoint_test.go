@@ -340,7 +340,8 @@ func TestOnlyAbandonedCheckpointsAreDeleted(t *testing.T) {
 	open(t, config)
 	for n, want := range map[*notebook]bool{first: true, abandoned: false, running: true, recent: true} {
 		_, err := os.Stat(n.dir.manifestPath())
-		if exists := err == nil; exists != want {
+		exists := err == nil
+		if exists != want {
 			t.Errorf("%s exists: %t, want %t", n.dir.manifestPath(), exists, want)
 		}
 	}

@@ -17,9 +17,12 @@ func TestRunWithRebuild(t *testing.T) {
 		failingRuns, wantRuns int
 		want                  error
 	}{
-		"damaged once":    {history.ErrDamaged, 1, 2, nil},
-		"always damaged":  {history.ErrDamaged, 100, 1 + maxRebuilds, history.ErrDamaged},
-		"another failure": {other, 1, 1, other},
+		"damaged once": {failure: history.ErrDamaged, failingRuns: 1, wantRuns: 2},
+		"always damaged": {
+			failure: history.ErrDamaged, failingRuns: 100,
+			wantRuns: 1 + maxRebuilds, want: history.ErrDamaged,
+		},
+		"another failure": {failure: other, failingRuns: 1, wantRuns: 1, want: other},
 	} {
 		runs := 0
 		err := RunWithRebuild(t.Context(), slog.New(slog.DiscardHandler), func(ctx context.Context) error {
@@ -30,7 +33,7 @@ func TestRunWithRebuild(t *testing.T) {
 			return nil
 		})
 		if !errors.Is(err, test.want) || runs != test.wantRuns {
-			t.Errorf("%s: %v after %d runs, want %v after %d", name, err, runs, test.want, test.wantRuns)
+			t.Errorf("%s: RunWithRebuild = %v after %d runs, want %v after %d", name, err, runs, test.want, test.wantRuns)
 		}
 	}
 }
