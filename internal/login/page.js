@@ -9,7 +9,7 @@ $('site-name').textContent = siteName;
 const loopWindowMs = 10_000;
 const retryDelayMs = 3000;
 
-const providerResult = takeProviderResult(); // restores the URL, so it must come first
+const providerResult = takeProviderResult(); // restores the query, which is read next
 const query = new URLSearchParams(location.search);
 
 // next is the URL to open after the login, as validated by the server. Do not use the query
@@ -17,8 +17,9 @@ const query = new URLSearchParams(location.search);
 const next = providerResult?.state?.next ?? document.body.dataset.next;
 const accountPrefix = document.body.dataset.accountPrefix;
 let invitation = providerResult?.state?.invitation ?? '';
-// proof has the challenge and the code for POST login/by-code. A provider's result without a state
-// is ignored, because that login was started by the account page.
+// proof has the challenge and the code for POST login/by-code. This page always saves a state
+// before it redirects to a provider. A provider's result without a state is ignored, because the
+// account page must have started that login.
 let proof = providerResult?.state && providerResult.proof;
 let mode;
 let canSendEmail = false;
@@ -73,7 +74,8 @@ async function fetchUser() {
   }
 }
 
-// fetchPerson returns a user's public profile, or null if it is not available on this host or now.
+// fetchPerson returns a user's public profile. It returns null if this host does not serve
+// profiles, or if the request fails.
 async function fetchPerson(id) {
   if (!accountPrefix) return null;
   const url = withQuery(accountPrefix + 'people', { ids: id });
@@ -101,7 +103,7 @@ async function startSession(tokens) {
   finishLogin(user, person);
 }
 
-// askForEmailCode resolves when the user has verified their address, or has skipped that.
+// askForEmailCode resolves when the user has verified their address, or has skipped this step.
 function askForEmailCode(email) {
   setMode('confirm');
   $('email-code-label').textContent = t('Code sent to {0}', email);
@@ -203,8 +205,8 @@ onClick('send-reset-code', 'sign-in', async () => {
 
 // ---- Codes and providers ----
 
-// showVerify shows the form that completes a login by code or provider. It has only the inputs
-// that are still needed, which depends on the problem code of the last attempt.
+// showVerify shows the form that completes a login by code or provider. The problem code of the
+// last attempt determines which inputs are still needed, and the form shows only those.
 function showVerify(problemCode = '') {
   setMode('verify');
   const needsFactor = problemCode.startsWith('second-factor');
@@ -263,7 +265,8 @@ async function loadMethods() {
   return methods.providers;
 }
 
-// waitForAuth returns the user and the providers. While auth is down, it shows that and retries.
+// waitForAuth returns the user and the providers. While auth is down, it shows the error and
+// retries.
 async function waitForAuth() {
   for (;;) {
     try {
@@ -287,7 +290,8 @@ function takeLink() {
   return link;
 }
 
-// showGreeting says where the login leads: to an app, to a site that describes itself, or to a path.
+// showGreeting tells the user where the login leads. It shows the name of an app, a host or a path,
+// or else the summary that the server has supplied for the site.
 function showGreeting() {
   const url = new URL(next || '/', location.href);
   const target = query.get('app') || (url.host === location.host ? url.pathname : url.host);
@@ -300,7 +304,8 @@ function showGreeting() {
   if (invitation) $('greeting').textContent = t('You have been invited. Create your account.');
 }
 
-// explainArrival returns a message if the browser is here because something failed, or else "".
+// explainArrival returns an error message if a failure has led the browser to this page, such as a
+// rejected login or a redirect loop. Otherwise it returns "".
 function explainArrival(user) {
   const last = takeFromTab('login');
   const justLeft = last?.next === next && performance.timeOrigin - last.time < loopWindowMs;
