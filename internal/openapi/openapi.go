@@ -84,8 +84,7 @@ func (d *Document) operationsIn(section string) (operations []Operation) {
 			for _, field := range item.Children() {
 				if slices.Contains(methods, field.Key) {
 					method := strings.ToUpper(field.Key)
-					operations = append(operations,
-						Operation{Method: method, Path: path.Key, Node: field, Item: item})
+					operations = append(operations, Operation{method, path.Key, field, item})
 				}
 			}
 		}

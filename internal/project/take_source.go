@@ -92,7 +92,7 @@ func renameModule(files fileSet, newModule string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		files[name] = copiedFile{data: renamed, mode: f.mode}
+		files[name] = copiedFile{renamed, f.mode}
 	}
 	return nil
 }

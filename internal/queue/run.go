@@ -71,7 +71,7 @@ func Read(slots Slots, runs []Run, startOffset int64, limit int) ([]Stored, erro
 		for offset := run.First; r.Len() > 0 && len(found) < limit; offset++ {
 			m := Message{Key: r.Bytes(), Value: r.Bytes()}
 			if offset >= startOffset {
-				found = append(found, Stored{Offset: offset, Time: time, Message: m})
+				found = append(found, Stored{offset, time, m})
 			}
 		}
 		if r.Err() != nil {

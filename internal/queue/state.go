@@ -106,18 +106,13 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 		if previous, ok := s.commits[key]; ok && !c.allowRewind {
 			commit.Offset = max(commit.Offset, previous.offset)
 		}
-		s.commits[key] = commitRecord{offset: commit.Offset, time: at.Time}
+		s.commits[key] = commitRecord{commit.Offset, at.Time}
 	}
 	if c.config != nil {
 		s.config = *c.config
 	}
 	if c.id != "" {
-		applied := &appliedRequest{
-			id:          c.id,
-			fingerprint: c.fingerprint,
-			time:        at.Time,
-			placed:      result.Placed,
-		}
+		applied := &appliedRequest{c.id, c.fingerprint, at.Time, result.Placed}
 		s.appliedByID[c.id] = applied
 		s.appliedOrder = append(s.appliedOrder, applied)
 	}
@@ -218,7 +213,7 @@ func (s *State) clampTimes(now int64) {
 		s.spans[i].lastTime = min(s.spans[i].lastTime, now)
 	}
 	for key, c := range s.commits {
-		s.commits[key] = commitRecord{offset: c.offset, time: min(c.time, now)}
+		s.commits[key] = commitRecord{c.offset, min(c.time, now)}
 	}
 }
 
