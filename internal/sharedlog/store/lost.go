@@ -98,9 +98,9 @@ type recorder struct {
 	data  []byte      // its content
 	timer *time.Timer // nil unless the slot is waiting to be saved
 
-	saving    sync.Mutex     // guards the next two fields
-	knownHash sharedlog.Hash // hash in the record that this process last verified or saved
-	failed    bool           // the last save failed
+	saveMu         sync.Mutex     // guards the next two fields
+	knownHash      sharedlog.Hash // hash in the record that this process last verified or saved
+	lastSaveFailed bool           // the last save failed
 }
 
 func (s *Store) newRecorder(log string, engine sharedEngine) *recorder {
@@ -152,23 +152,23 @@ func (r *recorder) noteSlot(slot uint64, data []byte) {
 // flush saves the newest slot now. A failure is only logged, because a service on a shared store
 // keeps working while its disk is full. The next flush tries again.
 func (r *recorder) flush() {
-	r.saving.Lock()
-	defer r.saving.Unlock()
+	r.saveMu.Lock()
+	defer r.saveMu.Unlock()
 	r.mu.Lock()
 	slot, data, timer := r.slot, r.data, r.timer
 	r.timer = nil
 	r.mu.Unlock()
 	if timer != nil {
 		timer.Stop()
-	} else if !r.failed {
+	} else if !r.lastSaveFailed {
 		return
 	}
 	err := r.save(slot, sharedlog.Sum(data))
-	if err != nil && !r.failed {
+	if err != nil && !r.lastSaveFailed {
 		r.store.logger.Warn("cannot record the newest slot, so a restart may not detect lost writes",
 			"log", r.log, "error", err)
 	}
-	r.failed = err != nil
+	r.lastSaveFailed = err != nil
 }
 
 // save replaces the record if that is for an older slot. Several processes may share a data

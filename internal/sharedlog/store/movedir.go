@@ -141,13 +141,13 @@ func StoreEntries(dir, service string, source *Source) (names []string, err erro
 }
 
 // chownToOwnerOf gives the files under root to the owner of dir, if this process runs as root.
-func chownToOwnerOf(dir, root string) error {
+func chownToOwnerOf(dir, tree string) error {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
 		return err
 	}
 	owner := info.Sys().(*syscall.Stat_t)
-	return filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+	return filepath.WalkDir(tree, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
