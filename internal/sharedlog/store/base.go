@@ -29,7 +29,8 @@ type Based interface {
 	FetchBase(ctx context.Context, path string) error
 }
 
-// fetchAttempts limits the downloads of a base, which another process may replace at any time.
+// fetchAttempts limits how often FetchBase tries to download a base. A download can fail because
+// another process has replaced the base in the meantime.
 const fetchAttempts = 3
 
 // ShareBase implements Based.
@@ -40,8 +41,8 @@ func (l *sharedLog) ShareBase(
 	if err != nil {
 		return err
 	}
-	// fits requires space for two copies. Pass half the size, because the previous base is already
-	// part of the store's usage.
+	// The quota check requires space for two copies, the new base and the previous one. Pass half
+	// the size, because the previous base is already part of the store's usage.
 	quota, isLimited := l.store.backend.(limited)
 	if isLimited && !quota.fits(estimateStoredBytes(stored, size)/2, false) {
 		return fmt.Errorf("store: %w for a base of %d bytes, so the log is not trimmed",
@@ -58,7 +59,7 @@ func (l *sharedLog) ShareBase(
 	})
 }
 
-// saveBase stores a base under a slot of its log.
+// saveBase stores a base under the given slot of the base's log.
 func saveBase(ctx context.Context, bases *snapshots.Set, slot uint64, file io.ReaderAt, size int64) error {
 	head, err := headAt(ctx, bases.Log(), slot, io.NewSectionReader(file, 0, size))
 	if err != nil {
@@ -69,7 +70,8 @@ func saveBase(ctx context.Context, bases *snapshots.Set, slot uint64, file io.Re
 	return bases.Save(ctx, content, int64(len(data))+size)
 }
 
-// headAt returns a snapshot head for a state as of a slot. It reads the state to compute its hash.
+// headAt returns the snapshot head that describes a state at the given slot. It reads the entire
+// state to compute the state's hash.
 func headAt(ctx context.Context, log snapshots.Log, slot uint64, state io.Reader) (*sharedlog.Head, error) {
 	data, err := log.Get(ctx, slot)
 	if err != nil {

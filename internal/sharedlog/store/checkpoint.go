@@ -11,15 +11,17 @@ import (
 	"dongne/internal/sharedlog/snapshots"
 )
 
-// The methods in this file implement checkpoint.Remote. Checkpoints are stored like shared snapshots,
-// but under another name, so that versions without checkpoints ignore them.
+// The methods in this file implement checkpoint.Remote. Checkpoints are stored like shared
+// snapshots, but under another name, so that older versions, which do not support checkpoints,
+// ignore them.
 
 func (l *sharedLog) checkpoints() *snapshots.Set {
 	set := l.store.snapshotSet(l.name, "checkpoints")
 	return &set
 }
 
-// WantsCheckpoint implements checkpoint.Remote, with the same schedule as for snapshots.
+// WantsCheckpoint implements checkpoint.Remote. Checkpoints are shared on the same schedule as
+// snapshots (see isSnapshotDue).
 func (l *sharedLog) WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error) {
 	stored, err := l.checkpoints().List(ctx)
 	if err != nil {

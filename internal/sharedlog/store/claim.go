@@ -17,7 +17,7 @@ type location struct {
 	prefix     string
 	marker     sharedMarker
 	markerSlot uint64 // 0 if there is no marker
-	found      bool   // there is a marker, or data that an earlier version wrote
+	found      bool   // the prefix has a marker, or unmarked data from an earlier version
 }
 
 // claim verifies that the data directory and the store belong together, and then writes a marker to
@@ -114,7 +114,8 @@ func (s *Store) Place() string {
 	return fmt.Sprintf("%s under the prefix %q", s.where, s.prefix)
 }
 
-// checkLocation rejects data that is incomplete or is not the data that the directory belongs to.
+// checkLocation fails if the data at loc is incomplete, was moved away, or is not the data that the
+// data directory was used with.
 func (s *Store) checkLocation(dir *Directory, loc location) error {
 	place := fmt.Sprintf("%s under the prefix %q", s.where, loc.prefix)
 	const advice = "set STORE to the servers and prefix that it ran with, or restore a backup. " +
@@ -134,9 +135,10 @@ func (s *Store) checkLocation(dir *Directory, loc location) error {
 		return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
 			"before; %s", place, s.service, s.dir, advice)
 	case s.installation:
-		// In versions without markers, an empty journal left no trace in the store. Empty journals
-		// are common under the gateway. It is safe to continue there, because auth starts first and
-		// would have detected a wrong STORE.
+		// In versions without markers, an empty journal left no trace in the store, so finding no
+		// data does not prove that STORE is wrong. Services that the gateway starts often have an
+		// empty journal. It is safe to let them continue, because the gateway starts auth first,
+		// and auth would have detected a wrong STORE.
 		return nil
 	}
 	return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
@@ -192,7 +194,8 @@ func (s *Store) probePrefix(ctx context.Context, prefix string, dir *Directory) 
 	return loc, err
 }
 
-// hasLog reports whether a log has slots and belongs to this service.
+// hasLog reports whether a log has slots and belongs to this service. A log whose owner is unknown
+// counts as belonging to this service.
 func (s *Store) hasLog(ctx context.Context, prefix, log string) (bool, error) {
 	first, err := s.readSlot(ctx, prefix, log, 1)
 	if err != nil || first == nil {

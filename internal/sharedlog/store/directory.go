@@ -35,7 +35,7 @@ type directoryMarker struct {
 	ID      string `json:"id,omitempty"`
 }
 
-// describeLocation describes the location of the data for a message.
+// describeLocation returns a phrase for error messages that says where the data is stored.
 func (m *directoryMarker) describeLocation() string {
 	place := kindNamed(m.Engine).title
 	if m.Table != "" {
@@ -47,8 +47,9 @@ func (m *directoryMarker) describeLocation() string {
 	return place
 }
 
-// storeSetting returns the form of STORE that selects the data. It leaves the service's name out of the
-// prefix, so that the value is also right for a gateway, which passes it to all services.
+// storeSetting returns an example of the STORE setting that selects the data, with placeholders for
+// the server. It leaves the service's name out of the prefix, so that the example also works for a
+// gateway, which passes the same STORE to all services.
 func (m *directoryMarker) storeSetting() string {
 	if m.Engine == fileEngine {
 		return "STORE=file"
@@ -68,13 +69,16 @@ func (m *directoryMarker) storeSetting() string {
 
 // Directory describes where a service's data is, according to its data directory.
 type Directory struct {
-	marker     *directoryMarker // nil if the directory has none for the service
+	marker     *directoryMarker // nil if the directory has no marker for the service
 	markerName string
 
-	// Without a marker, the location is inferred from these lists of subdirectories.
-	fileLogs   []string // those that contain a log of package filelog
-	sharedLogs []string // those that hold a shared log's local snapshot, or are named like such a log
-	others     []string // the remaining ones whose name is valid for a log
+	// If there is no marker, the location is inferred from the subdirectories. fileLogs lists the
+	// subdirectories that contain a log of package filelog. sharedLogs lists the ones that hold the
+	// local snapshot of a shared log, or are named like a shared log. others lists the remaining
+	// subdirectories whose names are valid log names.
+	fileLogs   []string
+	sharedLogs []string
+	others     []string
 }
 
 // InFiles reports whether the directory holds the service's logs.
@@ -120,7 +124,7 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	if d.marker != nil {
 		owner = d.marker.Service
 	} else if !IsBuiltIn(service) {
-		owner = "" // such a service may give its logs any name, so the names prove nothing
+		owner = "" // a custom service can give its logs any name, so the names prove nothing
 	}
 	if owner != "" && owner != service {
 		// Earlier versions let services with different log names use one directory.
@@ -156,6 +160,7 @@ func OwnerOf(dir string) (string, error) {
 	return builtInOwner(names, ""), err
 }
 
+// fileLogEntry matches the names of the files that package filelog writes.
 var fileLogEntry = regexp.MustCompile(`^(\d{20}\.(log|snapshot)|floor)$`)
 
 // classifySubdirectories fills fileLogs, sharedLogs and others for a directory without a marker.
@@ -177,8 +182,8 @@ func (d *Directory) classifySubdirectories(dir, service string, names []string) 
 		if isFileLog {
 			d.fileLogs = append(d.fileLogs, name)
 		}
-		// Package filelog creates LOCK, so a log directory without that file was used with a shared
-		// store.
+		// Package filelog always creates the file LOCK in a log's directory. If that file is
+		// missing, the directory was used with a shared store.
 		neverLocked := !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "LOCK" })
 		switch {
 		case hasSnapshot || known && !isFileLog && neverLocked:
@@ -244,7 +249,8 @@ func writeMarker(dir, name string, marker *directoryMarker) error {
 }
 
 // CheckRestored returns an error if a restore into dir is running or was interrupted. It also
-// checks the parent, which is where the gateway restores all services.
+// checks the parent directory, because the gateway restores all services into that directory at
+// once.
 func CheckRestored(dir string) error {
 	for _, target := range []string{filepath.Clean(dir), filepath.Join(dir, "..")} {
 		if _, err := os.Stat(filepath.Join(target, RestoringName)); err == nil {
@@ -264,7 +270,8 @@ func CheckRestored(dir string) error {
 	return nil
 }
 
-// ClaimDirectory checks and marks the data directory of a service that has no STORE.
+// ClaimDirectory checks and marks the data directory of a service that does not have the STORE
+// setting.
 func ClaimDirectory(ctx context.Context, dir, service string) error {
 	s, err := Open(fileEngine, dir, service)
 	if err != nil {

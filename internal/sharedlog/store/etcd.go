@@ -27,8 +27,9 @@ const (
 	almostFull          = 0.8 // fraction of the quota at which Watch warns
 	fullWarningInterval = time.Hour
 
-	// compactAfter is the time from a deletion until etcd's old revisions are compacted. A backup
-	// by version 69627d4 reads one revision, and needs it to remain for this long.
+	// compactAfter is the time from a deletion until etcd's old revisions are compacted. The backup
+	// command of version 69627d4 reads everything at a single revision, so the compaction must
+	// leave that command time to finish.
 	compactAfter = time.Hour
 )
 
@@ -112,9 +113,9 @@ func (e *etcdBackend) compactIfDue(ctx context.Context) (err error) {
 	return err
 }
 
-// fits reports whether etcd stays below almostFull with a new snapshot of this size. It requires
-// space for two snapshots, because the previous one is deleted only later. A trimmed log keeps one
-// more, so it requires space for three.
+// fits reports whether etcd's usage stays below almostFull after a snapshot of the given size is
+// added. It requires space for two snapshots, because the previous snapshot is deleted only later.
+// A log that is trimmed keeps one more snapshot, so fits then requires space for three.
 func (e *etcdBackend) fits(bytes int64, trimmed bool) bool {
 	if trimmed {
 		bytes += bytes / 2
@@ -197,8 +198,8 @@ func parseUser(text string) (user, password string, err error) {
 	return user, password, nil
 }
 
-// loadTLSConfig reads the files that the URL parameters ca, cert and key name. It returns nil if
-// the store does not use TLS.
+// loadTLSConfig reads the files whose paths are in the URL parameters "ca", "cert" and "key". It
+// returns nil if the store does not use TLS.
 func loadTLSConfig(secure bool, query string) (*tls.Config, error) {
 	files, err := url.ParseQuery(query)
 	if err != nil {

@@ -11,9 +11,10 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A format is a number that stands for everything that a service may write to its store. Format 1 is
-// what release 69627d4 reads. During a rolling upgrade, processes of two releases share a store, so a
-// service keeps writing the store's format until the operator confirms that no older process is left.
+// A format is a version number for everything that a service is allowed to write to its store.
+// Format 1 is the format that release 69627d4 can read. During a rolling upgrade, processes of two
+// releases share a store, so a service keeps writing the store's current format until the operator
+// confirms that no older process is left.
 //
 // Each format after the first has a setting, which exists once that format is allowed. Settings are
 // written once, so a format cannot be lowered, and backups and moves copy it like any other setting.
@@ -21,8 +22,9 @@ import (
 // ConfirmCommand is the command that calls [Store.ConfirmFormat].
 const ConfirmCommand = "confirm-upgrade"
 
-// NewestFormat returns the newest format of a service that this program can read and write.
-// docs/upgrade.md lists what each format adds, and CONTRIBUTING.md explains how to add one.
+// NewestFormat returns the newest format that this program can read and write for the given
+// service. docs/upgrade.md lists what each format adds, and CONTRIBUTING.md explains how to add
+// one.
 func NewestFormat(service string) int {
 	switch service {
 	case "auth", "market":
@@ -39,8 +41,8 @@ func (s *Store) formatSetting(format int) string {
 	return fmt.Sprintf("format-%s-%d", s.service, format)
 }
 
-// Format returns the format that the service may write, as of the last time that it was read from
-// the store. Await reads it, and Watch does so every minute.
+// Format returns the format that the service is allowed to write. The value is cached: Await reads
+// it from the store, and Watch refreshes it every minute.
 func (s *Store) Format() int { return int(s.format.Load()) }
 
 // AllowsFormat reports whether the service is allowed to write the given format. As long as that
@@ -56,8 +58,9 @@ func (s *Store) AllowsFormat(ctx context.Context, format int) (bool, error) {
 	return s.Format() >= format, nil
 }
 
-// ConfirmFormat allows the newest format in a shared store, and reports whether that is a change.
-// It writes nothing to the data directory, and fails with ErrNoData if the service has no data.
+// ConfirmFormat allows the newest format in a shared store, and reports whether that format was not
+// allowed before. It writes nothing to the data directory, and fails with ErrNoData if the service
+// has no data.
 func (s *Store) ConfirmFormat(ctx context.Context) (changed bool, err error) {
 	exists, err := s.Exists(ctx)
 	if err != nil {
@@ -77,8 +80,8 @@ func (s *Store) ConfirmFormat(ctx context.Context) (changed bool, err error) {
 
 func (s *Store) upgradeUnconfirmed() bool { return s.Format() < NewestFormat(s.service) }
 
-// openFormat reads the format when the service starts. Files and stores without data get the newest
-// one, because no older process can be using them.
+// openFormat reads the format when the service starts. It allows the newest format immediately if
+// the store is a file store or is still empty, because no older process can be using such a store.
 func (s *Store) openFormat(ctx context.Context) error {
 	// Check for a log before reading the format. A process that starts on a new store writes the
 	// format before its first log, so a process that finds that log then also finds the format.

@@ -13,7 +13,7 @@ const (
 	// defaultMaxCountSlots is the largest range of slots that one request counts. It keeps the
 	// request well within the timeout of the store's client.
 	defaultMaxCountSlots = 50_000
-	// maxGapRequests limits the search for more missing slots once some are known.
+	// maxGapRequests limits the requests that look for further gaps after the first gap is found.
 	maxGapRequests = 200
 )
 
@@ -62,8 +62,8 @@ func (s *Store) checkLogGaps(ctx context.Context, log string) error {
 // range of slots after the other, and halves a range until all or none of its slots are missing.
 func (s *Store) describeGaps(ctx context.Context, path string, bounds sharedlog.Bounds) (string, error) {
 	if bounds.Last == 0 {
-		// The log looks empty. But DynamoDB keeps the end of a log in one item, so if slot 1
-		// exists, that item has been lost.
+		// The log looks empty. However, DynamoDB records the end of a log in a single item. If slot
+		// 1 exists, the log is not really empty, and that item has been lost.
 		missing, err := s.remote.bulk().CountMissing(ctx, path, 1, 1)
 		if err != nil || missing > 0 {
 			return "", err

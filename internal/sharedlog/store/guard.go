@@ -10,9 +10,9 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A guardedEngine is a running service's log in a shared store. It keeps a Move from starting in
-// the same data directory. It also stops the log when it reads a sealSlot, or once Watch has found
-// that the data was moved.
+// A guardedEngine is a running service's log in a shared store. It locks the data directory, so
+// that a Move cannot start there. It also stops the log after a move, which it detects either by
+// reading a sealSlot or because Watch has found the store marked as moved.
 type guardedEngine struct {
 	sharedEngine
 	store *Store

@@ -45,7 +45,7 @@ func (l Logs) Lost() string {
 func (l Logs) writeFailure(name string) string {
 	s := l[name]
 	writtenSinceFailure := slices.ContainsFunc(l.sortedNames(), func(other string) bool {
-		return l[other].LastWrite < s.Failed // both are ages
+		return l[other].LastWrite < s.Failed // both values are ages, so the smaller one is more recent
 	})
 	if writtenSinceFailure {
 		s.Failure = nil // all logs are in one store, which has accepted a write since the failure
@@ -66,7 +66,8 @@ func (l Logs) writeFailure(name string) string {
 }
 
 // Readable returns nil if the service can serve reads that reflect all earlier writes, including
-// those of other processes. Otherwise it returns a 503 problem with the reason.
+// the writes of other processes. Otherwise it returns a serve.Problem with status 503 and the
+// reason.
 func (l Logs) Readable() error {
 	for _, name := range l.sortedNames() {
 		switch s := l[name]; {

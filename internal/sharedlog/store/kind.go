@@ -15,21 +15,23 @@ import (
 
 // kind describes one type of store.
 type kind struct {
-	engine          string // its name in the directory marker, and its main scheme
-	title           string // its name in messages
-	usage           string // the form of STORE
+	engine          string // the kind's name in the directory marker, and its main URL scheme
+	title           string // the kind's name in messages
+	usage           string // the syntax of STORE, for help texts
 	unreachableHint string // advice for the operator if the store is unreachable
 	prefix          string // comes before the service's name in the default prefix
 	vars            []serve.Var
 
-	// prefixInQuery means that the path of STORE is a database, so the prefix is a parameter.
+	// prefixInQuery means that the URL path in STORE names a database. The prefix is then a query
+	// parameter instead.
 	prefixInQuery bool
 	// maxCountSlots, if it is not 0, replaces defaultMaxCountSlots as the largest range for
 	// bulkStore.CountMissing.
 	maxCountSlots uint64
 
-	// schemes has the URL schemes of STORE that select the kind. The value for each scheme maps the
-	// URL parameters that Where adds to the environment variables that provide their values.
+	// The keys of schemes are the URL schemes that select this kind. Each value lists the URL
+	// parameters that the function Where adds to STORE. It maps the name of a parameter to the
+	// environment variable that provides the parameter's value.
 	schemes map[string]map[string]string
 	// open validates STORE and sets s.where, s.prefix (if STORE has one) and s.table (if the kind has
 	// tables). It sends no request, and its errors contain no secret.
@@ -45,12 +47,13 @@ type backend interface {
 	// openLog opens a log, and returns a description of it for the startup message. trim is 0 if
 	// the log is never trimmed.
 	openLog(ctx context.Context, name string, trim Option) (log Log, found string, err error)
-	// setting stores a value unless the setting has one, and returns the value that it has then.
+	// setting stores the value unless the named setting already has one. It returns the value that
+	// is stored afterward.
 	setting(ctx context.Context, name, value string) (string, error)
 }
 
-// sharedBackend is a store that several processes use. A kind provides these three methods, and gets
-// the methods of backend by embedding shared.
+// sharedBackend is a store that several processes use. Each kind of store implements the three
+// methods below, and gets the methods of backend by embedding the type shared.
 type sharedBackend interface {
 	backend
 	// engineAt returns the log at a path, which includes the prefix. It sends no request.
@@ -65,8 +68,9 @@ type sharedBackend interface {
 type bulkStore interface {
 	// Bounds returns the bounds that several logs had at one instant during the call.
 	Bounds(ctx context.Context, paths []string) ([]sharedlog.Bounds, error)
-	// CountMissing returns how many slots from first to last a log lacks. The range must not include
-	// the log's last slot. A store in which counting is expensive may examine only the newest ones.
+	// CountMissing returns how many slots in the range from first to last are missing from a log.
+	// The range must not include the log's last slot. If counting is expensive in a store, the
+	// store is allowed to examine only the newest slots.
 	CountMissing(ctx context.Context, path string, first, last uint64) (uint64, error)
 	// Append adds slots to a log that has the given bounds and that no process uses. An empty log
 	// starts at bounds.First. After an error, some of the slots may have been added, but without
@@ -87,8 +91,8 @@ type sharedEngine interface {
 type limited interface {
 	// maintain measures the store and frees the space of deleted data. Watch calls it every minute.
 	maintain(ctx context.Context, logger *slog.Logger)
-	// fits reports whether there is space for a snapshot of the given size. trimmed says whether
-	// the snapshot's log is trimmed, which keeps more snapshots in the store.
+	// fits reports whether there is space for a snapshot of the given size. trimmed is true if the
+	// snapshot belongs to a log that is trimmed. Such a log keeps more snapshots in the store.
 	fits(bytes int64, trimmed bool) bool
 	metrics(w io.Writer)
 }
@@ -110,7 +114,8 @@ func kindOf(store string) (*kind, error) {
 // schemeOf returns what comes before "://", or "".
 func schemeOf(store string) string { return store[:max(0, strings.Index(store, "://"))] }
 
-// kindNamed returns the kind that a directory marker names, which a later version may have added.
+// kindNamed returns the kind with the engine name from a directory marker. A later version may have
+// written an unknown name, in which case the result is a placeholder that has only that name.
 func kindNamed(engine string) *kind {
 	for _, k := range kinds {
 		if k.engine == engine {

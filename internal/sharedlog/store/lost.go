@@ -35,7 +35,8 @@ func (lostWritesError) Unwrap() error { return sharedlog.ErrAhead }
 
 func (s *Store) recordPath(log string) string { return filepath.Join(s.dir, lostWritesDirName, log) }
 
-// readRecord returns the record of a log, which has slot 0 if there is none or if it is unreadable.
+// readRecord returns the record of a log. If the record is missing or unreadable, it returns a
+// record for slot 0 together with the error.
 func (s *Store) readRecord(log string) (*sharedlog.Snapshot, error) {
 	data, err := os.ReadFile(s.recordPath(log))
 	if err != nil {
@@ -100,7 +101,7 @@ type recorder struct {
 
 	saveMu         sync.Mutex     // guards the next two fields
 	knownHash      sharedlog.Hash // hash in the record that this process last verified or saved
-	lastSaveFailed bool           // the last save failed
+	lastSaveFailed bool
 }
 
 func (s *Store) newRecorder(log string, engine sharedEngine) *recorder {
@@ -171,9 +172,9 @@ func (r *recorder) flush() {
 	r.lastSaveFailed = err != nil
 }
 
-// save replaces the record if that is for an older slot. Several processes may share a data
-// directory. If another process wrote the record, and the store has lost that slot, save keeps the
-// record as evidence and fails.
+// save writes the record, unless the existing record is for the same slot or a newer one. Several
+// processes may share a data directory. If another process wrote the existing record, and the store
+// has lost the slot in it, save keeps that record as evidence and fails.
 func (r *recorder) save(slot uint64, hash sharedlog.Hash) error {
 	old, _ := r.store.readRecord(r.log) // an unreadable record is replaced
 	if old.Slot >= slot {

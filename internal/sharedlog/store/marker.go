@@ -34,7 +34,8 @@ func (m sharedMarker) encode() []byte {
 // MarkerLog returns the name of the log that holds a service's marker in a shared store.
 func MarkerLog(service string) string { return settingsName + "/service-" + service }
 
-// EncodeMarker returns the marker of complete data with an ID, as a backup stores it.
+// EncodeMarker returns the marker that a backup stores. The marker describes complete data with the
+// given ID.
 func EncodeMarker(service, id string) []byte { return sharedMarker{Service: service, ID: id}.encode() }
 
 // MarkerID returns the ID in the result of EncodeMarker.
@@ -44,8 +45,8 @@ func MarkerID(data []byte) (string, error) {
 	return marker.ID, err
 }
 
-// ownerLog returns the name of the log that records the owner of log. Its slot 1 is the name of the
-// service.
+// ownerLog returns the name of a second log that records which service owns the given log. Slot 1
+// of that second log holds the name of the service.
 func ownerLog(log string) string { return log + "/owner" }
 
 // errRequest wraps the failure of a request to the shared store, which may succeed later.
@@ -104,8 +105,8 @@ func (s *Store) createSlot(ctx context.Context, name string, slot uint64, value 
 	}
 }
 
-// readSharedMarker returns the service's marker under a prefix and its slot, which is 0 if there is
-// no marker.
+// readSharedMarker returns the service's current marker under a prefix, and the number of the slot
+// that holds the marker. The number is 0 if there is no marker.
 func (s *Store) readSharedMarker(ctx context.Context, prefix string) (sharedMarker, uint64, error) {
 	var marker sharedMarker
 	for slot := uint64(0); ; slot++ {
@@ -127,8 +128,8 @@ func (s *Store) ownerOf(ctx context.Context, prefix, log string) (string, error)
 	if err != nil || owner != nil || log != ShardsLog || !IsBuiltIn(s.service) {
 		return string(owner), err
 	}
-	// Chat and pay both use ShardsLog. Without a recorded owner, its value shows which of them
-	// wrote it.
+	// Chat and pay both use ShardsLog. If no owner is recorded, the value in ShardsLog shows which
+	// of the two wrote it (see LegacyOwner).
 	shards, err := s.readSlot(ctx, prefix, ShardsLog, 1)
 	return LegacyOwner(ShardsLog, string(shards)), err
 }
@@ -148,8 +149,9 @@ func (s *Store) claimLog(ctx context.Context, log string) error {
 	return s.addToIndex(ctx, log)
 }
 
-// logIndex returns the index of the service's logs and settings, which has one object named after
-// each. Copying the data needs this index, because a store cannot list its logs.
+// logIndex returns the index of the service's logs and settings. The index has one object for each
+// log or setting, with the same name. Copying the data needs this index, because a store cannot
+// list its logs.
 func (s *Store) logIndex() snapshots.Objects {
 	return s.remote.objectsAt(s.prefix + "/" + MarkerLog(s.service) + "/logs")
 }

@@ -46,8 +46,9 @@ const moveLabelPrefix = "move-"
 // ErrNoData is returned by PlanMove and ConfirmFormat if the service has no data in the store.
 var ErrNoData = errors.New("found no data")
 
-// PlanMove locks a service's data directory and verifies that its data can move between two stores,
-// which are in the form that Open accepts. It changes neither store. convert may be nil.
+// PlanMove locks a service's data directory and verifies that the service's data can be moved. The
+// arguments from and to are values of STORE, in the form that Open accepts. PlanMove changes
+// neither store. convert may be nil.
 func PlanMove(ctx context.Context, from, to, dir, service string, convert Converter) (*Move, error) {
 	m := &Move{dir: dir}
 	var err error
@@ -140,9 +141,11 @@ func (m *Move) errRunning(cause error) error {
 }
 
 // planSwitch handles a source that another move has already marked as moved. If that move had the
-// same target, dir belongs to another process of the service and only needs to be switched to the
-// target, so planSwitch returns true. Otherwise, the old data can be copied once more, but only if
-// dir has no marker.
+// same target, dir belongs to another process of the service. The directory then only needs to be
+// switched to the target, and planSwitch returns true.
+//
+// If that move had a different target, planSwitch returns false so that the old data is copied once
+// more. This is allowed only if dir has no marker.
 func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMarker) (bool, error) {
 	if m.to.Shared() {
 		loc, err := m.to.locateData(ctx, &Directory{})
@@ -281,8 +284,9 @@ func (m *Move) Fence(ctx context.Context) error {
 	return m.checkUnchanged(ctx)
 }
 
-// Unfence lets processes start on the source again, unless an earlier attempt may have sealed it.
-// It must not be called after Seal.
+// Unfence removes the mark that Fence wrote, so that processes can start on the source again. It
+// does nothing if an earlier attempt had already marked the source, because that attempt may also
+// have sealed it. Unfence must not be called after Seal.
 func (m *Move) Unfence(ctx context.Context) error {
 	if !m.fenced || m.wasFenced {
 		return nil
@@ -290,8 +294,8 @@ func (m *Move) Unfence(ctx context.Context) error {
 	return m.markSource(ctx, "", "") // empty values remove the mark
 }
 
-// markSource marks the source as moved to the target by the move with the given label. With an
-// empty label and target, it removes that mark.
+// markSource records in the source's marker that the data was moved. label identifies the move, and
+// target describes the new store. If both are empty, markSource removes that mark.
 func (m *Move) markSource(ctx context.Context, label, target string) error {
 	marker, slot, err := m.from.readSharedMarker(ctx, m.from.prefix)
 	if err != nil {

@@ -33,8 +33,8 @@ const (
 // A moveRecord lists the steps of a Move that remain after Commit. Each of them can be repeated.
 type moveRecord struct {
 	Label   string `json:"label"`
-	Attempt string `json:"attempt,omitempty"` // sharedMarker.Restoring in the target
-	Slot    uint64 `json:"slot,omitempty"`    // slot of that marker
+	Attempt string `json:"attempt,omitempty"` // the value of sharedMarker.Restoring in the target
+	Slot    uint64 `json:"slot,omitempty"`    // the slot of the target's current marker
 
 	Retire      []string         `json:"retire"` // entries of the data directory to move into RetiredName
 	RetiredName string           `json:"retired_name"`
@@ -140,7 +140,8 @@ func StoreEntries(dir, service string, source *Source) (names []string, err erro
 	return names, nil
 }
 
-// chownToOwnerOf gives the files under root to the owner of dir, if this process runs as root.
+// chownToOwnerOf makes the owner of dir the owner of all files in the given tree. It does nothing
+// unless this process runs as the root user.
 func chownToOwnerOf(dir, tree string) error {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
@@ -190,8 +191,8 @@ func (m *Move) switchDirectory() error {
 	return disk.SyncDir(m.dir)
 }
 
-// renameEntries moves entries from one directory to another, except for those that exist in the
-// target.
+// renameEntries moves the named entries from one directory to another. It skips the entries that
+// already exist in the destination.
 func renameEntries(names []string, from, to string) error {
 	for _, name := range names {
 		if exists(filepath.Join(to, name)) {

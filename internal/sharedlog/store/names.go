@@ -57,13 +57,14 @@ func indicatesService(service, name string) bool {
 }
 
 // builtInOwner returns the built-in service that the subdirectories of a data directory belong to,
-// or "". If there are several, it prefers the given one.
+// or "" if there is none. If they belong to several services, it returns the preferred service if
+// that is among them.
 func builtInOwner(names []string, preferred string) string {
 	var owners []string
 	for _, name := range names {
 		owner := LegacyOwner(name, "")
 		if name == "log" && preferred == "chat" {
-			owner = "chat" // in files, chat and search use the same name
+			owner = "chat" // with a file store, both chat and search have a directory "log"
 		}
 		if IsBuiltIn(owner) {
 			owners = append(owners, owner)

@@ -59,7 +59,8 @@ var libpqVars = []serve.Var{
 	},
 }
 
-// postgresParameters returns the parameters that Where adds. Each of libpqVars keeps its name.
+// postgresParameters returns the URL parameters that the function Where adds to STORE. These are
+// tlsParameters, and one parameter for each of libpqVars, named after the variable.
 func postgresParameters() map[string]string {
 	parameters := maps.Clone(tlsParameters)
 	for _, v := range libpqVars {
@@ -68,7 +69,7 @@ func postgresParameters() map[string]string {
 	return parameters
 }
 
-// libpqParameters are libpq's names for tlsParameters.
+// libpqParameters maps the keys of tlsParameters to the names that libpq uses.
 var libpqParameters = map[string]string{"ca": "sslrootcert", "cert": "sslcert", "key": "sslkey"}
 
 // postgresBackend stores logs in a PostgreSQL database.
@@ -84,7 +85,7 @@ func (p postgresBackend) objectsAt(path string) snapshots.Objects { return p.db.
 func (p postgresBackend) bulk() bulkStore { return p.db }
 
 func openPostgres(s *Store, store string) (backend, error) {
-	// Remove the parameters that are ours and not libpq's, or translate them to libpq's names.
+	// Remove the parameters that only this package knows, or translate them to libpq's names.
 	store, prefix, _ := cutParameter(store, prefixParameter)
 	for name, libpqName := range libpqParameters {
 		rest, file, found := cutParameter(store, name)

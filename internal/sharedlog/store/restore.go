@@ -12,16 +12,16 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// maxSlotBytes is the largest slot that every shared store accepts. A slot that corrects the clock
-// exceeds the batch limit by 8 bytes.
+// maxSlotBytes is the size of the largest slot that every shared store accepts. It is 8 bytes above
+// the batch limit, because a slot that corrects the log's clock needs those extra bytes.
 const maxSlotBytes = live.LargeBatchBytes + 8
 
 // A Restore writes a Source to a store. Call Begin, Copy and Complete, in that order.
 //
 // In a shared store, the service's marker keeps every process from starting between Begin and
-// Complete. A later Restore may take over in between. The later one keeps the slots that match its
-// source, and the earlier one fails. In files, a Restore writes to the store's directory, so that
-// must be a staging directory that no service uses.
+// Complete. A second Restore can take over during that time. It keeps the slots that match its own
+// source, and the first Restore then fails. With a file store, a Restore writes directly to the
+// store's directory, which must therefore be a staging directory that no service uses.
 type Restore struct {
 	// Progress, if not nil, is called for each slot. Its argument step is "copied" or "verified".
 	Progress func(step, log string, slot uint64)
@@ -34,7 +34,7 @@ type Restore struct {
 	settings     map[string]string
 	logs         []*SourceLog // with their names in the target
 	leftoverLogs []string     // the logs that an interrupted restore has left behind
-	attempt      string       // sharedMarker.Restoring
+	attempt      string       // the value that this attempt writes to sharedMarker.Restoring
 	markerSlot   uint64       // the last slot of the marker log
 	done         bool
 }
@@ -231,8 +231,8 @@ func (r *Restore) Copy(ctx context.Context) error {
 var errMismatch = errors.New("the copy does not match the source")
 
 func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
-	// Each pass over the source starts a new digest, so the last digest describes the data that was
-	// written.
+	// The source may be read more than once. Each pass starts a new digest, so the last digest
+	// describes the data that was written.
 	var written *digest
 	observed := *log
 	observed.Read = func(ctx context.Context, visit func(uint64, []byte) error) error {
@@ -282,7 +282,8 @@ func (r *Restore) reportProgress(step, log string, slot uint64) {
 	}
 }
 
-// hashCopy returns the digest of a source with at most one log or setting.
+// hashCopy reads a copy back and returns its hash. The given source must contain at most one log or
+// setting.
 func (r *Restore) hashCopy(ctx context.Context, source *Source) (sharedlog.Hash, error) {
 	d, log := newDigest(), &SourceLog{}
 	for _, log = range append(source.SettingLogs(), source.Logs...) {

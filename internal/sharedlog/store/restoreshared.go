@@ -51,8 +51,9 @@ func (s *Store) boundsOf(ctx context.Context, log string) (sharedlog.Bounds, err
 	return bounds[0], nil
 }
 
-// writeSlots appends the slots that the target lacks. It compares only the last slot that the target
-// has, because each slot contains the hash of the previous one.
+// writeSlots appends the slots that the target lacks. If the target already has slots, only its
+// last slot is compared with the source. That is enough, because each slot contains the hash of the
+// previous one.
 func (r *Restore) writeSlots(ctx context.Context, log *SourceLog) error {
 	s := r.store
 	present, err := s.boundsOf(ctx, log.Name)
@@ -66,7 +67,7 @@ func (r *Restore) writeSlots(ctx context.Context, log *SourceLog) error {
 	}
 	var batch [][]byte
 	batchBytes := 0
-	bounds := present     // of the target, including the flushed batches
+	bounds := present     // the target's bounds, including the flushed batches
 	last := log.First - 1 // the last slot that was read from the source
 	flush := func() error {
 		err := r.appendSlots(ctx, log.Name, bounds, batch)
@@ -95,7 +96,7 @@ func (r *Restore) writeSlots(ctx context.Context, log *SourceLog) error {
 	if last < present.Last {
 		return errDiverged
 	}
-	if checkName(log.Name) == nil { // a setting's log name has a slash, and is not counted
+	if checkName(log.Name) == nil { // skip settings, whose log names have a slash and are invalid
 		r.Totals.Resumed += int(present.Last + 1 - present.First)
 	}
 	return flush()
@@ -109,8 +110,8 @@ func (s *Store) compareSlot(ctx context.Context, log string, slot uint64, want [
 	return err
 }
 
-// appendSlots appends slots to a log with the given bounds. After a failure, it continues where the
-// log ends.
+// appendSlots appends slots to a log that has the given bounds. After a failed request, it reads
+// the bounds again and retries with the slots that were not written.
 func (r *Restore) appendSlots(
 	ctx context.Context, log string, bounds sharedlog.Bounds, slots [][]byte,
 ) error {

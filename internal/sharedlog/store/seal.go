@@ -7,14 +7,15 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// sealSlot is the content of the last slot of each log in a shared store after a Move away from it.
-// A process must read a slot before it can write the next one, and no version can decode this one.
-// It therefore stops every process that is still running, including versions that ignore markers.
+// sealSlot is the content of the slot that a Move appends to each log in the shared store that it
+// leaves. A process must read a slot before it can write the next one, and no version can decode
+// this content. The seal therefore stops every process that is still running, including versions
+// that ignore markers.
 const sealSlot = "dongne: this log was moved to another store"
 
-// Seal ends each log of a shared source with sealSlot, directly after the slots that were copied. It
-// fails if a process has written there first, and the next attempt then copies that write too.
-// A seal cannot be removed, so do not call Unfence afterwards.
+// Seal ends each log of a shared source with sealSlot, directly after the slots that were copied.
+// It fails if a process has written to that slot first. The next attempt of the move then copies
+// that write too. A seal cannot be removed, so do not call Unfence afterward.
 func (m *Move) Seal(ctx context.Context) error {
 	if m.Restore == nil || !m.fenced && !m.wasFenced {
 		return nil
@@ -47,9 +48,9 @@ func rejectsWrites(err error) bool {
 	return errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrRefused)
 }
 
-// mayBelongToBuiltIn reports whether a log may belong to a built-in service under the same prefix,
-// so that this service must not seal it. Without markers, a subdirectory with the log's name is the
-// only evidence that the log belongs to this service, and that is not enough.
+// mayBelongToBuiltIn reports whether a log might belong to a built-in service that uses the same
+// prefix. This service must not seal such a log. For data without markers, the only evidence that
+// the log belongs to this service is a subdirectory with the log's name, which is too weak.
 func (s *Store) mayBelongToBuiltIn(log string) bool {
 	if !s.hasPrefix || IsBuiltIn(s.service) {
 		return false

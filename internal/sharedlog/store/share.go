@@ -21,7 +21,8 @@ import (
 // keep both the replay of a new process and the cost of uploads small compared with the log itself.
 const (
 	// minShareInterval is the shortest log time between two shared snapshots. Slots are kept for at
-	// least this long, so a process that is down for less still finds all slots that it needs.
+	// least this long, so a process that is down for a shorter time still finds all slots that it
+	// needs.
 	minShareInterval = 10 * time.Minute
 	// minShareSlots is the smallest number of slots between two shared snapshots. It exceeds the
 	// number of slots between two local snapshots in any version.
@@ -42,7 +43,8 @@ type sharedLog struct {
 	sharedSnapshots snapshots.Set
 	bases           snapshots.Set // see ShareBase
 	turns           snapshots.Objects
-	// Slot of the newest local snapshot that was considered for sharing; only Watch uses it.
+	// checkedSlot is the slot of the newest local snapshot that was considered for sharing. Only
+	// Watch uses it.
 	checkedSlot uint64
 }
 
@@ -101,8 +103,8 @@ func (l *sharedLog) LoadSnapshot(ctx context.Context) ([]byte, error) {
 	return sharedlog.ReadFile(file, nil)
 }
 
-// OpenSnapshot implements live.FileStore. It opens the local snapshot. If there is none, or if the
-// slots after it have been trimmed, it first downloads the shared one.
+// OpenSnapshot implements live.FileStore. It opens the local snapshot. If there is no local
+// snapshot, or if the slots after it have been trimmed, it first downloads the shared snapshot.
 func (l *sharedLog) OpenSnapshot(ctx context.Context) (sharedlog.SnapshotFile, error) {
 	file, err := l.localSnapshot.OpenSnapshot(ctx)
 	if err == nil {
@@ -141,9 +143,9 @@ func (l *sharedLog) AbandonSnapshot(context.Context) error {
 	return err
 }
 
-// RejectSnapshot deletes the snapshot that this process has loaded for a shared log, which must be
-// closed. When the log is opened again, it also ignores the shared snapshot of that slot, so it
-// starts from another one or from slot 1. The error wraps sharedlog.ErrAbsent if there is no snapshot.
+// RejectSnapshot deletes the local snapshot of a shared log. The log must be closed. When the log
+// is opened again, it also ignores the shared snapshot of the same slot, so it starts from another
+// snapshot or from slot 1. The error wraps sharedlog.ErrAbsent if there is no local snapshot.
 func (s *Store) RejectSnapshot(ctx context.Context, name string) error {
 	local := &localSnapshot{filepath.Join(s.dir, name)}
 	file, err := local.OpenSnapshot(ctx)
@@ -284,9 +286,9 @@ func (l *sharedLog) deleteObsolete(ctx context.Context) (floor uint64, err error
 	return l.sharedSnapshots.Trim(ctx, oldest)
 }
 
-// Share uploads the given snapshot to the store if a new shared snapshot is due. It is for a log
-// whose state machine does not save local snapshots, which Watch would upload. Share does not copy
-// the state in memory.
+// Share uploads the given snapshot to the store if a new shared snapshot is due. Watch uploads only
+// snapshots that are saved in local files, so a state machine that saves none must call Share
+// instead. Share does not make a copy of the state in memory.
 func (s *Store) Share(
 	ctx context.Context, logger *slog.Logger, name string, snapshot *sharedlog.Snapshot,
 ) error {
@@ -334,9 +336,9 @@ func isSnapshotDue(local *sharedlog.Head, newest *snapshots.Stored) bool {
 	return local.Slot >= newest.Slot+slots && local.Time-newest.Time >= int64(minShareInterval)
 }
 
-// estimateStoredBytes estimates the space that a snapshot takes in the store, from the compression
-// ratio of the newest one. It assumes no compression for the first snapshot, which is usually
-// small.
+// estimateStoredBytes estimates the space that a new snapshot takes in the store. It uses the
+// compression ratio of the newest stored snapshot. If there is none, it assumes no compression,
+// which costs little because the first snapshot is usually small.
 func estimateStoredBytes(stored []*snapshots.Stored, bytes int64) int64 {
 	if len(stored) == 0 {
 		return bytes

@@ -72,7 +72,7 @@ func (s *Source) Close() (err error) {
 	return err
 }
 
-// SettingLogs returns the settings in the form that a shared store has: as logs with one slot.
+// SettingLogs returns each setting as a log with one slot, which is how a shared store holds it.
 func (s *Source) SettingLogs() (logs []*SourceLog) {
 	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
 		read := func(_ context.Context, visit func(uint64, []byte) error) error {
@@ -83,8 +83,9 @@ func (s *Source) SettingLogs() (logs []*SourceLog) {
 	return logs
 }
 
-// needsNoSnapshot reports whether a log is one of the complete logs from which chat and pay rebuild
-// their history. Their snapshots are not copied, because one snapshot may cover several logs.
+// needsNoSnapshot reports whether a log is an untrimmed shard of chat or pay. These services can
+// rebuild their history from such logs. The snapshots of these logs are not copied, because one
+// snapshot may cover several logs.
 func needsNoSnapshot(service string, log *SourceLog) bool {
 	return keepsHistory(service) && log.First == 1 && strings.HasPrefix(log.Name, shardPrefix)
 }

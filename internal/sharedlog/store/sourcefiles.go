@@ -14,8 +14,9 @@ import (
 	"dongne/internal/sharedlog/filelog"
 )
 
-// UsesStore reports whether a data directory in files belongs to a service that uses the setting
-// STORE. It is for the gateway, which cannot see the variables of its services.
+// UsesStore reports whether a service whose data is in files supports the STORE setting. It decides
+// from the service's name and data directory, because its caller, the gateway, cannot see which
+// variables a service declares.
 func UsesStore(dir *Directory, service string) bool {
 	if service == "geo" || service == "logs" {
 		return false
@@ -154,9 +155,10 @@ func fileBlob(file sharedlog.SnapshotFile) (*Blob, error) {
 	return &Blob{Size: size, Copy: copyTo}, err
 }
 
-// openSnapshot opens the log's snapshot. It also makes the snapshot's slot readable again if it was
-// trimmed, because a shared store uses a snapshot only while the log has that slot. A damaged
-// snapshot is left out if the log is complete.
+// openSnapshot opens the log's snapshot. If the snapshot's slot was trimmed, openSnapshot makes
+// that slot readable again, because a shared store uses a snapshot only while the log has the slot.
+// If the snapshot is damaged but the log still has all slots from 1 on, it returns nil and adds a
+// warning.
 func (s *Source) openSnapshot(ctx context.Context, files *filelog.Log) (*Blob, error) {
 	snapshot, err := files.OpenSnapshot(ctx)
 	if errors.Is(err, sharedlog.ErrAbsent) {

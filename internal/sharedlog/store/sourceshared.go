@@ -51,7 +51,7 @@ func OpenShared(ctx context.Context, stores []*Store) ([]*Source, error) {
 // A cut is a consistent view of a service's nonempty logs in a shared store at one instant.
 type cut struct {
 	id    string
-	moved bool // its logs may be sealed
+	moved bool // the data is marked as moved, so the logs may be sealed
 	logs  []StoredLog
 }
 
@@ -114,7 +114,7 @@ func (s *Store) paths(logs []string) (paths []string) {
 
 // listLogs returns the names of the service's logs and settings, some of which may be empty.
 func (s *Store) listLogs(ctx context.Context) ([]string, error) {
-	logs, err := s.logIndex().Names(ctx, "!", "~") // all characters of a name are between these
+	logs, err := s.logIndex().Names(ctx, "!", "~") // a range that includes every valid name
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,8 @@ func (s *Store) listLogs(ctx context.Context) ([]string, error) {
 	return logs, err
 }
 
-// findUnlistedLogs returns the logs that versions without an index may have written for the service.
+// findUnlistedLogs returns the service's logs that are missing from the index. Earlier versions
+// kept no index, so the function tries the names that those versions may have used.
 func (s *Store) findUnlistedLogs(ctx context.Context, listed []string) (logs []string, err error) {
 	shards, err := s.readSlot(ctx, s.prefix, ShardsLog, 1)
 	if err != nil {
@@ -164,8 +165,8 @@ func (s *Store) findUnlistedLogs(ctx context.Context, listed []string) (logs []s
 	return logs, nil
 }
 
-// wroteUnmarked reports whether a log without a recorded owner belongs to this service. local lists
-// the subdirectories of its data directory.
+// wroteUnmarked reports whether a log without a recorded owner belongs to this service. shards is
+// the value in ShardsLog, and local lists the subdirectories of the service's data directory.
 func (s *Store) wroteUnmarked(log, shards string, local []string) bool {
 	owner := LegacyOwner(log, shards)
 	switch {
@@ -218,8 +219,8 @@ func describeReadError(log string, slot uint64, err error) error {
 	return err
 }
 
-// retryRequest calls request until it succeeds, fails permanently or has used copyAttempts, so that
-// a long copy survives a short outage.
+// retryRequest calls request until it succeeds or fails permanently, but at most copyAttempts
+// times. This lets a long copy survive a short outage.
 func retryRequest(ctx context.Context, request func() error) error {
 	permanent := []error{
 		sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrDamaged, sharedlog.ErrStopped,

@@ -17,7 +17,8 @@
 // health of a service's logs. Start reading at store.go, and then kind.go.
 //
 // Each kind of store implements the interface backend in its own file. Only that file imports the
-// engine, so that the take command can leave the kind out. kinds.go lists the kinds of this module.
+// kind's engine. The command "take", which copies a service into a module of its own, can therefore
+// leave a kind out by omitting one file. kinds.go lists the kinds of this module.
 //
 // # Layout
 //
@@ -51,10 +52,13 @@
 //	<prefix>/settings/service-<service>   a log; its last slot has the data ID and any running restore
 //	<prefix>/<log>/owner                  a log; slot 1 is the name of the service that owns <log>
 //
-// The objects under <prefix>/settings/service-<service>/logs list the service's logs and settings.
 // The first two records are JSON; see directoryMarker and sharedMarker. Earlier versions ignore all
-// three. Data without a marker is recognized by the names of its logs (names.go) and is marked at
-// the first start. Under the gateway, a prefix names the installation; see Store.locateData.
+// three records. Data without a marker is recognized by the names of its logs (names.go) and is
+// marked at the first start.
+//
+// The objects under <prefix>/settings/service-<service>/logs list the service's logs and settings.
+// When the gateway starts the services, they all get the same prefix, and each adds its own name to
+// it; see Store.locateData.
 //
 // # Copying
 //
@@ -113,9 +117,9 @@ type Store struct {
 	kind    *kind
 	backend backend
 	remote  sharedBackend // the same value as backend if that is shared, and otherwise nil
-	where   string        // the servers, for messages
+	where   string        // describes the servers in messages
 	table   string        // empty unless the kind has tables
-	logger  *slog.Logger  // the last one that was passed to Await
+	logger  *slog.Logger  // the logger that was last passed to Await
 
 	configuredPrefix string // the prefix in STORE, or the default
 	hasPrefix        bool   // STORE has a prefix
