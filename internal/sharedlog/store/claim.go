@@ -203,7 +203,9 @@ func (s *Store) hasLog(ctx context.Context, prefix, log string) (bool, error) {
 	}
 	owner, err := s.ownerOf(ctx, prefix, log)
 	if owner == "" && log == journalName {
-		owner = path.Base(prefix) // earlier versions used this name only under the default prefix
+		// Earlier versions used this log name only under the default prefix, which ends with the
+		// name of the service.
+		owner = path.Base(prefix)
 	}
 	return owner == "" || owner == s.service, err
 }

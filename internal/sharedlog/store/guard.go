@@ -36,7 +36,7 @@ func (s *Store) openGuarded(name string) (sharedEngine, error) {
 		return nil, fmt.Errorf(
 			"DATA_DIR: the command move is running in %s; wait until it has finished", s.dir)
 	}
-	return guardedEngine{engine, s, lock}, nil
+	return guardedEngine{sharedEngine: engine, store: s, lock: lock}, nil
 }
 
 // Create implements live.Engine.

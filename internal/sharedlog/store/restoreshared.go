@@ -61,7 +61,7 @@ func (r *Restore) writeSlots(ctx context.Context, log *SourceLog) error {
 	case err != nil:
 		return err
 	case present.Last == 0:
-		present = sharedlog.Bounds{First: log.First, Last: log.First - 1}
+		present = sharedlog.Bounds{First: log.First, Last: log.First - 1} // an empty range
 	case present.First != log.First:
 		return errDiverged
 	}

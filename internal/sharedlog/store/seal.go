@@ -64,7 +64,9 @@ func (s *Store) mayBelongToBuiltIn(log string) bool {
 }
 
 // boundsWithoutSeal returns the bounds of a log without its sealSlot, if it has one.
-func (s *Store) boundsWithoutSeal(ctx context.Context, log string, bounds sharedlog.Bounds) (sharedlog.Bounds, error) {
+func (s *Store) boundsWithoutSeal(
+	ctx context.Context, log string, bounds sharedlog.Bounds,
+) (sharedlog.Bounds, error) {
 	if bounds.Empty() {
 		return bounds, nil
 	}

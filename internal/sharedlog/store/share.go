@@ -257,7 +257,8 @@ func (l *sharedLog) uploadAndTrim(
 	}
 	floor, err := l.deleteObsolete(ctx)
 	logger.Info("snapshot shared", "log", l.name, "slot", head.Slot, "bytes", size, "trimmed_below", floor)
-	l.store.compactionNeeded.Store(true) // older snapshots may have been deleted even if no slots were
+	// Older snapshots may have been deleted even if the log was not trimmed.
+	l.store.compactionNeeded.Store(true)
 	return err
 }
 

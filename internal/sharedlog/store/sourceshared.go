@@ -37,7 +37,12 @@ func OpenShared(ctx context.Context, stores []*Store) ([]*Source, error) {
 	}
 	var sources []*Source
 	for i, s := range stores {
-		source := &Source{Shared: true, ID: cuts[i].id, Settings: map[string]string{}, lastSlots: cuts[i].lastSlots()}
+		source := &Source{
+			Shared:    true,
+			ID:        cuts[i].id,
+			Settings:  map[string]string{},
+			lastSlots: cuts[i].lastSlots(),
+		}
 		for _, log := range cuts[i].logs {
 			if err := source.AddStored(ctx, s.service, log); err != nil {
 				return nil, fmt.Errorf("read %s from %s: %w", s.service, s.Place(), err)
@@ -263,7 +268,9 @@ func (s *Source) AddStored(ctx context.Context, service string, stored StoredLog
 		return err
 	}
 	log.Base, err = s.selectBlob(ctx, stored, baseName)
-	if err == nil && log.First > 1 && (log.Snapshot == nil || log.Base == nil && service == "search") {
+	needsBase := service == "search"
+	lacksBlob := log.Snapshot == nil || needsBase && log.Base == nil
+	if err == nil && log.First > 1 && lacksBlob {
 		return fmt.Errorf("the snapshot or base of %s is missing or damaged, and its log was trimmed, so "+
 			"%s could not start from a copy. Keep your last backup; if %[2]s is running, try again later",
 			log.Name, service)
