@@ -135,17 +135,17 @@ func Run(o Options) Result {
 
 // finish runs the simulation to its end, and makes the final checks.
 func (c *cluster) finish() Result {
-	healed := c.Busy
+	healedAt := c.Busy
 	for _, f := range c.Faults {
-		healed = max(healed, f.End())
+		healedAt = max(healedAt, f.End())
 	}
-	c.world.Run(healed + c.Converge)
+	c.world.Run(healedAt + c.Converge)
 	r := Result{Messages: c.net.Sent, Bytes: c.net.Bytes, Operations: c.operations, Appends: len(c.ops)}
 	c.checkConverged(c.hosts)
 	c.checkRollbacks(c.hosts)
 	c.quiet = true
 	before := c.net.Sent
-	c.world.Run(healed + c.Converge + c.Quiet)
+	c.world.Run(healedAt + c.Converge + c.Quiet)
 	if c.Quiet > 0 {
 		r.QuietRate = float64(c.net.Sent-before) / c.Quiet.Seconds()
 		maxDigests := uint64(c.Nodes) * uint64(c.Quiet/c.Profile.Tick+2) // about one per node and tick
