@@ -17,10 +17,10 @@ const (
 	Partition   Kind = iota // messages on the links in Cut are lost
 	Loss                    // each message is lost with Probability
 	Duplication             // each message is duplicated with Probability
-	Reordering              // each message is delayed by up to Delay with Probability
-	Slowness                // each message is delayed by Delay with Probability
+	Reordering              // with Probability, a message is delayed by up to Delay
+	Slowness                // with Probability, a message is delayed by exactly Delay
 	Pause                   // Nodes are suspended, and their input waits
-	Kill                    // Nodes are killed, and restart at the end with their disks in State
+	Kill                    // Nodes are killed, and restart when the fault ends; see State
 	SlowDisk                // every write on Nodes takes Delay
 	FullDisk                // every write on Nodes fails
 )
@@ -167,8 +167,8 @@ func shuffled(r *rand.Rand, nodes []string) []string {
 	return s
 }
 
-// Partitions lists the four partitions of Jepsen's nemesis (jepsen/nemesis/combined.clj), and a
-// one-way cut.
+// Partitions lists the functions that generate a partition. The first four are the partitions of
+// Jepsen's nemesis (jepsen/nemesis/combined.clj), and the last one cuts a link in one direction.
 var Partitions = []func(*rand.Rand, []string) Cut{
 	CutOne, CutMinorityThird, CutMajority, CutMajoritiesRing, CutOneWay,
 }
@@ -205,10 +205,10 @@ func CutOneWay(r *rand.Rand, nodes []string) Cut {
 // CutMajoritiesRing lets every node receive from a majority, and from a different majority where
 // possible.
 //
-// Up to five nodes are arranged in a ring, and each receives only from the ⌊n/2⌋+1 consecutive
-// nodes around it. With three nodes, each therefore receives from one neighbor, in one direction
-// around the ring. With more than five nodes, links are added at random, least connected nodes
-// first, until each node reaches a majority.
+// If there are at most five nodes, they are arranged in a ring, and each node receives only from
+// the ⌊n/2⌋+1 consecutive nodes around it, counting itself. With three nodes, each node therefore
+// receives from only one neighbor. If there are more than five nodes, links are added at random,
+// least connected nodes first, until each node reaches a majority.
 func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 	n := len(nodes)
 	majority := n/2 + 1

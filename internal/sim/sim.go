@@ -5,8 +5,8 @@
 // therefore gives the same events, which you can verify by comparing the hashes of two traces.
 //
 // The package is independent of any protocol. A driver, such as package gossipsim, provides each
-// node's state machine with messages, timers and a disk, and performs the effects that it returns.
-// The design follows TigerBeetle's VOPR and FoundationDB's simulator.
+// node's state machine with messages, timers and a disk. The driver also performs the effects that
+// the state machine returns. The design follows TigerBeetle's VOPR and FoundationDB's simulator.
 package sim
 
 import (
@@ -75,12 +75,13 @@ func Stream(seed uint64, label string) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, h.Sum64()))
 }
 
+// These are the offset basis and the prime of the 64-bit FNV hash.
 const (
 	fnvOffset = 14695981039346656037
 	fnvPrime  = 1099511628211
 )
 
-// Note adds an event to the trace and its hash.
+// Note records an event in the trace, and updates the hash of the trace.
 func (w *World) Note(kind, from, to string, content []byte) {
 	w.mix(uint64(w.now))
 	w.mixString(kind)

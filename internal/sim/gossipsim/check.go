@@ -18,7 +18,7 @@ type checker struct {
 	steadyNodes uint64              // bit i is set if node i is never killed or paused in this run
 	origins     map[gossip.Origin]bool
 	violations  []string
-	quiet       bool // only digests may be sent now
+	quiet       bool // the final period has begun, in which nodes must send only digests
 }
 
 type position struct {
@@ -30,10 +30,10 @@ type position struct {
 type operation struct {
 	at           time.Duration
 	entry        gossip.Entry
-	causes       gossip.Vector // the entries that its origin had accepted before it
+	causes       gossip.Vector // the entries that the appending node had accepted earlier
 	acceptedBy   uint64        // bit i is set if node i has accepted it
 	propagatedAt time.Duration // when the last steady node accepted it
-	lastAbsent   time.Duration // time of the last read that missed it, or -1
+	lastAbsent   time.Duration // the time of the last read that missed the entry, or -1
 	lastPresent  time.Duration
 }
 
@@ -109,8 +109,8 @@ func (c *checker) isPropagated(id uint64) bool {
 	return c.ops[id].acceptedBy&c.steadyNodes == c.steadyNodes
 }
 
-// latencies returns the actual propagation times, and the estimates that Jepsen would derive from
-// the reads. Both are sorted.
+// latencies returns two sorted lists. propagation has the time that each entry took to reach all
+// steady nodes. stable has the estimates of that time that Jepsen would derive from the reads.
 func (c *checker) latencies() (propagation, stable []time.Duration) {
 	for id, op := range c.ops {
 		if c.isPropagated(uint64(id)) {
@@ -158,8 +158,9 @@ func (c *checker) checkReuse(e gossip.Entry, id uint64) {
 	c.byPosition[at] = id
 }
 
-// releaseLost frees the sequence numbers of entries that a disk has lost and that no other node
-// has. A number is recorded again if a message in flight brings its entry back.
+// releaseLost allows sequence numbers to be used again if a disk has lost their entries and no
+// other node has a copy. If a message in flight brings such an entry back, its number is recorded
+// as used again.
 func (c *checker) releaseLost(hosts []*host, lost []gossip.Entry) {
 	for _, e := range lost {
 		if !slices.ContainsFunc(hosts, func(h *host) bool { return h.hasEntry(e) }) {
@@ -224,7 +225,7 @@ func (c *checker) checkConverged(hosts []*host) {
 
 // checkRollbacks checks rollback detection after the nodes have converged. A node that got its own
 // lost entries back from its peers must have detected the rollback, provided that part of its log
-// survived for comparison. A node whose disk is intact must not report one.
+// survived for comparison. A node whose disk is intact must not report a rollback.
 func (c *checker) checkRollbacks(hosts []*host) {
 	for _, h := range hosts {
 		noticed := h.core.Stats().Rollbacks > 0
@@ -237,8 +238,9 @@ func (c *checker) checkRollbacks(hosts []*host) {
 	}
 }
 
-// hasRecovered reports whether the host has received a lost entry again. It considers only the
-// host's own entries from its newest restored incarnation or a later one.
+// hasRecovered reports whether the host has received a lost entry again. It considers only entries
+// that the host itself appended, and only if their incarnation is at least restoredIncarnation. It
+// returns false if the host found none of its own entries on disk at startup.
 func (h *host) hasRecovered(lost gossip.Entry) bool {
 	if lost.Origin.Node != h.name || lost.Origin.Incarnation < h.restoredIncarnation ||
 		h.restoredIncarnation == 0 {

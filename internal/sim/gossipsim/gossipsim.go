@@ -42,7 +42,9 @@ type Options struct {
 	Disk    time.Duration // duration of every disk write
 	Faults  []sim.Fault
 
-	Rate     float64       // client operations per second over the whole cluster, half appends and half reads
+	// Rate is the number of client operations per second in the whole cluster. Half of the
+	// operations are appends, and half are reads.
+	Rate     float64
 	Busy     time.Duration // how long clients send operations
 	Converge time.Duration // time allowed for convergence after the last operation and fault
 	Quiet    time.Duration // length of the final period, in which only digests may be sent
@@ -64,12 +66,13 @@ type Result struct {
 	// Latencies holds the sorted times from an append until all nodes had the entry. It ignores
 	// nodes that are killed or paused during the run.
 	Latencies []time.Duration
-	Stable    []time.Duration // the sorted stable-latencies of Jepsen's set-full checker
+	Stable    []time.Duration // the sorted "stable latencies", as Jepsen's set-full checker computes them
 	Stats     map[string]gossip.Stats
 	Elapsed   time.Duration // virtual time at the end of the run
 }
 
-// Quantile returns the value at index min(n-1, ⌊n·q⌋) of the sorted values, 0 if there are none.
+// Quantile returns the q-quantile of n sorted values, which is the value at index min(n-1, ⌊n·q⌋).
+// It returns 0 if there are no values.
 func Quantile(sorted []time.Duration, q float64) time.Duration {
 	if len(sorted) == 0 {
 		return 0
@@ -160,8 +163,8 @@ func (c *cluster) finish() Result {
 	return r
 }
 
-// nextInterval returns the time until the next operation. As in Jepsen's stagger, it is uniform
-// between 0 and twice the mean.
+// nextInterval returns the time until the next operation. As in Jepsen's generator "stagger", the
+// time is uniformly distributed between 0 and twice the mean.
 func (c *cluster) nextInterval() time.Duration {
 	return time.Duration(c.clientRand.Float64() * 2 / c.Rate * float64(time.Second))
 }

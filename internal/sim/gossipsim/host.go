@@ -36,9 +36,9 @@ type host struct {
 
 	wakeAt time.Duration // time of the earliest scheduled wakeup
 
-	mayHaveLost         bool           // its disk was lost or rolled back at some time
+	mayHaveLost         bool           // the disk was lost or rolled back at some time
 	lost                []gossip.Entry // the entries that the last kill rolled back
-	restoredIncarnation uint64         // the node's own newest incarnation on disk at startup, or 0
+	restoredIncarnation uint64         // the node's newest incarnation on disk at startup, or 0
 }
 
 // loadDisk replaces the contents of the disk with log.
@@ -71,7 +71,8 @@ func (h *host) start() {
 	h.core = h.Options.Start(gossip.Config{
 		Self:  h.name,
 		Peers: h.names,
-		// A process uses the following numbers for any further logs, so leave a gap.
+		// A running process counts up from this number whenever it starts a new incarnation. Leave
+		// a gap, so that the next process does not reuse one of those numbers.
 		Incarnation: h.generation * 16,
 		Restored:    h.durable,
 		Storage:     h.Store(h.store),

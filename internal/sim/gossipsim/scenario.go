@@ -41,7 +41,8 @@ func Random(seed uint64) Options {
 	return o
 }
 
-// randomProfile returns a profile that repairs gaps within a second. Most have the flat topology.
+// randomProfile returns a gossip profile with which nodes fetch their missing entries within a
+// second. Most of the profiles have the flat topology.
 func randomProfile(r *rand.Rand) gossip.Profile {
 	p := gossip.LAN
 	switch r.IntN(8) {
