@@ -94,7 +94,7 @@ func (n *Network) Send(from, to string, data []byte) {
 	n.Bytes += uint64(len(data))
 	n.world.Note("send", from, to, data)
 	l := n.link(from, to)
-	m := Message{from, to, l.sent}
+	m := Message{From: from, To: to, Number: l.sent}
 	l.sent++
 	n.source.Seed(l.seed, m.Number)
 	copies, delay := 1, time.Duration(0)
@@ -119,7 +119,8 @@ func (n *Network) Send(from, to string, data []byte) {
 	if copies == 0 {
 		n.Dropped++
 	}
-	for range min(copies, 4) {
+	const maxCopies = 4 // overlapping duplication faults multiply the copies
+	for range min(copies, maxCopies) {
 		n.world.After(delay+n.latency(n.rand, m), func() { n.deliver(from, to, data) })
 	}
 }

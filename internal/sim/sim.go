@@ -46,7 +46,7 @@ func (w *World) Now() time.Duration { return w.now }
 // At schedules a call of action for the given time, or for now if that time has passed. Events with
 // the same time run in the order in which they were scheduled.
 func (w *World) At(at time.Duration, action func()) {
-	w.events.push(event{max(at, w.now), w.next, action})
+	w.events.push(event{at: max(at, w.now), seq: w.next, action: action})
 	w.next++
 }
 
@@ -103,7 +103,7 @@ func (w *World) mixString(s string) {
 	for i := range len(s) {
 		w.mix(uint64(s[i]))
 	}
-	w.mix(0xff)
+	w.mix(0xff) // marks the end of the string
 }
 
 // eventHeap is a binary min-heap of events. It does not use container/heap, which would convert

@@ -34,7 +34,7 @@ type operation struct {
 	acceptedBy   uint64        // bit i is set if node i has accepted it
 	propagatedAt time.Duration // when the last steady node accepted it
 	lastAbsent   time.Duration // the time of the last read that missed the entry, or -1
-	lastPresent  time.Duration
+	lastPresent  time.Duration // the time of the last read that saw the entry, or -1
 }
 
 const maxViolations = 8 // per run
