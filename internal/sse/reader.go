@@ -21,16 +21,17 @@ type Reader struct {
 	maxBytes int
 }
 
-// NewReader returns a Reader that accepts lines, and data of one event, of up to maxBytes.
+// NewReader returns a Reader for r. maxBytes limits both the length of a line and the total data of
+// one event.
 func NewReader(r io.Reader, maxBytes int) *Reader {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxBytes)
 	return &Reader{lines, maxBytes}
 }
 
-// Next returns the next event that has an id, a name or data, and skips comments and other fields.
+// Next returns the next event that has an id, a name or data. It skips comments and other fields.
 // At the end of the stream it returns io.EOF, and drops an event that lacks its final empty line.
-// It also fails if the stream does, or if the event is too large.
+// It also returns an error if reading fails or if the event is too large.
 func (r *Reader) Next() (Event, error) {
 	var e Event
 	var data []byte

@@ -36,8 +36,8 @@ func Append(dst []byte, id, name string, data []byte) []byte {
 	return append(dst, "\n\n"...)
 }
 
-// AppendID appends an id without data. It sets the position from which the client resumes, and
-// dispatches no event. It panics like Append.
+// AppendID appends an id without data. This sets the position from which the client resumes, and
+// dispatches no event. AppendID panics if id contains a line break or NUL.
 func AppendID(dst []byte, id string) []byte {
 	return append(appendField(dst, "id: ", id), '\n')
 }

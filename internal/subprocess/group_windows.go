@@ -32,7 +32,8 @@ func OwnGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
-// StartAs is Start. It fails unless user is nil, because Windows has no numeric user IDs.
+// StartAs starts a command in its own process group. It fails unless user is nil, because Windows
+// has no numeric user IDs.
 func StartAs(cmd *exec.Cmd, user *User) (Group, error) {
 	if user != nil {
 		return Group{}, errors.ErrUnsupported

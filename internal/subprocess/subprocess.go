@@ -47,7 +47,7 @@ func (p *Process) Pid() int { return p.cmd.Process.Pid }
 func (p *Process) Wait() error {
 	err := p.cmd.Wait()
 	for _, l := range p.logs {
-		l.Close() // a broken output has already failed in Write
+		l.Close() // ignore the error, because Write has already reported any failure
 	}
 	return err
 }

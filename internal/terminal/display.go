@@ -52,8 +52,8 @@ func (c *Command) ClearProgress() {
 
 const barWidth = 30
 
-// FormatProgress returns a line with the percentage that is done, text, and the estimated remaining
-// time. If showBar is set, the line starts with a progress bar.
+// FormatProgress returns a line that shows the percentage that is done, the given text, and the
+// estimated remaining time. If showBar is set, the line starts with a progress bar.
 func FormatProgress(fraction float64, elapsed time.Duration, text string, showBar bool) string {
 	fraction = min(fraction, 1)
 	remaining := time.Duration((1/fraction - 1) * float64(elapsed)).Round(time.Second)

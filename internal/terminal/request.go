@@ -121,7 +121,8 @@ func (c *Command) Retry(ctx context.Context, try func() error) error {
 		if c.Sleep(ctx, delay) != nil {
 			return context.Cause(ctx)
 		}
-		// This does not use wait.Backoff, because a delay that Retry-After raised must carry over.
+		// wait.Backoff is not suitable here. If Retry-After has raised the delay, the next delay
+		// must be computed from the raised value.
 		delay = min(2*delay, maxRetryDelay)
 	}
 }

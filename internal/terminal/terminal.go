@@ -59,7 +59,8 @@ type Set struct {
 	Funcs   map[string]Func
 }
 
-// Main runs the command that the arguments name and exits, or returns if the set has no such command.
+// Main runs the command that the first program argument selects, and then exits. If the set has no
+// such command, Main returns.
 func (s *Set) Main() {
 	if code, handled := s.Dispatch(os.Args[1:]); handled {
 		os.Exit(code)
@@ -145,8 +146,9 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 		flags.PrintDefaults()
 	}
 	for len(args) > 0 {
-		// The flag package would reject an argument such as -5 as an unknown flag. Give it only the
-		// arguments before the next such word, unless that word is the value of a flag.
+		// The flag package would reject a dashed word such as -5 as an unknown flag. Pass it only
+		// the arguments before the next dashed word. A dashed word that is the value of a flag does
+		// not count.
 		end := 0
 		for end < len(args) && (!isDashedWord(args[end]) || end > 0 && takesValue(flags, args[end-1])) {
 			end++
@@ -166,8 +168,8 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 	return rest, nil
 }
 
-// isDashedWord reports whether an argument starts with a dash but is not a flag. It is then a
-// negative number or an excluded search term, such as -부품.
+// isDashedWord reports whether an argument starts with a dash but is not a flag. Such an argument
+// is a negative number or an excluded search term that is not ASCII, such as -부품.
 func isDashedWord(arg string) bool {
 	if len(arg) < 2 || arg[0] != '-' {
 		return false

@@ -18,7 +18,8 @@ func CPUTime(t testing.TB) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// ReportCPU reports the CPU time per iteration of a benchmark since start, which is from CPUTime:
+// ReportCPU reports the CPU time per iteration of a benchmark. start is the result of CPUTime at
+// the beginning of the benchmark:
 //
 //	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 func ReportCPU(b *testing.B, start time.Duration) {

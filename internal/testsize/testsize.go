@@ -60,8 +60,9 @@ func setRapidDefault(option, value string) {
 	}
 }
 
-// Fewer returns n if DONGNE_SEEDS is set, and otherwise a sixteenth of n, at least 1. Under the
-// race detector, which is 5 to 10 times slower, it always returns the smaller number.
+// Fewer scales down the size of a test. It returns a sixteenth of n, but at least 1. If
+// DONGNE_SEEDS is set, it returns the full n, except under the race detector, which is 5 to 10
+// times slower.
 func Fewer(n int) int {
 	if Racing || os.Getenv("DONGNE_SEEDS") == "" {
 		return max(1, n/16)
@@ -77,9 +78,9 @@ func Seed(t testing.TB) uint64 {
 	return uint64(seed)
 }
 
-// Seeds returns consecutive seeds, starting at the result of Seed. Their number is DONGNE_SEEDS. If
-// that variable is unset, it is defaultCount, or 1 if DONGNE_SEED selects one seed to replay. The
-// number never exceeds limit.
+// Seeds returns consecutive seeds, starting at the result of Seed. DONGNE_SEEDS sets how many. If
+// that variable is unset, Seeds returns defaultCount seeds, or only one if DONGNE_SEED selects a
+// seed to replay. It never returns more than limit seeds.
 func Seeds(t testing.TB, defaultCount, limit int) []uint64 {
 	t.Helper()
 	if text := os.Getenv(seedVariable); text != "" && text != "random" {
@@ -99,7 +100,7 @@ func Kills(t testing.TB) int {
 	return Number(t, "DONGNE_KILLS", 1)
 }
 
-// Number returns the value of an environment variable, or defaultCount if it is not set. It stops
+// Number returns the value of an environment variable, or defaultValue if it is not set. It stops
 // the test if the value is not an integer.
 func Number(t testing.TB, name string, defaultValue int) int {
 	t.Helper()

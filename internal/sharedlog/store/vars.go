@@ -8,7 +8,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// Vars are the variables that select and configure a service's store. Read and Where use them.
+// Vars are the variables that select and configure a service's store. The functions Read and Where
+// use them.
 var Vars = func() []serve.Var {
 	vars := []serve.Var{{Name: "STORE", Default: fileEngine, Help: "where to store the data: " + usage()}}
 	for _, k := range kinds {
@@ -33,9 +34,9 @@ var tlsVars = []serve.Var{
 // tlsParameters maps the URL parameters that Where adds to their variables in tlsVars.
 var tlsParameters = map[string]string{"ca": "STORE_CA", "cert": "STORE_CERT", "key": "STORE_KEY"}
 
-// Where returns the argument for Open, which is STORE with the necessary files or credentials as
-// parameters. It does not read the variables of other kinds of stores, so those need not be
-// declared.
+// Where returns the first argument for Open. This is the value of STORE, with the TLS files or
+// credentials from other variables added as URL parameters. Where reads only the variables of the
+// selected kind of store, so the caller need not declare the others.
 func Where(getenv func(string) string) string {
 	where := getenv("STORE")
 	values := url.Values{}
@@ -50,7 +51,8 @@ func Where(getenv func(string) string) string {
 	return addParameters(where, strings.ReplaceAll(values.Encode(), "+", "%20"))
 }
 
-// Read returns the result of Where, and records an error in env if Open would reject it.
+// Read returns the value that the function Where computes. It records an error in env if Open would
+// reject that value.
 func Read(env *serve.Settings) string {
 	where := Where(env.String)
 	_, err := Open(where, "", "any")
@@ -101,7 +103,8 @@ func cutInstallation(store string) (string, bool) {
 	return rest, true
 }
 
-// cutParameter removes the first parameter with a name, and returns its value without decoding it.
+// cutParameter removes the first URL parameter with the given name from store. It returns the
+// remaining URL, and the parameter's value without decoding it.
 func cutParameter(store, name string) (rest, value string, found bool) {
 	place, query, _ := strings.Cut(store, "?")
 	parameters := strings.Split(query, "&")

@@ -30,7 +30,7 @@ const (
 	maxTailBytes = 4 << 10
 )
 
-// ErrPortTaken means that the program exited because another one listens on its port.
+// ErrPortTaken means that the program exited because another program listens on its port.
 var ErrPortTaken = errors.New("the port is already in use")
 
 // Process is a program and its current run, if any. Its methods may be called concurrently.
@@ -168,7 +168,8 @@ func (p *Process) Resume() error {
 	return r.group.Signal(subprocess.Continue)
 }
 
-// stopped reports whether all threads have stopped. It returns true where there is no /proc.
+// stopped reports whether all threads have stopped. It always returns true on a system without
+// /proc.
 func (r *run) stopped() bool {
 	// Glob fails only for an invalid pattern.
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", r.cmd.Process.Pid))
@@ -196,8 +197,8 @@ func Poll(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
-// Post sends request as JSON and decodes the JSON response, unless response is nil. It fails unless the
-// status is 200, and the error then contains the body.
+// Post sends request as JSON, and decodes the JSON reply into response if that is not nil. If the
+// status is not 200, Post returns an error that contains the body.
 func Post(
 	ctx context.Context, client *http.Client, url string, header http.Header, request, response any,
 ) error {

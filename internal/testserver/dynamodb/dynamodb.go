@@ -101,8 +101,8 @@ func (s *Server) Await(ctx context.Context) error {
 	})
 }
 
-// createTable creates a table with the key schema of a shared log, and waits until it is active.
-// Before that, reads and writes fail as if it did not exist.
+// createTable creates a table with the key schema of a shared log, and waits until the table is
+// active. Until then, reads and writes fail as if the table did not exist.
 func (s *Server) createTable(ctx context.Context, name string) error {
 	request := fmt.Sprintf(`{"TableName":%q,"BillingMode":"PAY_PER_REQUEST",
 		"AttributeDefinitions":[{"AttributeName":"log","AttributeType":"S"},{"AttributeName":"item","AttributeType":"S"}],

@@ -198,8 +198,8 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	}
 }
 
-// Launch is like Restart, but does not wait for the server. Use it to start several servers when
-// too few are running for a majority.
+// Launch starts a server again with the same data and ports, but does not wait for it. Use Launch
+// when too few servers are running for a majority, because Restart would then wait forever.
 func (c *Cluster) Launch(node int) error { return c.nodes[node].Launch() }
 
 // Await waits until a server responds and knows the leader.

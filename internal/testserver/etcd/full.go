@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	fillPrefix = "etcd-fill/" // starts the keys that Fill writes
+	fillPrefix = "etcd-fill/" // the prefix of the keys that Fill writes
 	fillBytes  = 1 << 20
 )
 

@@ -64,7 +64,8 @@ func (n *node) status(ctx context.Context) (s status) {
 	return s
 }
 
-// call sends a request to the server's JSON gateway, not through a relay.
+// call sends a request to the server's JSON gateway. It connects to the address that the server
+// listens on, so it bypasses any relay from Config.Advertise.
 func (n *node) call(ctx context.Context, path string, request, response any) error {
 	return daemon.Post(ctx, n.client, n.scheme+"://"+n.listen[Client]+path, nil, request, response)
 }

@@ -48,8 +48,8 @@ type Server struct {
 	addr    string
 }
 
-// Start starts a node from the package that is installed in the directory prefix, and returns when
-// the node accepts requests. ctx limits only the start.
+// Start starts a node, and returns when the node accepts requests. prefix is the directory in which
+// the conda package is installed. ctx limits only the start.
 func Start(ctx context.Context, prefix string) (*Server, error) {
 	dir, err := os.MkdirTemp("", "dongne-opensearch-")
 	if err != nil {
@@ -124,7 +124,7 @@ func copyConfig(dir, defaultDir string) error {
 	return os.WriteFile(path, []byte(options), 0o644)
 }
 
-// chownDir gives the node's directory to the user that runs the node.
+// chownDir makes the user that runs the node the owner of the node's directory.
 func (s *Server) chownDir() error {
 	owner := s.process.User
 	if owner == nil {

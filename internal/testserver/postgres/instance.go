@@ -26,7 +26,8 @@ type instance struct {
 	ready   func(context.Context) bool
 }
 
-// prepare chooses the user that runs program, and creates a directory for it in parent.
+// prepare chooses the user that will run the given program, and creates the instance's directory
+// inside the directory parent.
 func (in *instance) prepare(program, parent string, output io.Writer) error {
 	owner, err := daemon.UnprivilegedUser()
 	if err != nil {
@@ -58,7 +59,8 @@ func (in *instance) chown(path string) error {
 
 // writeFile writes a file that only the process's user can read, and returns its path.
 func (in *instance) writeFile(name string, data []byte) (string, error) {
-	// Another user may own the directory, so use an os.Root, which follows no link out of it.
+	// Another user may own the directory and could have put symbolic links in it. An os.Root does
+	// not follow links that lead out of the directory.
 	root, err := os.OpenRoot(in.dir)
 	if err != nil {
 		return "", err

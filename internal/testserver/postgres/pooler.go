@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// poolerConfig takes the server's port, the pooler's port, the path of the user list, and further
-// settings. See pgbouncer(5). With round robin, consecutive transactions of a client use different
-// server connections, which exposes a client that depends on session state.
+// poolerConfig is a format string for the configuration file (see pgbouncer(5)). Its arguments are
+// the server's port, the pooler's port, the path of the user list, and further settings. With
+// server_round_robin, consecutive transactions of a client use different server connections, so a
+// client that depends on session state fails in tests.
 const poolerConfig = `[databases]
 * = host=127.0.0.1 port=%s
 

@@ -133,8 +133,9 @@ func (s *Server) initData(ctx context.Context) error {
 		"--auth=scram-sha-256", "--pwfile", passwordFile, "--no-locale", "--encoding=UTF8", "--no-sync")
 }
 
-// installTLS copies the TLS files, because PostgreSQL requires a key that its own user owns. It
-// returns the settings that use them.
+// installTLS copies the TLS files into the server's directory, because PostgreSQL requires that the
+// key file belongs to the user that runs the server. It returns the settings that select the
+// copies.
 func (s *Server) installTLS() ([]string, error) {
 	if s.config.TLS == nil {
 		return nil, nil
@@ -172,7 +173,8 @@ func (s *Server) DataDir() string { return filepath.Join(s.dir, "data") }
 // URL returns the URL with which User connects to Database. It has no query.
 func (s *Server) URL() string { return s.URLAt(s.addr) }
 
-// URLAt is like URL, but with another address, such as that of a relay in front of the server.
+// URLAt returns the URL with which User connects to Database at another address, such as the
+// address of a relay in front of the server.
 func (s *Server) URLAt(addr string) string { return s.buildURL(User, addr, Database) }
 
 // AdminURL returns the URL with which Superuser connects to a database. An empty name means

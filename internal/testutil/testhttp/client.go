@@ -27,10 +27,10 @@ import (
 //	room := Decode[Room](c.Post("/rooms", `{"name":"market"}`).Want(201))
 //	c.Get("/rooms/0").WantProblem(404, "not-found")
 //
-// A path is appended to URL, unless it is a URL itself. A body is nil, a string, []byte, an
-// io.Reader, url.Values (sent as a form), or any other value (encoded as JSON). Content-Type
-// defaults to application/json unless the body is nil or "". Headers are pairs of name and value;
-// a later pair replaces an earlier one, and an empty value removes the header.
+// A path is appended to the field URL, unless the path is a complete URL. A body is nil, a string,
+// []byte, an io.Reader, url.Values (sent as a form), or any other value (encoded as JSON).
+// Content-Type defaults to application/json unless the body is nil or "". Headers are pairs of name
+// and value. A later pair replaces an earlier one, and an empty value removes the header.
 //
 // The methods stop the test if a request fails, so only the test's goroutine may call them. Try and
 // Send return an error instead, and other goroutines can use them.

@@ -33,7 +33,8 @@ func (r *Reply) Want(status int) *Reply {
 }
 
 // WantProblem stops the test unless the response has the given status and problem code. An empty
-// code matches a response that is not a problem, so a table can mix successes and errors.
+// code matches a response that is not application/problem+json, so a table of test cases can mix
+// successes and errors.
 func (r *Reply) WantProblem(status int, code string) *Reply {
 	r.T.Helper()
 	if r.Status != status || r.Code() != code {

@@ -1,6 +1,6 @@
-// Package testnet is a TCP-like network in memory. A goroutine that waits on it is durably blocked
-// in the sense of testing/synctest, so real servers and clients can run on a bubble's clock.
-// Create the Network inside the bubble.
+// Package testnet is a TCP-like network in memory. A goroutine that waits on this network is
+// "durably blocked", as package testing/synctest defines it. Real servers and clients can therefore
+// run on the virtual clock of a synctest bubble. Create the Network inside the bubble.
 package testnet
 
 import (
@@ -13,7 +13,7 @@ import (
 
 const (
 	firstPort = 10000
-	backlog   = 1024 // connections that wait for Accept; more are refused
+	backlog   = 1024 // the most connections that can wait for Accept; more are refused
 )
 
 // A Network connects its listeners and dialers. All addresses are on 127.0.0.1, and no port is
@@ -42,8 +42,8 @@ func (n *Network) Listen() net.Listener {
 	return l
 }
 
-// Dial connects to the listener on the port of addr, whatever its host. It fails with ECONNREFUSED
-// if there is none. It has the signature of http.Transport.DialContext.
+// Dial connects to the listener on the port of addr, and ignores the host. It fails with
+// ECONNREFUSED if there is no such listener. It has the signature of http.Transport.DialContext.
 func (n *Network) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	_, port, err := net.SplitHostPort(addr)
 	if err == nil {

@@ -45,8 +45,8 @@ type Memory struct {
 	items map[[2]string]Item // by partition key and sort key; guarded by mu
 }
 
-// NewMemory returns an empty table. keys names its partition key and sort key, which default to
-// "log" and "item".
+// NewMemory returns an empty table. The optional arguments are the names of its partition key and
+// its sort key, which default to "log" and "item".
 func NewMemory(keys ...string) *Memory {
 	m := &Memory{keyNames: [2]string{"log", "item"}, items: map[[2]string]Item{}}
 	copy(m.keyNames[:], keys)
@@ -65,8 +65,8 @@ func (m *Memory) Items() map[string]Item {
 	return all
 }
 
-// Replace replaces all items of the table, as restoring a backup would. The items get the partition
-// key log, and the map's keys are their sort keys.
+// Replace replaces all items of the table, as restoring a backup would. The argument log is the
+// partition key of all new items, and the map's keys are their sort keys.
 func (m *Memory) Replace(log string, items map[string]Item) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -189,7 +189,7 @@ func (m *Memory) primaryKey(item Item, keysOnly bool) (key [2]string, err error)
 
 // replaceItem replaces an item with the result of transform, if the request's condition holds.
 func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Item, error)) error {
-	isUpdate := r.Item == nil // an update names its item by the key attributes alone
+	isUpdate := r.Item == nil // an update specifies only the key attributes of its item
 	key, err := m.primaryKey(keys, isUpdate)
 	if err != nil {
 		return err
@@ -243,6 +243,8 @@ func (r request) evalCondition(item Item) (bool, error) {
 	return anyHolds, nil
 }
 
+// evalTerm evaluates one term of a condition. A term has the form "attribute_not_exists(#name)",
+// "#name = :value" or "#name < :value".
 func (r request) evalTerm(i Item, term string) (bool, error) {
 	if name, ok := strings.CutPrefix(term, "attribute_not_exists("); ok {
 		_, exists := i[r.ExpressionAttributeNames[strings.TrimSuffix(name, ")")]]

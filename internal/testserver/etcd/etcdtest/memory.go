@@ -49,7 +49,8 @@ type rangeRequest struct {
 	Revision string `json:"create_revision"`
 	Value    []byte
 	// AsOf is the revision to read at, or to compact to. A read hides the keys that were created
-	// after it, but unlike etcd, the fake does not bring back deleted keys.
+	// after that revision. Unlike etcd, the fake does not show keys that have been deleted since
+	// then.
 	AsOf int64 `json:"revision,string"`
 }
 
@@ -155,6 +156,7 @@ func (m *Memory) transact(t txn, revision int64) (string, error) {
 func (m *Memory) evalComparison(c rangeRequest) (bool, error) {
 	kv, exists := m.Keys[string(c.Key)]
 	order := bytes.Compare(kv.Data, c.Value)
+	// Only a comparison of the create revision sets c.Revision, so the other cases end in a space.
 	switch c.Target + " " + c.Result + " " + c.Revision {
 	case "CREATE EQUAL 0":
 		return len(m.keysInRange(c)) == 0, nil

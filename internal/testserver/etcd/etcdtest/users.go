@@ -42,7 +42,7 @@ func Protect(t testing.TB, cluster *etcd.Cluster, tlsConfig *tls.Config, users .
 	r.do("/v3/auth/user/add", object{"name": "root", "password": rootPassword})
 	r.do("/v3/auth/user/grant", object{"user": "root", "role": "root"})
 	for _, u := range users {
-		// The range of keys with a prefix ends at the prefix with its last byte incremented.
+		// The exclusive end of the key range is the prefix with its last byte incremented.
 		end := []byte(u.Prefix)
 		end[len(end)-1]++
 		r.do("/v3/auth/role/add", object{"name": u.Name})

@@ -20,7 +20,9 @@ func Start(t testing.TB) *postgres.Server {
 	return StartWith(t, postgres.Config{})
 }
 
-// StartWith starts a server. config.Dir may be in t.TempDir, even if the test runs as root.
+// StartWith starts a server with the given configuration. It makes config.Dir accessible to the
+// user that runs the server, so that directory can be inside t.TempDir even if the test runs as
+// root.
 func StartWith(t testing.TB, config postgres.Config) *postgres.Server {
 	t.Helper()
 	if _, err := postgres.Find(); err != nil && config.Bin == "" {
