@@ -200,8 +200,8 @@ func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Ite
 	}
 	if !holds {
 		return apiError{
-			"com.amazonaws.dynamodb.v20120810#ConditionalCheckFailedException",
-			"The conditional request failed",
+			name:    "com.amazonaws.dynamodb.v20120810#ConditionalCheckFailedException",
+			message: "The conditional request failed",
 		}
 	}
 	next, err := transform(m.items[key])
@@ -325,7 +325,8 @@ func (m *Memory) query(r request) (any, error) {
 		}
 		bytes += itemBytes(item)
 		if bytes >= maxPageBytes { // the last item may exceed the limit
-			page.LastEvaluatedKey = Item{m.keyNames[0]: item[m.keyNames[0]], m.keyNames[1]: item[m.keyNames[1]]}
+			partitionKey, sortKey := m.keyNames[0], m.keyNames[1]
+			page.LastEvaluatedKey = Item{partitionKey: item[partitionKey], sortKey: item[sortKey]}
 			break
 		}
 	}
@@ -339,7 +340,8 @@ func (m *Memory) batchWrite(r request) (any, error) {
 		}
 		for _, w := range writes {
 			if w.DeleteRequest != nil {
-				key, err := m.primaryKey(w.DeleteRequest.Key, true)
+				const keysOnly = true
+				key, err := m.primaryKey(w.DeleteRequest.Key, keysOnly)
 				if err != nil {
 					return nil, err
 				}

@@ -206,7 +206,7 @@ func (m *Memory) readRange(r rangeRequest) string {
 	}
 	var all []keyValue
 	for _, key := range keys {
-		kv := keyValue{[]byte(key), m.Keys[key].Created, m.Keys[key].Data}
+		kv := keyValue{Key: []byte(key), Created: m.Keys[key].Created, Value: m.Keys[key].Data}
 		if r.KeysOnly {
 			kv.Value = nil
 		}
