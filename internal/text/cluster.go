@@ -47,7 +47,8 @@ func replaceRune(r rune) rune {
 }
 
 // needsOnlyLowercasing reports whether folding r is the same as lowercasing it, provided that no
-// combining mark follows. That is true for three ranges, which cover Latin, Korean and emoji.
+// combining mark follows. That is true for three ranges of code points. The first covers Latin, the
+// second covers kana, Chinese characters and Hangul syllables, and the third covers emoji.
 func needsOnlyLowercasing(r rune) bool {
 	return r < 0x340 || r >= 0x3040 && r < 0xf900 || r >= 0x1f000 && r < 0x2f800
 }

@@ -15,17 +15,17 @@ const (
 )
 
 // A Pattern has no dictionary of real words, so it uses lengths to decide whether a word is part of
-// a compound. The part is the word that was searched for, and a remainder is the text before or
-// after it. If either is too short, the match is usually an accident, such as "art" in "smart" or
-// "ring" in "spring".
+// a compound. The "part" is the word that was searched for, and a "remainder" is the text before or
+// after the part. If either is too short, the match is usually an accident, such as "art" in
+// "smart" or "ring" in "spring".
 const (
 	minPartLetters      = 4
 	longPartLetters     = 5 // a part of this length is rarely an accident
 	minRemainderLetters = 3
 )
 
-// shortHeads are nouns that often end a compound, although they are too short for the general rule.
-// (The last part of a compound is called its head.)
+// shortHeads are short nouns that often end a compound. They are allowed to match there even if
+// they are shorter than minPartLetters. (The last part of a compound is called its head.)
 var shortHeads = strings.Fields("bag bed box cup hut öl oel pad pot rad ring set tür tuer uhr")
 
 // suffixes lists endings that derive one word from another. They are not parts of compounds:
@@ -51,9 +51,9 @@ func partPositions(word string) positionSet {
 	return atStart | inMiddle | atEnd
 }
 
-// endsLikeSuffix reports whether the word, when it appears at the end of a longer word, is usually
-// there because of a suffix. Examples are "table" in "portable" and "king" in "cooking". The word
-// "ring" is an exception, which canPrecede handles.
+// endsLikeSuffix reports whether the word usually appears at the end of a longer word only by
+// accident, because the longer word has a suffix such as -able or -ing. Examples are "table" in
+// "portable" and "king" in "cooking". The word "ring" is an exception, which canPrecede handles.
 func endsLikeSuffix(word string) bool {
 	singular := strings.TrimSuffix(word, "s")
 	if slices.Contains(shortHeads, singular) {
@@ -88,7 +88,8 @@ func canPrecede(left, part []rune) bool {
 }
 
 // canFollow reports whether the letters in right could be a word that follows part in a compound.
-// After a short part, they must be one letter longer than usual.
+// After a part that is shorter than longPartLetters, right needs one letter more than
+// minRemainderLetters.
 func canFollow(part, right []rune) bool {
 	shortest := minRemainderLetters
 	if len(part) < longPartLetters {
@@ -102,7 +103,7 @@ func canFollow(part, right []rune) bool {
 
 func isVowel(r rune) bool { return strings.ContainsRune("aeiouyäöü", r) }
 
-// spells reports whether letters are exactly the given ASCII word.
+// spells reports whether the given letters are exactly the given ASCII word.
 func spells(letters []rune, word string) bool {
 	if len(letters) != len(word) {
 		return false

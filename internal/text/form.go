@@ -22,8 +22,8 @@ func (f form) exact() bool {
 }
 
 // partForms returns the forms that find the given characters anywhere in a word. A consonant
-// normally also matches the syllables that start with it. A query of a single consonant does not,
-// because it would match too many words.
+// normally also matches the syllables that start with it. However, a query that is a single
+// consonant matches only that consonant, because it would otherwise match too many words.
 func partForms(runes []rune) []form {
 	typed := splitConsonantPairs(runes)
 	switch {
@@ -98,8 +98,8 @@ func splitConsonantPairs(runes []rune) []rune {
 	return typed
 }
 
-// find returns the first match of the form in a word. If prefix is true, the match must be at the
-// start.
+// find returns the class and the byte range of the form's first match in a word. If prefix is true,
+// the match must be at the start of the word.
 func (f form) find(word []byte, prefix bool) (class Class, start, end int) {
 	previous := rune(0)
 	for at := 0; at < len(word); {

@@ -24,9 +24,10 @@ var consonantPairs = map[rune][2]rune{'ㄳ': {'ㄱ', 'ㅅ'}, 'ㄵ': {'ㄴ', 'ㅈ
 	'ㄺ': {'ㄹ', 'ㄱ'}, 'ㄻ': {'ㄹ', 'ㅁ'}, 'ㄼ': {'ㄹ', 'ㅂ'},
 	'ㄽ': {'ㄹ', 'ㅅ'}, 'ㄾ': {'ㄹ', 'ㅌ'}, 'ㄿ': {'ㄹ', 'ㅍ'}, 'ㅀ': {'ㄹ', 'ㅎ'}, 'ㅄ': {'ㅂ', 'ㅅ'}}
 
-// vowelExtensions and finalExtensions are indexed by vowel and by final consonant. They hold the
-// number of letters that one more keystroke can turn that letter into. Those letters directly
-// follow it in Unicode order. For example, the vowel ㅗ (index 8) has three: ㅘ, ㅙ and ㅚ.
+// vowelExtensions is indexed by vowel, and finalExtensions by final consonant. Each element is the
+// number of compound letters that one more keystroke can make from that letter. The compound
+// letters directly follow the simple one in Unicode order. For example, the vowel ㅗ (index 8) has
+// three: ㅘ, ㅙ and ㅚ.
 var (
 	vowelExtensions = [vowels]rune{8: 3, 13: 3, 18: 1}
 	finalExtensions = [finals]rune{1: 2, 4: 2, 8: 7, 17: 1}

@@ -24,9 +24,9 @@ var diphthongs = map[rune][2]rune{
 	'ㅢ': {'ㅡ', 'ㅣ'},
 }
 
-// InLatin returns the text that a user who typed a folded word in the Korean layout would have
-// produced in the English layout, such as iphone for ㅑㅔㅙㅜㄷ. Characters other than Hangul are
-// unchanged.
+// InLatin converts a folded word that was typed with the Korean keyboard layout. It returns the
+// text that the same keys produce with the English layout, such as iphone for ㅑㅔㅙㅜㄷ. Characters
+// other than Hangul are unchanged.
 func InLatin(word string) string {
 	var keys strings.Builder
 	for _, letter := range appendLetters(nil, []byte(word)) {
@@ -46,8 +46,9 @@ func InLatin(word string) string {
 	return keys.String()
 }
 
-// InHangul returns the text that a user who typed a word in the English layout would have produced
-// in the Korean layout, such as 아이폰 for dkdlvhs. Characters other than Latin letters are unchanged.
+// InHangul converts a word that was typed with the English keyboard layout. It returns the text
+// that the same keys produce with the Korean layout, such as 아이폰 for dkdlvhs. Characters other than
+// Latin letters are unchanged.
 func InHangul(word string) string {
 	var jamo, written []rune
 	for _, r := range word {
@@ -92,8 +93,8 @@ func composeSyllable(jamo []rune) (r rune, n int) {
 	return r, n
 }
 
-// joinPair returns the compound letter in table that the first two letters form, or else the first
-// letter. n is the number of letters used.
+// joinPair returns the compound letter that the first two letters of jamo form, according to table.
+// If they form none, it returns the first letter. n is the number of letters used.
 func joinPair(table map[rune][2]rune, jamo []rune) (r rune, n int) {
 	for letter, pair := range table {
 		if len(jamo) > 1 && pair == [2]rune(jamo) {

@@ -5,9 +5,10 @@ import (
 	"unicode/utf8"
 )
 
-// A dictionary lists each word under several keys, which are hashes of small parts of the word. It
-// uses them to find the candidates for a Pattern without testing every word. These are the kinds of
-// keys. Keys exist only in memory, so they can change between releases.
+// A dictionary lists each word under several keys, which are hashes of small parts of the word. The
+// keys let the dictionary find the candidates for a Pattern without testing every word. The
+// constants below are the kinds of keys. Keys exist only in memory, so they can change between
+// releases.
 const (
 	pairKey          uint32 = iota // two adjacent characters; the first is 0 at the start of a word
 	initialsKey                    // the initial consonants of two adjacent syllables
@@ -17,6 +18,8 @@ const (
 	secondHalfKey                  // the second half, and the number of letters
 )
 
+// hash returns the key for two values of the given kind. The multipliers are odd constants that mix
+// the bits.
 func hash(kind, a, b uint32) uint32 {
 	h := (uint64(kind)<<58 ^ uint64(a)<<26 ^ uint64(b)) * 0x9e3779b97f4a7c15
 	h = (h ^ h>>32) * 0xd6e8feb86659fd93
@@ -29,7 +32,7 @@ func hashCharacter(r rune) uint32 { return hash(characterKey, 0, uint32(r)) }
 // AppendKeys appends the keys under which a dictionary lists a folded word. Keys may repeat.
 func AppendKeys(keys []uint32, word []byte) []uint32 {
 	previous := rune(0)
-	needsSkeleton := false // the word's skeleton might differ from the word
+	needsSkeleton := false // whether the function skeleton might change the word
 	for at := 0; at < len(word); {
 		r, n := utf8.DecodeRune(word[at:])
 		at += n
@@ -71,9 +74,9 @@ func appendSkeletonKeys(keys []uint32, word []byte) []uint32 {
 	return keys
 }
 
-// Keys returns alternative sets of keys. If the pattern matches a word, AppendKeys returns all keys
-// of at least one set for that word. A nil result means that any word may match. The caller must
-// not modify the result.
+// Keys returns alternative sets of keys. If the pattern matches a word, then at least one of the
+// sets is entirely contained in the result of AppendKeys for that word. A nil result means that any
+// word might match. The caller must not modify the result.
 func (p *Pattern) Keys() [][]uint32 { return p.keys }
 
 // variantKeys returns keys that are shared by all words that contain one of the variants.
@@ -90,7 +93,8 @@ func variantKeys(variants []variant, prefix bool) []uint32 {
 	if prefix {
 		shared = slices.Insert(shared, 0, 0) // the character 0 marks the start of a word
 	}
-	// In a compound, the skeleton can lose a part's leading e: Baueimer becomes "bauimer".
+	// A skeleton drops an e after a, o or u. A part that starts with e can therefore lose that
+	// letter in a compound: "eimer" is not in "bauimer", the skeleton of Baueimer.
 	for len(shared) > 1 && shared[0] == 'e' {
 		shared = shared[1:]
 	}
@@ -129,7 +133,8 @@ func (f form) keys(prefix bool) [][]uint32 {
 	return [][]uint32{keys}
 }
 
-// firstSyllableKeys returns the keys of the words that start with a character that the element matches.
+// firstSyllableKeys returns one set of keys for each way in which a word can start with a character
+// that e matches.
 func (e element) firstSyllableKeys() [][]uint32 {
 	keys := [][]uint32{{hashPair(0, e.extra)}}
 	for r := e.first - (e.first-firstSyllable)%finals; r <= e.last; r += finals {
@@ -138,12 +143,12 @@ func (e element) firstSyllableKeys() [][]uint32 {
 	return keys
 }
 
-// hashFirstHalf returns the key for the first half of a word that has n letters and starts like the
-// given letters.
+// hashFirstHalf returns the key for the first half of a word of n letters. It takes that half from
+// the start of the given letters, whose length can differ from n.
 func hashFirstHalf(letters []rune, n int) uint32 { return hashHalf(firstHalfKey, n, letters[:n/2]) }
 
-// hashSecondHalf returns the key for the second half of a word that has n letters and ends like the
-// given letters.
+// hashSecondHalf returns the key for the second half of a word of n letters. It takes that half
+// from the end of the given letters, whose length can differ from n.
 func hashSecondHalf(letters []rune, n int) uint32 {
 	return hashHalf(secondHalfKey, n, letters[len(letters)-(n-n/2):])
 }

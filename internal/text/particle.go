@@ -43,9 +43,9 @@ const (
 	maxParticleBytes = 3 * syllableBytes
 )
 
-// flagsAfter returns the flag that a particle needs to follow r, which depends on whether the
-// syllable ends in a vowel or a consonant. Any particle can follow other characters, because their
-// pronunciation is unknown.
+// flagsAfter returns the flag that a particle must have in order to follow r. For a Hangul
+// syllable, the flag depends on whether the syllable ends in a vowel or a consonant. If r is any
+// other character, its pronunciation is unknown, so every particle is allowed.
 func flagsAfter(r rune) particleFlags {
 	switch {
 	case r < firstSyllable || r > lastSyllable:
@@ -64,8 +64,8 @@ func stem(word []byte) []byte { return trimParticle(word, unambiguous) }
 // town 고양 with the particle 이.
 //
 // Bare does not remove the sentence endings 요 and 다. They are rare in queries, whereas nouns such
-// as 전기요 (electric blanket) end with them. It also returns the word unchanged if Stem would shorten
-// it.
+// as 전기요 (electric blanket) end with them. Bare also leaves a word unchanged if it ends in an
+// unambiguous particle, which Stem removes.
 func Bare(word string) string {
 	whole := []byte(word)
 	if len(stem(whole)) < len(whole) || strings.HasSuffix(word, "요") || strings.HasSuffix(word, "다") {

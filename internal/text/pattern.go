@@ -7,9 +7,15 @@ type Mode uint8
 const (
 	// Whole matches only the word itself, in the same spelling.
 	Whole Mode = iota
-	// Parts also matches other spellings, singulars and plurals, longer words that contain the
-	// word, other Korean particles, initial consonants and partly typed syllables. In this mode
-	// and the following ones, a word with accents does not match a word with other accents.
+	// Parts also matches:
+	//
+	//   - other spellings, singulars and plurals
+	//   - longer words that contain the word
+	//   - the word with another Korean particle
+	//   - words with the typed initial consonants, and partly typed syllables
+	//
+	// In this mode and the following ones, a word with accents does not match a word with different
+	// accents.
 	Parts
 	// Prefix matches words that start with the word, in any spelling.
 	Prefix
@@ -33,11 +39,13 @@ const (
 	Exact
 )
 
-// MaxWeakEighths is the highest weight of a match that does not contain the word as it was typed,
-// or contains it only inside a Latin word. Ranking places these weak matches after exact ones.
+// MaxWeakEighths is the highest weight (see Class.Eighths) of a weak match. A match is weak if it
+// does not contain the word as it was typed, or contains it only inside a longer Latin word.
+// Ranking places weak matches after exact ones.
 const MaxWeakEighths = 4
 
-// Eighths returns the weight of one occurrence of a word of this class. An exact match weighs 8.
+// Eighths returns the weight of one occurrence of a word of this class, in eighths of the weight of
+// an exact match.
 func (c Class) Eighths() int {
 	return [...]int{Alike: 2, Compound: 3, Plural: 4, Respelled: 4, Part: 5, Inflected: 7, Exact: 8}[c]
 }
@@ -127,9 +135,10 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 	return class, start, end
 }
 
-// endsWithParticle reports whether rest is a Korean particle that can follow a match. The match has
-// matchLength characters and ends with the character last. After a match of one syllable, only an
-// unambiguous particle counts, because otherwise 사과 (apple) would be 사 with the particle 과.
+// endsWithParticle reports whether rest is a Korean particle that can follow a match. matchLength
+// is the number of characters in the match, and last is its final character. After a match of one
+// syllable, only an unambiguous particle counts. Otherwise 사과 (apple) would be read as 사 with the
+// particle 과.
 func endsWithParticle(matchLength int, last rune, rest []byte) bool {
 	flags := lookupParticle(rest)
 	return flags&flagsAfter(last) != 0 && (matchLength > 1 || flags&unambiguous != 0)

@@ -7,10 +7,14 @@ import (
 	"dongne/internal/nfc"
 )
 
-// The plain spelling of a folded word has no accents on Latin letters, a to z in place of letters
-// such as ß and ł, and hiragana in place of katakana. It retains ä, ö and ü, because only they may
-// also be written as ae, oe and ue. Other scripts do not change, because their marks distinguish
-// letters: й is not и, and が is not か.
+// The plain spelling of a folded word differs from the word in three ways:
+//
+//   - Latin letters have no accents. The exceptions are ä, ö and ü, because these can also be
+//     written as ae, oe and ue.
+//   - Letters such as ß and ł are replaced by letters from a to z.
+//   - Katakana is replaced by hiragana.
+//
+// Other scripts do not change, because their marks distinguish letters: й is not и, and が is not か.
 
 // maxPlainRunes is the size of the stack buffer for a plain spelling. A longer spelling causes an
 // allocation.
@@ -97,8 +101,8 @@ func appendPlainRune(plain []rune, r rune) []rune {
 	return plain
 }
 
-// byteRange converts a range of characters in a folded word's plain spelling, from first up to but
-// excluding limit, to the corresponding range of bytes in the word.
+// byteRange converts a range of characters in a folded word's plain spelling to the corresponding
+// range of bytes in the word. The range of characters is [first, limit).
 func byteRange(word []byte, first, limit int) (start, end int) {
 	var buf [maxPlainRunes]rune
 	plain := buf[:0]
@@ -115,8 +119,8 @@ func byteRange(word []byte, first, limit int) (start, end int) {
 	return start, len(word)
 }
 
-// accents is a set of diacritics, with one bit for each combining mark. It ignores their positions,
-// because Vietnamese writes the same word as hòa or hoà.
+// accents is a set of diacritics, with one bit for each combining mark. It does not record which
+// letter has a mark, because Vietnamese writes the same word as hòa or hoà.
 type accents uint64
 
 // accentsOf returns the accents on the Latin letters of a folded word.
@@ -156,8 +160,9 @@ func (typed accents) accept(word []byte) bool {
 // AccentsAgree reports whether two folded words have the same accents, or one of them has none.
 func AccentsAgree(a, b string) bool { return accentsOf([]byte(a)).accept([]byte(b)) }
 
-// skeleton reduces a plain spelling in place to a form that all spellings of a word share: it
-// removes umlauts, and every e that follows a, o or u.
+// skeleton reduces a plain spelling to a form that all spellings of a word share. It replaces ä, ö
+// and ü with a, o and u, and removes every e that follows one of these vowels. It overwrites its
+// argument.
 func skeleton(plain []rune) []rune {
 	reduced := plain[:0]
 	for _, r := range plain {

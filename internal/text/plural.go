@@ -21,8 +21,7 @@ const (
 // The language of a word is unknown, so every rule applies to every word. Each rule is therefore
 // limited to singulars for which it rarely produces an unrelated word in another language.
 var pluralRules = []pluralRule{
-	// The comment on each rule shows singulars that it covers.
-	// bag, sabana, tv
+	// The comment on each rule lists examples of singulars that the rule covers.
 	{"", "s", regexp.MustCompile(`(..[^s]|^` + anyConsonant + `[^aeiouys])$`)},
 	// box, watch, tomato; pantalon, but not plan (planes)
 	{"", "es", regexp.MustCompile(`(..[sxz]|..[cs]h|...o|....[djlnr])$`)},
@@ -41,12 +40,14 @@ var pluralRules = []pluralRule{
 	{"", "er", regexp.MustCompile(`(^ei|bild|brett|feld|kind|kleid|licht|lied|schild)$`)},
 }
 
-// falsePlurals maps common words that look like a plural to the word that would be their singular.
+// falsePlurals lists common words that look like a plural but are not. It maps each of them to the
+// unrelated word that the rules would take for its singular.
 var falsePlurals = map[string]string{"news": "new", "linen": "line", "suite": "suit"}
 
 var umlauts = map[string]string{"a": "ä", "o": "ö", "u": "ü"}
 
-// These expressions split a German noun around the vowel that gets an umlaut in the plural.
+// These expressions split a German noun into three groups: the letters before the vowel that gets
+// an umlaut in the plural, that vowel, and the rest of the stem.
 var (
 	umlautSingular = regexp.MustCompile(`^(.*?` + anyConsonant + `)([aou])(u?` + anyConsonant + `+)$`)
 	umlautPlural   = regexp.MustCompile(`^(.+)([äöü]|[aou]e)(u?` + anyConsonant + `+)er?$`)
@@ -70,7 +71,7 @@ func plurals(word string) []variant {
 	return all
 }
 
-// singulars returns the plain spellings of which word may be the plural.
+// singulars returns the possible singulars of a word, in plain spelling.
 func singulars(word string) []string {
 	var all []string
 	for _, rule := range pluralRules {

@@ -2,8 +2,9 @@ package text
 
 // replacements is generated from UnicodeData.txt of Unicode 15.0. It has the canonical
 // decompositions into a single character, and the narrow and wide compatibility decompositions.
-// Entries are separated by spaces. An entry is a character, followed by the replacements for it and
-// for the next code points in order.
+// Entries are separated by spaces, and each entry covers a range of consecutive code points. The
+// first character of an entry is the start of that range. The remaining characters are the
+// replacements for the code points of the range, in order.
 const replacements = "" +
 	"\u0340\u0300\u0301 \u0343\u0313 \u0374ʹ \u037e; \u0387· \u1fbeι \u1fef` \u1ffd´ \u2000\u2002\u2003 \u2126Ω \u212aK \u2329〈〉 " +
 	"\uf900豈更車賈滑串句龜龜契金喇奈懶癩羅蘿螺裸邏樂洛烙珞落酪駱亂卵欄爛蘭鸞嵐濫藍襤拉臘蠟廊朗浪狼郎來冷勞擄櫓爐盧老蘆虜路露魯鷺碌祿綠菉錄鹿論壟弄籠聾牢磊賂雷壘屢樓淚漏累縷陋勒肋凜凌稜綾菱陵讀拏樂諾丹寧怒率異北磻便復不泌數索參塞省葉說殺辰沈拾若掠略" +

@@ -5,12 +5,12 @@ import (
 	"unicode/utf8"
 )
 
-// minTypoLetters is the length from which a word may contain a typo: four Latin letters, or two
-// Korean syllables without final consonants.
+// minTypoLetters is the minimum length of a word in which a typo is tolerated. It equals four Latin
+// letters, or two Korean syllables without final consonants.
 const minTypoLetters = 4
 
-// appendTypoLetters appends the letters in which a typo is counted. A Korean syllable has two or
-// three, and accents are ignored.
+// appendTypoLetters appends the letters of a word in the form that is compared to find typos. It
+// splits each Korean syllable into its two or three letters, and removes accents.
 func appendTypoLetters(buf []rune, word []byte) []rune {
 	all := appendLetters(buf, word)
 	for i := len(buf); i < len(all); i++ {
@@ -24,8 +24,9 @@ func appendTypoLetters(buf []rune, word []byte) []rune {
 	return all
 }
 
-// withinOneEdit reports whether b is a with at most one wrong, missing or extra letter, or with two
-// adjacent letters swapped. Digits must not differ, because another number means another product.
+// withinOneEdit reports whether a and b differ by at most one wrong, missing or extra letter, or by
+// a swap of two adjacent letters. Digits must not differ, because a different number means a
+// different product.
 func withinOneEdit(a, b []rune) bool {
 	if len(b) < minTypoLetters || len(a)-len(b) > 1 || len(b)-len(a) > 1 {
 		return false

@@ -12,7 +12,7 @@ type variant struct {
 	letters     []rune
 	class       Class       // the class of a match in which the variant is the whole word
 	positions   positionSet // where it may be part of a compound
-	needsUmlaut bool        // its last umlaut marks a plural, so a plain vowel does not match it
+	needsUmlaut bool        // the last umlaut marks a plural, so a vowel without one does not match
 }
 
 // minLooseLetters is the minimum word length at which a plain vowel matches ae, oe or ue. As a
@@ -121,7 +121,8 @@ func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int)
 	return None, 0
 }
 
-// wholeClass returns the class of a word that consists of a variant, apart from Korean particles.
+// wholeClass returns the class of a match in which the variant is the entire word. noun is that
+// word without its Korean particle.
 func (p *Pattern) wholeClass(v *variant, noun []byte) Class {
 	if bytes.Equal(noun, p.query) {
 		return Inflected
@@ -178,8 +179,8 @@ func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlau
 func precedesE(letters []rune, i int) bool { return i+1 < len(letters) && letters[i+1] == 'e' }
 
 // mayBeUmlaut reports whether the ae, oe or ue at letters[i] probably stands for an umlaut, in a
-// word of the given length. It returns false for a short word, near the end of the word
-// ("statues"), and after q or a vowel ("Bauer").
+// word of the given length. It returns false if the word is short, if the pair is near the end of
+// the word ("statues"), or if the pair follows q or a vowel ("Bauer").
 func mayBeUmlaut(letters []rune, i, length int) bool {
 	if length < minLooseLetters || i+4 > len(letters) {
 		return false

@@ -1,5 +1,6 @@
 package text
 
-// Version identifies the words that Fold and Next produce, which indexes store. Increase it when
-// their output changes. Changes to matching and to dictionary keys do not affect it.
+// Version identifies the output of Fold and Next. Indexes store the words that these functions
+// produce, so increase Version when that output changes. Changes to matching and to dictionary keys
+// need no new version.
 const Version = 1

@@ -18,9 +18,9 @@ import (
 // WordRunesMax is the maximum number of characters in a word. A longer word is split.
 const WordRunesMax = 63
 
-// Next returns the byte range of the first word that starts at or after the offset at. That offset
-// must be 0 or the end of a word. If there are no more words, start is len(text). A word is a
-// sequence of letters, digits and marks, or one emoji. Folding does not change the number or the
+// Next returns the byte range of the first word that starts at or after the given offset. The
+// offset must be 0 or the end of a word. If there are no more words, start is len(text). A word is
+// a sequence of letters, digits and marks, or one emoji. Folding does not change the number or the
 // order of the words.
 func Next[T string | []byte](text T, at int) (start, end int) {
 	from := at
@@ -77,9 +77,9 @@ func nextUnicode[T string | []byte](text T, at int) (start, end int) {
 	return start, start
 }
 
-// emojiEnd returns the end offset of an emoji. Its first cluster is c, which ends at the offset
-// end. The emoji also includes a skin tone, the second half of a flag, the letters of a regional
-// flag, and any emoji that are attached with a zero-width joiner.
+// emojiEnd returns the end offset of an emoji. c is the emoji's first cluster, and the argument end
+// is the offset after that cluster. An emoji also includes a skin tone, the second half of a flag,
+// the letters of a regional flag, and any emoji that are attached with a zero-width joiner.
 func emojiEnd[T string | []byte](text T, end int, c *cluster) int {
 	n := c.n
 	flag := isRegionalIndicator(c.runes[0])
@@ -133,7 +133,7 @@ func kindOf(r rune) kind {
 		return letter
 	case r >= 0x1f000 && r <= 0x1faff && !unicode.IsNumber(r):
 		return emoji
-	case r == 'ㆍ' || r == 0x3164: // letters that are used as a dot and as a space
+	case r == 'ㆍ' || r == 0x3164: // Unicode calls these letters, but they serve as a dot and a space
 		return separator
 	case unicode.IsLetter(r) || unicode.IsNumber(r):
 		return letter
