@@ -42,7 +42,8 @@ func AppendKeys(keys []uint32, word []byte) []uint32 {
 		} else if previous == 0 && isSyllable(r) {
 			keys = append(keys, hash(firstSyllableKey, 0, uint32(r-(r-firstSyllable)%finals)))
 		}
-		if n > 1 && !isSyllable(r) || r == 'e' && takesUmlaut(previous) {
+		isOtherNonASCII := n > 1 && !isSyllable(r)
+		if isOtherNonASCII || r == 'e' && takesUmlaut(previous) {
 			needsSkeleton = true
 		}
 		previous = r
