@@ -23,7 +23,7 @@ func parseDate(number string) (time.Time, error) {
 	if seconds, err := strconv.ParseUint(number, 10, 64); err == nil && seconds <= maxUnixSeconds {
 		return time.Unix(int64(seconds), 0).UTC(), nil // fast path for whole seconds, which Sign writes
 	}
-	// The limits on the length and the exponent keep the big.Rat below small. Atoi's error can be
+	// The limits on the length and the exponent prevent a huge big.Rat. Atoi's error can be
 	// ignored: Atoi returns the nearest int if the exponent overflows, and 0 if there is no
 	// exponent.
 	_, exponentText, _ := strings.Cut(strings.ToLower(number), "e")

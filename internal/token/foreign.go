@@ -33,7 +33,8 @@ type foreignToken struct {
 	claims map[string]any
 }
 
-// Peek is like the function [Peek], for another provider's token.
+// Peek runs all checks of [Foreign.Verify] except the signature check, and returns the token's kid.
+// The token may still be forged.
 func (f *Foreign) Peek(raw string, expect Expect, now time.Time) (kid string, err error) {
 	t, err := parseForeign(raw)
 	if err != nil {
@@ -43,9 +44,10 @@ func (f *Foreign) Peek(raw string, expect Expect, now time.Time) (kid string, er
 	return t.kid, err
 }
 
-// Verify is like the function [Verify], for another provider's token. The returned claims have no
-// Session or ID. Scope and Groups both hold the permissions from the claims in f.Groups, and
-// Subject is converted with [UserOf].
+// Verify checks the signature and the claims of another provider's token, and returns the claims.
+// The function keys must return the key with a given kid, or nil. The returned claims have no
+// Session or ID. Scope and Groups both hold the permissions from the claims that f.Groups names,
+// and Subject is converted with [UserOf].
 func (f *Foreign) Verify(
 	raw string, keys func(kid string) *Key, expect Expect, now time.Time,
 ) (*Claims, error) {
@@ -77,8 +79,9 @@ func parseForeign(raw string) (*foreignToken, error) {
 		}
 	}
 	// An ordinary JWT has no typ or the typ JWT (RFC 7519, section 5.1), and an access token may
-	// have at+jwt (RFC 9068). Other types, such as logout+jwt, are not access tokens. Keycloak's ID
-	// tokens have an ordinary header, and differ only in a claim that is also named typ.
+	// have at+jwt (RFC 9068). Other types, such as logout+jwt, are not access tokens. ID tokens
+	// must be rejected too, but Keycloak gives them an ordinary header. They can be recognized only
+	// by a claim that is also named typ.
 	typ := strings.TrimPrefix(strings.ToLower(asString(header["typ"])), "application/")
 	isAccessTokenType := typ == "" || typ == "jwt" || typ == "at+jwt"
 	if !isAccessTokenType || t.claims["typ"] == "ID" {
@@ -158,10 +161,10 @@ func stringList(value any) (list []string) {
 
 func asString(value any) string { s, _ := value.(string); return s }
 
-// UserOf converts another provider's subject to a user ID that our services accept: 1 to 64 of A-Z,
-// a-z, 0-9, '.', '_' and '-'. Any other byte is escaped as a dot and two hexadecimal digits, so
-// "auth0|5f7c" becomes "auth0.7C5f7c". If the result is too long, the ID is "sha256-" followed by
-// the base64url hash of sub.
+// UserOf converts another provider's subject to a user ID that our services accept. Such an ID has
+// 1 to 64 characters from A-Z, a-z, 0-9, '.', '_' and '-'. Any other byte is escaped as a dot and
+// two hexadecimal digits, so "auth0|5f7c" becomes "auth0.7C5f7c". If the result is too long, the ID
+// is "sha256-" followed by the base64url hash of sub.
 //
 // Different subjects always get different IDs. For that reason, a dot that looks like an escape is
 // escaped too, and a subject that starts with "sha256-" is hashed.

@@ -17,8 +17,8 @@ const (
 )
 
 // ParseForeignSet parses another provider's JWK Set and returns the keys that can verify an access
-// token. It skips unsupported and invalid keys. A key without alg, such as those from Microsoft
-// Entra, gets the usual algorithm for its key type.
+// token. It skips unsupported and invalid keys. Some providers, such as Microsoft Entra, omit the
+// member alg. Such a key gets the usual algorithm for its key type.
 func ParseForeignSet(data []byte) (Set, error) {
 	var doc struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal(data, &doc); err != nil {

@@ -91,7 +91,9 @@ func (s *scanner) readList(open, end byte, readItem func() error) error {
 	return s.consume(end)
 }
 
-// readObject reads an object like scanObject, at the current position.
+// readObject reads an object at the current position. For each member, it calls readValue, which
+// must consume the member's value. It fails if a name is duplicated, or differs only in case from
+// one of knownNames.
 func (s *scanner) readObject(knownNames []string, readValue func(name string) error) error {
 	var buf [16]string
 	seen := buf[:0]

@@ -24,9 +24,9 @@ func VerifySignature(raw, typ string, keys func(kid string) *Key) (claims []byte
 	return p.payload, p.verifySignature(keys)
 }
 
-// VerifyJWS returns the payload of a token of any type that was signed with a key of the set, such
-// as another provider's ID token. The caller must check the claims. If the header has no kid, as
-// OpenID Connect Core, section 10.1, allows, every key is tried.
+// VerifyJWS returns the payload of a token that was signed with a key of the set. The token can
+// have any type, such as another provider's ID token, and the caller must check its claims. OpenID
+// Connect Core, section 10.1, allows a header without a kid. In that case, every key is tried.
 func (s Set) VerifyJWS(raw string) ([]byte, error) {
 	p, _, err := parseJWS(raw, maxJWSBytes)
 	if err != nil {

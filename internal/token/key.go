@@ -19,7 +19,7 @@ const (
 	coordinateBytes     = 32 // for both P-256 and Ed25519
 	es256SignatureBytes = 2 * coordinateBytes
 	// maxKeyAttempts limits how many P-256 scalars Generate tries. Only one random scalar in 2^32
-	// is out of range, so this many failures mean that the random source is broken.
+	// is out of range, so reaching the limit means that the random source is broken.
 	maxKeyAttempts = 64
 )
 
@@ -116,7 +116,8 @@ func (k *Key) verify(text string, signature []byte) error {
 	return ErrSignature
 }
 
-// encodeDER writes r and s as the SEQUENCE of two INTEGERs that crypto/ecdsa reads.
+// encodeDER encodes the two halves of an ECDSA signature, r and s, as the DER SEQUENCE of two
+// INTEGERs that crypto/ecdsa expects.
 func encodeDER(r, s []byte) []byte {
 	// In DER, 0x30 is the tag of a SEQUENCE and 2 is the tag of an INTEGER. A length byte follows
 	// each tag.
@@ -193,7 +194,7 @@ func newPrivate(signer crypto.Signer) (*Private, error) {
 // Key returns the public key.
 func (p *Private) Key() *Key { return p.key }
 
-// Marshal returns the key in PKCS #8, DER.
+// Marshal returns the key in the DER encoding of PKCS #8.
 func (p *Private) Marshal() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(p.signer) }
 
 // ParsePrivate parses a key in the format of [Private.Marshal].
@@ -239,7 +240,7 @@ func validEd25519(public []byte) bool {
 	d, _ := new(big.Int).SetString(curveDDecimal, 10)
 	one := big.NewInt(1)
 	mod := func(n *big.Int) *big.Int { return n.Mod(n, p) }
-	// B is never 0 in the calls below, because -1/d is not a square.
+	// The divisor b is never 0 in the calls below, because -1/d is not a square modulo p.
 	divide := func(a, b *big.Int) *big.Int {
 		return mod(a.Mul(a, new(big.Int).ModInverse(mod(b), p)))
 	}

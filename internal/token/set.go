@@ -64,8 +64,8 @@ func (s Set) Encode() ([]byte, error) {
 }
 
 // ParseSet parses a JWK Set of at most 64 KiB, with the same strict JSON rules as Verify. It skips
-// keys that are not for verifying ES256 or EdDSA: those with another kty, crv or alg, a use other
-// than "sig", or key_ops without "verify".
+// keys that are not meant for verifying ES256 or EdDSA signatures. A key is skipped if its kty, crv
+// or alg is unsupported, if its use is not "sig", or if its key_ops lacks "verify".
 //
 // It rejects the entire set if the set is malformed, has more than 64 keys, or contains private key
 // material (the member d, or k in a symmetric key). It also rejects the set if a key that is not

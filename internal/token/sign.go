@@ -10,8 +10,9 @@ import (
 )
 
 // Sign returns an access token with the claims c. It fails if Verify would reject one of the
-// strings, if the token exceeds 8 KiB, or if it does not expire after it is issued. Times are
-// rounded to whole seconds so that exp is never later and nbf never earlier than in c.
+// strings in c, if the token exceeds 8 KiB, or if c.Expires is not later than c.Issued. Times are
+// rounded to whole seconds. exp is rounded down and nbf is rounded up, so that rounding never
+// extends either limit.
 func (p *Private) Sign(c Claims) (string, error) {
 	payload, err := c.encode()
 	if err != nil {

@@ -29,15 +29,16 @@
 // and an exponent. It is rounded up to the nanosecond, which does not change any comparison with a
 // clock that counts nanoseconds.
 //
-// A token is valid from Expect.Skew before the later of iat and nbf until just before exp. Skew does
-// not extend exp. If a token expires too early, the client just refreshes it, but a token that
-// expires too late could outlive the record of its revocation.
+// A token becomes valid at the later of iat and nbf, minus Expect.Skew. It stays valid until just
+// before exp, which Skew does not extend. If a token expires too early, the client just refreshes
+// it, but a token that expires too late could outlive the record of its revocation.
 //
 // # Signature malleability
 //
-// If (r, s) is a valid ES256 signature, so is (r, n-s). Anyone who has a token can therefore derive
-// a second valid encoding of it. This is harmless as long as no decision depends on the encoding,
-// so tokens are revoked by their session or their ID (jti).
+// If (r, s) is a valid ES256 signature, so is (r, n-s), where n is the order of the curve. Anyone
+// who has a token can therefore derive a second valid encoding of it. This is harmless as long as
+// no decision depends on the encoding. For that reason, tokens are revoked by their session or
+// their ID (jti), and never by their text.
 package token
 
 import (
@@ -93,7 +94,9 @@ type Claims struct {
 	Client   string   // client_id; "" if there is none
 	Scope    []string // scope, split at spaces
 	Groups   []string // groups
-	Actor    string   // sub of act (RFC 8693, section 4.1); set only in the gateway's tokens for upstreams
+	// Actor is the member sub of the claim act (RFC 8693, section 4.1). It names the party that
+	// acts on the user's behalf, and is set only in the tokens that the gateway sends to upstreams.
+	Actor string
 
 	Issued    time.Time // iat; Sign rounds it down to a second
 	Expires   time.Time // exp; Sign rounds it down to a second
@@ -103,9 +106,9 @@ type Claims struct {
 // Has reports whether the token includes scope.
 func (c *Claims) Has(scope string) bool { return slices.Contains(c.Scope, scope) }
 
-// LimitedAudience is the audience of the token for a limited API key, which is a key that may be
-// used only within its scope. A verifier that does not support limited keys rejects this audience,
-// so it never gives such a key all the permissions of its owner.
+// LimitedAudience is the audience of the token for a limited API key. Such a key is allowed to do
+// only what its scope lists. A verifier that does not support limited keys rejects this audience,
+// so it never gives such a key all the permissions of the key's owner.
 const LimitedAudience = "dongne:limited"
 
 // Limited reports whether the token stands for an API key that is limited to its scope.

@@ -204,9 +204,9 @@ func (s *scanner) readClaim(c *Claims, name string) (err error) {
 	return nil
 }
 
-// readActor reads the sub of an act claim, which names the party that acts on the user's behalf. An
-// act without a sub is an error, because the token would otherwise look like one that the user sent
-// directly.
+// readActor reads the member sub of the claim act, which names the party that acts on the user's
+// behalf. If sub is missing, readActor fails, because the token would otherwise look like one that
+// the user sent directly.
 func (s *scanner) readActor(into *string) error {
 	err := s.readObject([]string{"sub"}, func(name string) error {
 		if name == "sub" {
