@@ -28,7 +28,8 @@ func parseDate(number string) (time.Time, error) {
 	// exponent.
 	_, exponentText, _ := strings.Cut(strings.ToLower(number), "e")
 	exponent, _ := strconv.Atoi(exponentText)
-	if len(number) > maxNumberBytes || number[0] == '-' || exponent > maxExponent || exponent < -maxExponent {
+	exponentInRange := -maxExponent <= exponent && exponent <= maxExponent
+	if len(number) > maxNumberBytes || number[0] == '-' || !exponentInRange {
 		return time.Time{}, errDateRange
 	}
 	exact, _ := new(big.Rat).SetString(number) // every JSON number is valid
