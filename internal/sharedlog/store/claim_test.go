@@ -122,27 +122,27 @@ func firstSlot(t *testing.T, s *store.Store, name string) string {
 
 func TestChangedStoreIsRejected(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
-		storeURL, empty, other := newCluster(), newCluster(), newCluster()
-		inFiles, shared := t.TempDir(), t.TempDir()
-		mustStart(t, "file", inFiles, "pay")
-		mustStart(t, storeURL("/town"), shared, "pay")
-		mustStart(t, other("/town"), t.TempDir(), "pay")
+		storeURL, emptyStoreURL, otherStoreURL := newCluster(), newCluster(), newCluster()
+		fileDir, sharedDir := t.TempDir(), t.TempDir()
+		mustStart(t, "file", fileDir, "pay")
+		mustStart(t, storeURL("/town"), sharedDir, "pay")
+		mustStart(t, otherStoreURL("/town"), t.TempDir(), "pay")
 
-		wantRejected(t, storeURL("/town"), inFiles, "pay", "set STORE=file")
-		wantRejected(t, "file", inFiles, "auth", "holds the data of pay")
-		wantRejected(t, "", shared, "pay", "town to use that data")
-		wantRejected(t, storeURL(""), shared, "pay", "town to use that data")
-		wantRejected(t, storeURL("/city"), shared, "pay", "town to use that data")
-		wantRejected(t, other("/town"), shared, "pay", "holds data with ID")
+		wantRejected(t, storeURL("/town"), fileDir, "pay", "set STORE=file")
+		wantRejected(t, "file", fileDir, "auth", "holds the data of pay")
+		wantRejected(t, "", sharedDir, "pay", "town to use that data")
+		wantRejected(t, storeURL(""), sharedDir, "pay", "town to use that data")
+		wantRejected(t, storeURL("/city"), sharedDir, "pay", "town to use that data")
+		wantRejected(t, otherStoreURL("/town"), sharedDir, "pay", "holds data with ID")
 		for range 2 { // the first attempt must not have marked the empty cluster
-			wantRejected(t, empty("/town"), shared, "pay", "has no data of pay")
+			wantRejected(t, emptyStoreURL("/town"), sharedDir, "pay", "has no data of pay")
 		}
 
 		// Another address of the same servers, and a new directory, are accepted.
-		mustStart(t, strings.Replace(storeURL("/town"), "127.0.0.1", "localhost", 1), shared, "pay")
+		mustStart(t, strings.Replace(storeURL("/town"), "127.0.0.1", "localhost", 1), sharedDir, "pay")
 		joined := t.TempDir()
 		mustStart(t, storeURL("/town"), joined, "pay")
-		first := readFile(t, filepath.Join(shared, store.MarkerName))
+		first := readFile(t, filepath.Join(sharedDir, store.MarkerName))
 		if second := readFile(t, filepath.Join(joined, store.MarkerName)); string(first) != string(second) {
 			t.Errorf("markers %s and %s differ", first, second)
 		}
