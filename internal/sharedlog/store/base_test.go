@@ -32,7 +32,8 @@ func TestBaseLimitsTrimming(t *testing.T) {
 		if _, err := enginetest.Get(t, a.engine, 1); err != nil {
 			t.Errorf("Get(1) without a base = %v, want the slot", err)
 		}
-		// Neither slot is after the oldest retained snapshot, so the base determines the floor.
+		// Share a base at slot 4, and then at slot 15. The retained snapshots cover more than
+		// either base, so the log must be trimmed exactly up to the slot of the base.
 		for _, slot := range []uint64{4, 15} {
 			text := strings.Repeat(fmt.Sprintln("all up to", slot), 50_000)
 			must(t, log.ShareBase(t.Context(), discard, slot, strings.NewReader(text), int64(len(text))))

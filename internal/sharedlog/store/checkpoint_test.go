@@ -26,6 +26,8 @@ func TestShareCheckpoint(t *testing.T) {
 			slot := uint64(i + 1)
 			wanted, err := remote.WantsCheckpoint(ctx, sharedlog.Position{Slot: slot})
 			must(t, err)
+			// The first checkpoint is always wanted. The second is too close to the first to be
+			// due.
 			if wanted != (slot == 1) {
 				t.Errorf("WantsCheckpoint at slot %d = %v, want true only at slot 1", slot, wanted)
 			}
@@ -42,7 +44,8 @@ func TestShareCheckpoint(t *testing.T) {
 		if got.String() != "second" {
 			t.Errorf("another process fetched %q, want the newest checkpoint", got.String())
 		}
-		// Released versions would fail to restore a checkpoint as their snapshot.
+		// A checkpoint must not be visible as a snapshot, because released versions would try to
+		// restore it and fail.
 		if _, err := log.(live.SnapshotStore).LoadSnapshot(ctx); !errors.Is(err, sharedlog.ErrAbsent) {
 			t.Errorf("LoadSnapshot: %v, want ErrAbsent", err)
 		}

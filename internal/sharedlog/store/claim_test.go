@@ -23,9 +23,10 @@ type storeURLFunc func(prefix string) string
 // An engine is a kind of shared store under test.
 type engine struct {
 	name string
-	// Starts an empty store; nil if the store is available only in system tests.
+	// start starts an empty store. It is nil if the store is available only in system tests.
 	start func(t *testing.T) storeURLFunc
-	// deleteSlots damages the log at a full path, as an operator's tool could.
+	// deleteSlots deletes a range of slots directly from the store, as an operator's tool could.
+	// where is the value of STORE, and path is the log's name with its prefix.
 	deleteSlots func(t *testing.T, where, path string, first, last uint64)
 	// maintain, if set, runs the store's routine maintenance, which must lose no data.
 	maintain func(t *testing.T, s *store.Store)
@@ -43,6 +44,8 @@ func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() storeURL
 	}
 }
 
+// startService opens the store as a service does at startup, and returns the error of Await. where
+// is the value of STORE.
 func startService(t *testing.T, where, dir, service string) (*store.Store, error) {
 	t.Helper()
 	s, err := store.Open(where, dir, service)
@@ -59,7 +62,8 @@ func mustStart(t *testing.T, where, dir, service string) *store.Store {
 	return s
 }
 
-// wantRejected checks that a start fails with a message and leaves the directory unchanged.
+// wantRejected checks that a start fails with an error that contains message, and that it leaves
+// the directory unchanged.
 func wantRejected(t *testing.T, where, dir, service, message string) {
 	t.Helper()
 	before := listFiles(t, dir)
@@ -96,7 +100,8 @@ func directoryWith(t *testing.T, names ...string) string {
 	return dir
 }
 
-// writeUnmarked writes the first slots of logs, as a version without markers did.
+// writeUnmarked writes logs as a version without markers did. logs maps the name of each log to the
+// content of its slot 1.
 func writeUnmarked(t *testing.T, where, service string, logs map[string]string) {
 	t.Helper()
 	s, err := store.Open(where, "", service)
@@ -130,6 +135,7 @@ func TestChangedStoreIsRejected(t *testing.T) {
 
 		wantRejected(t, storeURL("/town"), fileDir, "pay", "set STORE=file")
 		wantRejected(t, "file", fileDir, "auth", "holds the data of pay")
+		// These errors must suggest the correct STORE, which ends with the prefix "town".
 		wantRejected(t, "", sharedDir, "pay", "town to use that data")
 		wantRejected(t, storeURL(""), sharedDir, "pay", "town to use that data")
 		wantRejected(t, storeURL("/city"), sharedDir, "pay", "town to use that data")
@@ -138,7 +144,7 @@ func TestChangedStoreIsRejected(t *testing.T) {
 			wantRejected(t, emptyStoreURL("/town"), sharedDir, "pay", "has no data of pay")
 		}
 
-		// Another address of the same servers, and a new directory, are accepted.
+		// A start succeeds with another address of the same servers, and also with a new directory.
 		mustStart(t, strings.Replace(storeURL("/town"), "127.0.0.1", "localhost", 1), sharedDir, "pay")
 		joined := t.TempDir()
 		mustStart(t, storeURL("/town"), joined, "pay")
@@ -179,7 +185,8 @@ func TestDirectoryWithoutMarker(t *testing.T) {
 			wantRejected(t, storeURL(""), shared, service, "to use that data")
 		}
 		wantRejected(t, "file", directoryWith(t, "realm"+segment), "pay", "holds the data of auth")
-		// An empty journal has no keys. Under the gateway, it does not prevent the upgrade.
+		// An empty journal leaves no trace in the store. A service that the gateway starts must
+		// accept that, or it could not be upgraded.
 		mustStart(t, store.ForInstallation(storeURL("")), directoryWith(t, "journal/"), "desk")
 	})
 }
@@ -216,14 +223,15 @@ func TestInstallationPrefix(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for _, c := range []struct {
-			first  string // has unmarked data directly under the prefix
-			shards string // its value of the setting "shards"
-			second string // uses the same log names, and starts later
+			first  string // the service that has unmarked data directly under the prefix
+			shards string // the first service's value of the setting "shards"
+			second string // a service that uses the same log names, and starts later
 		}{
 			{first: "pay", shards: "1", second: "chat"},
 			{first: "chat", shards: "4 17", second: "pay"},
 		} {
 			prefix := "/old-" + c.first
+			// Slot 1 of each log holds the name of the service that wrote the log.
 			writeUnmarked(t, storeURL(prefix), "", map[string]string{
 				"realm": "auth", "settings/shards": c.shards, "shard-0": c.first, "journal-desk": "desk"})
 			wantRejected(t, storeURL(prefix), t.TempDir(), c.second, "belongs to "+c.first)
@@ -264,7 +272,8 @@ func TestDamagedMarker(t *testing.T) {
 	wantRejected(t, "file", directoryWith(t, store.MarkerName), "pay", "store.json is damaged")
 }
 
-// The message must name a STORE that works for all services, because the gateway has only one.
+// When a start is rejected, the error suggests a value for STORE. That value must work for all
+// services, because the gateway passes the same STORE to each of them.
 func TestAdviceFitsInstallation(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
@@ -284,7 +293,8 @@ func TestAdviceFitsInstallation(t *testing.T) {
 	})
 }
 
-// Version 69627d4 removed DATA_DIR and restored into DATA_DIR.restoring.
+// To restore a backup, version 69627d4 removed DATA_DIR and wrote into DATA_DIR.restoring. A
+// leftover directory of that name blocks the start, unless DATA_DIR has content again.
 func TestInterruptedRestoreOfEarlierVersion(t *testing.T) {
 	parent := directoryWith(t, "data.restoring/pay/", "used.restoring/", "used/pay/")
 	for _, dir := range []string{"data", "data/pay"} {

@@ -39,7 +39,8 @@ func whereFromEnv(values map[string]string) string {
 	return store.Where(serve.Env(store.Vars, func(name string) string { return values[name] }))
 }
 
-// dynamoURL returns the result of store.Where for a DynamoDB endpoint with test credentials.
+// dynamoURL returns the result of store.Where for a DynamoDB endpoint with test credentials. The
+// secrets contain the word "hush", so that tests can detect them in messages.
 func dynamoURL(endpoint, prefix string) string {
 	return whereFromEnv(map[string]string{
 		"STORE":                 "dynamodb://" + dynamodbtest.Table + prefix + "?endpoint=" + endpoint,
@@ -64,6 +65,7 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		if want == "" {
 			want = "pay"
 		}
+		// The item "tail" records the end of a log. Its attribute "log" is the partition key.
 		if got := memory.Items()["tail"]["log"].S; got != want+"/log" {
 			t.Errorf("the log's key is %q, want %s/log", got, want)
 		}
@@ -74,6 +76,7 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		!strings.Contains(text, server.URL) {
 		t.Errorf("the output is %s, want the endpoint and no credentials", text)
 	}
+	// This table has the key attributes "id" and "at" instead of "log" and "item".
 	other := httptest.NewServer(dynamodbtest.NewMemory("id", "at"))
 	t.Cleanup(other.Close)
 	err := open(t, dynamoURL(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
@@ -82,6 +85,7 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 	}
 }
 
+// Each URL maps to a part of the expected error. No error may contain the secret "hush".
 func TestInvalidDynamoDBURL(t *testing.T) {
 	for text, want := range map[string]string{
 		"dynamodb://abc?region=x":                     "AWS_SECRET_ACCESS_KEY must be set together",
@@ -112,7 +116,8 @@ func TestMissingTailItem(t *testing.T) {
 	wantRejected(t, where, t.TempDir(), "pay", "log damaged: pay/shard-0 lacks its last slot")
 }
 
-// A start counts the newest 64 MB of a log, which are about 2,048 slots of this size.
+// In DynamoDB, the check for gaps examines only the newest 64 MB of a log. This test writes slots
+// of 32 KiB, so the check covers about the newest 2,048 of them.
 func TestCountInTableIsLimited(t *testing.T) {
 	server := httptest.NewServer(dynamodbtest.NewMemory())
 	t.Cleanup(server.Close)

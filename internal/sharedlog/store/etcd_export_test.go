@@ -7,7 +7,7 @@ import (
 	"dongne/internal/sharedlog/etcdlog"
 )
 
-// Fits reports whether an etcd of some size has space for a snapshot.
+// Fits reports whether an etcd with the given size and quota has space for a snapshot.
 func Fits(size etcdlog.Size, bytes int64, trimmed bool) bool {
 	var e etcdBackend
 	e.size.Store(&size)

@@ -81,7 +81,9 @@ func TestOpen(t *testing.T) {
 		"etcd://a:1/p#":                     `prefix "p#"`,
 		"etcd://a:1/p q":                    `prefix "p q"`,
 		"etcd://" + tooManyEndpoints("a:1"): "17 endpoints",
-		// No error contains the password, regardless of which part of the URL it is parsed as.
+		// The password in these URLs is "hush", sometimes with a slash in it. No error may contain
+		// even its first two letters, regardless of which part of the URL the password is parsed
+		// as.
 		"etcd://me:hush@a":                `"a" in "etcd://…@a"; use host:port`,
 		"http://me:hush@a:1":              `"http://…@a:1" is not a store`,
 		"etcd://me:hu/sh@a:1":             "write %2F",
@@ -132,8 +134,8 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// A log in etcd starts from the snapshot on the local disk. A damaged snapshot is named in a
-// warning and replaced, and an unfinished one is removed.
+// A log in etcd starts from the snapshot on the local disk. If that snapshot is damaged, the start
+// logs its path and replaces it. An unfinished snapshot file is removed.
 func TestSnapshotFile(t *testing.T) {
 	where, dir := newEtcd(t), t.TempDir()
 	engine, _ := openLog(t, open(t, where, dir), "shard-0")
@@ -176,7 +178,7 @@ func (r *restoreCounter) RestoreFrom(state io.Reader, bytes int64) error {
 	return r.Journal.RestoreFrom(state, bytes)
 }
 
-// The default prefix and the same prefix written out select the same journal.
+// A service finds the same journal whether STORE has no prefix or spells out the default prefix.
 func TestJournalName(t *testing.T) {
 	where := newEtcd(t)
 	writeUnmarked(t, where, "desk", map[string]string{"journal": "desk"})
@@ -220,8 +222,8 @@ func TestSnapshotMustFitEtcdQuota(t *testing.T) {
 		trim  bool
 		want  bool
 	}{
-		// 400 bytes are left below 80%. They must hold three snapshots if the log is trimmed, and
-		// otherwise two.
+		// Another 400 bytes can be used before etcd reaches 80% of its quota. They must hold three
+		// snapshots if the log is trimmed, and otherwise two.
 		{bytes: 133, trim: true, want: true},
 		{bytes: 134, trim: true, want: false},
 		{bytes: 200, want: true},
@@ -260,6 +262,8 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 			if c.damageShared {
 				cluster, prefix := s.Etcd()
 				objects := cluster.Objects(prefix + "/shard-0/snapshots")
+				// This range covers all names with the prefix "state/", because "0" follows "/" in
+				// ASCII.
 				names, err := objects.Names(t.Context(), "state/", "state0")
 				if err != nil || len(names) != 1 {
 					t.Fatalf("parts of the shared snapshot = %q, %v; want one", names, err)
@@ -304,6 +308,7 @@ func TestWatchReportsFullestServer(t *testing.T) {
 		t.Cleanup(s.Close)
 		return strings.TrimPrefix(s.URL, "http://")
 	}
+	// The second server is the fullest, with 1.7 GB of a 2 GB quota.
 	logged, metrics := runWatch(t, server("1.9e+09", "8e+09"), server("1.7e+09", "2e+09"), server("0", "1"))
 	if !strings.Contains(logged, "etcd is almost full") ||
 		!strings.Contains(logged, "bytes=1700000000 in_use=4096 quota=2000000000") {

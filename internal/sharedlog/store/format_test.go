@@ -46,7 +46,8 @@ func TestOlderDataKeepsItsFormatUntilConfirmed(t *testing.T) {
 		}
 		writeUnmarked(t, where, "auth", map[string]string{"realm": "x"})
 		writeUnmarked(t, where, "pay", map[string]string{store.ShardsLog: "1"})
-		// The marker of this first start must not make the data look new.
+		// Start twice. The first start writes a marker, which must not make the data look new to
+		// the second start.
 		mustStart(t, where, t.TempDir(), "auth")
 		auth := mustStart(t, where, t.TempDir(), "auth")
 		wantFormat(t, auth, 1)
@@ -57,7 +58,8 @@ func TestOlderDataKeepsItsFormatUntilConfirmed(t *testing.T) {
 			}
 		}
 		wantFormat(t, auth, 3)
-		wantFormat(t, mustStart(t, where, t.TempDir(), "pay"), 1) // under the same prefix
+		// Confirming auth does not affect pay, which has the same prefix.
+		wantFormat(t, mustStart(t, where, t.TempDir(), "pay"), 1)
 	})
 }
 

@@ -46,7 +46,7 @@ func eachGapStore(t *testing.T, test func(t *testing.T, newStore func(*testing.T
 	}
 }
 
-// fill creates a log whose slots hold their numbers.
+// fill creates a log with count slots. The content of each slot is its own number.
 func (g gapStore) fill(t *testing.T, name string, count int) {
 	log, _ := openLog(t, open(t, g.where, t.TempDir()), name)
 	must(t, log.Close())
@@ -126,6 +126,8 @@ func TestSearchForGapsIsLimited(t *testing.T) {
 	})
 }
 
+// The check for gaps must not report damage if another process trims or writes the log during the
+// check, or if a request fails once.
 func TestNoFalseGaps(t *testing.T) {
 	eachGapStore(t, func(t *testing.T, newStore func(*testing.T) gapStore) {
 		for name, test := range map[string]struct {

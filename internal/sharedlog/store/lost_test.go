@@ -36,8 +36,8 @@ func storeWith(t *testing.T, dir, words string) (*Store, memoryBackend) {
 	return &Store{dir: dir, remote: log, logger: slog.New(slog.DiscardHandler)}, log
 }
 
-// wantCheckLosses checks the records in dir against a store whose log has a slot for each word. It
-// expects the error want, which is nil if no write was lost.
+// wantCheckLosses runs checkLosses on the records in dir, with a store whose log has a slot for
+// each word. want is the expected error, or nil if no write was lost.
 func wantCheckLosses(t *testing.T, dir, words string, want error) {
 	t.Helper()
 	s, _ := storeWith(t, dir, words)
@@ -46,6 +46,8 @@ func wantCheckLosses(t *testing.T, dir, words string, want error) {
 	}
 }
 
+// A recorder saves the newest slot that it has read or written. It does so after a delay, when it
+// is closed, and as soon as the engine reports a loss.
 func TestNewestSlotIsRecorded(t *testing.T) {
 	ctx := context.Background()
 	uses := map[string]func(r *recorder, slot uint64){
@@ -74,6 +76,8 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 						log.OnCreate = log.OnGet
 						use(r, 3)
 					}
+					// The record now has slot 2 with the content "b". A log that has grown is
+					// accepted, but a log that lacks this slot or has other content there is not.
 					wantCheckLosses(t, dir, "a b c", nil)
 					wantCheckLosses(t, dir, "a", sharedlog.ErrAhead)
 					wantCheckLosses(t, dir, "a x y", sharedlog.ErrAhead)
@@ -102,7 +106,7 @@ func TestRecorderTiming(t *testing.T) {
 		}
 		time.Sleep(recordDelay)
 		synctest.Wait()
-		r.Get(t.Context(), slots+1) // a poll
+		r.Get(t.Context(), slots+1) // polling for a missing slot must not start the timer
 		if record, _ := s.readRecord("log"); record.Slot != slots || r.timer != nil {
 			t.Errorf("when idle, the record has slot %d and the timer is %v, want %d and nil",
 				record.Slot, r.timer, slots)
@@ -118,6 +122,7 @@ func TestRecordersShareDirectory(t *testing.T) {
 		s, log := storeWith(t, dir, words)
 		return s.newRecorder("log", log)
 	}
+	// Four processes share the directory. Each of them sees the slots that its argument lists.
 	ahead, lagging, current, forked := open("a b"), open("a b"), open("a b c"), open("a x y z")
 	readAndFlush := func(r *recorder, slot uint64) {
 		r.Get(t.Context(), slot)
@@ -128,7 +133,7 @@ func TestRecordersShareDirectory(t *testing.T) {
 	wantCheckLosses(t, dir, "a", sharedlog.ErrAhead)
 	readAndFlush(current, 3)
 	wantCheckLosses(t, dir, "a b", sharedlog.ErrAhead)
-	readAndFlush(forked, 4) // it never saw the lost slots
+	readAndFlush(forked, 4) // this process sees other slots, and must not replace the record
 	wantCheckLosses(t, dir, "a x y z", sharedlog.ErrAhead)
 }
 
@@ -136,7 +141,8 @@ func TestRecordCannotBeSaved(t *testing.T) {
 	s, log := storeWith(t, t.TempDir(), "")
 	var logged bytes.Buffer
 	s.logger = slog.New(slog.NewTextHandler(&logged, nil))
-	testcheck.NoError(t, os.WriteFile(s.recordPath(""), nil, 0o600)) // in place of the directory
+	// A file where the directory belongs makes every save fail.
+	testcheck.NoError(t, os.WriteFile(s.recordPath(""), nil, 0o600))
 	r := s.newRecorder("log", log)
 	for slot := uint64(1); slot <= 3; slot++ {
 		enginetest.MustCreate(t, r, slot, []byte("a"))

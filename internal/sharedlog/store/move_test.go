@@ -27,8 +27,13 @@ const (
 	notesItems = 12
 )
 
-// writeNotes gives the service "notes" a setting, a file of its own, a trimmed log with a snapshot
-// and a base, and a journal.
+// writeNotes writes test data for a service named "notes", and returns its data directory. The data
+// consists of:
+//
+//   - the setting "color"
+//   - the file "photo", which does not belong to any log
+//   - the log "events", which is trimmed below slot 5 and has a snapshot and a base
+//   - a journal with one entry
 func writeNotes(t *testing.T, where string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -110,8 +115,8 @@ func moveSteps(m *store.Move) []func(context.Context) error {
 	return []func(context.Context) error{m.Begin, m.Copy, m.Fence, m.Seal, commit, m.Finish}
 }
 
-// These are values for runMove: the number of steps up to and including Copy, Fence, Commit and
-// Finish.
+// These are values for the argument steps of runMove. Each counts the steps from Begin up to and
+// including the named one.
 const (
 	upToCopy   = 2
 	upToFence  = 3
@@ -173,7 +178,7 @@ func TestMoveBetweenAllStores(t *testing.T) {
 					t.Error("a complete move was repeated")
 				}
 				wantNotes(t, to, dir)
-				if from == "file" { // the old files are complete
+				if from == "file" { // the retired files must still work as a data directory
 					must(t, os.Link(filepath.Join(dir, "photo"), filepath.Join(m.Retired(), "photo")))
 					wantNotes(t, from, m.Retired())
 				}
@@ -197,8 +202,8 @@ func TestInterruptedMove(t *testing.T) {
 				}
 				wantRejected(t, to, dir, "notes", "")
 				_, err := startService(t, from, dir, "notes")
-				// The source is usable before Fence if it is shared, and before Commit if it is in
-				// files.
+				// The service can start on a shared source until Fence has run, and on a source in
+				// files until Commit has run.
 				usable := steps < upToFence || steps < upToCommit && from == "file"
 				if usable != (err == nil) {
 					t.Errorf("after %d steps, a start on the source = %v, want success: %v", steps, err, usable)
@@ -230,7 +235,8 @@ func TestMoveInterruptedInDirectory(t *testing.T) {
 	})
 }
 
-// A second attempt keeps the slots of the first if the source has only grown, and replaces them otherwise.
+// A second attempt keeps the slots that the first attempt copied if the source has only grown since
+// then. Otherwise it replaces them.
 func TestMoveContinues(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		to, dir := newCluster()(""), writeNotes(t, "file")
@@ -273,6 +279,8 @@ func TestMoveWithRunningProcess(t *testing.T) {
 		storeURL := newCluster()
 		from, to, otherDir := storeURL("/old"), storeURL("/new"), t.TempDir()
 		dir := writeNotes(t, from)
+		// Write to the source after Begin, and in the second round after Copy. The next step of the
+		// move must detect the write.
 		for steps := 1; steps <= 2; steps++ {
 			m, err := planMove(t, from, to, dir)
 			must(t, err)
@@ -311,7 +319,8 @@ func TestMoveWithRunningProcess(t *testing.T) {
 	})
 }
 
-// A version that ignores markers writes after the last check, and again after the move.
+// A process of a version that ignores markers writes once between Fence and Seal, and again after
+// the move. The first write must be copied, and the second must fail.
 func TestMoveSealsTheSource(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
@@ -348,8 +357,9 @@ func TestMoveSealsTheSource(t *testing.T) {
 	})
 }
 
-// The target has a restored backup of the same data under the same prefix, and STORE is not set.
-// The move must not conclude that it has already copied the data.
+// The target has a restored backup of the same data under the same prefix. The operator runs the
+// move without setting STORE, so the source is wrongly "file". The move must fail instead of
+// concluding that it has already copied the data.
 func TestMoveDoesNotMistakeRestoreForCopy(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from, to := newCluster()(""), newCluster()("")
@@ -399,7 +409,8 @@ func TestMoveRetiresRecords(t *testing.T) {
 	})
 }
 
-// Versions without markers left no list of their logs.
+// Versions without markers kept no index of their logs. OpenShared must still find all logs of pay,
+// and must leave out the log "realm", which belongs to auth.
 func TestSourceWithoutMarkers(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/town")
@@ -427,7 +438,8 @@ func countSlots(t *testing.T, log *store.SourceLog) (count int) {
 	return count
 }
 
-// Two logs are written in turn, so at every instant the first has as many slots as the second, or one more.
+// Two logs are written alternately. At every instant, the first log therefore has the same number
+// of slots as the second, or one more. A Source must show such a state.
 func TestSourceIsConsistentAcrossLogs(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("")

@@ -11,6 +11,7 @@ import (
 	"dongne/internal/testutil/testcert"
 )
 
+// The password in these URLs is "hush", which must not appear in any error.
 func TestPostgresURL(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "a b+c@d.pem")
 	must(t, os.Rename(testcert.New(t).CA, ca))

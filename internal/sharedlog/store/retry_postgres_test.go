@@ -10,8 +10,8 @@ import (
 	"dongne/internal/testserver/postgres/postgrestest"
 )
 
-// TestStartSurvivesStatementTimeout starts a service repeatedly. In the first round, the first read
-// of dongne_objects times out, in the second round the second read, and so on.
+// TestStartSurvivesStatementTimeout starts a service repeatedly. In round n, the nth read of the
+// table dongne_objects fails with a statement timeout. Every start must succeed anyway.
 func TestStartSurvivesStatementTimeout(t *testing.T) {
 	server := postgrestest.Start(t)
 	startService := func(t *testing.T) {
@@ -22,6 +22,8 @@ func TestStartSurvivesStatementTimeout(t *testing.T) {
 		startProcess(t, s, "webhooks", newClock(), store.Trim)
 	}
 	t.Run("first", startService)
+	// Replace the table with a view that decrements a counter on each read, and fails when the
+	// counter reaches 0.
 	postgrestest.SQL(t, server, "SET ROLE dongne",
 		"CREATE SEQUENCE countdown MINVALUE -1000 INCREMENT -1 MAXVALUE 1000",
 		`CREATE FUNCTION time_out() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
@@ -34,7 +36,7 @@ func TestStartSurvivesStatementTimeout(t *testing.T) {
 		postgrestest.SQL(t, server, fmt.Sprintf("SELECT setval('countdown', %d)", read))
 		t.Run(fmt.Sprint(read), startService)
 		if postgrestest.SQL(t, server, "SELECT last_value > 0 FROM countdown") == "t" {
-			return // the start made fewer reads than that, so all have been tested
+			return // the counter did not reach 0, so every read of a start has been tested
 		}
 	}
 }

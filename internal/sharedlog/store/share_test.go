@@ -71,9 +71,9 @@ func eachSharedStore(t *testing.T, test func(t *testing.T, newStore func() *stor
 	})
 }
 
-// A new process and a lagging one both continue from another process's snapshot. A log that was
-// opened with Trim loses the slots that two shared snapshots cover, and any other log retains all
-// slots.
+// A new process and a lagging one both continue from another process's snapshot. If the log was
+// opened with Trim, the slots that two shared snapshots cover are deleted. Any other log retains
+// all slots.
 func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 	eachSharedStore(t, func(t *testing.T, newStore func() *store.Store) {
 		for name, options := range map[string][]store.Option{"kept": nil, "trimmed": {store.Trim}} {
@@ -85,7 +85,7 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 			for round := range 4 {
 				a.write(t, 5)
 				a.store.ShareSnapshots(t.Context(), logger)
-				if round != 1 { // the snapshot after round 1 is then too early to be shared
+				if round != 1 { // without this pause, the next snapshot is too early to be shared
 					now.nanoseconds.Add(int64(10 * time.Minute))
 				}
 			}
@@ -98,6 +98,7 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 			if _, err := enginetest.Get(t, a.engine, 1); errors.Is(err, sharedlog.ErrTrimmed) != trimmed {
 				t.Errorf("with trimmed = %v, Get(1) = %v; want ErrTrimmed only if set", trimmed, err)
 			}
+			// Run the maintenance of the engine under test, after which the subtest is named.
 			for _, e := range engines {
 				if e.name == path.Base(t.Name()) && e.maintain != nil {
 					e.maintain(t, a.store)
@@ -132,6 +133,8 @@ func TestRejectSnapshot(t *testing.T) {
 		if err := s.RejectSnapshot(t.Context(), "log"); !errors.Is(err, sharedlog.ErrAbsent) {
 			t.Errorf("RejectSnapshot() without a snapshot = %v, want ErrAbsent", err)
 		}
+		// The first start uses the newest snapshot, and has no slots to replay. The second start
+		// must use the previous snapshot and replay the slots after it.
 		for _, wantReplay := range []bool{false, true} {
 			p := startProcess(t, s, "log", now)
 			if d := cmp.Diff(writer.journal.Items(), p.journal.Items()); d != "" {

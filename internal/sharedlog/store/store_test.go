@@ -27,13 +27,13 @@ func openLog(t *testing.T, s *store.Store, name string) (store.Log, string) {
 	log, report, err := s.Log(t.Context(), name)
 	must(t, err)
 	if s.Shared() {
-		t.Cleanup(func() { log.Close() }) // so that it writes no record while its directory is removed
+		t.Cleanup(func() { log.Close() }) // a late record would race with the removal of the directory
 	}
 	return log, report
 }
 
-// eachStore runs a test with each kind of store. newStore opens the store as another process would,
-// which uses the same directory for files and its own directory otherwise.
+// eachStore runs a test with each kind of store. newStore opens the store as another process would.
+// With files, all processes use the same directory. With a shared store, each has its own.
 func eachStore(t *testing.T, test func(t *testing.T, newStore func() *store.Store)) {
 	t.Run("file", func(t *testing.T) {
 		dir := t.TempDir()
@@ -49,7 +49,8 @@ type sharedLog interface {
 	enginetest.Trimmer
 }
 
-// Each log has its own slots and is named in its report. Invalid names are rejected.
+// Each log has its own slots, and the description that Log returns starts with the log's name.
+// Invalid names are rejected.
 func TestLogsAreIndependent(t *testing.T) {
 	eachStore(t, func(t *testing.T, newStore func() *store.Store) {
 		s := newStore()

@@ -14,9 +14,11 @@ func TestStoredInFiles(t *testing.T) {
 	checkStored(t, "file", filepath.Join(stored, "file"))
 }
 
-// checkStored opens the data that version 69627d4 wrote to a store. It consists of a setting, and a
-// log with the items a to d that was trimmed up to its snapshot. For etcd and DynamoDB, the archive
-// has the requests that the version sent, and the snapshot is a shared one.
+// checkStored checks the data that version 69627d4 wrote to a store. The data consists of a setting
+// and a log. The log has the items a to d, and was trimmed up to its snapshot.
+//
+// For etcd and DynamoDB, the archive in testdata has the requests that this version sent, which the
+// caller must replay first. Those requests also upload a shared snapshot.
 func checkStored(t *testing.T, where, dir string) {
 	t.Helper()
 	if items, logged, err := reopen(t, where, dir); items != "abcd" || strings.Contains(logged, "damaged") {

@@ -25,8 +25,8 @@ func (b busyNeighbor) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return b.sharedLog.Get(ctx, slot)
 }
 
-// TestEnginesReportTheEnd checks that a start and a fresh read finish although no get finds an empty
-// slot.
+// TestEnginesReportTheEnd checks that live.Start and Log.Fresh finish while another process keeps
+// writing. No call of Get ever finds an empty slot, so the engine must report where the log ends.
 func TestEnginesReportTheEnd(t *testing.T) {
 	const maxWrites = 50
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
