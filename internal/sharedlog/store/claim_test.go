@@ -152,6 +152,7 @@ func TestChangedStoreIsRejected(t *testing.T) {
 		if second := readFile(t, filepath.Join(joined, store.MarkerName)); string(first) != string(second) {
 			t.Errorf("markers %s and %s differ", first, second)
 		}
+		// The test credentials contain the word "hush".
 		if strings.Contains(string(first), "127.0.0.1") || strings.Contains(string(first), "hush") {
 			t.Errorf("the marker has an address or a secret: %s", first)
 		}

@@ -72,8 +72,9 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		memory.Replace("", nil)
 		logged.WriteString(report)
 	}
-	if text := logged.String(); strings.Contains(text, "hush") || strings.Contains(text, "AKID") ||
-		!strings.Contains(text, server.URL) {
+	text := logged.String()
+	hasCredentials := strings.Contains(text, "hush") || strings.Contains(text, "AKID")
+	if hasCredentials || !strings.Contains(text, server.URL) {
 		t.Errorf("the output is %s, want the endpoint and no credentials", text)
 	}
 	// This table has the key attributes "id" and "at" instead of "log" and "item".

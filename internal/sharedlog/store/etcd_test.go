@@ -183,8 +183,11 @@ func TestJournalName(t *testing.T) {
 	where := newEtcd(t)
 	writeUnmarked(t, where, "desk", map[string]string{"journal": "desk"})
 	for _, c := range []struct{ prefix, service, want string }{
-		{"", "desk", "journal"}, {"/dongne/desk", "desk", "journal"}, {"/dongne", "desk", "journal"},
-		{"/dongne/desk", "market", "journal-market"}, {"", "photos", "journal"},
+		{prefix: "", service: "desk", want: "journal"},
+		{prefix: "/dongne/desk", service: "desk", want: "journal"},
+		{prefix: "/dongne", service: "desk", want: "journal"},
+		{prefix: "/dongne/desk", service: "market", want: "journal-market"},
+		{prefix: "", service: "photos", want: "journal"},
 	} {
 		got, err := mustStart(t, where+c.prefix, t.TempDir(), c.service).JournalName(t.Context())
 		if got != c.want || err != nil {

@@ -38,9 +38,10 @@ func eachGapStore(t *testing.T, test func(t *testing.T, newStore func(*testing.T
 			test(t, func(t *testing.T) gapStore {
 				where := e.start(t)("")
 				s := open(t, where, "")
-				return gapStore{s, where, func(log string, first, last uint64) {
+				deleteSlots := func(log string, first, last uint64) {
 					e.deleteSlots(t, where, s.Path(log), first, last)
-				}}
+				}
+				return gapStore{Store: s, where: where, deleteSlots: deleteSlots}
 			})
 		})
 	}
@@ -154,7 +155,8 @@ func TestNoFalseGaps(t *testing.T) {
 				return test.interfere(other.(sharedLog))
 			})
 			if _, err := g.Exists(t.Context()); err != nil || !called {
-				t.Errorf("%s during the check (hook called: %v): Exists() = %v, want nil and a call of the hook", name, called, err)
+				t.Errorf("%s during the check: Exists() = %v and hook called = %v, want nil and true",
+					name, err, called)
 			}
 			must(t, other.Close())
 		}

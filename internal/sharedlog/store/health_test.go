@@ -18,26 +18,43 @@ func TestLostAndReadableReasons(t *testing.T) {
 		stats          live.Stats
 		lost, readable string // the expected reasons from Lost and Readable; "" means none
 	}{
-		"fine": {live.Stats{Slots: 3, Behind: time.Second, LastWrite: time.Hour}, "", ""},
-		"full": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrFull)},
-			"the last write failed because the store is full", ""},
-		// The other two logs have written since this failure.
-		"was full": {live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour}, "", ""},
-		"refused": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrRefused)},
-			"the store rejected the last write", ""},
-		"failed": {live.Stats{Failure: errors.New("10.0.0.1: no answer")},
-			"the store did not complete the last write; this process has logged the cause", ""},
-		"unreachable": {live.Stats{Behind: 6 * time.Second}, "the store is not responding",
-			"the store is not responding"},
-		"stopped": {live.Stats{Stopped: errors.New("10.0.0.1: emptied")}, "a log has stopped", "a log has stopped"},
+		"fine": {stats: live.Stats{Slots: 3, Behind: time.Second, LastWrite: time.Hour}},
+		"full": {
+			stats: live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrFull)},
+			lost:  "the last write failed because the store is full",
+		},
+		// The logs "a" and "c" below have written since this failure, so it is not reported.
+		"was full": {
+			stats: live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour},
+		},
+		"refused": {
+			stats: live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrRefused)},
+			lost:  "the store rejected the last write",
+		},
+		"failed": {
+			stats: live.Stats{Failure: errors.New("10.0.0.1: no answer")},
+			lost:  "the store did not complete the last write; this process has logged the cause",
+		},
+		"unreachable": {
+			stats:    live.Stats{Behind: 6 * time.Second},
+			lost:     "the store is not responding",
+			readable: "the store is not responding",
+		},
+		"stopped": {
+			stats:    live.Stats{Stopped: errors.New("10.0.0.1: emptied")},
+			lost:     "a log has stopped",
+			readable: "a log has stopped",
+		},
 	} {
 		logs := store.Logs{"a": {}, "b": tt.stats, "c": {}}
-		if got := logs.Lost(); !strings.HasPrefix(got, tt.lost) || (got == "") != (tt.lost == "") ||
-			strings.Contains(got, "10.0") {
+		got := logs.Lost()
+		revealsAddress := strings.Contains(got, "10.0")
+		if !strings.HasPrefix(got, tt.lost) || (got == "") != (tt.lost == "") || revealsAddress {
 			t.Errorf("%s: Lost() = %q, want %q", name, got, tt.lost)
 		}
-		if err := logs.Readable(); (err == nil) != (tt.readable == "") ||
-			err != nil && !strings.Contains(err.Error(), tt.readable) {
+		err := logs.Readable()
+		hasWrongText := err != nil && !strings.Contains(err.Error(), tt.readable)
+		if (err == nil) != (tt.readable == "") || hasWrongText {
 			t.Errorf("%s: Readable() = %v, want %q", name, err, tt.readable)
 		}
 	}

@@ -167,7 +167,9 @@ func TestMoveBetweenAllStores(t *testing.T) {
 				from, to := source("/to-"+toName), target("/from-"+fromName)
 				dir := writeNotes(t, from)
 				m := runMove(t, from, to, dir, allSteps)
-				if totals := m.Restore.Totals; totals.Logs != 2 || totals.Slots != notesItems-4+1 {
+				const trimmedSlots, journalSlots = 4, 1
+				totals := m.Restore.Totals
+				if totals.Logs != 2 || totals.Slots != notesItems-trimmedSlots+journalSlots {
 					t.Errorf("Totals = %+v, want 2 logs with the untrimmed events and one journal entry", totals)
 				}
 				wantRejected(t, from, dir, "notes", "STORE")
@@ -495,7 +497,8 @@ func TestRestoreLongLog(t *testing.T) {
 			t.Errorf("Get(last slot) = %d bytes, %v; want data that ends with the slot's number", len(data), err)
 		}
 	}
-	restore(t, "file", filelog.SegmentBytes>>20+1, 1<<20)
+	const mebibyte = 1 << 20
+	restore(t, "file", filelog.SegmentBytes/mebibyte+1, mebibyte)
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		restore(t, storeURL("/many"), 2100, 1)

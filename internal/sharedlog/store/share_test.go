@@ -90,8 +90,9 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 				}
 			}
 			trimmed := options != nil
-			if got := strings.Count(logged.String(), "snapshot shared"); got != 3 ||
-				strings.Contains(logged.String(), "trimmed_below=5") != trimmed {
+			sharedCount := strings.Count(logged.String(), "snapshot shared")
+			loggedTrim := strings.Contains(logged.String(), "trimmed_below=5")
+			if sharedCount != 3 || loggedTrim != trimmed {
 				t.Errorf("with trimmed = %v, want 3 shared snapshots and a trim only if set; "+
 					"the log has:\n%s", trimmed, logged)
 			}

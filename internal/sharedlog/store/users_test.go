@@ -48,9 +48,12 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 		want    error
 		message string
 	}{
-		{[][]byte{readFile(t, files.ServerCert), readFile(t, files.ServerKey)}, sharedlog.ErrRefused,
-			"rejects client certificates that have a common name"},
-		{clientFiles, sharedlog.ErrAbsent, ""},
+		{
+			renewed: [][]byte{readFile(t, files.ServerCert), readFile(t, files.ServerKey)},
+			want:    sharedlog.ErrRefused,
+			message: "rejects client certificates that have a common name",
+		},
+		{renewed: clientFiles, want: sharedlog.ErrAbsent}, // the read works, and slot 2 is empty
 	} {
 		for i, path := range []string{files.ClientCert, files.ClientKey} {
 			must(t, os.WriteFile(path, tt.renewed[i], 0o600))
