@@ -88,21 +88,21 @@ func simulateKeyboard(keys []rune) string {
 		if len(out) > 0 {
 			last = out[len(out)-1]
 		}
-		i := last - firstSyllable
-		vowel := key >= 'ㅏ'
+		syllableIndex := last - firstSyllable
+		isVowelKey := key >= 'ㅏ'
 		switch {
-		case vowel && isSyllable(last) && i%finals > 0: // the last consonant moves to the next syllable
+		case isVowelKey && isSyllable(last) && syllableIndex%finals > 0: // the last consonant moves to the next syllable
 			rest, moved := splitLastConsonant(last)
 			out = append(out[:len(out)-1], rest, syllableOf(moved, key))
-		case vowel && isSyllable(last) && compoundVowels['ㅏ'+i/finals%vowels][key] != 0:
-			out[len(out)-1] = syllableOf(initialConsonant(last), compoundVowels['ㅏ'+i/finals%vowels][key])
-		case vowel && slices.Contains(leadJamo[:], last):
+		case isVowelKey && isSyllable(last) && compoundVowels['ㅏ'+syllableIndex/finals%vowels][key] != 0:
+			out[len(out)-1] = syllableOf(initialConsonant(last), compoundVowels['ㅏ'+syllableIndex/finals%vowels][key])
+		case isVowelKey && slices.Contains(leadJamo[:], last):
 			out[len(out)-1] = syllableOf(last, key)
-		case !vowel && isSyllable(last) && i%finals == 0 && slices.Contains(finalJamo[:], key):
+		case !isVowelKey && isSyllable(last) && syllableIndex%finals == 0 && slices.Contains(finalJamo[:], key):
 			out[len(out)-1] += rune(slices.Index(finalJamo[:], key))
-		case !vowel && isSyllable(last) && compoundConsonant(finalJamo[i%finals], key) != 0:
-			final := slices.Index(finalJamo[:], compoundConsonant(finalJamo[i%finals], key))
-			out[len(out)-1] += rune(final) - i%finals
+		case !isVowelKey && isSyllable(last) && compoundConsonant(finalJamo[syllableIndex%finals], key) != 0:
+			final := slices.Index(finalJamo[:], compoundConsonant(finalJamo[syllableIndex%finals], key))
+			out[len(out)-1] += rune(final) - syllableIndex%finals
 		default:
 			out = append(out, key)
 		}

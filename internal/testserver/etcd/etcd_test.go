@@ -22,8 +22,8 @@ const (
 	longTimeout  = time.Minute     // for a request that should succeed
 )
 
-// serves reports whether a server responds to a linearizable read within the timeout.
-func serves(t *testing.T, endpoint string, timeout time.Duration) bool {
+// servesReads reports whether a server responds to a linearizable read within the timeout.
+func servesReads(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
@@ -50,24 +50,24 @@ func TestServerCanBePausedKilledAndRestarted(t *testing.T) {
 		t.Errorf("Leader() = %d, %v; want 0", leader, err)
 	}
 	endpoint := c.Endpoints()[0]
-	if !serves(t, endpoint, longTimeout) {
+	if !servesReads(t, endpoint, longTimeout) {
 		t.Error("the server does not serve reads after Start")
 	}
 	must(t, c.Pause(0))
-	if serves(t, endpoint, shortTimeout) {
+	if servesReads(t, endpoint, shortTimeout) {
 		t.Error("the server serves reads while paused")
 	}
 	if err := c.Kill(0); err != nil { // a paused process dies too
 		t.Fatal(err)
 	}
-	if serves(t, endpoint, shortTimeout) {
+	if servesReads(t, endpoint, shortTimeout) {
 		t.Error("the server serves reads after Kill")
 	}
 	if err := c.Resume(0); err == nil {
 		t.Error("Resume of a killed server succeeded, want an error")
 	}
 	must(t, c.Restart(contextWithTimeout(t), 0))
-	if !serves(t, endpoint, longTimeout) {
+	if !servesReads(t, endpoint, longTimeout) {
 		t.Error("the server does not serve reads after Restart")
 	}
 }
@@ -84,7 +84,7 @@ func TestClusterSurvivesKilledLeader(t *testing.T) {
 	}
 	must(t, c.Restart(contextWithTimeout(t), first))
 	for i, endpoint := range c.Endpoints() {
-		if !serves(t, endpoint, longTimeout) {
+		if !servesReads(t, endpoint, longTimeout) {
 			t.Errorf("server %d does not serve", i)
 		}
 	}
