@@ -118,8 +118,9 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// checkRing checks that every node receives from a majority, counting itself. With up to five
-// nodes, it must be the smallest possible majority. Only the ring of three nodes is asymmetric.
+// checkRing checks that every node receives from a majority of the nodes, counting itself. With up
+// to five nodes, that majority must be as small as possible. Links must be cut in both directions,
+// except in the ring of three nodes.
 func checkRing(t *testing.T, c Cut, n int) {
 	t.Helper()
 	pairs, symmetric := countCutLinks(c)
@@ -183,6 +184,7 @@ func arrivalTimes(faults ...Fault) []time.Duration {
 }
 
 func TestNetworkFaults(t *testing.T) {
+	// during applies a fault from 200 ms to 700 ms, which affects 500 of the 1,000 messages.
 	during := func(f Fault) []time.Duration {
 		f.At, f.For = 200*time.Millisecond, 500*time.Millisecond
 		return arrivalTimes(f)
@@ -240,6 +242,8 @@ func TestLinksHaveIndependentRandomness(t *testing.T) {
 	if diff := cmp.Diff(alone, arrivals(true)); diff != "" {
 		t.Errorf("arrival times changed with traffic on another link (-without +with):\n%s", diff)
 	}
+	// The latencies are uniform from 0 to 2 s. Compare the middle of each tenth of the arrivals
+	// with the expected time: 100 ms, 300 ms, and so on.
 	for i := range 10 {
 		at := alone[i*1000+500]
 		want := time.Duration(2*i+1) * 100 * time.Millisecond

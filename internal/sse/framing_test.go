@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestDataCannotInjectFields compares Append with a naive encoder on every sequence of up to five
-// pieces. A client ends a line at \r, \n or \r\n, so each of them must start a new data field.
+// TestDataCannotInjectFields compares Append with a naive encoder. The inputs are all
+// concatenations of up to five of the strings below. A client ends a line at \r, \n or \r\n, so
+// each of these line ends must start a new data field.
 func TestDataCannotInjectFields(t *testing.T) {
 	lineEnds := strings.NewReplacer("\r\n", "\ndata: ", "\r", "\ndata: ", "\n", "\ndata: ")
 	var check func(data string, depth int)

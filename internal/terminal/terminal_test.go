@@ -40,6 +40,7 @@ func TestParseAcceptsFlagsAnywhere(t *testing.T) {
 
 func TestRunDispatchesAndReportsErrors(t *testing.T) {
 	set := Set{Service: "logs", Port: 8086, Usage: "usage", Funcs: map[string]Func{
+		// The command "where" prints the service's URL and the token.
 		"where": func(_ context.Context, c *Command, args []string) (int, error) {
 			_, err := c.Parse(flag.NewFlagSet("where", flag.ContinueOnError), args)
 			c.Stdout.Write([]byte(c.Base + " " + c.Token))

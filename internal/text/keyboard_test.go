@@ -7,6 +7,7 @@ import (
 )
 
 func TestKeyboardLayoutConversion(t *testing.T) {
+	// Each entry maps QWERTY keystrokes to the text that they produce with the Korean layout.
 	for keys, hangul := range map[string]string{
 		"dkdlvhs14": "아이폰14", "dmlwk": "의자", "whRl": "조끼", "ekfrtkfy": "닭사료", "ekfrl": "달기",
 		"rhoscksgdms": "괜찮은", "tlrP": "시계",

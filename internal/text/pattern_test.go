@@ -40,6 +40,7 @@ func TestMatch(t *testing.T) {
 		wants map[string]Class
 	}{
 		{"자전거", Whole, map[string]Class{"자전거": Exact, "자전거를": None, "전기자전거": None}},
+		// A word matches with another particle, such as 를, and inside a longer word.
 		{"자전거", Parts, map[string]Class{
 			"자전거": Exact, "자전거를": Inflected, "자전거에서는": Inflected, "자전거도로": Part, "전기자전거": Part,
 			"자전차": None, "자전": None,
@@ -47,20 +48,24 @@ func TestMatch(t *testing.T) {
 		{"자전거를", Parts, map[string]Class{
 			"자전거를": Exact, "자전거": Inflected, "자전거가": Inflected, "전기자전거": Part, "자전": None,
 		}},
+		// These nouns end in a syllable that looks like a particle, which must not be removed.
 		{"고양이", Parts, map[string]Class{"고양이": Exact, "고양이는": Inflected, "고양": None, "고양시": None}},
 		{"마을", Parts, map[string]Class{"마을": Exact, "마": None, "마트": None, "새마을": Part}},
 		{"새마을", Parts, map[string]Class{"새마": None, "새마을에": Inflected}},
 		{"바나나", Parts, map[string]Class{"바나": None, "바나나가": Inflected, "바나나를": Inflected, "바나나은": Part}},
 		{"제주도", Parts, map[string]Class{"제주": None, "제주도에서": Inflected}},
+		// After a single syllable, only an unambiguous particle counts.
 		{"사", Parts, map[string]Class{"사과": Part, "사는": Inflected, "회사": Part}},
 		{"지", Parts, map[string]Class{"지도": Part, "지를": Inflected}},
 		{"집을", Parts, map[string]Class{"집": None}},
 		{"책", Parts, map[string]Class{"책을": Inflected, "공책": Part, "책상": Part}},
+		// A match cannot start or end inside a number, or inside a short Latin word.
 		{"14", Parts, map[string]Class{"아이폰14": Part, "2014": None, "14인치": Part, "145": None, "a14b": Part}},
 		{"phone", Parts, map[string]Class{
 			"iphone": None, "phone을": Inflected, "phone14": Part, "phones": Plural, "갤럭시phone": Part,
 		}},
 		{"아이폰14", Parts, map[string]Class{"아이폰14를": Inflected, "아이폰145": None, "아이폰14pro": Part}},
+		// A consonant matches the syllables that start with it, unless it is the entire query.
 		{"ㅈㅈㄱ", Parts, map[string]Class{"자전거": Inflected, "전기자전거": Part, "ㅈㅈㄱ": Exact, "자전": None, "전기": None}},
 		{"ㄳㄱ", Parts, map[string]Class{"가습기": Inflected, "ㄳㄱ": Exact, "가습": None}},
 		{"ㅋㅋ", Parts, map[string]Class{"ㅋㅋㅋ": Part, "쿠키": Inflected}},
@@ -68,6 +73,7 @@ func TestMatch(t *testing.T) {
 		{"자전ㄱ", Parts, map[string]Class{"자전거": Inflected, "자전거를": Inflected, "전기자전거": Part, "자전": None}},
 		{"자저", Parts, map[string]Class{"자전거": None}},
 		{"👍", Parts, map[string]Class{"👍": Exact, "👍🏽": Part}},
+		// In a prefix, further keystrokes can still change the last syllable.
 		{"ㅈ", Prefix, map[string]Class{"자전거": Part, "가지": None}},
 		{"자ㅈ", Prefix, map[string]Class{"자전거": Part, "자기": None}},
 		{"자저", Prefix, map[string]Class{"자전거": Part, "자전": Inflected, "자자": None}},
@@ -80,6 +86,7 @@ func TestMatch(t *testing.T) {
 		{"고", Prefix, map[string]Class{"과일": Part, "고양이": Part, "괴물": Part, "가방": None, "교복": None}},
 		{"아이폰1", Prefix, map[string]Class{"아이폰14": Part, "아이폰": None}},
 		{"ip", Prefix, map[string]Class{"iphone": Part, "ship": None}},
+		// One typo is tolerated, except in a very short word or in a number.
 		{"자잔거", Similar, map[string]Class{"자전거": Alike, "자전거를": Alike, "자전": None, "자정": None}},
 		{"자적너", Similar, map[string]Class{"자전거": Alike}},
 		{"목거리", Similar, map[string]Class{"목걸이": Alike, "목걸이를": Alike}},

@@ -24,8 +24,8 @@ func TestKeysFindEveryMatchingWord(t *testing.T) {
 	check(t, func(t *rapid.T) {
 		word := rapid.OneOf(mixed, syllables(1, 6)).Draw(t, "word")
 		query := rapid.OneOf(mixed, syllables(1, 6), rapid.Just(word)).Draw(t, "sought")
-		// Often use a part of the word as the query, with one character replaced or reduced to its
-		// initial consonant, so that many queries match.
+		// To make many queries match, often derive the query from a part of the word. One of its
+		// characters is then either replaced or reduced to its initial consonant.
 		if rapid.Bool().Draw(t, "part") {
 			runes := []rune(word)
 			from := rapid.IntRange(0, len(runes)-1).Draw(t, "from")
@@ -99,8 +99,10 @@ func simulateKeyboard(keys []rune) string {
 		case isVowelKey && slices.Contains(leadJamo[:], last):
 			out[len(out)-1] = syllableOf(last, key)
 		case !isVowelKey && isSyllable(last) && syllableIndex%finals == 0 && slices.Contains(finalJamo[:], key):
+			// The consonant becomes the syllable's final consonant.
 			out[len(out)-1] += rune(slices.Index(finalJamo[:], key))
 		case !isVowelKey && isSyllable(last) && compoundConsonant(finalJamo[syllableIndex%finals], key) != 0:
+			// The consonant combines with the final consonant that the syllable already has.
 			final := slices.Index(finalJamo[:], compoundConsonant(finalJamo[syllableIndex%finals], key))
 			out[len(out)-1] += rune(final) - syllableIndex%finals
 		default:
@@ -168,8 +170,8 @@ func TestWithinOneEdit(t *testing.T) {
 	check(t, func(t *rapid.T) {
 		a, b := letters.Draw(t, "a"), letters.Draw(t, "b")
 		want := slices.Equal(a, b)
-		// try records whether one edit of a produces b. An edit that touches a digit does not
-		// count.
+		// try takes the result of one edit of the word a, and sets want if that result equals b.
+		// touched lists the letters that the edit changed, none of which may be a digit.
 		try := func(changed []rune, touched ...rune) {
 			want = want || slices.Equal(changed, b) && !slices.ContainsFunc(touched, isDigit)
 		}

@@ -49,9 +49,10 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// The expected digest was computed with golang.org/x/text v0.43.0 on the same inputs: norm.NFD,
-// lowercasing and norm.NFC, with normal width and without variation selectors. It covers every
-// character and its order among combining marks.
+// The test folds every character, both alone and between the letter e and a combining mark, and
+// hashes the results. The expected digest was computed from the same inputs with golang.org/x/text
+// v0.43.0, by applying norm.NFD, lowercasing and norm.NFC, with normal width and without variation
+// selectors.
 func TestFoldEveryCharacter(t *testing.T) {
 	digest := fnv.New64a()
 	for r := rune(1); r < 0x30000; r++ {
@@ -67,6 +68,8 @@ func TestFoldEveryCharacter(t *testing.T) {
 
 func TestNext(t *testing.T) {
 	long := strings.Repeat("가", WordRunesMax)
+	// Each text maps to its words. U+200D is the zero-width joiner, U+0301 is a combining accent,
+	// and U+1161 and U+11A8 are Hangul letters that combine with the previous character.
 	for s, want := range map[string][]string{
 		"":                            nil,
 		strings.Repeat("👨\u200d", 40): {strings.Repeat("👨\u200d", 31) + "👨", strings.Repeat("👨\u200d", 7) + "👨"},
@@ -96,7 +99,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// check is rapid.Check with DONGNE_SEEDS times the usual 100 cases.
+// check runs rapid.Check. It multiplies the usual 100 cases by DONGNE_SEEDS, if that is set.
 func check(t *testing.T, f func(*rapid.T)) {
 	t.Helper()
 	flag.Set("rapid.checks", strconv.Itoa(100*testsize.Number(t, "DONGNE_SEEDS", 1)))
@@ -137,8 +140,8 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 	})
 }
 
-// Folding and splitting a long text of worst-case input finishes in reasonable time, and folding
-// does not change its number of words.
+// The test folds and splits a long text of worst-case input. That must finish in reasonable time,
+// and folding must not change the number of words.
 func TestWorstCaseTextKeepsItsWords(t *testing.T) {
 	var s string
 	pieces := []string{"가", "*", "\u0301", "a\u0301", "\u1161", "👨\u200d", "🇰", "🏽", "\xed\xa0\x80", "\u202e", "ㄳ"}

@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// checkClass checks the class of a word, and that the dictionary's keys lead to a matching word.
+// checkClass checks that matching a word against a query gives the class want. If they match, it
+// also checks that a dictionary lookup with the query's keys finds the word.
 func checkClass(t *testing.T, query string, mode Mode, word string, want Class) {
 	t.Helper()
 	p := Compile(fold(query), mode)
@@ -21,8 +22,9 @@ func checkClass(t *testing.T, query string, mode Mode, word string, want Class) 
 	}
 }
 
-// checkGroups checks all pairs within each group, in both directions. Groups are separated by
-// spaces, and the words of a group by slashes.
+// checkGroups checks that any two words of a group match each other with the class want in the mode
+// Parts, and do not match in the mode Whole. Groups are separated by spaces, and the words of a
+// group by slashes.
 func checkGroups(t *testing.T, groups string, want Class) {
 	t.Helper()
 	for group := range strings.FieldsSeq(groups) {
@@ -72,6 +74,8 @@ func TestUnrelatedWordsDoNotMatch(t *testing.T) {
 }
 
 func TestPartsOfCompoundsMatch(t *testing.T) {
+	// matches and rejects are space-separated lists of the words that the query must match as part
+	// of a compound, and of the words that it must not match.
 	for _, c := range []struct{ query, matches, rejects string }{
 		{"fahrrad", "Kinderfahrrad Fahrradhelm Kinderfahrradhelm Damenfahrräder", "fahrradxl"},
 		{"fahrräder", "Kinderfahrrad", ""},

@@ -57,6 +57,8 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 	if err != nil || len(keys) != 1 {
 		t.Fatalf("ParseForeignSet = %d keys, %v; want 1 key", len(keys), err)
 	}
+	// In each case, groupClaims is the comma-separated value of Foreign.Groups, and claims holds
+	// the JSON members that the token has in addition to iss, iat and exp.
 	for _, test := range []struct {
 		name, groupClaims, claims, wantUser string
 		wantPermissions                     []string

@@ -42,6 +42,7 @@ func describeKeys(s Set) string {
 
 func TestParseSet(t *testing.T) {
 	const good = rfcEC
+	// change returns a key set with the good key, in whose JSON it replaces from with to.
 	change := func(from, to string) string {
 		if !strings.Contains(good, from) {
 			t.Fatalf("no %q in %s", from, good)
@@ -49,7 +50,7 @@ func TestParseSet(t *testing.T) {
 		return keySetJSON(strings.Replace(good, from, to, 1))
 	}
 	// want lists the ID and algorithm of each returned key, and wantErr is a substring of the
-	// error.
+	// expected error. If both are empty, ParseSet must succeed and return no keys.
 	for _, row := range []struct{ name, text, want, wantErr string }{
 		{"none", `{"keys":[]}`, "", ""},
 		{"one", keySetJSON(good), "1 ES256", ""},
@@ -276,6 +277,8 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 		bad = append(bad, b)
 	}
 	one := big.NewInt(1)
+	// The values 0, 1 and p-1 belong to points of small order. The values p and p+1 are
+	// noncanonical encodings of 0 and 1.
 	for _, y := range []*big.Int{big.NewInt(0), one, new(big.Int).Sub(p, one), p, new(big.Int).Add(p, one)} {
 		bad = append(bad, encodePoint(y, 0), encodePoint(y, 1))
 	}
@@ -296,8 +299,8 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 	if validSmallYs == 0 {
 		t.Error("no y below 19 is a valid point, so noncanonical encodings were not tested")
 	}
-	// Under the neutral point as the key, the signature (neutral point, 0) is valid for any
-	// message.
+	// If the public key is the neutral point, then the signature (neutral point, 0) is valid for
+	// any message.
 	neutral := ed25519.PublicKey(encodePoint(big.NewInt(1), 0))
 	forged := append(encodePoint(big.NewInt(1), 0), make([]byte, 32)...)
 	if !ed25519.Verify(neutral, []byte("anything"), forged) {

@@ -105,10 +105,13 @@ func TestSignVerify(t *testing.T) {
 	})
 }
 
-// Each case edits the header or the claims of a valid token and signs it again, so only the edit
-// can cause an error. In from and to, % stands for the key's algorithm and ^ for the other one.
+// Each case edits the header or the claims of a valid token and signs the token again, so only the
+// edit can cause an error. The edit replaces the first occurrence of the text in the field from
+// with the text in the field to. In both fields, % stands for the signing key's algorithm, and ^
+// stands for the other supported algorithm.
 func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	const inHeader, inClaims = true, false
+	// deep is an object with 8 levels of nesting. The slice deep[5:len(deep)-1] has 7.
 	const deep = `{"a":{"a":{"a":{"a":{"a":{"a":{"a":{"a":1}}}}}}}}`
 	long := strings.Repeat("x", maxClaimBytes+1)
 	zeros := strings.Repeat("0", maxNumberBytes-10)
@@ -171,6 +174,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"typ with a suffix", inHeader, `"at+jwt"`, `"at+jwt+x"`, ErrHeader, "typ"},
 		{"typ with parameter", inHeader, `"at+jwt"`, `"at+jwt;v=1"`, ErrHeader, "typ"},
 		{"typ number", inHeader, `"at+jwt"`, `1`, ErrMalformed, ""},
+		// To remove a member, these cases rename it to an unknown name, such as "xid" for "kid".
 		{"kid missing", inHeader, `"kid"`, `"xid"`, ErrHeader, "kid"},
 		{"kid empty", inHeader, `"kid":"`, `"kid":"","xid":"`, ErrHeader, "kid"},
 		{"kid of 65 bytes", inHeader, `"kid":"`, `"kid":"` + strings.Repeat("k", 65) + `","xid":"`, ErrHeader, "kid"},
@@ -194,6 +198,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 		{"long s in iss", inClaims, `"iss"`, `"i` + "\u017f" + `s":"x","iss"`, ErrMalformed, "only in case"},
 		{"duplicate in an unknown object", inClaims, `"sub"`, `"x":[{"a":1,"a":1}],"sub"`, ErrMalformed,
 			"duplicate member"},
+		// To remove a claim, these cases replace the first letter of its name with x.
 		{"exp missing", inClaims, `"exp"`, `"xxp"`, ErrMalformed, "exp is missing"},
 		{"exp a string", inClaims, `"exp":1700000300`, `"exp":"1700000300"`, ErrMalformed, ""},
 		{"exp null", inClaims, `"exp":1700000300`, `"exp":null`, ErrMalformed, ""},
@@ -327,7 +332,7 @@ func wantError(t *testing.T, name string, c *Claims, err, want error, text strin
 	}
 }
 
-// These edits are possible without the private key.
+// An attacker can make these edits without the private key.
 func TestVerifyRejectsTamperedTokens(t *testing.T) {
 	forEachAlg(t, func(t *testing.T, p *Private) {
 		good := sign(t, p, exampleClaims())
@@ -416,8 +421,9 @@ func TestVerifyRequiresMatchingKey(t *testing.T) {
 	}
 }
 
-// The cases put r and s at and beyond the ends of their range, which is 1 to n-1 for the curve's
-// order n. Only (r, s) and (r, n-s) are valid.
+// An ES256 signature is a pair of numbers (r, s). Each must be from 1 to n-1, where n is the order
+// of the curve. The cases use values at and beyond the ends of that range. Only the original (r, s)
+// and its equivalent (r, n-s) are valid.
 func TestES256SignatureBounds(t *testing.T) {
 	p := generate(t, ES256, 1)
 	raw := sign(t, p, exampleClaims())
@@ -689,7 +695,8 @@ func mustParseDate(t *testing.T, number json.Number) time.Time {
 	return date
 }
 
-// Each time is written as whole seconds, and with picosecond precision in exponent notation.
+// The test writes each random time in two ways: as whole seconds, and in exponent notation with
+// picosecond precision. parseDate must round the picoseconds up to nanoseconds.
 func TestParseDateRoundsUp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seconds := rapid.Int64Range(1, 2*maxUnixSeconds).Draw(t, "seconds")

@@ -10,8 +10,8 @@ import (
 	"dongne/internal/sim"
 )
 
-// glomersOptions returns the setup of Gossip Glomers, which has 25 nodes, a constant latency of 100
-// ms, and 100 operations per second, half of them reads.
+// glomersOptions returns the setup of the broadcast challenge in Fly.io's Gossip Glomers. It has 25
+// nodes, a constant latency of 100 ms, and 100 operations per second, half of which are reads.
 func glomersOptions(profile gossip.Profile) Options {
 	return Options{
 		Seed:     1,
@@ -64,8 +64,9 @@ func TestCost(t *testing.T) {
 	}
 }
 
-// TestHubFailover kills the hub and erases its disk under full load, and then does the same to its
-// successor. The nodes must still converge. The test logs the cost of the failover.
+// TestHubFailover kills the hub and erases its disk under full load, and then does the same to the
+// node that takes over as the hub. The nodes must still converge. The test logs the cost of the
+// failover.
 func TestHubFailover(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -21,7 +21,7 @@ func TestMutantsAreCaught(t *testing.T) {
 		store      func(gossip.Storage) gossip.Storage
 	}{
 		{name: "reuses sequence numbers", want: "used twice", start: func(c gossip.Config) Core {
-			c.Incarnation = 1 // it should be different at every start
+			c.Incarnation = 1 // a correct node has a different incarnation at every start
 			return gossip.New(c)
 		}},
 		{
@@ -123,6 +123,7 @@ func (f lossyStorage) Entries(o gossip.Origin, after uint64, maxBytes int) []gos
 	return slices.DeleteFunc(slices.Clone(entries), func(e gossip.Entry) bool { return after < 4 && e.Seq > 4 })
 }
 
+// duplicatingNode delivers the first entry of each batch twice.
 type duplicatingNode struct{ *gossip.Node }
 
 func (n duplicatingNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
@@ -135,6 +136,7 @@ func (n duplicatingNode) Receive(now time.Duration, from string, m gossip.Messag
 
 func (n duplicatingNode) Persisted(time.Duration, int) {}
 
+// skippingNode drops the first entry that it receives.
 type skippingNode struct {
 	*gossip.Node
 	skipped bool
@@ -151,6 +153,7 @@ func (n *skippingNode) Receive(now time.Duration, from string, m gossip.Message)
 
 func (n *skippingNode) Persisted(time.Duration, int) {}
 
+// corruptingNode replaces the payload of every entry that it receives.
 type corruptingNode struct{ *gossip.Node }
 
 func (n corruptingNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
@@ -161,6 +164,7 @@ func (n corruptingNode) Receive(now time.Duration, from string, m gossip.Message
 	return entries
 }
 
+// acausalNode ignores the dependencies of the entries that it receives.
 type acausalNode struct{ *gossip.Node }
 
 func (n acausalNode) Receive(now time.Duration, from string, m gossip.Message) []gossip.Entry {
@@ -170,7 +174,7 @@ func (n acausalNode) Receive(now time.Duration, from string, m gossip.Message) [
 	return n.Node.Receive(now, from, m)
 }
 
-// earlyAckNode acknowledges before persisting.
+// earlyAckNode treats entries as durable before they are written to disk.
 type earlyAckNode struct{ *gossip.Node }
 
 func (n earlyAckNode) Append(now time.Duration, data []byte) gossip.Entry {
@@ -198,6 +202,7 @@ func (n earlyAckNode) Ready(now time.Duration) []gossip.Envelope {
 	return out
 }
 
+// resendingNode attaches the last entries that it sent to every later message.
 type resendingNode struct {
 	*gossip.Node
 	last []gossip.Entry
@@ -214,6 +219,7 @@ func (n *resendingNode) Ready(now time.Duration) []gossip.Envelope {
 	return out
 }
 
+// doubleSendingNode sends every message twice.
 type doubleSendingNode struct{ *gossip.Node }
 
 func (n doubleSendingNode) Ready(now time.Duration) []gossip.Envelope {
@@ -241,6 +247,7 @@ type neverTrimmingNode struct{ *gossip.Node }
 
 func (neverTrimmingNode) Stable() gossip.Vector { return nil }
 
+// unboundedBufferNode reports a buffer of early entries that keeps growing.
 type unboundedBufferNode struct{ *gossip.Node }
 
 func (n unboundedBufferNode) Stats() gossip.Stats {

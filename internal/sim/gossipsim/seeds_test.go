@@ -10,9 +10,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// TestSeeds runs five scenarios for each seed, each of them twice. No invariant may be violated,
-// and both runs must have identical traces. To print the trace of a failing seed, run it with
-// DONGNE_SEED and -events.
+// TestSeeds derives five scenarios from each seed, and runs each scenario twice. The runs must
+// violate no invariant, and must have identical traces. To print the trace of a failing seed, set
+// DONGNE_SEED and pass the flag -events.
 func TestSeeds(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 4, math.MaxInt) {
 		for i := range uint64(5) {

@@ -57,7 +57,7 @@ func TestServerCanBePausedKilledAndRestarted(t *testing.T) {
 	if servesReads(t, endpoint, shortTimeout) {
 		t.Error("the server serves reads while paused")
 	}
-	if err := c.Kill(0); err != nil { // a paused process dies too
+	if err := c.Kill(0); err != nil { // Kill must also work on a paused process
 		t.Fatal(err)
 	}
 	if servesReads(t, endpoint, shortTimeout) {
@@ -113,12 +113,14 @@ func TestRestartWaitsForPort(t *testing.T) {
 	restarted := make(chan error, 1)
 	restart := func() { restarted <- c.Restart(ctx, 0) }
 	go restart()
+	// Wait until etcd has failed to start at least once.
 	for !strings.Contains(<-output, "address already in use") {
 	}
 	cancel()
 	if err := <-restarted; err == nil {
 		t.Error("Restart succeeded while the port was in use, want an error")
 	}
+	// The second Restart must succeed once the port is free.
 	ctx = contextWithTimeout(t)
 	go restart()
 	for !strings.Contains(<-output, "address already in use") {
@@ -187,6 +189,7 @@ func TestFillAndDrain(t *testing.T) {
 		response.Body.Close()
 		return response.StatusCode
 	}
+	// etcd's JSON gateway expects base64, in which YQ== stands for "a".
 	const put, read = `{"key":"YQ==","value":"YQ=="}`, `{"key":"YQ=="}`
 	must(t, c.Fill(t.Context()))
 	if status := post("/v3/kv/put", put); status == http.StatusOK {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestClientEncodesHeadersAndBodies(t *testing.T) {
+	// The server echoes each request as "METHOD [Content-Type] [X-User][Authorization] body".
 	c := Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		h := r.Header

@@ -27,6 +27,8 @@ func TestConnectionBehavesLikeTCP(t *testing.T) {
 		server, err := l.Accept()
 		wantError(err, nil)
 
+		// The server does not read yet, so Write fills the buffer and then blocks until the
+		// deadline.
 		client.SetDeadline(time.Now().Add(time.Hour))
 		sent := bytes.Repeat([]byte("abc"), bufferBytes)
 		n, err := client.Write(sent)
