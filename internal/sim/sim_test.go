@@ -23,14 +23,21 @@ var (
 func TestEventsRunInOrder(t *testing.T) {
 	w := New(1, nil)
 	var got []string
-	note := func(s string) func() { return func() { got = append(got, fmt.Sprint(w.Now(), s)) } }
+	note := func(label string) func() {
+		return func() { got = append(got, fmt.Sprintf("%v %s", w.Now(), label)) }
+	}
 	w.At(2, note("c"))
 	w.At(1, note("a"))
-	w.At(2, func() { note("d")(); w.At(0, note("late")); w.After(1, note("f")) })
+	w.At(2, func() {
+		note("d")()
+		w.At(0, note("late")) // this time has passed, so the event runs now
+		w.After(1, note("f"))
+	})
 	w.At(1, note("b"))
 	w.At(9, note("never"))
 	w.Run(5)
-	if diff := cmp.Diff([]string{"1nsa", "1nsb", "2nsc", "2nsd", "2nslate", "3nsf"}, got); diff != "" {
+	want := []string{"1ns a", "1ns b", "2ns c", "2ns d", "2ns late", "3ns f"}
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("order mismatch (-want +got):\n%s", diff)
 	}
 	if w.Now() != 5 {
@@ -124,13 +131,14 @@ func TestPartitions(t *testing.T) {
 func checkRing(t *testing.T, c Cut, n int) {
 	t.Helper()
 	pairs, symmetric := countCutLinks(c)
-	wrongCount := n <= 5 && pairs != n*(n-n/2-1)
+	maxBlocked := n - n/2 - 1 // per node; blocking more senders would leave it without a majority
+	wrongCount := n <= 5 && pairs != n*maxBlocked
 	wantSymmetric := n != 3
 	if wrongCount || symmetric != wantSymmetric {
 		t.Fatalf("ring of %d nodes has the wrong shape: %d pairs cut, symmetric %v: %v", n, pairs, symmetric, c)
 	}
 	for node, blocked := range c {
-		if len(blocked) > n-n/2-1 {
+		if len(blocked) > maxBlocked {
 			t.Fatalf("ring of %d nodes: %s receives from %d, want a majority", n, node, n-len(blocked))
 		}
 	}

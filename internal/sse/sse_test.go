@@ -38,12 +38,17 @@ func TestReader(t *testing.T) {
 		want     []Event
 		tooLarge bool
 	}{
-		{"id: 1\r\nevent:e\r\ndata:  a\r\ndata\r\ndata: b:\r\n\r\n",
-			[]Event{{ID: "1", Name: "e", Data: " a\n\nb:"}}, false},
-		{": hi\n\nretry: 1\n\ndata:\n\nid: 2\n\ndata: x\n\n", []Event{{ID: "2"}, {Data: "x"}}, false},
-		{"data: a\n\ndata: cut off\n", []Event{{Data: "a"}}, false},
-		{strings.Repeat("data: 1234\n", 4) + "\n", nil, true},
-		{strings.Repeat(":", maxBytes) + "\n\n", nil, true},
+		{ // CRLF line ends, and fields with two spaces, no space or no colon
+			stream: "id: 1\r\nevent:e\r\ndata:  a\r\ndata\r\ndata: b:\r\n\r\n",
+			want:   []Event{{ID: "1", Name: "e", Data: " a\n\nb:"}},
+		},
+		{ // a comment, a retry field and empty data are skipped
+			stream: ": hi\n\nretry: 1\n\ndata:\n\nid: 2\n\ndata: x\n\n",
+			want:   []Event{{ID: "2"}, {Data: "x"}},
+		},
+		{stream: "data: a\n\ndata: cut off\n", want: []Event{{Data: "a"}}},
+		{stream: strings.Repeat("data: 1234\n", 4) + "\n", tooLarge: true}, // too much data
+		{stream: strings.Repeat(":", maxBytes) + "\n\n", tooLarge: true},   // a line is too long
 	} {
 		r := NewReader(strings.NewReader(tt.stream), maxBytes)
 		var got []Event

@@ -53,13 +53,16 @@ func TestRunDispatchesAndReportsErrors(t *testing.T) {
 		code           int
 		stdout, stderr string
 	}{
-		{"where", "", true, ExitIncomplete, "http://127.0.0.1:8086 secret", ""},
-		{"where", "https://a.example/logs/", true, ExitIncomplete, "https://a.example/logs secret", ""},
-		{"where", "a.example", true, ExitFailed, "", "logs: LOGS_URL="},
-		{"where -h", "", true, ExitOK, "", "usage\nFlags for where:"},
-		{"where -x", "", true, ExitFailed, "", "flag provided but not defined: -x"},
-		{"-h", "", false, ExitOK, "", ""},
-		{"", "", false, ExitOK, "", ""},
+		{args: "where", handled: true, code: ExitIncomplete, stdout: "http://127.0.0.1:8086 secret"},
+		{
+			args: "where", url: "https://a.example/logs/",
+			handled: true, code: ExitIncomplete, stdout: "https://a.example/logs secret",
+		},
+		{args: "where", url: "a.example", handled: true, code: ExitFailed, stderr: "logs: LOGS_URL="},
+		{args: "where -h", handled: true, code: ExitOK, stderr: "usage\nFlags for where:"},
+		{args: "where -x", handled: true, code: ExitFailed, stderr: "flag provided but not defined: -x"},
+		{args: "-h", handled: false, code: ExitOK},
+		{args: "", handled: false, code: ExitOK},
 	} {
 		var stdout, stderr bytes.Buffer
 		env := map[string]string{"LOGS_URL": run.url, "LOGS_TOKEN": "secret"}

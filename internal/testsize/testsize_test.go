@@ -11,10 +11,10 @@ func TestSeeds(t *testing.T) {
 		seed, seeds string
 		want        []uint64
 	}{
-		{"", "", []uint64{1, 2}},
-		{"7", "", []uint64{7}},
-		{"7", "64", []uint64{7, 8, 9}},
-		{"random", "", []uint64{fresh, fresh + 1}},
+		{want: []uint64{1, 2}},
+		{seed: "7", want: []uint64{7}},
+		{seed: "7", seeds: "64", want: []uint64{7, 8, 9}}, // the limit is 3
+		{seed: "random", want: []uint64{fresh, fresh + 1}},
 	} {
 		t.Setenv("DONGNE_SEED", c.seed)
 		t.Setenv("DONGNE_SEEDS", c.seeds)

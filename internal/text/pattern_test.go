@@ -22,10 +22,14 @@ func TestFind(t *testing.T) {
 		word  string
 		want  string
 	}{
-		{"자전거", Parts, "전기자전거를", "자전거"}, {"ㅈㅈㄱ", Parts, "자전거를", "자전거"},
-		{"자전거에서", Parts, "자전거도", "자전거"}, {"자ㅈ", Prefix, "자전거", "자전"},
-		{"자잔거", Similar, "자전거를", "자전거"}, {"자전거", Whole, "자전거", "자전거"},
-		{"phone", Parts, "갤럭시phone14", "phone"}, {"헬멧", Parts, "자전거", ""},
+		{query: "자전거", mode: Parts, word: "전기자전거를", want: "자전거"},
+		{query: "ㅈㅈㄱ", mode: Parts, word: "자전거를", want: "자전거"},
+		{query: "자전거에서", mode: Parts, word: "자전거도", want: "자전거"},
+		{query: "자ㅈ", mode: Prefix, word: "자전거", want: "자전"},
+		{query: "자잔거", mode: Similar, word: "자전거를", want: "자전거"},
+		{query: "자전거", mode: Whole, word: "자전거", want: "자전거"},
+		{query: "phone", mode: Parts, word: "갤럭시phone14", want: "phone"},
+		{query: "헬멧", mode: Parts, word: "자전거", want: ""},
 	} {
 		if _, start, end := Compile(c.query, c.mode).Find([]byte(c.word)); c.word[start:end] != c.want {
 			t.Errorf("Compile(%q, %d).Find(%q) is %q, want %q", c.query, c.mode, c.word, c.word[start:end], c.want)
@@ -37,7 +41,7 @@ func TestMatch(t *testing.T) {
 	for _, c := range []struct {
 		query string
 		mode  Mode
-		wants map[string]Class
+		wants map[string]Class // maps each word to the expected class of its match
 	}{
 		{"자전거", Whole, map[string]Class{"자전거": Exact, "자전거를": None, "전기자전거": None}},
 		// A word matches with another particle, such as 를, and inside a longer word.

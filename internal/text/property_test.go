@@ -74,7 +74,8 @@ func TestPartsAreFound(t *testing.T) {
 			t.Fatalf("Compile(%q, Parts).Match(%q) = %d, want at least Part", query, word, class)
 		}
 		if noun := string(stem([]byte(query))); !strings.Contains(word, noun) && class != None {
-			t.Fatalf("Compile(%q, Parts).Match(%q) = %d, want None because the word does not contain %q", query, word, class, noun)
+			t.Fatalf("Compile(%q, Parts).Match(%q) = %d, want None because the word lacks %q",
+				query, word, class, noun)
 		}
 	})
 }
@@ -90,13 +91,15 @@ func simulateKeyboard(keys []rune) string {
 		}
 		syllableIndex := last - firstSyllable
 		isVowelKey := key >= 'ㅏ'
+		hasFinal := isSyllable(last) && syllableIndex%finals > 0
+		compoundVowel := compoundVowels['ㅏ'+syllableIndex/finals%vowels][key]
 		switch {
-		case isVowelKey && isSyllable(last) && syllableIndex%finals > 0: // the last consonant moves to the next syllable
+		case isVowelKey && hasFinal: // the last consonant moves to the next syllable
 			rest, moved := splitLastConsonant(last)
 			out = append(out[:len(out)-1], rest, syllableOf(moved, key))
-		case isVowelKey && isSyllable(last) && compoundVowels['ㅏ'+syllableIndex/finals%vowels][key] != 0:
-			out[len(out)-1] = syllableOf(initialConsonant(last), compoundVowels['ㅏ'+syllableIndex/finals%vowels][key])
-		case isVowelKey && slices.Contains(leadJamo[:], last):
+		case isVowelKey && isSyllable(last) && compoundVowel != 0: // two vowels combine
+			out[len(out)-1] = syllableOf(initialConsonant(last), compoundVowel)
+		case isVowelKey && slices.Contains(leadJamo[:], last): // a new syllable starts
 			out[len(out)-1] = syllableOf(last, key)
 		case !isVowelKey && isSyllable(last) && syllableIndex%finals == 0 && slices.Contains(finalJamo[:], key):
 			// The consonant becomes the syllable's final consonant.

@@ -62,7 +62,8 @@ func TestFoldEveryCharacter(t *testing.T) {
 		}
 	}
 	if got := digest.Sum64(); got != 0x6da69d69e0618741 {
-		t.Errorf("digest = %#x, want 0x6da69d69e0618741; table.go has Unicode 15.0.0, and package unicode has %s", got, unicode.Version)
+		t.Errorf("digest = %#x, want 0x6da69d69e0618741; "+
+			"table.go has Unicode 15.0.0, and package unicode has %s", got, unicode.Version)
 	}
 }
 
@@ -130,7 +131,7 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 		}
 		got := words([]byte(folded))
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatalf("words of the folded text differ from the folded words (-folded words +words of the folded):\n%s", diff)
+			t.Fatalf("word mismatch (-split and then folded +folded and then split):\n%s", diff)
 		}
 		for _, word := range got {
 			if n := utf8.RuneCountInString(word); n == 0 || n > WordRunesMax {

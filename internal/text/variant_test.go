@@ -179,7 +179,8 @@ func TestKeysFindVariants(t *testing.T) {
 					continue
 				}
 				if start >= end || !utf8.ValidString(word[start:end]) {
-					t.Fatalf("Compile(%q, %d).Find(%q) = %d..%d, want a non-empty range of whole characters", query, mode, word, start, end)
+					t.Fatalf("Compile(%q, %d).Find(%q) = %d..%d, want a nonempty range of whole characters",
+						query, mode, word, start, end)
 				}
 				if !keysLeadTo(p, AppendKeys(nil, []byte(word))) {
 					t.Fatalf("Compile(%q, %d) matches %q, but its keys do not", query, mode, word)

@@ -118,7 +118,7 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 	}{
 		{"good", validToken, nil},
 		{"without typ", sign(`{"alg":"RS256","kid":"k1"}`, good), nil},
-		{"corrupt payload", strings.Replace(validToken, ".", "."+b64(" ")+"", 1), ErrMalformed},
+		{"corrupt payload", strings.Replace(validToken, ".", "."+b64(" "), 1), ErrMalformed},
 		{"unsigned", b64(`{"alg":"none","kid":"k1"}`) + "." + b64(good) + ".", ErrAlgorithm},
 		{"HMAC under the public key", sign(`{"alg":"HS256","kid":"k1"}`, good), ErrAlgorithm},
 		{"RS512", sign(`{"alg":"RS512","kid":"k1"}`, good), ErrAlgorithm},

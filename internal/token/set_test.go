@@ -156,7 +156,9 @@ func TestSetRoundTrip(t *testing.T) {
 		}
 	}
 	a, b := want[0], want[2]
-	if a.Equal(b) || a.Equal(&Key{a.ID, a.Alg, b.Public}) || a.Equal(&Key{"x", a.Alg, a.Public}) {
+	otherPublic := &Key{ID: a.ID, Alg: a.Alg, Public: b.Public}
+	otherID := &Key{ID: "x", Alg: a.Alg, Public: a.Public}
+	if a.Equal(b) || a.Equal(otherPublic) || a.Equal(otherID) {
 		t.Error("Equal = true for different keys, want false")
 	}
 }
@@ -273,7 +275,7 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 	bad := [][]byte{y8a, y8b}
 	for _, b := range [][]byte{y8a, y8b} {
 		b = bytes.Clone(b)
-		b[31] |= 0x80
+		b[31] |= 0x80 // set the sign bit of x
 		bad = append(bad, b)
 	}
 	one := big.NewInt(1)

@@ -402,9 +402,11 @@ func TestVerifyRequiresMatchingKey(t *testing.T) {
 		{"no key", nil, ErrUnknownKey},
 		{"another key", other.Key(), ErrSignature},
 		{"key of the other algorithm", ed.Key(), ErrAlgorithm},
-		{"Ed25519 key labeled ES256", &Key{es.Key().ID, ES256, ed.Key().Public}, ErrSignature},
-		{"nil public key", &Key{es.Key().ID, ES256, nil}, ErrSignature},
-		{"byte slice as public key", &Key{es.Key().ID, ES256, []byte("secret")}, ErrSignature},
+		{"Ed25519 key labeled ES256",
+			&Key{ID: es.Key().ID, Alg: ES256, Public: ed.Key().Public}, ErrSignature},
+		{"nil public key", &Key{ID: es.Key().ID, Alg: ES256}, ErrSignature},
+		{"byte slice as public key",
+			&Key{ID: es.Key().ID, Alg: ES256, Public: []byte("secret")}, ErrSignature},
 	} {
 		c, err := Verify(raw, func(kid string) *Key {
 			if kid != es.Key().ID {
@@ -499,9 +501,8 @@ func TestValidityPeriodIsExact(t *testing.T) {
 		{issued.Add(-5 * time.Minute), time.Minute, ErrNotYet},
 		{issued.Add(5 * time.Minute), time.Minute, ErrExpired},
 	} {
-		_, err := Verify(raw, Set{p.Key()}.Find, Expect{
-			Issuer: expect.Issuer, Audience: expect.Audience, Skew: row.skew,
-		}, row.at)
+		withSkew := Expect{Issuer: expect.Issuer, Audience: expect.Audience, Skew: row.skew}
+		_, err := Verify(raw, Set{p.Key()}.Find, withSkew, row.at)
 		if !errors.Is(err, row.want) {
 			t.Errorf("Verify at %v with skew %v = %v, want %v", row.at, row.skew, err, row.want)
 		}

@@ -31,8 +31,8 @@ func TestCost(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		profile     gossip.Profile
-		messages    float64 // per operation
-		median, max time.Duration
+		messages    float64       // the limit for messages per operation
+		median, max time.Duration // the limits for the time until all nodes have an entry
 	}{
 		{"Frugal", gossip.Frugal, 0.7, 950 * time.Millisecond, 1500 * time.Millisecond},
 		{"Balanced", gossip.Balanced, 1.5, 360 * time.Millisecond, 520 * time.Millisecond},
@@ -81,8 +81,8 @@ func TestHubFailover(t *testing.T) {
 					At: 5050 * time.Millisecond, For: 10 * time.Second,
 				},
 				{
-					Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n1"}, At: 10 * time.Second,
-					For: 6 * time.Second,
+					Kind: sim.Kill, State: sim.Lost, Nodes: []string{"n1"},
+					At: 10 * time.Second, For: 6 * time.Second,
 				},
 			}
 			r := Run(o)
@@ -98,8 +98,8 @@ func TestHubFailover(t *testing.T) {
 			}
 			worst := Quantile(r.Latencies, 1)
 			t.Logf("propagation median %v p95 %v p99 %v max %v, %.3f messages per operation",
-				Quantile(r.Latencies, 0.5),
-				Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 0.99), worst,
+				Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 0.95),
+				Quantile(r.Latencies, 0.99), worst,
 				float64(r.Messages)/float64(r.Operations))
 			if worst > c.max {
 				t.Errorf("propagation took up to %v, want at most %v", worst, c.max)

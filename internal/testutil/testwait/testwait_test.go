@@ -27,15 +27,34 @@ func TestWaitsEndOnSuccessOrTimeout(t *testing.T) {
 		wantDuration time.Duration
 		wantFailure  bool
 	}{
-		"condition holds later": {func(f *fakeTest) {
-			end := time.Now().Add(time.Minute)
-			Eventually(f, "", func() bool { return time.Now().After(end) })
-		}, time.Minute, false},
-		"condition never holds": {func(f *fakeTest) { Eventually(f, "", never) }, Timeout, true},
-		"test has failed":       {func(f *fakeTest) { f.failed = true; Eventually(f, "", never) }, 0, true},
-		"value arrives": {func(f *fakeTest) { Receive(f, "", time.After(time.Minute)) },
-			time.Minute, false},
-		"value never arrives": {func(f *fakeTest) { Receive(f, "", make(chan int)) }, Timeout, true},
+		"condition holds later": {
+			wait: func(f *fakeTest) {
+				end := time.Now().Add(time.Minute)
+				Eventually(f, "", func() bool { return time.Now().After(end) })
+			},
+			wantDuration: time.Minute,
+		},
+		"condition never holds": {
+			wait:         func(f *fakeTest) { Eventually(f, "", never) },
+			wantDuration: Timeout,
+			wantFailure:  true,
+		},
+		"test has failed": {
+			wait: func(f *fakeTest) {
+				f.failed = true
+				Eventually(f, "", never)
+			},
+			wantFailure: true,
+		},
+		"value arrives": {
+			wait:         func(f *fakeTest) { Receive(f, "", time.After(time.Minute)) },
+			wantDuration: time.Minute,
+		},
+		"value never arrives": {
+			wait:         func(f *fakeTest) { Receive(f, "", make(chan int)) },
+			wantDuration: Timeout,
+			wantFailure:  true,
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			fake, start, done := &fakeTest{TB: t}, time.Now(), make(chan struct{})
