@@ -36,7 +36,7 @@ func Exec(path string, env []string, stdout, stderr io.WriteCloser) (*Process, e
 	if err != nil {
 		return nil, err
 	}
-	return &Process{Group: group, cmd: cmd, logs: []io.Closer{stdout, stderr}}, nil
+	return &Process{group, cmd, []io.Closer{stdout, stderr}}, nil
 }
 
 // Pid returns the process ID.

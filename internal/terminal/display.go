@@ -69,8 +69,7 @@ func FormatProgress(fraction float64, elapsed time.Duration, text string, showBa
 // unchanged.
 func Decompress(r io.Reader) (*bufio.Reader, error) {
 	buffered := bufio.NewReaderSize(r, 1<<16)
-	const gzipMagic = "\x1f\x8b"
-	if magic, _ := buffered.Peek(2); string(magic) != gzipMagic {
+	if magic, _ := buffered.Peek(2); string(magic) != "\x1f\x8b" { // the magic number of gzip
 		return buffered, nil
 	}
 	z, err := gzip.NewReader(buffered)
