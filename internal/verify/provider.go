@@ -33,17 +33,17 @@ func (p provider) discover(ctx context.Context) (m metadata, err error) {
 
 // Metadata implements Source.
 func (p provider) Metadata(ctx context.Context) (issuer string, err error) {
-	d, err := p.discover(ctx)
-	return d.Issuer, err
+	discovered, err := p.discover(ctx)
+	return discovered.Issuer, err
 }
 
 // Keys implements Source.
 func (p provider) Keys(ctx context.Context) (token.Set, time.Duration, error) {
-	d, err := p.discover(ctx)
+	discovered, err := p.discover(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	keysURL, err := url.Parse(d.KeysURL)
+	keysURL, err := url.Parse(discovered.KeysURL)
 	if err != nil || keysURL.Host == "" || keysURL.Scheme != "https" && keysURL.Scheme != p.http.base.Scheme {
 		return nil, 0, errors.New("verify: the provider's jwks_uri must be an absolute URL, " +
 			"and must use https if the issuer does")
