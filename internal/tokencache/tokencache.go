@@ -32,8 +32,9 @@ func (e *entry[V]) expired(now time.Time) bool {
 	return !e.expires.IsZero() && !now.Before(e.expires)
 }
 
-// Get returns the value for a token. If there is none, it calls load, which also returns how long the
-// value may be reused. Concurrent calls for one token share one load. An error is not remembered.
+// Get returns the cached value for a token. If there is none, Get calls load, which returns the
+// value and how long it may be reused. Concurrent calls for one token share one call of load. An
+// error is not cached.
 func (c *Cache[V]) Get(token string, now time.Time, load func() (V, time.Duration, error)) (V, error) {
 	e, added := c.findOrAdd(token, now)
 	if !added {
@@ -86,8 +87,8 @@ func (c *Cache[V]) evict(now time.Time) {
 }
 
 // ReuseFor returns how long to reuse a token that expires in the given number of seconds. The reuse
-// ends 20 seconds before the token expires, or halfway through its lifetime if that is later, so
-// that the token is still valid when its receiver checks it.
+// ends 20 seconds before the token expires, so that the token is still valid when its receiver
+// checks it. A token that lasts less than 40 seconds is reused for half of its lifetime.
 func ReuseFor(expiresIn int) time.Duration {
 	ttl := time.Duration(expiresIn) * time.Second
 	return ttl - min(20*time.Second, ttl/2)

@@ -27,7 +27,8 @@ func ParseDuration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// toHours converts a match of longUnit to hours. It returns a malformed number unchanged.
+// toHours converts a match of longUnit, such as "2d", to hours, such as "48h". If the number in the
+// match is malformed, toHours returns the text unchanged.
 func toHours(text string) string {
 	last := len(text) - 1
 	n, err := strconv.ParseFloat(text[:last], 64)

@@ -32,7 +32,8 @@ type APIKeys interface {
 	Access(ctx context.Context, apiKey string) (access string, lifetime time.Duration, err error)
 }
 
-// An exchange is auth's response to an API key: an access token, or ErrAPIKey.
+// An exchange is auth's response to an API key. It holds either an access token, or a rejection
+// that wraps ErrAPIKey.
 type exchange struct {
 	accessToken string
 	rejection   error
@@ -56,8 +57,8 @@ func (v *Verifier) resolveAPIKey(raw string) (string, error) {
 	return e.accessToken, cmp.Or(err, e.rejection)
 }
 
-// exchangeAPIKey sends an API key to auth, and returns the response and how long it may be reused. The
-// error wraps ErrUnavailable.
+// exchangeAPIKey sends an API key to auth, and returns the response and how long it may be reused.
+// A rejected key is a response, not an error. An error always wraps ErrUnavailable.
 func (v *Verifier) exchangeAPIKey(source APIKeys, apiKey string) (exchange, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), exchangeTimeout)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 	"dongne/internal/token"
 )
 
-const slotsPerBucket = 8 // the tags and entries of a bucket fill two cache lines
+const slotsPerBucket = 8 // the two arrays of a bucket then fill one CPU cache line each
 
 // entry is a verified token. It is immutable.
 type entry struct {
@@ -24,8 +24,8 @@ type entry struct {
 	session, id any
 }
 
-// newEntry returns an entry with a copy of raw. The original is usually a substring of the
-// request's header, which would otherwise stay in memory.
+// newEntry returns the entry for the token raw. It copies raw, because raw is usually a substring
+// of the request's header, and would keep the entire header in memory.
 func newEntry(raw string, hash uint64, c *token.Claims, key *trackedKey) *entry {
 	e := &entry{raw: strings.Clone(raw), hash: hash, claims: c, key: key, id: tokenID(c.ID)}
 	if c.Session != "" {
@@ -37,8 +37,9 @@ func newEntry(raw string, hash uint64, c *token.Claims, key *trackedKey) *entry 
 // cache is a fixed-size, set-associative table of verified tokens. A token's hash selects a bucket,
 // and a full bucket evicts the token that expires first.
 //
-// Readers do not lock. A tag is only a hint, and find compares the entire token, so neither a hash
-// collision nor a concurrent write can return the wrong entry.
+// Readers do not lock. They use the tags (the stored hashes) only to find candidates, and then
+// compare the entire token. Therefore neither a hash collision nor a concurrent write can make them
+// return the wrong entry.
 type cache struct {
 	mu      sync.Mutex // for writers
 	buckets []bucket
@@ -71,8 +72,8 @@ func (c *cache) find(hash uint64, raw string) *entry {
 	return nil
 }
 
-// put adds an entry. It replaces the same token's entry if there is one, and otherwise uses an
-// empty slot or the one that expires first.
+// put adds an entry. It replaces the same token's entry if there is one. Otherwise it uses an empty
+// slot, or replaces the entry that expires first.
 func (c *cache) put(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -27,11 +27,11 @@ type Source interface {
 	// Keys returns the keys that may have signed a token, and how long they may be cached. The ttl
 	// is 0 if the issuer does not specify it.
 	Keys(ctx context.Context) (keys token.Set, ttl time.Duration, err error)
-	// Follow calls handle, in order, for each revocation whose sequence number is greater than
-	// after, and then for new revocations as they occur. Sometimes the source cannot continue from
-	// that number, because the number might belong to a different history or because some later
-	// revocations are no longer stored. Follow then starts with a Reset, followed by all current
-	// revocations.
+	// Follow calls handle, in order, for each revocation whose sequence number is greater than the
+	// argument after. It then calls handle for new revocations as they occur. Sometimes the source
+	// cannot continue from that number, because the number might belong to a different history, or
+	// because some later revocations are no longer stored. In that case Follow first delivers a
+	// Reset event, and then all current revocations.
 	//
 	// An Alive event confirms that all revocations up to its sequence number have been delivered.
 	// It is sent after the backlog and then every second. Follow never calls handle concurrently.
@@ -46,7 +46,7 @@ type Kind uint8
 const (
 	SessionRevoked Kind = iota + 1 // the session named by Event.ID was revoked, with all its tokens
 	TokenRevoked                   // the token whose jti is Event.ID was revoked
-	Reset                          // the revocations before the next Alive replace all earlier ones
+	Reset                          // the revocations from here to the next Alive replace all earlier ones
 	Alive                          // all revocations up to Seq have been delivered
 )
 
@@ -96,8 +96,9 @@ func (v *Verifier) followOnce(ctx context.Context) (sawAlive bool, err error) {
 	return sawAlive, cmp.Or(context.Cause(ctx), err, errFeedEnded)
 }
 
-// applyEvent applies one event and returns the new value of replacement. That set collects the
-// revocations between a Reset and the next Alive, and is nil at other times.
+// applyEvent applies one event and returns the new value of replacement. The replacement set
+// collects the revocations between a Reset and the next Alive, which makes it the current set. At
+// all other times, replacement is nil.
 func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, error) {
 	switch e.Kind {
 	case SessionRevoked:
@@ -117,14 +118,16 @@ func (v *Verifier) applyEvent(e Event, replacement *revocations) (*revocations, 
 			v.revoked.Store(replacement)
 		}
 		v.position = e.Seq
+		// See lastAlive: 1 is added because 0 means that no Alive event has arrived.
 		v.lastAlive.Store(1 + int64(time.Since(v.started)))
 		return nil, nil
 	}
 	return replacement, fmt.Errorf("verify: revocation feed: unknown event kind %d", e.Kind)
 }
 
-// revoke applies a revocation immediately, even during a reset. Only the removal of old revocations
-// waits for the reset to complete.
+// revoke adds a revocation to the current set, and to the replacement set if a reset is in
+// progress. A revocation therefore takes effect immediately, even during a reset. The key is a
+// sessionID or a tokenID.
 func (v *Verifier) revoke(e Event, key any, replacement *revocations) error {
 	added := v.revoked.Load().add(key, e.Expires)
 	if added && replacement != nil {

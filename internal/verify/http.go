@@ -54,7 +54,8 @@ type httpSource struct {
 	client *http.Client
 }
 
-// send returns the response to a request, whatever its status. The body is empty for a GET.
+// send sends a request and returns the response, whatever its status. For a GET, pass an empty
+// body.
 func (s *httpSource) send(
 	ctx context.Context, method string, u *url.URL, header http.Header, body string,
 ) (*http.Response, error) {
@@ -75,7 +76,8 @@ var errNotFound = errors.New("status 404")
 
 // get returns the response to a GET, and fails unless its status is 200.
 func (s *httpSource) get(ctx context.Context, u *url.URL, accept string) (*http.Response, error) {
-	header := http.Header{"Accept": {accept}, "Accept-Encoding": {"identity"}} // gzip would delay the feed
+	// Ask for an uncompressed response, because gzip would delay the events of the feed.
+	header := http.Header{"Accept": {accept}, "Accept-Encoding": {"identity"}}
 	response, err := s.send(ctx, http.MethodGet, u, header, "")
 	if err != nil || response.StatusCode == http.StatusOK {
 		return response, err
@@ -147,8 +149,8 @@ func (s *httpSource) Keys(ctx context.Context) (token.Set, time.Duration, error)
 	return s.getKeys(ctx, s.base.JoinPath("/.well-known/jwks.json"), token.ParseSet)
 }
 
-// maxAge returns how long Cache-Control allows keys to be cached, or 0 if it does not specify a
-// time. The result is at least minKeysTTL, even for no-store and no-cache.
+// maxAge returns how long Cache-Control allows keys to be cached, or 0 if the header does not
+// specify a time. Any other result is at least minKeysTTL, even for no-store and no-cache.
 func maxAge(h http.Header) (ttl time.Duration) {
 	for directive := range strings.SplitSeq(strings.Join(h.Values("Cache-Control"), ","), ",") {
 		name, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(directive)), "=")

@@ -23,7 +23,7 @@ const (
 	fetchTimeout      = 5 * time.Second
 	keyWaitTimeout    = time.Second // how long Verify waits for a key
 	maxWaiters        = 256         // concurrent calls that wait for a key
-	maxUnknownKids    = 1024        // size of the negative cache of kids
+	maxUnknownKids    = 1024        // key IDs (kids) that are remembered as unknown
 	unknownKidTTL     = 30 * time.Second
 	onDemandBurst     = 3 // rate limit for fetches triggered by unknown kids
 	onDemandInterval  = 10 * time.Second
@@ -51,13 +51,13 @@ type pendingFetch struct {
 
 func newPendingFetch() *pendingFetch { return &pendingFetch{done: make(chan struct{})} }
 
-// keyring holds the current keys. One goroutine (run) fetches them, and callers that need a missing
-// key wait for it.
+// keyring holds the current keys. One goroutine fetches them, in the method run. A caller that
+// needs a missing key waits for that goroutine.
 type keyring struct {
 	source  Source
 	current atomic.Pointer[keySnapshot]
 	ready   chan struct{} // closed once current is set
-	wake    chan struct{} // capacity 1; signals that next is set
+	wake    chan struct{} // capacity 1; tells run that the field next is set
 
 	mu            sync.Mutex
 	inFlight      *pendingFetch        // guarded by mu: the running fetch, or nil
@@ -107,7 +107,8 @@ func (k *keyring) run(ctx context.Context) {
 	k.mu.Lock()
 	k.closed = true
 	k.mu.Unlock()
-	k.finishFetch(k.startFetch(), ctx.Err()) // release the callers that requested a fetch in the meantime
+	// Release the callers that requested a fetch in the meantime.
+	k.finishFetch(k.startFetch(), ctx.Err())
 }
 
 // startFetch marks the requested fetch as running, or creates one if none was requested.
@@ -291,8 +292,8 @@ func (k *keyring) requestFetch(kid string) (f *pendingFetch, startedEarlier bool
 	return k.next, false, nil
 }
 
-// recordUnknownKid adds a kid that a fetch did not find to the negative cache. If the cache is
-// full, the kid is not added. It may then cause another fetch, but those are rate limited.
+// recordUnknownKid remembers a key ID that a fetch did not find. If unknownKids is full, the ID is
+// not added. A token with that ID can then cause another fetch, but such fetches are rate limited.
 func (k *keyring) recordUnknownKid(kid string) {
 	now := time.Now()
 	k.mu.Lock()

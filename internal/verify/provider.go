@@ -17,7 +17,7 @@ import (
 //	GET <issuer>/.well-known/openid-configuration      only issuer and jwks_uri are used
 //	GET <jwks_uri>                                     RFC 7517; cached according to Cache-Control
 //
-// The URL that you pass may differ from the issuer that the discovery document and the tokens name,
+// The URL that you pass may differ from the issuer in the discovery document and in the tokens,
 // because services might reach the provider at an internal address. Providers do not publish
 // revocations, so every token stays valid until it expires. API keys are not supported.
 func Provider(issuer *url.URL, transport http.RoundTripper) Source {

@@ -8,8 +8,8 @@ import (
 
 const (
 	maxRevocations = 1 << 18 // in memory at one time
-	// minRetention is how long a revocation is kept at least. It is the longest token lifetime plus
-	// maxSkew, so the revoked tokens have expired by then.
+	// minRetention is the minimum time for which a revocation is kept. It is the longest token
+	// lifetime plus maxSkew, so the revoked tokens have expired by then.
 	minRetention = 6 * time.Minute
 )
 
@@ -28,14 +28,15 @@ type revocations struct {
 }
 
 // retention determines when a revocation may be dropped. The revocation must have expired by the
-// wall clock, and must have been held for minRetention. Relying only on the wall clock would drop
-// it too early if the clock jumped forward and back.
+// wall clock, and must have been held for minRetention. If only the wall clock counted, a clock
+// that jumps forward and then back would drop the revocation too early.
 type retention struct {
 	expires time.Time // compared with the wall clock
 	arrived time.Time // compared with the monotonic clock
 }
 
-// revokedBy returns "session" or "id" if the token's session or ID is revoked, and "" otherwise.
+// revokedBy returns "session" if the token's session is revoked, "id" if only the token's own ID is
+// revoked, and "" if neither is.
 func (r *revocations) revokedBy(e *entry) string {
 	if r.count.Load() == 0 {
 		return ""

@@ -8,8 +8,9 @@ import (
 	"net/url"
 )
 
-// ErrNoSessionStatus means that the issuer cannot report the status of a session. Either it is
-// another provider, or it is an old version of auth without the route /revocations/sessions/.
+// ErrNoSessionStatus means that the issuer cannot report the status of a session. The issuer is
+// either another identity provider, or an old version of auth without the route
+// /revocations/sessions/.
 var ErrNoSessionStatus = errors.New("verify: the issuer does not report the status of sessions")
 
 // Sessions queries auth for the status of sessions. Use it for work that continues after a token

@@ -18,11 +18,12 @@
 // to 30 seconds. If a fetch fails or returns no usable key, the previous keys are used for up to 24
 // hours. When a key disappears from the set, all of its tokens become invalid immediately.
 //
-// An unknown kid triggers a fetch, and the call waits up to a second for it, so a new key works from
-// its first token. If the new set does not have the kid either, it is rejected for 30 seconds without
-// another fetch. Only one fetch runs at a time, and these extra fetches are limited to one every 10
-// seconds with a burst of 3. If that limit is reached or auth does not respond, the error is
-// [ErrUnavailable], which means that the token may still be valid.
+// A token with an unknown key ID (kid) triggers a fetch. Verify waits up to a second for that
+// fetch, so even the first token of a new key is accepted. If the new set does not have the kid
+// either, tokens with that kid are rejected for 30 seconds without another fetch. Only one fetch
+// runs at a time, and these extra fetches are limited to one every 10 seconds with a burst of 3. If
+// that limit is reached or auth does not respond, the error is [ErrUnavailable], which means that
+// the token might still be valid.
 //
 // # Revocations
 //
@@ -34,9 +35,10 @@
 // # Clocks
 //
 // The times in a token are compared with the wall time from Options.Now. If that clock is ahead of
-// auth's, tokens expire early. If it is more than a minute behind, new tokens are rejected with
-// token.ErrNotYet, because their revocations could be missed. Both effects stop when the clock is
-// corrected. Durations are measured with the monotonic clock.
+// auth's clock, tokens expire early. If it is more than a minute behind, new tokens are rejected
+// with token.ErrNotYet, because such a token could stay valid here after its revocation has been
+// dropped. Both effects stop when the clock is corrected. Durations are measured with the monotonic
+// clock.
 package verify
 
 import (
@@ -63,7 +65,7 @@ const (
 	sweepInterval       = 30 * time.Second
 )
 
-// Verify wraps these errors, in addition to those from token.Verify.
+// The errors that Verify returns wrap one of these errors, or one from token.Verify.
 var (
 	// ErrRevoked means that the token or its session was revoked.
 	ErrRevoked = errors.New("token: revoked")
@@ -96,11 +98,11 @@ type Verifier struct {
 	apiKeys       tokencache.Cache[exchange]
 	exchangeSlots chan struct{} // a semaphore for the running exchanges of API keys
 
-	// position is the sequence number up to which revoked has all revocations. Only the goroutine
-	// that runs followFeed uses it.
+	// position is a sequence number of the feed. The field revoked has all revocations up to and
+	// including that number. Only the goroutine that runs followFeed uses position.
 	position uint64
-	// lastAlive is the time of the last Alive event, in nanoseconds since started. It is stored
-	// plus 1, so that 0 can mean that no such event has arrived.
+	// lastAlive is the time of the last Alive event, as the number of nanoseconds since the
+	// verifier started, plus 1. The value 0 therefore means that no such event has arrived.
 	lastAlive atomic.Int64
 	feedError atomic.Pointer[error] // the most recent error from the feed
 	connects  atomic.Uint64         // connection attempts to the feed
@@ -242,14 +244,14 @@ func (v *Verifier) Ready() error {
 	return nil
 }
 
-// AfterRevoked calls f once, in its own goroutine, when the verified token or its session is
-// revoked, or immediately if it already is. Use it to close long-lived streams. It does not call f
-// when the token expires.
+// AfterRevoked calls f once, in its own goroutine, when the token with the claims c or its session
+// is revoked. If that has already happened, it calls f immediately. Use it to close long-lived
+// streams. It does not call f when the token expires.
 //
-// Call stop when the stream ends. It may be called more than once, including from f, and does not
-// wait for f to return.
+// Call stop when the stream ends. You may call stop more than once, and from f. It does not wait
+// for f to return.
 func (v *Verifier) AfterRevoked(c *token.Claims, f func()) (stop func()) {
-	e := newEntry("", 0, c, nil) // only its session and id are used
+	e := newEntry("", 0, c, nil) // a watch needs only the entry's session and id fields
 	w := v.watches.add(e, f)
 	// Check after adding the watch, so that no revocation is missed.
 	if v.revoked.Load().revokedBy(e) != "" {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Sleep waits for d and returns nil. If ctx is done before or when d has passed, it stops waiting
-// and returns context.Cause(ctx).
+// Sleep waits until d has passed or ctx is done. It returns context.Cause(ctx), which is nil if ctx
+// is not done.
 func Sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -45,6 +45,7 @@ func Lazily(ctx context.Context, interval, idleInterval time.Duration, wake <-ch
 	for {
 		select {
 		case <-wake:
+			// Sleep until the next tick. Ticks are at whole intervals after start.
 			Sleep(ctx, interval-time.Since(start)%interval)
 		case <-idleTicks:
 		case <-ctx.Done():
@@ -56,8 +57,8 @@ func Lazily(ctx context.Context, interval, idleInterval time.Duration, wake <-ch
 	}
 }
 
-// Wake signals the goroutine that receives from c, without blocking. With a capacity of 1, c
-// merges all signals that are sent while the receiver is busy into one.
+// Wake signals the goroutine that receives from c, without blocking. If c has a capacity of 1, the
+// signals that are sent while the receiver is busy arrive as a single signal.
 func Wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -79,7 +80,8 @@ func (b Backoff) Delay(retry int) time.Duration {
 
 // Jitter returns a random duration between Delay(retry)/2 and Delay(retry), so that clients that
 // failed together do not retry together. This is "equal jitter" in Marc Brooker's "Exponential
-// Backoff and Jitter" (2015). As int64N, pass rand.Int64N or the same method of a seeded generator.
+// Backoff and Jitter" (2015). The argument int64N is the source of randomness: pass rand.Int64N, or
+// the Int64N method of a seeded generator.
 func (b Backoff) Jitter(retry int, int64N func(int64) int64) time.Duration {
 	half := b.Delay(retry) / 2
 	return half + time.Duration(int64N(int64(half)+1))

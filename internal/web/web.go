@@ -1,5 +1,5 @@
 // Package web builds the services' pages from their HTML, CSS and JavaScript files, and holds the
-// files that all pages share. A page links to those under shared/:
+// files that all pages share. A page links to the shared files with the path prefix shared/:
 //
 //	<link rel="stylesheet" href="shared/base.css">     colors, fonts and the reset
 //	<link rel="stylesheet" href="shared/service.css">  text, controls and a page's title
@@ -15,8 +15,9 @@
 //
 //	<header id="site" data-service="NAME"></header>
 //
-// A page is sent as one document, so it needs no routes for its parts, and serve.Page can allow
-// exactly its scripts and styles by their hashes.
+// A page is sent as one document, so it needs no routes for its parts. This also lets serve.Page
+// list the hashes of the page's scripts and styles in the Content-Security-Policy, and allow no
+// others.
 package web
 
 import (
@@ -41,7 +42,8 @@ func Page(files fs.FS) []byte {
 }
 
 // Assemble returns the named HTML file with its linked style sheets and scripts inlined. It panics
-// if a file is missing, because the files are embedded and that is a programming error.
+// if a file is missing. The files are embedded in the binary, so a missing one is a programming
+// error.
 func Assemble(files fs.FS, name string) []byte {
 	html := read(files, name)
 	html = inline(html, files, styleTag, "style")

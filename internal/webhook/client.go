@@ -36,7 +36,7 @@ const (
 )
 
 // ErrNotPublic means that the endpoint's host is, or resolves to, an address that is not globally
-// routable.
+// routable. Its text is the end of a sentence whose subject the caller supplies.
 var ErrNotPublic = errors.New("is not public")
 
 // reservedIPv4 lists the networks in IANA's registry of special-purpose addresses, plus one cloud
@@ -103,8 +103,8 @@ func NewTransport(allowPrivate bool) *http.Transport {
 	}
 }
 
-// CheckURL returns an error if the URL can never be delivered to. The error does not contain the
-// URL. A host name's address is checked later, when it is dialed.
+// CheckURL returns an error if no webhook can ever be delivered to the URL. The error does not
+// contain the URL. If the URL has a host name, its address is checked later, when it is dialed.
 func CheckURL(text string, allowPrivate bool) error {
 	if len(text) > maxURLBytes {
 		return fmt.Errorf("must be at most %d bytes long", maxURLBytes)
@@ -194,7 +194,7 @@ func (c *Client) Post(
 ) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
-	// Check the URL again, because allowPrivate might have changed since it was registered.
+	// Check the URL again, because allowPrivate might have changed since the URL was registered.
 	if err := CheckURL(url, c.allowPrivate); err != nil {
 		return Outcome{Err: &urlError{err}}
 	}

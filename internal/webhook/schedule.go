@@ -16,8 +16,8 @@ var Schedule = [...]time.Duration{
 // maxRetryAfter limits the delay that an endpoint can request.
 const maxRetryAfter = 24 * time.Hour
 
-// RetryDelay returns the delay after the given number of consecutive failures, starting at 1. It
-// returns false if the sender should give up.
+// RetryDelay returns the delay after the given number of consecutive failures, which must be at
+// least 1. It returns false if the sender should give up.
 //
 // jitter is a random number in [0, 1) that scales the delay by 0.8 to 1.2, so that deliveries that
 // failed together do not retry together. retryAfter is the value of the endpoint's Retry-After

@@ -35,9 +35,9 @@ func NewSecret(random io.Reader) (string, error) {
 	return secretPrefix + base64.StdEncoding.EncodeToString(b[:]), nil
 }
 
-// Sign returns the signature "v1,<base64>" defined by Standard Webhooks 1.0.0. It is the
-// HMAC-SHA256 of the ID, the time in Unix seconds and the body, joined by dots. The ID must not
-// contain a dot. Sign fails unless secret is "whsec_" followed by 24 to 64 bytes in base64.
+// Sign returns the signature "v1,<base64>" defined by Standard Webhooks 1.0.0. The signature is the
+// HMAC-SHA256 of "<id>.<time in Unix seconds>.<body>". The ID must not contain a dot. Sign fails
+// unless secret is "whsec_" followed by 24 to 64 bytes in base64.
 func Sign(secret, id string, at time.Time, body []byte) (string, error) {
 	text, ok := strings.CutPrefix(secret, secretPrefix)
 	key, err := base64.StdEncoding.DecodeString(text)

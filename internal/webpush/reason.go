@@ -12,8 +12,8 @@ const (
 	minSecretBytes = 8 // minimum length to redact; shorter text might be an ordinary word
 )
 
-// reasonRecorder is the transport of one request. It records the start of an error response's body,
-// which package webhook discards.
+// reasonRecorder is the transport of one request. If the response is an error, it records the start
+// of the body, because package webhook discards the body.
 type reasonRecorder struct {
 	next   http.RoundTripper
 	reason string

@@ -83,8 +83,9 @@ type Client struct {
 
 // NewClient returns a client that signs with an ES256 key. Each subscription is tied to this key,
 // so the key must not change. contact is a mailto: or https: URL at which push services can reach
-// the operator. The random source supplies the salts and ephemeral keys for encryption. transport
-// and allowPrivate are as in webhook.NewClient.
+// the operator. The random source supplies the salts and ephemeral keys for encryption. The
+// transport usually comes from webhook.NewTransport. allowPrivate allows non-public addresses and
+// http:// URLs.
 func NewClient(
 	transport http.RoundTripper, allowPrivate bool, key *token.Private, contact string, random io.Reader,
 ) (*Client, error) {

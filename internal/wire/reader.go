@@ -14,8 +14,8 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("offset %d: %v", e.Offset, e.Err) }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Reader decodes values from a byte slice. Its error is sticky: after the first failure no bytes
-// are left, every read returns the zero value, and Err and Close return that failure.
+// Reader decodes values from a byte slice. Its error is sticky. After the first failure, the Reader
+// has no bytes left, every read returns the zero value, and Err and Close return that failure.
 //
 // The slices that a Reader returns share memory with its data.
 type Reader struct {
@@ -63,6 +63,7 @@ func (r *Reader) FailAt(offset int, format string, args ...any) {
 
 // Uvarint reads an unsigned varint.
 func (r *Reader) Uvarint() uint64 {
+	// This is the fast path for a varint of one byte.
 	if r.at < len(r.data) && r.data[r.at] < 0x80 {
 		r.at++
 		return uint64(r.data[r.at-1])
@@ -72,6 +73,7 @@ func (r *Reader) Uvarint() uint64 {
 		r.Failf("truncated or oversized varint")
 		return 0
 	}
+	// A final zero byte adds nothing to the value, so a shorter form exists.
 	if r.strict && r.data[r.at+n-1] == 0 {
 		r.Failf("varint is not in its shortest form")
 		return 0

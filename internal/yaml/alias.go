@@ -4,12 +4,12 @@ const (
 	// maxAliasBytes limits the total size of the copies that the aliases of a document expand to.
 	// Without a limit, a few lines of aliases to aliases could fill the memory.
 	maxAliasBytes = 16 << 20
-	// nodeBytes is the fixed cost of a copied node, which counts toward maxAliasBytes in addition
-	// to its key and text.
+	// nodeBytes is the assumed size of a node without its key and text. Each copied node counts
+	// toward maxAliasBytes with this size plus the lengths of its key and text.
 	nodeBytes = 128
 )
 
-// A resolver replaces aliases and merge keys, in document order.
+// A resolver expands aliases and merge keys ("<<"), in document order.
 type resolver struct {
 	anchors     map[string]*Node
 	copiedBytes int
@@ -26,7 +26,7 @@ func (r *resolver) resolve(n *Node, depth int) {
 		r.expand(n, depth)
 		return
 	}
-	delete(r.anchors, n.anchor) // a value cannot contain itself
+	delete(r.anchors, n.anchor) // an alias inside n must not refer to n's own anchor name
 	for _, child := range n.children {
 		r.resolve(child, depth+1)
 	}
@@ -69,8 +69,8 @@ func (r *resolver) reserve(n *Node, depth int) bool {
 }
 
 // mergeEntries reports and removes the duplicate keys of a mapping. It also replaces a merge key
-// ("<<") with the entries of the mappings that it refers to. If several of them have the same key,
-// the mapping's own entry wins, and otherwise the first merged one. See
+// ("<<") with the entries of the mappings that the merge key refers to. If a key occurs more than
+// once after merging, the mapping's own entry wins. Among merged entries, the first one wins. See
 // https://yaml.org/type/merge.html.
 func mergeEntries(n *Node) {
 	seen := map[string]bool{}

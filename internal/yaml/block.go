@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A line is a line of the document, or the part of it that is still unread. To consume the start of
-// a line, the parser replaces that element of its []line with the remainder.
+// A line is a line of the document, or the part of it that is still unread. When the parser
+// consumes the start of a line, it overwrites the line in the slice of lines with the remainder.
 type line struct {
 	number int
 	indent int // the column of text
@@ -19,7 +19,8 @@ func (l line) isBlank() bool {
 	return text == "" || text[0] == '#'
 }
 
-// startsWith reports whether the line starts with an indicator that is followed by white space.
+// startsWith reports whether the line starts with an indicator, such as "-", that is followed by
+// white space or by the end of the line.
 func (l line) startsWith(indicator string) bool {
 	rest, ok := strings.CutPrefix(l.text, indicator)
 	return ok && (rest == "" || isSpace(rest[0]))
@@ -64,6 +65,8 @@ func parseBlock(lines []line, parentIndent, depth int) *Node {
 		return NewNull()
 	case depth > maxDepth:
 		return newFailure(lines[0], "this is nested too deeply")
+	// A tab may separate a scalar from its indentation, but must not serve as the indentation of a
+	// value or a mapping.
 	case lines[0].text[0] == '\t' && (lines[0].indent <= parentIndent || lines[0].skip(0).isEntry()):
 		return newFailure(lines[0], "indent with spaces, not tabs")
 	case lines[0].isItem():
@@ -121,6 +124,7 @@ func parseEntry(lines []line, depth int) *Node {
 	lines[0] = rest
 	n := parseValue(lines, head.indent, depth)
 	n.Key, n.Line = key, head.number
+	// Only an unquoted "<<" is a merge key.
 	n.isMerge = key == "<<" && head.text[0] == '<'
 	return n
 }
@@ -155,7 +159,8 @@ func parseValue(lines []line, parentIndent, depth int) *Node {
 	var n *Node
 	switch {
 	case head.isBlank() && r.at > 0:
-		// The line has only an anchor or a tag. Count a level, so that a chain of such lines ends.
+		// The line has only an anchor or a tag. Increase the depth, so that maxDepth also limits
+		// the recursion for a long series of such lines.
 		n = parseBlock(body, parentIndent, depth+1)
 	case head.isBlank():
 		n = parseBlock(body, parentIndent, depth)
@@ -172,7 +177,7 @@ func parseValue(lines []line, parentIndent, depth int) *Node {
 // indicators for final line breaks (+ or -) and for indentation (a digit), in either order.
 var blockHeader = regexp.MustCompile(`^([|>])([-+]?[1-9]?|[1-9][-+])(\s+#.*|\s*)$`)
 
-// parseBlockScalar parses a literal ("|") or folded (">") scalar: YAML 1.2.2, section 8.1.
+// parseBlockScalar parses a literal ("|") or folded (">") scalar. See YAML 1.2.2, section 8.1.
 func parseBlockScalar(head line, body []line, parentIndent int) *Node {
 	n := &Node{Line: head.number}
 	header := blockHeader.FindStringSubmatch(head.text)
@@ -181,6 +186,8 @@ func parseBlockScalar(head line, body []line, parentIndent int) *Node {
 		return n
 	}
 	folded, options := header[1] == ">", header[2]
+	// The content's indentation comes from the digit in the header, or else from the first line
+	// that is not empty.
 	indent := parentIndent + 1
 	if digit := strings.Trim(options, "-+"); digit != "" {
 		indent = max(parentIndent, 0) + int(digit[0]-'0')
@@ -188,6 +195,7 @@ func parseBlockScalar(head line, body []line, parentIndent int) *Node {
 		indent = max(indent, body[first].indent)
 	}
 	var text strings.Builder
+	// breaks counts the line breaks since the previous line of content.
 	breaks, previous := 0, ""
 	for i, l := range body {
 		if l.text == "" && (l.indent <= indent || previous == "") {
@@ -209,6 +217,7 @@ func parseBlockScalar(head line, body []line, parentIndent int) *Node {
 		text.WriteString(content)
 		breaks, previous = 1, content
 	}
+	// With "+", all final line breaks are kept. With "-", none is kept. The default is to keep one.
 	switch {
 	case strings.Contains(options, "+"):
 		text.WriteString(strings.Repeat("\n", breaks))

@@ -40,8 +40,8 @@ type flowReader struct {
 	text string
 	at   int
 
-	// The method line counts line breaks incrementally. It has counted them up to the offset
-	// countedTo, which is on the line lineNumber.
+	// lineNumber is the number of the line that contains the offset countedTo. The method line
+	// advances both, so that it counts each line break only once.
 	lineNumber int
 	countedTo  int
 }
@@ -61,12 +61,12 @@ func (r *flowReader) fail(n *Node, message string) {
 	r.at = len(r.text)
 }
 
-// nextIs reports whether the text continues with one of the characters.
+// nextIs reports whether the next character is one of the given characters.
 func (r *flowReader) nextIs(characters string) bool {
 	return r.at < len(r.text) && strings.IndexByte(characters, r.text[r.at]) >= 0
 }
 
-// accept skips the next character if it is one of the characters.
+// accept skips the next character if it is one of the given characters, and reports whether it did.
 func (r *flowReader) accept(characters string) bool {
 	if !r.nextIs(characters) {
 		return false
@@ -75,7 +75,7 @@ func (r *flowReader) accept(characters string) bool {
 	return true
 }
 
-// readUntil reads up to the first of the characters, or to the end.
+// readUntil reads until the next character is one of the given characters, or the text ends.
 func (r *flowReader) readUntil(characters string) string {
 	start := r.at
 	for r.at < len(r.text) && !r.nextIs(characters) {
@@ -84,7 +84,7 @@ func (r *flowReader) readUntil(characters string) string {
 	return r.text[start:r.at]
 }
 
-// readWhile reads as long as the text consists of the characters.
+// readWhile reads as long as the next character is one of the given characters.
 func (r *flowReader) readWhile(characters string) string {
 	start := r.at
 	for r.nextIs(characters) {
@@ -95,7 +95,7 @@ func (r *flowReader) readWhile(characters string) string {
 
 const (
 	space    = " \t\n"
-	nameEnds = space + ",[]{}" // end the name of an anchor or a tag
+	nameEnds = space + ",[]{}" // the characters that end the name of an anchor or a tag
 )
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\n' }
@@ -124,7 +124,7 @@ func (r *flowReader) readProperties() (anchor, tag string) {
 	}
 }
 
-// applyProperties applies the results of readProperties.
+// applyProperties applies the anchor and the tag that readProperties returned to n.
 func (n *Node) applyProperties(anchor, tag string, line int) {
 	if anchor == "&" {
 		n.fail(line, `"&" starts an anchor; quote it if it is text`)
@@ -134,6 +134,7 @@ func (n *Node) applyProperties(anchor, tag string, line int) {
 	switch tag {
 	case "", "!!map", "!!seq":
 	case "!!str":
+		// A node without a literal is a string.
 		n.literal = ""
 	case "!!int", "!!float", "!!bool", "!!null":
 		n.setPlain(n.text, line)
@@ -191,7 +192,8 @@ func (r *flowReader) readCollection(n *Node, closer string, depth int) {
 	}
 }
 
-// readEntry reads "key: value". If there is no key, it returns nil and the position is undefined.
+// readEntry reads "key: value". If there is no key, it returns nil, and the caller must restore the
+// reader's position.
 func (r *flowReader) readEntry(terminators string, depth int) *Node {
 	line, isUnquotedMerge := r.line(), r.nextIs("<")
 	key, ok := r.readKey(terminators)

@@ -79,8 +79,8 @@ func (n *Node) index(key string) int {
 	return slices.IndexFunc(n.children, func(child *Node) bool { return child.Key == key })
 }
 
-// Text returns the content of a scalar, and "" for other nodes. If the scalar is malformed, it
-// returns its first line as written.
+// Text returns the content of a scalar, and "" for other nodes. For a malformed scalar, Text
+// returns the scalar's first line as it is in the document.
 func (n *Node) Text() string {
 	if n == nil {
 		return ""
@@ -88,7 +88,7 @@ func (n *Node) Text() string {
 	return n.text
 }
 
-// Literal returns a null, boolean or number as JSON writes it, and "" for other nodes.
+// Literal returns the JSON text of a null, boolean or number, and "" for other nodes.
 func (n *Node) Literal() string {
 	if n == nil {
 		return ""
@@ -133,7 +133,7 @@ func (n *Node) Append(children ...*Node) { n.children = append(n.children, child
 // Delete removes a key from a mapping, if it is there.
 func (n *Node) Delete(key string) {
 	if i := n.index(key); i >= 0 {
-		// Copy, because a caller may be iterating.
+		// Build a new slice, because a caller might be iterating over the old one.
 		n.children = slices.Concat(n.children[:i], n.children[i+1:])
 	}
 }

@@ -113,6 +113,7 @@ func (r *flowReader) readEscape(n *Node) string {
 	if utf16.IsSurrogate(c) { // JSON writes a character above U+FFFF as two escapes
 		c = utf16.DecodeRune(c, r.readCodePoint())
 		if c == utf8.RuneError {
+			// The surrogate has no partner. -1 is an invalid rune, which the next check rejects.
 			c = -1
 		}
 	}
@@ -136,7 +137,8 @@ func (r *flowReader) readCodePoint() rune {
 	return rune(c)
 }
 
-// These are the numbers of YAML 1.2.2, section 10.3.2.
+// These patterns match the number formats of YAML 1.2.2, section 10.3.2. The groups of decimal are
+// the minus sign, the integer without leading zeros, the fraction and the exponent.
 var (
 	decimal    = regexp.MustCompile(`^(?:\+|(-))?0*([0-9]*)(?:\.([0-9]*))?([eE][-+]?[0-9]+)?$`)
 	hasDigits  = regexp.MustCompile(`^[-+]?\.?[0-9]`)

@@ -51,9 +51,9 @@ func emptyCollection(kind Kind) string {
 	return "[]"
 }
 
-// YAML returns the node as a document in block style, with keys in document order and text of
-// several lines as literal blocks. It quotes the strings that YAML 1.1 would read as another type,
-// because many libraries still follow that version.
+// YAML returns the node as a document in block style. Keys are in document order, and multi-line
+// strings are written as literal blocks. Strings that YAML 1.1 would read as another type are
+// quoted, because many libraries still follow that version.
 func (n *Node) YAML() []byte {
 	var out bytes.Buffer
 	if len(n.children) == 0 {
@@ -63,7 +63,8 @@ func (n *Node) YAML() []byte {
 	return out.Bytes()
 }
 
-// maxImplicitKeyBytes is the longest key that may be written without "? ": YAML 1.2.2, section 7.4.2.
+// maxImplicitKeyBytes is the length of the longest key that is written without "? " before it. See
+// YAML 1.2.2, section 7.4.2.
 const maxImplicitKeyBytes = 1000
 
 // writeChildren writes a collection that is not empty. The first line is already indented.

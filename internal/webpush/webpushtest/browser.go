@@ -26,6 +26,7 @@ type Browser struct {
 
 // NewBrowser returns a browser whose secrets are derived from seed.
 func NewBrowser(seed byte) *Browser {
+	// The private key has 32 bytes and must not be zero. The authentication secret has 16 bytes.
 	private, err := ecdh.P256().NewPrivateKey(append(make([]byte, 31), seed+1))
 	if err != nil {
 		panic("webpushtest: " + err.Error())
@@ -63,8 +64,8 @@ func (b *Browser) Decrypt(body []byte) ([]byte, error) {
 // Decode decrypts a body in the aes128gcm content coding. lookupKey returns the keying material for
 // a key ID.
 func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte, err error) {
-	// The header has a salt (16 bytes), the record size (4), the length of the key ID (1), and the
-	// ID.
+	// The header has a salt (16 bytes), the record size (4 bytes) and the length of the key ID (1
+	// byte). The key ID follows these 21 bytes.
 	if len(body) < 21 || len(body) < 21+int(body[20]) {
 		return nil, errors.New("the header is truncated")
 	}
@@ -75,7 +76,8 @@ func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte
 	if err != nil {
 		return nil, err
 	}
-	// HKDF is written out here: one HMAC extracts the secret, and another expands it.
+	// This is HKDF (RFC 5869), written out. One HMAC extracts the secret. Further HMACs expand the
+	// secret to the AES key and to the nonce.
 	secret := hmacSHA256(salt, material)
 	block, err := aes.NewCipher(hmacSHA256(secret, []byte("Content-Encoding: aes128gcm\x00\x01"))[:16])
 	if err != nil {
