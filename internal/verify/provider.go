@@ -44,7 +44,8 @@ func (p provider) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 		return nil, 0, err
 	}
 	keysURL, err := url.Parse(discovered.KeysURL)
-	if err != nil || keysURL.Host == "" || keysURL.Scheme != "https" && keysURL.Scheme != p.http.base.Scheme {
+	isAbsolute := err == nil && keysURL.Host != ""
+	if !isAbsolute || keysURL.Scheme != "https" && keysURL.Scheme != p.http.base.Scheme {
 		return nil, 0, errors.New("verify: the provider's jwks_uri must be an absolute URL, " +
 			"and must use https if the issuer does")
 	}

@@ -63,7 +63,7 @@ func (r *revocations) add(key any, expires time.Time) bool {
 		return false
 	}
 	r.count.Add(1) // increment first, because revokedBy skips the lookup if count is 0
-	if _, replaced := r.entries.Swap(key, &retention{expires, time.Now()}); replaced {
+	if _, replaced := r.entries.Swap(key, &retention{expires: expires, arrived: time.Now()}); replaced {
 		r.count.Add(-1)
 	}
 	return true

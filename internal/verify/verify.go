@@ -122,9 +122,14 @@ func Start(ctx context.Context, source Source, options Options) *Verifier {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	v := &Verifier{
-		options: options, source: source, started: time.Now(), seed: maphash.MakeSeed(),
-		cache: newCache(cmp.Or(options.cacheSize, maxCachedTokens)),
-		keys:  newKeyring(source), exchangeSlots: make(chan struct{}, maxExchanges), stop: stop,
+		options:       options,
+		source:        source,
+		started:       time.Now(),
+		seed:          maphash.MakeSeed(),
+		cache:         newCache(cmp.Or(options.cacheSize, maxCachedTokens)),
+		keys:          newKeyring(source),
+		exchangeSlots: make(chan struct{}, maxExchanges),
+		stop:          stop,
 	}
 	v.revoked.Store(&revocations{})
 	v.feedError.Store(&errNoResponse)

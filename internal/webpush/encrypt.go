@@ -15,7 +15,7 @@ const (
 	recordBytes = 4096 // the size that every push service accepts (RFC 8291, section 4)
 	saltBytes   = 16
 	tagBytes    = 16
-	pointBytes  = 65
+	pointBytes  = 65                             // an uncompressed P-256 public key
 	headerBytes = saltBytes + 4 + 1 + pointBytes // salt, record size, key length, key
 
 	// MaxBodyBytes is the size limit for a message's body. The record must also hold the header, a
@@ -99,10 +99,13 @@ func encodeRecord(keyMaterial, salt, keyID, body []byte, padding int) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	record := append(append([]byte{}, body...), 2) // 2 is the padding delimiter of the last record
+	const lastRecordDelimiter = 2 // separates the body of the last record from its padding
+	record := append([]byte{}, body...)
+	record = append(record, lastRecordDelimiter)
 	record = append(record, make([]byte, padding)...)
 	out := append([]byte{}, salt...)
 	out = binary.BigEndian.AppendUint32(out, recordBytes)
-	out = append(append(out, byte(len(keyID))), keyID...)
+	out = append(out, byte(len(keyID)))
+	out = append(out, keyID...)
 	return gcm.Seal(out, nonce, record, nil), nil
 }
