@@ -242,8 +242,8 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	all := slices.Clone(a.stored)
-	i, ok := a.find(name)
-	if !ok {
+	i, existed := a.find(name)
+	if !existed {
 		if len(all) == maxAlerts {
 			return v, false, ErrLimit
 		}
@@ -261,7 +261,7 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	}
 	v = a.view(&all[i])
 	v.Secret = all[i].Secret
-	return v, !ok, nil
+	return v, !existed, nil
 }
 
 // Delete removes an alert without sending an event, and reports whether it existed.
@@ -277,13 +277,13 @@ func (a *Alerts) Delete(name string) (found bool, err error) {
 
 // replace saves a list in which one alert has changed, and schedules a check of that alert. The
 // caller must hold mu.
-func (a *Alerts) replace(all []storedAlert, changed string) error {
+func (a *Alerts) replace(all []storedAlert, changedName string) error {
 	if err := a.save(all); err != nil {
 		return err
 	}
 	a.stored = all
-	delete(a.results, changed)
-	a.watch(changed)
+	delete(a.results, changedName)
+	a.watch(changedName)
 	return nil
 }
 

@@ -97,7 +97,7 @@ func (a *Alerts) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
 		"GET /alerts":            withScopes(a.list),
 		"PUT /alerts/{alert}":    withScopes(a.put),
-		"DELETE /alerts/{alert}": withScopes(a.drop),
+		"DELETE /alerts/{alert}": withScopes(a.delete),
 	}
 }
 
@@ -125,7 +125,7 @@ func (a *Alerts) put(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, status, v)
 }
 
-func (a *Alerts) drop(w http.ResponseWriter, r *http.Request) error {
+func (a *Alerts) delete(w http.ResponseWriter, r *http.Request) error {
 	found, err := a.Delete(r.PathValue("alert"))
 	if err == nil && !found {
 		err = serve.Problem(http.StatusNotFound, "alert-unknown", "the alert %q does not exist",

@@ -46,10 +46,10 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 		cancel()
 	})
 	err = h.engine.Tail(ctx, q, lastPosition, s.emit)
-	stoppedLocally := ctx.Err() != nil || s.writeErr != nil // the client left or the service is stopping
+	interrupted := ctx.Err() != nil || s.writeErr != nil // the client left or the service is stopping
 	cancel()
 	keepAlive.Wait()
-	if stoppedLocally || err == nil {
+	if interrupted || err == nil {
 		s.write(sse.Append(nil, "", "bye", []byte("{}"))) // in case the client is still connected
 		return nil
 	}

@@ -91,9 +91,9 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		}
 		defer tail.Close()
 	}
-	lastPageIDs, err := s.printStored(ctx, *limit)
+	newestPageIDs, err := s.printStored(ctx, *limit)
 	if err == nil && *follow {
-		err = s.follow(ctx, tail, lastPageIDs)
+		err = s.follow(ctx, tail, newestPageIDs)
 	}
 	switch {
 	case err != nil:
@@ -120,7 +120,7 @@ func resolveLocalTime(text string, now time.Time) string {
 // printStored prints the newest matching lines, up to the given limit, with the oldest of them
 // first. A limit of 0 prints all matching lines. It returns the IDs of the lines in the newest
 // page.
-func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[string]bool, err error) {
+func (s *search) printStored(ctx context.Context, limit int) (newestPageIDs map[string]bool, err error) {
 	// With a limit, fetch the newest lines first and reverse them at the end. Without one, fetch
 	// the oldest first and print each page as it arrives.
 	order, remaining, cursor := "desc", limit, ""
@@ -136,9 +136,9 @@ func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[st
 		remaining -= len(p.Items)
 		cursor = p.Next
 		if first || limit == 0 {
-			lastPageIDs = map[string]bool{}
+			newestPageIDs = map[string]bool{}
 			for _, hit := range p.Items {
-				lastPageIDs[hit.ID] = true
+				newestPageIDs[hit.ID] = true
 			}
 		}
 		if limit == 0 {
@@ -149,7 +149,7 @@ func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[st
 	}
 	slices.Reverse(newest)
 	s.printHits(newest)
-	return lastPageIDs, s.out.Flush()
+	return newestPageIDs, s.out.Flush()
 }
 
 // fetchPage requests one page of results, and prints warnings if it is incomplete or empty.

@@ -307,8 +307,8 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 
 // warnAboutLostFiles prints a warning for each file that was replaced and cannot be found.
 func (t *tracker) warnAboutLostFiles() {
-	isUnread := func(f *file) bool { return f.position == nil && !f.idle }
-	if slices.ContainsFunc(t.files, isUnread) {
+	isUnidentified := func(f *file) bool { return f.position == nil && !f.idle }
+	if slices.ContainsFunc(t.files, isUnidentified) {
 		return // an unidentified file may turn out to be the missing one
 	}
 	for _, p := range t.replaced {
