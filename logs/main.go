@@ -46,8 +46,9 @@ var openapi []byte
 //go:embed page.html page.css page
 var pageFiles embed.FS
 
-// page is the search page. It has the placeholder MESSAGE_FIELDS, which is replaced so that the
-// page and the service agree on the fields that hold a line's message.
+// page is the search page. Its source has the placeholder MESSAGE_FIELDS, which is replaced here
+// with line.MessageFields. The page and the service thus agree on which fields hold a line's
+// message.
 var page = bytes.Replace(web.Page(pageFiles),
 	[]byte("MESSAGE_FIELDS"), []byte(strings.Join(line.MessageFields, " ")), 1)
 
@@ -169,7 +170,8 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 }
 
 // openStore opens the store of log lines. It fails if the data directory belongs to another
-// service. Unless the bucket is remote, the published files are in the subdirectory "lines".
+// service. Unless the bucket is remote, the published files are in the data directory's
+// subdirectory "lines".
 func openStore(ctx context.Context, options store.Options) (*store.Store, error) {
 	err := sharedstore.ClaimDirectory(ctx, options.Dir, "logs")
 	if err != nil {
@@ -184,7 +186,7 @@ func openStore(ctx context.Context, options store.Options) (*store.Store, error)
 	return store.Open(ctx, options)
 }
 
-// service returns the routes and metrics of the service for the server framework.
+// service describes the service's routes and metrics, in the form that serve.Run accepts.
 func service(
 	lineStore *store.Store, queue *topic.Queue, alerts *alert.Alerts, ingestKeys ship.Keys,
 ) serve.Service {

@@ -1,7 +1,7 @@
 // Package yaml reads and writes the part of YAML 1.2 that has a JSON equivalent, which is what
 // OpenAPI allows: block and flow collections, all styles of scalars, comments, anchors, aliases and
-// merge keys ("<<"). A file contains one document in UTF-8. Keys are strings. Custom tags, anchors
-// and aliases in keys, .inf and .nan are errors.
+// merge keys ("<<"). A file contains one document in UTF-8. Keys are strings. The parser rejects
+// custom tags, the numbers .inf and .nan, and keys that have an anchor or are an alias.
 //
 // Parse returns a tree of Nodes, which you can edit and write as YAML or JSON. The tree has no
 // comments, and its aliases are replaced by copies.
@@ -62,7 +62,8 @@ func checkEncoding(file *Node, lines []line) {
 	}
 }
 
-// cutDocument removes directives and the markers "---" and "..." around the document.
+// cutDocument returns the lines of the document, without directives and without the markers "---"
+// and "..." around it. If a second document follows, it records an error in file.
 func cutDocument(file *Node, lines []line) []line {
 	isMarker := func(l line) bool { return l.indent == 0 && (l.startsWith("---") || l.startsWith("...")) }
 	lines = skipBlank(lines)

@@ -50,7 +50,7 @@ import (
 
 const (
 	maxAlerts        = 100
-	maxPendingEvents = 100 // per alert; above this, the oldest pair of events is dropped
+	maxPendingEvents = 100 // per alert; to make room, the two oldest events are dropped
 	fileName         = "alerts.json"
 )
 
@@ -87,7 +87,7 @@ type Alerts struct {
 	// stored is sorted by name, and is guarded by mu. Its elements are replaced, never modified.
 	stored            []storedAlert
 	results           map[string]checkResult   // guarded by mu
-	wake              map[string]chan struct{} // wakes each alert's goroutine; guarded by mu
+	wake              map[string]chan struct{} // a signal wakes the named alert's goroutine; guarded by mu
 	delivered, failed atomic.Int64             // counts of delivery attempts
 }
 
@@ -109,7 +109,7 @@ type storedAlert struct {
 	Events       []event   `json:"events,omitempty"`    // undelivered events, oldest first
 	Attempts     int       `json:"attempts,omitempty"`  // failed attempts to deliver the first event
 	NextAttempt  time.Time `json:"next,omitzero"`       // the earliest time of the next attempt
-	GiveUpReason string    `json:"given_up,omitempty"`  // why deliveries have stopped; Put clears it
+	GiveUpReason string    `json:"given_up,omitempty"`  // why deliveries have stopped; Alerts.Put clears it
 	LastError    string    `json:"last_error,omitzero"` // the error of the last failed attempt
 }
 
@@ -160,7 +160,8 @@ func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 		err = json.Unmarshal(data, &a.stored)
 	}
 	for i := 0; i < len(a.stored) && err == nil; i++ {
-		// Allow private addresses here, because the address is checked when a webhook is sent.
+		// Pass true for allowPrivate, so that a change of that option does not make the file
+		// unreadable. The address is checked again when a webhook is sent.
 		err = a.stored[i].validate(a.stored[i].Name, true)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -202,8 +203,8 @@ func (a *Alerts) save(all []storedAlert) error {
 	return store.WriteFile(a.path, data.Bytes())
 }
 
-// update applies change to a copy of an alert, and saves the result. It does nothing if the alert
-// was deleted.
+// update calls change with a copy of the named alert, and saves the modified copy. It does nothing
+// if the alert was deleted.
 func (a *Alerts) update(name string, change func(stored *storedAlert)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -230,8 +231,8 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 		return v, false, err
 	}
 	if _, err := time.ParseDuration(alert.Within); err != nil {
-		// The window uses a unit such as "d", which the previous release cannot parse. Store it in
-		// hours instead, so that a rollback can read the file.
+		// The window uses a unit such as "d", which the previous release cannot parse. Store the
+		// window in hours instead, so that the previous release can read the file after a rollback.
 		window, _ := alert.windowAndThreshold()
 		alert.Within = window.String()
 	}
@@ -249,7 +250,9 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 		}
 		all = slices.Insert(all, i, storedAlert{Name: name, Secret: secret})
 	}
-	if all[i].GiveUpReason != "" { // the endpoint has missed events, so start from the resolved state
+	// If deliveries had stopped, the endpoint has missed events. Start from the resolved state, so
+	// that an alert that is still firing sends a new event.
+	if all[i].GiveUpReason != "" {
 		all[i].Firing, all[i].Since = false, time.Time{}
 	}
 	all[i].Alert = alert
@@ -275,8 +278,9 @@ func (a *Alerts) Delete(name string) (found bool, err error) {
 	return true, a.replace(slices.Delete(slices.Clone(a.stored), i, i+1), name)
 }
 
-// replace saves a list in which one alert has changed, and schedules a check of that alert. The
-// caller must hold mu.
+// replace saves and activates a new list of alerts. The argument changedName is the name of the one
+// alert that was added, changed or deleted. replace discards that alert's last result and wakes its
+// goroutine. The caller must hold mu.
 func (a *Alerts) replace(all []storedAlert, changedName string) error {
 	if err := a.save(all); err != nil {
 		return err
@@ -293,14 +297,14 @@ type View struct {
 	Alert
 	Secret    string    `json:"secret,omitempty"` // only in the response to Put
 	State     string    `json:"state"`            // firing, resolved, or unknown before the first count
-	Since     time.Time `json:"since,omitzero"`   // when it last fired or was resolved
+	Since     time.Time `json:"since,omitzero"`   // when the alert last fired or was resolved
 	Value     *int64    `json:"value,omitempty"`  // the last count
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	Problem   string    `json:"problem,omitempty"` // why the last check failed
 	Waiting   int       `json:"waiting,omitempty"` // the number of undelivered events
 	NextAt    time.Time `json:"next_attempt_at,omitzero"`
 	LastError string    `json:"last_error,omitempty"`
-	GivenUp   string    `json:"given_up,omitempty"` // why deliveries have stopped; Put clears it
+	GivenUp   string    `json:"given_up,omitempty"` // why deliveries have stopped; Alerts.Put clears it
 }
 
 // view returns an alert's View without its secret. The caller must hold mu.

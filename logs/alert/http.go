@@ -18,7 +18,8 @@ import (
 
 const maxQueryBytes = 4096
 
-// validName matches names that are short enough for an event ID, and need no escaping in a URL.
+// validName matches an alert's name. The name must be short enough to be part of an event ID, and
+// must not need escaping in a URL.
 var validName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,40}$`)
 
 // comparison is an alert's threshold, such as >10.
@@ -54,7 +55,7 @@ func parseComparison(text string) (c comparison, ok bool) {
 	return c, false
 }
 
-// windowAndThreshold returns the parsed Within and Count of a valid alert.
+// windowAndThreshold parses the fields Within and Count. The alert must be valid.
 func (a *Alert) windowAndThreshold() (within time.Duration, c comparison) {
 	within, _ = units.ParseDuration(a.Within)
 	c, _ = parseComparison(a.Count)
@@ -91,8 +92,8 @@ func (a *Alert) validate(name string, allowPrivate bool) error {
 // RevocationCheckedRoutes lists the routes that a revoked token must never reach.
 var RevocationCheckedRoutes = []string{"PUT /alerts/{alert}", "DELETE /alerts/{alert}"}
 
-// Routes returns the handlers. They require both the read and the write scope, because an alert
-// reveals which lines exist and makes this process send requests.
+// Routes returns the handlers. They require both the read and the write scope. An alert reveals
+// which lines exist, like a search, and it also makes this process send requests.
 func (a *Alerts) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
 		"GET /alerts":            withScopes(a.list),

@@ -48,8 +48,9 @@ func (a *Alerts) watch(name string) {
 	})
 }
 
-// runDueWork checks an alert and delivers its next event, if these are due. It returns the time at
-// which to call it again. ok is false if the alert was deleted or ctx is done.
+// runDueWork checks an alert if a check is due, and delivers its next event if a delivery is due.
+// It returns the time at which runDueWork should be called again. ok is false if the alert was
+// deleted or ctx is done.
 func (a *Alerts) runDueWork(ctx context.Context, name string) (next time.Time, ok bool) {
 	stored, result, ok := a.currentState(ctx, name)
 	if !ok {
@@ -103,6 +104,7 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	}
 	if err == nil && holds != stored.Firing {
 		a.update(stored.Name, func(current *storedAlert) {
+			// Skip the change if the alert was modified during the count.
 			if current.Alert == stored.Alert && current.Firing == stored.Firing {
 				current.setFiring(holds, count, result.checkedAt)
 			}
@@ -116,15 +118,16 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 		result.checkError = err.Error()
 		a.options.Logger.Warn("cannot check an alert", "alert", stored.Name, "error", err)
 	}
-	// Discard the result if the alert was changed in the meantime, so that it is checked again
-	// immediately.
+	// If the alert was changed during the count, discard the result. The changed alert is then
+	// checked immediately.
 	if i, ok := a.find(stored.Name); ok && a.stored[i].Alert == stored.Alert {
 		a.results[stored.Name] = result
 	}
 }
 
-// count returns the number of lines in a time range that match a query. A name before a colon
-// matches both as a field and as text, because lines with that field may arrive later.
+// count returns the number of lines in a time range that match a query. A term such as user:kim
+// matches both the field "user" and the literal text. No stored line might have that field yet, but
+// such lines can arrive later.
 func (a *Alerts) count(
 	ctx context.Context, q string, from, to time.Time,
 ) (count int64, complete bool, err error) {
@@ -149,7 +152,8 @@ func (a *Alerts) count(
 	return found.Total, found.Coverage.Complete, err
 }
 
-// noKnownFields makes query.Follow treat every name as a possible field.
+// noKnownFields is the field lookup for query.Follow. It reports that no stored line has the field,
+// so that query.Follow matches a term such as user:kim both as a field and as text.
 func noKnownFields(string) bool { return false }
 
 // eventData is the payload of a webhook.
@@ -191,7 +195,7 @@ func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 	webhookEvent := webhook.Event{ID: e.ID, Body: []byte(e.Body)}
 	outcome := a.client.Send(ctx, stored.URL, []string{stored.Secret}, webhookEvent, now)
 	if ctx.Err() != nil {
-		return // canceled by Close, so it is not the endpoint's failure
+		return // Close canceled the attempt, so the endpoint is not at fault
 	}
 	a.update(stored.Name, func(current *storedAlert) {
 		// Ignore the outcome if the alert's events or URL were changed during the attempt.

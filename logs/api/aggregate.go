@@ -20,7 +20,7 @@ const (
 	maxPercentiles           = 10
 )
 
-// parseAggregation parses the parameters of /aggregate, except the limit.
+// parseAggregation parses all parameters of /aggregate except the limit.
 func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q store.Aggregation, err error) {
 	span, err := parseTimeRange(values.Get("from"), values.Get("to"), h.now())
 	if err != nil {
@@ -80,13 +80,14 @@ type groupJSON struct {
 	P     map[string]float64         `json:"p,omitempty"`
 }
 
-// newGroupJSON converts a group of the aggregation q for the response.
+// newGroupJSON converts g, which is one group in the result of q, to its form in the response.
 func newGroupJSON(q *store.Aggregation, g *store.Group) groupJSON {
 	out := groupJSON{Count: g.Count}
 	if q.Interval > 0 {
 		out.Time = formatTime(g.Time)
 	}
 	for i, value := range g.By {
+		// An empty value means that the group's lines do not have this field.
 		if value == "" {
 			continue
 		}

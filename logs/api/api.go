@@ -25,7 +25,7 @@ const (
 
 const (
 	searchTimeout           = 30 * time.Second // after this, the store returns a partial result
-	maxPendingResponseBytes = 128 << 20        // the total size of the lines in unwritten responses
+	maxPendingResponseBytes = 128 << 20        // total size of the lines waiting to be sent to clients
 	maxTails                = 256              // concurrent requests to /tail
 )
 
@@ -75,7 +75,7 @@ func Routes(engine Engine) map[string]serve.Handler {
 type handlers struct {
 	engine       Engine
 	now          func() time.Time
-	pendingBytes *atomic.Int64 // the size of the lines in unwritten responses
+	pendingBytes *atomic.Int64 // total size of the lines waiting to be sent to clients
 	openTails    *atomic.Int64
 }
 
@@ -134,7 +134,8 @@ var errorMappings = []struct {
 	{store.ErrBusy, http.StatusTooManyRequests, "busy"},
 	{store.ErrDiskFull, http.StatusInsufficientStorage, "disk-full"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped"},
-	// Searches return a partial result after a timeout, so this is for the operations that cannot.
+	// A search returns a partial result after a timeout. This entry is for the other operations,
+	// which fail instead.
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow"},
 }
 
@@ -180,6 +181,7 @@ func (h handlers) stats(w http.ResponseWriter, _ *http.Request) error {
 // statistics.
 func (h handlers) maintenance(run func(Engine, context.Context) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
+		// The operation can take long, so remove the request's time limit.
 		if err := serve.Stream(r); err != nil {
 			return err
 		}

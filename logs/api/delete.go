@@ -23,8 +23,8 @@ const (
 type deletionRequest struct {
 	Q    string    `json:"q"`
 	From timeParam `json:"from"`
-	// To defaults to half an hour from now, so that the deletion also covers lines from senders
-	// whose clocks are ahead, and lines that senders retry.
+	// To defaults to half an hour from now. The deletion then also covers lines from senders whose
+	// clocks are ahead, and lines that senders send again in a retry.
 	To      timeParam `json:"to"`
 	Preview bool      `json:"preview"`
 }
@@ -53,8 +53,9 @@ func newDeletionResponse(d store.Deletion) deletionResponse {
 }
 
 // delete counts the lines that match a query, and then deletes them unless the request is a
-// preview. Unlike in a search, a name before a colon in the query is always a field, even if no
-// stored line has it, because lines with that field may still arrive.
+// preview. In a term such as user:kim, the name before the colon always means a field, because
+// lines with that field might still arrive. (A search treats such a term as text if no stored line
+// has the field.)
 func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	var request deletionRequest
 	if err := serve.Decode(r, &request); err != nil {
@@ -75,6 +76,7 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	// A deletion can take long, so remove the request's time limit.
 	if err := serve.Stream(r); err != nil {
 		return err
 	}

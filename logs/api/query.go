@@ -9,15 +9,18 @@ import (
 )
 
 const (
-	maxFieldLookups = 32 // per query; further names are assumed to be fields
+	maxFieldLookups = 32 // per query; any further name before a colon is assumed to be a field
 	maxSuggestions  = 16 // broader queries to try when a search finds nothing
-	// For all suggestions together; short because most read many lines.
+	// suggestionsTimeout limits the searches for all broader queries together. It is short because
+	// most of those searches read many lines.
 	suggestionsTimeout   = 250 * time.Millisecond
 	allTimeSearchTimeout = time.Second // for repeating the same query without a time range
 )
 
 // parseQuery parses the text of a query with the given function, which is query.Read or
-// query.Follow. A name before a colon is a field if a line in the time range has that field.
+// query.Follow. That function must decide whether the name before the colon in a term such as
+// user:kim is a field. parseQuery reports to it that the name is a field if a line in the time
+// range has that field.
 func (h handlers) parseQuery(
 	ctx context.Context, parse func(string, func(string) bool) (*query.Query, error),
 	text string, span timeRange,
@@ -60,7 +63,8 @@ func (h handlers) explainEmpty(ctx context.Context, text string, search store.Se
 	if search.From != 0 || search.To != 0 {
 		ctx, cancel := context.WithTimeout(ctx, allTimeSearchTimeout)
 		defer cancel()
-		// Parse the query again, because its names may be fields in lines outside the time range.
+		// Parse the query again without the time range. A name before a colon might be a field that
+		// only lines outside the range have.
 		if q, err := h.parseQuery(ctx, query.Read, text, timeRange{}); err == nil {
 			hint.Nearest = h.trySuggestion(ctx, text, store.Search{Query: q, Limit: 1})
 		}
@@ -80,7 +84,8 @@ func (h handlers) explainEmpty(ctx context.Context, text string, search store.Se
 	return hint
 }
 
-// trySuggestion runs a search, and returns its newest match as a suggestion, or nil if it has none.
+// trySuggestion runs the search q, whose query is the given text. It returns that text and the time
+// of the newest match as a suggestion. It returns nil if the search fails or has no match.
 func (h handlers) trySuggestion(ctx context.Context, text string, q store.Search) *suggestion {
 	found, err := h.engine.Search(ctx, q)
 	if err != nil || len(found.Hits) == 0 {

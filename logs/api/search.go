@@ -109,6 +109,7 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer release()
+	// The trailer holds the members of the response that follow the items.
 	trailer := AppendJSON(nil, struct {
 		Next     string         `json:"next,omitempty"`
 		Coverage store.Coverage `json:"coverage"`
@@ -162,9 +163,9 @@ func AppendJSON(b []byte, v any) []byte {
 	return append(b, text...)
 }
 
-// appendLine appends a line, and replaces its line breaks with spaces. A line break would end a
-// field in an event stream. Replacing it is safe, because in JSON it can only be whitespace between
-// tokens.
+// appendLine appends a log line in JSON, and replaces its line breaks with spaces. A line break
+// would end a field in an event stream. Replacing it is safe, because in JSON a line break can only
+// be whitespace between tokens.
 func appendLine(b, line []byte) []byte {
 	start := len(b)
 	b = append(b, line...)

@@ -46,7 +46,8 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 		cancel()
 	})
 	err = h.engine.Tail(ctx, q, lastPosition, s.emit)
-	interrupted := ctx.Err() != nil || s.writeErr != nil // the client left or the service is stopping
+	// If the client left or the service is stopping, the error from Tail is not a failure.
+	interrupted := ctx.Err() != nil || s.writeErr != nil
 	cancel()
 	keepAlive.Wait()
 	if interrupted || err == nil {
@@ -94,7 +95,7 @@ func (s *eventStream) writeLocked(b []byte) error {
 	if s.writeErr != nil || len(b) == 0 {
 		return s.writeErr
 	}
-	// Ignore the error. This fails only for test connections, which have no deadlines.
+	// Ignore the error. SetWriteDeadline fails only for test connections, which have no deadlines.
 	s.rc.SetWriteDeadline(time.Now().Add(writeTimeout))
 	_, s.writeErr = s.w.Write(b)
 	if s.writeErr == nil {

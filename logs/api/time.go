@@ -29,7 +29,7 @@ var (
 func parseTime(text string, now time.Time) (int64, error) {
 	zoneStart := len(text) - len("+09:00")
 	if zoneStart >= len("2006-01-02T15:04:05") && text[zoneStart] == ' ' && text[zoneStart+3] == ':' {
-		// Restore the offset's +, which URL decoding turns into a space.
+		// URL decoding turns the + of a zone offset such as +09:00 into a space. Restore it.
 		text = text[:zoneStart] + "+" + text[zoneStart+1:]
 	}
 	rest, fromNow := strings.CutPrefix(text, "now")

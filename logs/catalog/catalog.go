@@ -1,8 +1,8 @@
-// Package catalog tracks which splits exist in a bucket. Any number of writers, mergers and
-// searchers can share the bucket without a database and without contacting each other. They agree
-// on a single object, the manifest. It is replaced only by a swap, which is a conditional write
-// that succeeds if the manifest has not changed since it was read. The swaps therefore put all
-// changes in one order.
+// Package catalog tracks which splits (immutable files of log lines) exist in a bucket. Any number
+// of writers, mergers and searchers can share the bucket without a database and without contacting
+// each other. They agree on a single object, the manifest. It is replaced only by a swap, which is
+// a conditional write that succeeds if the manifest has not changed since it was read. The swaps
+// therefore put all changes in one order.
 //
 // Start with [Open], [Catalog] and [Manifest]. The bucket contains:
 //
@@ -18,32 +18,33 @@
 //
 // # Deleting files without trusting clocks
 //
-// A file that is not in the manifest may be an upload in progress or an abandoned upload, and the
+// A file that is not in the manifest might be an upload in progress or an abandoned upload, and the
 // two look the same. [Catalog.Collect] tells them apart by raising Manifest.Floor. After that swap,
 // a file whose VERSION is below Floor can never be added. A slow writer notices this in its own
 // swap, and uploads again under a new name. An unlisted file below Floor is therefore garbage
 // forever. Deleting it is safe even if it was found with an outdated manifest or listing, or if the
-// delete request is delayed:
-// with an outdated manifest or listing, or the delete request is delayed:
+// delete request is delayed. A file is in one of three states:
 //
 //	listed                        must not be deleted
 //	not listed, VERSION ≥ Floor   may be an upload in progress, so must not be deleted
 //	not listed, VERSION < Floor   any process may delete it, at any time, even repeatedly
 //
-// The clock decides only when to raise Floor. It is raised to the version that was current one
-// grace period ago.
+// The clock decides only when to raise Floor. Floor is raised to the manifest version that was
+// current one grace period (Options.Grace) ago.
 //
-// A split that was replaced or has expired moves from Splits to Dropped. It can never be added
-// again, but its file is retained for the grace period because running queries may still read it.
-// Only this step relies on the processes' clocks, which must differ by less than the grace period.
+// A split that was replaced or has expired moves from Manifest.Splits to Manifest.Dropped. It can
+// never be added again, but its file is retained for the grace period because running queries might
+// still read it. This is the only step that relies on the processes' clocks, which must differ by
+// less than the grace period.
 //
 // # Deletions
 //
 // A deletion is a query whose matching lines must be removed, including lines that arrive later or
-// are still in a writer's journal. Deletions are numbered, and each split records the last deletion
-// that was applied to it. Any process can thus see which work remains. If a writer had not seen a
-// deletion yet, its new split simply appears as one that still needs it. A deletion is
-// removed after 30 days, or earlier by [Catalog.Withdraw], but only when no split needs it.
+// are still in a writer's journal. Deletions are numbered, and each split records the number of the
+// last deletion that was applied to it. Any process can thus see which work remains. If a writer
+// publishes a split before it has seen a new deletion, the split has a lower number, so the
+// deletion is applied to it later. A deletion is removed after 30 days, or earlier by
+// [Catalog.Withdraw], but only after it has been applied to every split.
 package catalog
 
 import (
@@ -65,7 +66,7 @@ const (
 	maxSwapAttempts   = 40
 	minBackoff        = 10 * time.Millisecond
 	maxBackoff        = time.Second
-	maxUploadAttempts = 5 // an upload is repeated if Floor passes its version
+	maxUploadAttempts = 5 // an upload is repeated if Floor rises above the file's version
 )
 
 var (
@@ -81,8 +82,9 @@ var (
 
 // Options configures a Catalog. Zero fields select the defaults.
 type Options struct {
-	// Grace is how long queries may read a dropped split, and how long an upload may take before it
-	// must be repeated. The default is 15 minutes.
+	// Grace is the grace period. The file of a dropped split is retained for this long, for running
+	// queries. An upload that takes longer than this might have to be repeated. The default is 15
+	// minutes.
 	Grace time.Duration
 	// Now returns the current time. The default is time.Now.
 	Now func() time.Time
@@ -192,23 +194,25 @@ func (c *Catalog) current() taggedManifest {
 	return c.latest
 }
 
-// Refresh reads the manifest again and returns it. If it is unchanged, this costs one small read.
+// Refresh reads the manifest again and returns it. If the manifest is unchanged, Refresh costs only
+// one small read.
 func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 	before := c.current()
 	var lastErr error
 	for range maxManifestReads {
+		// A negative offset reads the last bytes of the object. The read also returns the ETag.
 		data, tag, err := c.bucket.Get(ctx, manifestName, -probeBytes, 0)
 		if err == nil && tag != "" && tag == before.tag {
 			return c.Manifest(), nil
 		}
-		if err == nil && len(data) == probeBytes { // there may be more, so read the entire file
+		if err == nil && len(data) == probeBytes { // the file might be longer, so read all of it
 			data, tag, err = c.bucket.Get(ctx, manifestName, 0, -1)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("catalog: read the manifest: %w", err)
 		}
 		m, err := decode(data)
-		if err != nil { // it may only have been damaged in transit
+		if err != nil { // the data might have been damaged in transit, so read it again
 			lastErr = fmt.Errorf("catalog: cannot load %s: %w", manifestName, err)
 			continue
 		}
@@ -232,7 +236,8 @@ func (c *Catalog) storeIfNewer(loaded taggedManifest) *Manifest {
 	return c.latest.manifest
 }
 
-// Read returns a byte range of a split's file. offset and length are as for [bucket.Bucket.Get].
+// Read returns a byte range of a split's file. The arguments offset and length have the same
+// meaning as in [bucket.Bucket.Get].
 func (c *Catalog) Read(ctx context.Context, id string, offset, length int64) ([]byte, error) {
 	data, _, err := c.bucket.Get(ctx, splitsPrefix+id, offset, length)
 	return data, err

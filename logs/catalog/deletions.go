@@ -30,8 +30,8 @@ type Deletion struct {
 	At     int64  `json:"at"`   // when it was requested, in Unix ns
 }
 
-// Delete durably adds a deletion, and returns it with its number. The new deletion replaces earlier
-// ones that have the same query and whose time range it includes.
+// Delete durably adds a deletion, and returns it with its number. The new deletion replaces each
+// earlier one that has the same query and whose time range is within the new range.
 func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	err := c.swap(ctx, func(m *Manifest) error {
 		for _, other := range m.Deletions {
@@ -67,8 +67,8 @@ func (c *Catalog) Withdraw(ctx context.Context, number uint64) error {
 	})
 }
 
-// MarkClean records that the given splits have no lines that match any deletion up to and including
-// the number lastDeletion. It also removes expired deletions that have been applied to all splits.
+// MarkClean records that the given splits have no lines that match any deletion whose number is at
+// most lastDeletion. It also removes expired deletions that have been applied to all splits.
 func (c *Catalog) MarkClean(ctx context.Context, ids []string, lastDeletion uint64) error {
 	clean := map[string]bool{}
 	for _, id := range ids {

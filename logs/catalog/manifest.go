@@ -15,8 +15,9 @@ import (
 
 const (
 	format = "dongne-logs-1"
-	// formatDeletions replaces format after a deletion or a rebuild. Older versions of the service
-	// reject it, so they cannot publish lines without applying the deletions.
+	// formatDeletions is the manifest's format name after the first deletion or rebuild. Older
+	// versions of the service reject that name, so they cannot publish lines without applying the
+	// deletions.
 	formatDeletions  = "dongne-logs-2"
 	manifestName     = "manifest.json.gz" // readable with zcat
 	splitsPrefix     = "splits/"
@@ -49,7 +50,7 @@ type Manifest struct {
 
 	Dropped []Dropped `json:"dropped"` // splits that running queries may still read
 	Floor   uint64    `json:"floor"`   // an unlisted file with a lower version can never be added
-	Mark    Mark      `json:"mark"`    // its version is the next value of Floor
+	Mark    Mark      `json:"mark"`    // Mark.Version is the next value of Floor
 
 	Deletions    []Deletion `json:"deletions,omitempty"` // the active deletions, sorted by number
 	LastDeletion uint64     `json:"last_deletion,omitempty"`
@@ -65,7 +66,7 @@ type Dropped struct {
 	At int64  `json:"at"` // Unix ns
 }
 
-// Mark records when a version was current.
+// Mark records a version of the manifest, and a time at which that version was current.
 type Mark struct {
 	Version uint64 `json:"version"`
 	At      int64  `json:"at"` // Unix ns
@@ -104,8 +105,8 @@ func (m *Manifest) encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// decode parses the output of encode. An unknown field is an error, because this version would lose
-// that field when it next writes the manifest.
+// decode parses the output of encode. An unknown field is an error, because this version of the
+// service would lose that field when it next writes the manifest.
 func decode(data []byte) (*Manifest, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {

@@ -14,8 +14,9 @@ import (
 
 const (
 	damagedName = "manifest.damaged" // Rebuild saves a damaged manifest under this name
-	// rebuildVersionGap is added to the highest version in any file name. The lost manifest's
-	// version is unknown, and the rebuilt manifest's version should be higher.
+	// rebuildVersionGap is added to the highest version in any file name, to get the rebuilt
+	// manifest's version. That version should be higher than the lost manifest's version, which is
+	// unknown.
 	rebuildVersionGap = 1 << 20
 )
 
@@ -52,10 +53,13 @@ func isSplitID(id string) bool {
 	return ok
 }
 
-// Rebuild replaces a lost manifest. The new manifest lists the given splits, whose files exist, and
-// the added splits, which Rebuild uploads. It marks the files with the redundant IDs as dropped.
-// lastLines maps each writer to the number of its last line that is in a split, so that the writer
-// does not publish those lines again.
+// Rebuild replaces a lost manifest. It builds the new manifest from these arguments:
+//
+//   - splits are the splits whose files already exist.
+//   - added are new splits, which Rebuild uploads.
+//   - redundant has the IDs of the files to mark as dropped.
+//   - lastLines maps each writer to the number of its last line that is in a split, so that the
+//     writer does not publish those lines again.
 func Rebuild(
 	ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string,
 	lastLines map[string]uint64,
@@ -106,8 +110,9 @@ func Rebuild(
 	return nil
 }
 
-// Adopt records a writer's last published slot in a rebuilt manifest, which lacks it. It fails with
-// [ErrNotNext] if the manifest has a different slot.
+// Adopt records that a writer has published its slots up to and including upto. A rebuilt manifest
+// lacks this information. Adopt fails with [ErrNotNext] if the manifest already has a different
+// last slot for the writer.
 func (c *Catalog) Adopt(ctx context.Context, writer string, upto uint64) error {
 	return c.swap(ctx, func(m *Manifest) error {
 		if last, ok := m.Published[writer]; ok && last != upto {

@@ -13,8 +13,8 @@ import (
 
 // swap calls change with a copy of the newest manifest, and writes the modified copy conditionally.
 // If the write's outcome is unknown, or another process wrote first, swap reads the manifest and
-// calls change again. That function must therefore recognize its own earlier effect. If it returns
-// errUnchanged, swap succeeds without writing.
+// calls change again. The function change must therefore detect that an earlier attempt has already
+// taken effect. If change returns errUnchanged, swap succeeds without writing.
 func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) error {
 	select {
 	case c.swapLock <- struct{}{}:
@@ -70,21 +70,22 @@ type New struct {
 }
 
 // Resume returns a writer's last published slot. A process must call it after opening a journal and
-// before building splits. It swaps the manifest for an equivalent one, so that any publication that
-// an earlier process still has in flight fails.
+// before building splits. An earlier process might still have a publication in flight. To make that
+// publication's conditional write fail, Resume writes a new version of the manifest with the same
+// contents.
 func (c *Catalog) Resume(ctx context.Context, writer string) (upto uint64, err error) {
 	err = c.swap(ctx, func(*Manifest) error { return nil })
 	return c.Manifest().Published[writer], err
 }
 
-// Publish adds the splits that contain a writer's journal slots in (after, upto]. It does nothing
-// if these slots are already published. splits is empty if the slots have no lines to keep. A
-// writer's name must always refer to the same journal.
+// Publish adds the splits that contain a writer's journal slots in the range (after, upto]. It does
+// nothing if these slots are already published. Pass no splits if the slots have no lines to keep.
+// A writer's name must always refer to the same journal.
 //
-// It fails with [ErrNotNext] if the writer's last published slot is before upto but is not equal to
-// after. That means that an earlier call succeeded although its response was lost, and the caller
-// must leave out that call's lines. This cannot happen to a writer that starts with Resume and
-// retries failed calls unchanged.
+// Publish fails with [ErrNotNext] if the writer's last published slot is less than upto, but
+// differs from the argument after. In that case an earlier call succeeded although its response was
+// lost, and the caller must leave out that call's lines. This cannot happen to a writer that starts
+// with Resume and retries failed calls unchanged.
 func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64, splits []New) error {
 	if upto <= after {
 		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d",
@@ -109,6 +110,7 @@ func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64
 // with [ErrGone], and changes nothing, if an old split is no longer in the manifest.
 func (c *Catalog) Replace(ctx context.Context, old []string, merged []New) error {
 	return c.addSplits(ctx, merged, func(m *Manifest, added []Split) error {
+		// If the merged splits are already listed, an earlier attempt of this swap succeeded.
 		if len(added) > 0 && m.lists(added[0].ID) {
 			return errUnchanged
 		}
@@ -131,8 +133,8 @@ func (m *Manifest) lists(id string) bool {
 }
 
 // addSplits uploads splits, and then makes one swap that both calls change and adds the splits. An
-// upload is expensive, so it first calls change on a copy of the current manifest, and stops if
-// that fails or has nothing to do.
+// upload is expensive, so addSplits first tries change on a copy of the current manifest. It
+// uploads nothing if that call fails or returns errUnchanged.
 func (c *Catalog) addSplits(
 	ctx context.Context, splits []New, change func(m *Manifest, added []Split) error,
 ) error {

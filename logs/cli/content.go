@@ -18,11 +18,11 @@ var unsupportedMagics = []string{
 	"\xfd7zX", "\x28\xb5\x2f\xfd", "BZh9", "\x04\x22\x4d\x18", "PK\x03\x04",
 }
 
-// content is the text of an input, after decompression and conversion from UTF-16. Positions are
-// offsets in this text.
+// content is the text of an input, after decompression and conversion from UTF-16. The offsets in a
+// saved position refer to this text.
 type content interface {
 	// read returns the text from start to end. It returns an error, such as io.EOF, if and only if
-	// it returns less than that.
+	// the result is shorter than that range.
 	read(start, end int64) ([]byte, error)
 	// size returns the length of the text.
 	size() (int64, error)
@@ -68,8 +68,9 @@ func (c plainContent) size() (int64, error) { return c.file.Size(), nil }
 
 func (c plainContent) consumed(offset int64) int64 { return offset }
 
-// streamContent is an input that must be read in order. It buffers the text from the start of the
-// last read. To go back further, it decodes the file again.
+// streamContent is an input that must be read in order, such as a pipe or a compressed file. It
+// buffers the text from the start of the last read. To read at an earlier offset, it decodes the
+// file again from the beginning.
 type streamContent struct {
 	file     *io.SectionReader // nil for a pipe
 	encoding charset.Encoding

@@ -77,8 +77,9 @@ func (s *fileSet) addPattern(workDir, arg string, follow bool) error {
 		return fmt.Errorf("pattern %q: ** is not supported; use one * for each level of directories, "+
 			"such as '*/*.log'", arg)
 	}
+	// Escape the special characters in the working directory's name, so that they match literally.
 	escape := strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
-	negated := strings.ReplaceAll(arg, "[!", "[^") // Go supports only the second spelling
+	negated := strings.ReplaceAll(arg, "[!", "[^") // Go negates a character class only with ^
 	pattern := absolutePath(escape.Replace(workDir), negated)
 	matches, err := expandPattern(pattern)
 	if err != nil {
@@ -137,8 +138,8 @@ func (s *fileSet) includes(path string) bool {
 	})
 }
 
-// find returns the set's files and their rotated files, sorted by path. The argument lists the
-// paths at which files were found earlier. During a rotation, such a path may briefly not exist, so
+// find returns the set's files and their rotated files, sorted by path. knownPaths lists the paths
+// at which files were found earlier. During a rotation, such a path can briefly be missing, so that
 // no pattern finds it. If the set includes the path, find still looks for its rotated files.
 func (s *fileSet) find(knownPaths []string) []foundFile {
 	listed := map[string]fs.FileInfo{}
@@ -204,7 +205,7 @@ func findRotated(paths map[string]fs.FileInfo) map[string]string {
 }
 
 // isRotatedName reports whether log rotation could have renamed the file at original to path. For
-// app.log or app.log.1, examples are app.log.2.gz, app.log.old and app-2026-01-31.log.
+// example, app.log or app.log.1 can become app.log.2.gz, app.log.old or app-2026-01-31.log.
 func isRotatedName(original, path string) bool {
 	original, path = strings.TrimSuffix(original, ".gz"), strings.TrimSuffix(path, ".gz")
 	if original == path {

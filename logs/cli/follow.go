@@ -27,8 +27,8 @@ type tailStream struct {
 	lastEventID string // the position at which to resume after a disconnect
 }
 
-// openTail opens a stream of the matching lines after lastEventID. If that is "", the stream starts
-// now.
+// openTail opens a stream of the matching lines after lastEventID. If lastEventID is "", the stream
+// starts with the next line that arrives.
 func (s *search) openTail(ctx context.Context, lastEventID string) (*tailStream, error) {
 	header := http.Header{"Accept": {"text/event-stream"}}
 	if lastEventID != "" {
@@ -71,7 +71,7 @@ func (s *search) printEvents(t *tailStream, shown map[string]bool) error {
 	for {
 		event, err := t.events.Next()
 		if err != nil {
-			return nil // follow reconnects
+			return nil // the stream is disconnected, and the caller reconnects
 		}
 		var hit searchHit
 		if event.Name == "reset" {

@@ -8,11 +8,14 @@ import (
 	"slices"
 )
 
-// A file is recognized by its contents, because rotation renames, copies and compresses it. Two
-// small files can have the same contents by chance. If less than fingerprintBytes of a file were
-// sent, a file is therefore recognized only if it also has the same name, or a rotated form of that
-// name. Different files can start with the same header or banner, so a file counts as a copy only
-// if its end matches as well.
+// A file is recognized by its contents, because rotation renames, copies and compresses it.
+// Contents can mislead in two ways:
+//
+//   - Two small files can have the same contents by chance. If fewer than fingerprintBytes of a
+//     file were sent, it is therefore recognized only under the same name, or a rotated form of
+//     that name.
+//   - Different files can start with the same header or banner. A file therefore counts as a copy
+//     of another file only if its end matches as well.
 
 // match is the result of comparing a file with a position.
 type match int
@@ -23,8 +26,8 @@ const (
 	matchFull          // the file has the text that was sent
 )
 
-// compareText reports whether a text contains the bytes that were last sent from a position. It
-// compares the hash of the bytes just before the position's end.
+// compareText reports whether a text contains the bytes that the position p records as sent. It
+// compares only the hash of the bytes just before p.end().
 func compareText(p *position, text content) (match, error) {
 	before, err := text.read(max(0, p.end()-fingerprintBytes), p.end())
 	switch {
@@ -73,7 +76,7 @@ func (t *tracker) identify(f *file, text content) error {
 	startHash := hashBytes(head)
 	for _, p := range t.findCandidates(f, startHash) {
 		result := matchFull
-		// The comparison is skipped for an unchanged file that was sent completely, to avoid
+		// Skip the comparison if the file was sent completely and has not changed since, to avoid
 		// decompressing it.
 		if p.Start == "" || p.Done != f.version() {
 			result, err = compareText(p, text)
@@ -91,7 +94,9 @@ func (t *tracker) identify(f *file, text content) error {
 			return nil
 		}
 	}
-	if t.follow && f.rotated && f.age < quietTime { // it may be a copy that is still being written
+	// No position matches. A rotated file that has just appeared might be a copy that is still
+	// being written, so check it again at the next poll.
+	if t.follow && f.rotated && f.age < quietTime {
 		f.idle = false
 	} else if f.listed || t.isNewRotation(f) {
 		t.startFile(f)
@@ -114,8 +119,8 @@ func (t *tracker) findCandidates(f *file, startHash string) (candidates []*posit
 			candidates = append(candidates, p)
 		}
 	}
-	// Among positions at the same offset, prefer those that no file is using, and then those with
-	// this file's name.
+	// Sort by offset, largest first. Among positions at the same offset, prefer those that no file
+	// is using, and then those with this file's name.
 	rank := func(p *position) int {
 		switch {
 		case p.holder != nil:
@@ -131,9 +136,11 @@ func (t *tracker) findCandidates(f *file, startHash string) (candidates []*posit
 	return candidates
 }
 
-// resolveMatch handles a file whose text matches a position. There are three cases. If the file
-// continues the text that was sent, it gets the position. If it is a copy with no new lines,
-// f.copyOf is set. Otherwise, it is a different file that has the same start, and nothing changes.
+// resolveMatch handles a file whose text matches a position. There are three cases:
+//
+//   - The file continues the text that was sent. It gets the position.
+//   - The file is a copy with no new lines. f.copyOf is set.
+//   - The file is a different file with the same start. Nothing changes.
 func (t *tracker) resolveMatch(f *file, text content, p *position, result match) error {
 	name := printablePath(f.path)
 	rotated := name != p.File && isRotatedName(p.File, name)
@@ -146,8 +153,8 @@ func (t *tracker) resolveMatch(f *file, text content, p *position, result match)
 		}
 		isCopy = t.hasSentText(original, end)
 	}
-	// The original is checked only now, because it may have been truncated during the comparison
-	// above.
+	// Check that the original still has the text that was sent. Do this last, because the original
+	// might have been truncated during the comparison above.
 	if original != nil && !t.hasSentText(original, p) {
 		original = nil
 	}
@@ -155,14 +162,18 @@ func (t *tracker) resolveMatch(f *file, text content, p *position, result match)
 	case original == nil && result == matchFull:
 		t.resumeFile(f, p)
 	case original == nil:
-		// The file ends before the position, but it may still be a copy. With logrotate's
-		// copytruncate, the original can grow after it is copied and before it is truncated.
+		// The file ends before the position, but it might still be a copy. With logrotate's
+		// copytruncate option, the original can grow after it is copied and before it is truncated.
+		// Count the file as a copy if it has a rotated name, and was modified while the original
+		// was being followed.
 		modified := f.info.ModTime()
 		if rotated && !modified.Before(p.Since) && !modified.After(p.Modified) {
 			f.copyOf = p
 		}
 	case isCopy:
 		f.copyOf = p // the copy gets the position when the original is truncated or deleted
+	// The original is gone, and f is at its path. If the original was too short to have a start
+	// hash, f must also be longer than the original.
 	case original.gone && name == p.File && (p.Start != "" || f.info.Size() > original.info.Size()):
 		if t.startsWith(text, original) { // a new version has replaced the file, as with rsync
 			t.resumeFile(f, p)
@@ -171,7 +182,8 @@ func (t *tracker) resolveMatch(f *file, text content, p *position, result match)
 	return nil
 }
 
-// findOriginal returns the file other than f that was last known to have a position's text, or nil.
+// findOriginal returns the file that was last known to have the text of the position p. It returns
+// nil if that file no longer exists, or is f itself.
 func findOriginal(f *file, p *position) *file {
 	original := file{path: p.File}
 	if p.holder != nil {
@@ -197,7 +209,7 @@ func findEnd(text content) (*position, error) {
 }
 
 // startsWith reports whether text starts with the contents of f. It compares only the last
-// fingerprintBytes of f.
+// fingerprintBytes of f with the bytes at the same offsets in text.
 func (t *tracker) startsWith(text content, f *file) bool {
 	result := matchNone
 	t.withContent(f, func(prefix content) error {
@@ -211,14 +223,15 @@ func (t *tracker) startsWith(text content, f *file) bool {
 }
 
 // resumeFile continues sending a file from a saved position. It starts from the beginning instead
-// if -resend is set, or if a run without -f has different parsing flags.
+// if -resend is set. Without -f, it also does so if the parsing flags differ from those that the
+// position was saved with.
 func (t *tracker) resumeFile(f *file, p *position) {
 	if p.holder != nil {
 		p.holder.superseded = p.holder.gone
 		t.release(p.holder)
 	}
 	fresh := t.newPosition(p.File, false)
-	if p.Since.IsZero() { // release 69627d4 wrote the position
+	if p.Since.IsZero() { // release 69627d4 wrote this position, without Since and Options
 		p.Since, p.Options = f.info.ModTime(), fresh.Options
 		p.dirty = true
 	}
@@ -237,8 +250,9 @@ func (t *tracker) resumeFile(f *file, p *position) {
 	f.attach(p)
 }
 
-// isNewRotation reports whether a rotated file, which no argument selects, was modified after its
-// original path was first read. Such a file may have lines that were not sent.
+// isNewRotation is for a rotated file that no argument of the command selects. It reports whether
+// the file was modified after its original path was first read. Such a file might have lines that
+// were not sent.
 func (t *tracker) isNewRotation(f *file) bool {
 	modified := f.info.ModTime()
 	if t.follow && modified.After(t.started) {
@@ -251,8 +265,8 @@ func (t *tracker) isNewRotation(f *file) bool {
 
 // startFile creates the position of a new file.
 func (t *tracker) startFile(f *file) {
-	// A predecessor is an earlier file at this path. It may have started with the same lines, so
-	// the new file needs different idempotency keys.
+	// A predecessor is an earlier file at this path. It might have started with the same lines, so
+	// the new file needs different idempotency keys. A position with a random ID provides them.
 	hasPredecessor := false
 	for _, p := range t.positions.inSameDir(f.label) {
 		if p.File != f.label {

@@ -37,7 +37,7 @@ type ingest struct {
 	rejected   int64
 	duplicates int64           // lines that the service already had
 	untimed    int64           // lines without a timestamp
-	warned     map[string]bool // the warnings that are shown once per file
+	warned     map[string]bool // the warnings already shown, keyed by input name and kind
 }
 
 func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
@@ -64,7 +64,7 @@ func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, 
 
 // parseFlags validates the flags, and returns the other arguments.
 func (in *ingest) parseFlags(args []string) ([]string, error) {
-	in.hostname, _ = os.Hostname() // without a name, the label is omitted
+	in.hostname, _ = os.Hostname() // if the host name is unknown, the label is omitted
 	in.labels = map[string]string{"host": in.hostname}
 	flags := flag.NewFlagSet("ingest", flag.ContinueOnError)
 	flags.StringVar(&in.format, "format", "auto",
@@ -146,8 +146,8 @@ func (in *ingest) formatQuery(format string) string {
 	return "?" + query.Encode()
 }
 
-// labelQuery returns the query parameters with the labels of a file's lines. The path is empty for
-// standard input.
+// labelQuery returns the query parameters that set the labels for the lines of a file. For standard
+// input, path is empty.
 func (in *ingest) labelQuery(path string) string {
 	labels := map[string]string{"file": path}
 	maps.Copy(labels, in.labels)
@@ -169,9 +169,10 @@ func (in *ingest) charsetParameter() string {
 	return "; charset=" + in.encoding.String()
 }
 
-// newPosition returns the position at the start of a file. The position's ID is random if randomID
-// or -resend is set. Otherwise, it depends only on the path, the labels and the machine, so that
-// the service recognizes a repeated import even if the position was lost.
+// newPosition returns the position at the start of a file. The position's ID is part of the
+// idempotency keys. The ID is random if randomID or -resend is set. Otherwise, it depends only on
+// the path, the labels and the machine, so that the service recognizes a repeated import even if
+// the position was lost.
 func (in *ingest) newPosition(path string, randomID bool) *position {
 	host := cmp.Or(in.labels["host"], in.hostname)
 	id := hashBytes([]byte(host + "\n" + path + "\n" + in.labelQuery(path)))

@@ -7,13 +7,13 @@ import (
 	"slices"
 )
 
-// Without -f, releases up to 69627d4 saved no position. They derived each idempotency key from the
-// text, so the service recognized a repeated import for twelve hours. This file keeps that guarantee
-// across an upgrade.
+// Releases up to and including 69627d4 saved no position unless -f was set. They derived each
+// idempotency key from the text, so the service recognized a repeated import for twelve hours. The
+// code in this file recognizes a repeated import even if such a release made the first one.
 
 // skipLegacyImport advances a new position past the batches that release 69627d4 or an earlier one
 // has recently sent. It cuts the batches as those releases did, and checks whether the service
-// still has their keys.
+// still has each batch's idempotency key.
 func (u *upload) skipLegacyImport(ctx context.Context) error {
 	p := u.position
 	for end := int64(batchBytes); end-p.Sent <= maxLineBytes; end += batchBytes {
@@ -48,7 +48,8 @@ func (u *upload) skipLegacyImport(ctx context.Context) error {
 }
 
 // measureLegacyBatch returns the length of the batch that release 69627d4 would have cut from text.
-// That release cut before the last line that starts an event.
+// That release ended a batch before the last line that starts an event. A blank line, an indented
+// line and a line of a stack trace do not start an event.
 func (u *upload) measureLegacyBatch(text []byte) int {
 	if u.table != nil {
 		return u.measureRecords(text)
@@ -69,8 +70,8 @@ func (u *upload) measureLegacyBatch(text []byte) int {
 }
 
 // isKeyUsed reports whether the service has recently stored lines under an idempotency key. It
-// sends an empty batch with that key. The service stores nothing, and reports that the key is
-// reused only if an earlier batch with the key had lines.
+// sends an empty batch with that key, so nothing is stored. If an earlier batch with that key had
+// lines, the service responds that the key is being reused.
 func (in *ingest) isKeyUsed(ctx context.Context, key string) (bool, error) {
 	header := http.Header{"Idempotency-Key": {key}}
 	err := in.Retry(ctx, func() error {

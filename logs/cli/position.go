@@ -21,9 +21,9 @@ import (
 // fingerprintBytes is the length of the parts of a file whose hashes identify it.
 const fingerprintBytes = 4 << 10
 
-// position records how much of one file was sent, and follows that file when it is rotated. It is
-// saved as a JSON file. Offsets refer to the decoded text. Release 69627d4 wrote only the fields
-// from File to Head.
+// position records how much of one file was sent, and stays with that file when the file is
+// rotated. It is saved as a JSON file. Offsets refer to the decoded text. Release 69627d4 wrote
+// only the fields in the first group below.
 type position struct {
 	File    string // the path at which the file was first found; the value of the file label
 	ID      string // part of the idempotency keys
@@ -36,11 +36,11 @@ type position struct {
 	// Cuts are the ends of further batches in flight, between Sent and Sending. Only release
 	// 99e0cae3 wrote this field.
 	Cuts     []int64   `json:",omitempty"`
-	Start    string    `json:",omitempty"` // the hash of the first fingerprintBytes, once sent
+	Start    string    `json:",omitempty"` // hash of the first fingerprintBytes; "" until they are sent
 	Options  string    `json:",omitempty"` // the flags that affect parsing
 	Since    time.Time `json:",omitzero"`  // when the file was first found
 	Modified time.Time `json:",omitzero"`  // the file's modification time when it was last read
-	Done     string    `json:",omitempty"` // the file's version when all of it had been sent
+	Done     string    `json:",omitempty"` // the result of file.version when all of the file had been sent
 	Skipping bool      `json:",omitempty"` // the offset Sent is inside a line that is too long
 	Replaced bool      `json:",omitempty"` // a newer file now has the path in File
 
@@ -85,9 +85,10 @@ func (p *position) skipTo(w window, end int64) {
 	p.commitBatch(w)
 }
 
-// save writes the position atomically, and syncs it to disk if durable is set. Only -f needs that.
-// Without -f, a file's batches have the same keys in every run, so a lost position causes no
-// duplicates. Syncing would make an import of many files very slow.
+// save writes the position atomically, and syncs it to disk if durable is set. Only a run with -f
+// needs durable positions. Without -f, a file's batches have the same idempotency keys in every
+// run, so a lost position causes no duplicates, and syncing would make an import of many files very
+// slow.
 func (p *position) save(durable bool) error {
 	if p.path == "" {
 		return nil
@@ -144,8 +145,9 @@ func hashBytes(text []byte) string {
 }
 
 // positionName matches the name of a position file. The name starts with a hash of the service's
-// URL and of position.File. A random part follows, because a path has a position for each of its
-// rotated files. Release 69627d4 had one position for each path, and no random part.
+// URL and of position.File. A random part follows, because one path has several positions, one for
+// each of its rotated files. Release 69627d4 had one position for each path, so its names have no
+// random part.
 var positionName = regexp.MustCompile(`^([0-9a-f]{32})(-[A-Z2-7]+)?\.json$`)
 
 // positionStore holds the positions for one logs service. With an empty dir, it saves nothing.
@@ -169,7 +171,8 @@ func defaultPositionsDir() (string, error) {
 	return filepath.Join(config, "dongne", "ingest"), nil
 }
 
-// lockDir creates dir, or the default directory if dir is empty, and acquires the named lock in it.
+// lockDir creates dir and acquires the named lock in it. If dir is "", it uses the default
+// directory.
 func (s *positionStore) lockDir(dir, lockName string) (err error) {
 	if dir == "" {
 		dir, err = defaultPositionsDir()
@@ -251,7 +254,8 @@ func (s *positionStore) remove(p *position) {
 	}
 }
 
-// contains reports whether a path is one of the store's own files, which a pattern must not match.
+// contains reports whether a path is one of the store's own files. Such a file must not be
+// ingested, even if a pattern matches it.
 func (s *positionStore) contains(path string) bool {
 	name := strings.TrimSuffix(filepath.Base(path), ".new")
 	return filepath.Dir(path) == s.dir && positionName.MatchString(name)

@@ -117,9 +117,9 @@ func resolveLocalTime(text string, now time.Time) string {
 	return text
 }
 
-// printStored prints the newest matching lines, up to the given limit, with the oldest of them
-// first. A limit of 0 prints all matching lines. It returns the IDs of the lines in the newest
-// page.
+// printStored prints the newest matching lines, up to the given limit, in chronological order. A
+// limit of 0 prints all matching lines. It returns the IDs of the lines in the newest page of
+// results, so that -f does not print those lines again.
 func (s *search) printStored(ctx context.Context, limit int) (newestPageIDs map[string]bool, err error) {
 	// With a limit, fetch the newest lines first and reverse them at the end. Without one, fetch
 	// the oldest first and print each page as it arrives.
@@ -204,8 +204,8 @@ func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'",
 
 var querySyntaxError = regexp.MustCompile(`^q: column (\d+): (.*)$`)
 
-// annotateQueryError adds the query and a caret under the faulty column to a syntax error. It
-// returns any other error unchanged.
+// annotateQueryError extends a query syntax error with two lines: the query, and a caret under the
+// faulty column. It returns any other error unchanged.
 func (s *search) annotateQueryError(err error) error {
 	m := querySyntaxError.FindStringSubmatch(err.Error())
 	if m == nil {

@@ -24,7 +24,7 @@ const (
 // batch is one request to /ingest.
 type batch struct {
 	name      string // the name of the input, for messages
-	firstLine int64  // the line of the input that corresponds to the first line of text
+	firstLine int64  // the line number in the input for the first line of the field text
 	lines     int64  // the number of non-blank lines, without a repeated CSV header
 	target    string // the path and query
 	charset   string // the suffix of Content-Type
@@ -32,7 +32,8 @@ type batch struct {
 	text      []byte
 }
 
-// lineError is a rejection or a warning. Line counts from the start of a batch.
+// lineError is a rejection or a warning for one line. Line is the line's number within its batch,
+// starting at 1.
 type lineError struct {
 	Line   int64
 	Reason string
@@ -49,9 +50,10 @@ type ingestResponse struct {
 	AmbiguousTime *lineError  `json:"ambiguous_time"`
 }
 
-// batchKey returns the Idempotency-Key of the text at an offset of an input. The scope identifies
-// the input and its parsing options. The formula must not change between releases, because a saved
-// position may have batches in flight that an older release sent.
+// batchKey returns the Idempotency-Key for the text at an offset of an input. The scope identifies
+// the input and its parsing options. The formula must not change between releases. A saved position
+// can have batches in flight that an older release sent, and they must be sent again with the same
+// keys.
 func batchKey(scope string, offset int64, text []byte) string {
 	sum := sha256.New()
 	io.WriteString(sum, scope)
@@ -60,8 +62,8 @@ func batchKey(scope string, offset int64, text []byte) string {
 	return "cli:" + hex.EncodeToString(sum.Sum(nil))
 }
 
-// sendBatch sends a batch and records the result. With -f, it waits for as long as the service is
-// unavailable.
+// sendBatch sends a batch and records the result. With -f, it keeps retrying for as long as the
+// service is unavailable.
 func (in *ingest) sendBatch(ctx context.Context, b *batch) error {
 	if b.lines == 0 {
 		return nil

@@ -50,7 +50,8 @@ func (s *search) formatHit(hit searchHit) string {
 		}
 		clock := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}
 		fieldTime, ok := clock.Time(cells[n].Kind, text)
-		// Show a time field only if it is too far in the future to have been used as the line's time.
+		// A time field usually repeats the line's time, so it is omitted. The exception is a time
+		// that was too far in the future to be used as the line's time.
 		isFuture := ok && line.IsTooFarAhead(fieldTime, hit.Time.UnixNano())
 		if isFuture || !slices.Contains(line.TimeFields, path) {
 			fields = append(fields, field{path, terminal.EscapeControls(string(text), "\n\t")})

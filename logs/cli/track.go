@@ -17,7 +17,8 @@ import (
 const (
 	pollInterval = 250 * time.Millisecond
 
-	// A file's last event is complete if the file has not changed for this long.
+	// quietTime is how long a file must stay unchanged before its last event counts as complete. An
+	// event is a line together with its continuation lines, such as a stack trace.
 	quietTime        = time.Second
 	maxHoldTime      = 10 * time.Second // how long an incomplete or growing event is held back
 	rotatedQuietTime = 5 * time.Second  // a rotated file is complete if it has not changed for this long
@@ -79,7 +80,7 @@ type tracker struct {
 	files     []*file
 	openFiles int
 	released  bool        // a position was detached from its file, so a copy may take it over
-	replaced  []*position // positions whose paths got a new file since the last warnAboutLostFiles
+	replaced  []*position // positions whose files were replaced; see warnAboutLostFiles
 }
 
 // trackFiles sends the new lines of the files. With -f, it continues until ctx is canceled.
@@ -108,8 +109,8 @@ func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
 }
 
 // openPositions locks the positions directory and loads the saved positions. If the directory
-// cannot be used, it fails, unless neither -f nor -positions is set. In that case, it prints a
-// warning and returns a store that saves nothing.
+// cannot be used and -f or -positions is set, it fails. If neither flag is set, it prints a warning
+// instead, and returns a store that saves nothing.
 func (in *ingest) openPositions(set *fileSet) (*positionStore, error) {
 	s := &positionStore{serviceURL: in.Base, byDir: map[string][]*position{}}
 	err := s.lockDir(in.positionsDir, set.String())
@@ -143,7 +144,7 @@ func (t *tracker) followFiles(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Prune once per pruneInterval, starting goneQuietTime after the first poll.
+		// Prune once per pruneInterval. The first time is goneQuietTime after the first poll.
 		if elapsed%pruneInterval == goneQuietTime {
 			t.prunePositions()
 		}
@@ -203,7 +204,7 @@ func (t *tracker) reportUnsent() error {
 	return nil
 }
 
-// scan updates the list of files and their states, and sorts it with the oldest file first.
+// scan updates the list of files and their states, and sorts the list with the oldest file first.
 func (t *tracker) scan() {
 	var known []string
 	for _, p := range t.positions.all() {
@@ -237,8 +238,9 @@ func (t *tracker) scan() {
 }
 
 // addFile adds a newly found file to t.files and to seen, unless it is a known file under another
-// name. A known file is recognized by its inode, but only if it is open or was seen in this scan.
-// Otherwise, it may have been deleted, and the new file may have reused its inode.
+// name. A known file is recognized by its inode, but only if the known file is open or was seen in
+// this scan. Otherwise, the known file might have been deleted, and the new file might have reused
+// its inode.
 func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 	for _, f := range t.files {
 		if !os.SameFile(f.info, found.info) {
@@ -261,7 +263,8 @@ func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 	}
 	f.quietFor = -pollInterval // updateFile adds pollInterval for this poll, which makes it 0
 	if !f.rotated && t.openFiles < maxOpenFiles {
-		f.handle, _ = openSameFile(f.path, f.info) // withContent reports the error
+		// After a failure, withContent tries again and reports the error.
+		f.handle, _ = openSameFile(f.path, f.info)
 	}
 	if f.handle != nil {
 		t.openFiles++
@@ -292,10 +295,12 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 	f.quietFor += pollInterval
 	if f.version() != before {
 		f.quietFor, f.idle = 0, false
+		// If the file might no longer have the text that was sent, it must be identified again.
 		if f.position != nil && (f.needsDecoding || !t.hasSentText(f, f.position)) {
 			t.release(f)
 		}
 	}
+	// Retry an unreadable file once per errorRetryDelay.
 	if f.lastError != "" && f.quietFor%errorRetryDelay == 0 {
 		f.idle = false
 	}
@@ -465,7 +470,8 @@ func (t *tracker) recordError(f *file, err error) {
 // prunePositions removes the old positions of files that no longer exist.
 func (t *tracker) prunePositions() {
 	used := map[*position]bool{}
-	// In these directories, a file is not identified yet, so any position may belong to it.
+	// Each of these directories has a file that is not identified yet. Any position in the
+	// directory might belong to that file.
 	uncertainDirs := map[string]bool{}
 	for _, f := range t.files {
 		used[f.position], used[f.copyOf] = true, true
@@ -480,7 +486,8 @@ func (t *tracker) prunePositions() {
 		if t.Now().Sub(p.lastSeen) < positionTTL || uncertainDirs[filepath.Dir(p.File)] {
 			continue
 		}
-		// The position of a file outside the set belongs to another command.
+		// If a file still exists at the path but is outside the set, its position belongs to
+		// another ingest command, so keep the position.
 		_, err := os.Stat(p.File)
 		if t.set.includes(p.File) || errors.Is(err, fs.ErrNotExist) {
 			t.positions.remove(p)

@@ -22,15 +22,16 @@ const (
 type flushMode int
 
 const (
-	// flushEvents sends all but the last event, which later lines may continue.
+	// flushEvents sends all events except the last, which later lines might continue. An event is a
+	// line together with its continuation lines, such as a stack trace.
 	flushEvents flushMode = iota
-	// flushLines sends all lines that end with a newline. If a container runtime has split a line
-	// and the rest is still missing, it acts like flushEvents.
+	// flushLines sends all lines that end with a newline. A container runtime splits a long line
+	// into several parts. If the last part is still missing, flushLines acts like flushEvents.
 	flushLines
 	// flushOverdue sends all lines that end with a newline, without exception.
 	flushOverdue
-	// flushFinished also sends a last line without a newline, unless that line is an incomplete
-	// JSON object. It treats a split container line as flushLines does.
+	// flushFinished is like flushLines, but also sends a last line without a newline, unless that
+	// line is an incomplete JSON object.
 	flushFinished
 	// flushAll sends everything.
 	flushAll
@@ -44,9 +45,10 @@ type readError struct{ error }
 
 func (e readError) Unwrap() error { return e.error }
 
-// upload sends a text from its position to its end. It sends one batch at a time, because lines with
-// the same time are sorted by their arrival. A batch is saved in the position before it is sent.
-// After a crash, it is therefore sent again with the same key, and the service stores it only once.
+// upload sends a text from its position to its end. It sends one batch at a time, because the
+// service sorts lines with the same time in the order of their arrival. A batch's range is saved in
+// the position before the batch is sent. After a crash, the batch is therefore sent again with the
+// same key, and the service stores it only once.
 type upload struct {
 	*ingest
 	name     string // for messages
@@ -59,8 +61,8 @@ type upload struct {
 	unsent bool          // the run method has held back the end of the text
 }
 
-// window is the part of a text that is in memory. It starts up to fingerprintBytes before the
-// position, so that the fingerprint can be verified.
+// window is the part of a text that is in memory. It includes up to fingerprintBytes of text that
+// was already sent, so that the position's fingerprint can be verified.
 type window struct {
 	start int64
 	text  []byte
@@ -80,12 +82,13 @@ func (w window) fingerprint(end int64) string {
 func (u *upload) run(ctx context.Context) error {
 	u.reader, _ = u.newReader() // parseFlags has validated the settings
 	p := u.position
-	// When resuming, detect the CSV table again. This is also needed near the start of a file
-	// without a saved header, because a header is not recognized until records follow it.
+	// When resuming a CSV file, parse its header again. Also do this near the start of a file that
+	// has no saved header, because a header is not recognized until records follow it.
 	if p.Sent > 0 && (p.Head != "" || p.Sent < batchBytes) {
 		head, _ := u.text.read(0, batchBytes) // readWindow reports the error
 		u.detectTable(head)
 	}
+	// An earlier release might have sent this file without saving a position.
 	if p.end() == 0 && p.File != "" && !u.follow && !u.resend {
 		if err := u.skipLegacyImport(ctx); err != nil {
 			return err
@@ -117,15 +120,15 @@ func (u *upload) run(ctx context.Context) error {
 	}
 }
 
-// firstBoundary returns the first boundary that is more than half a batch after the position. The
-// next batch ends at or before this offset, if an event ends there. Boundaries are multiples of
-// batchBytes, so that the batches of a file and their keys are the same in every run.
+// firstBoundary returns the first multiple of batchBytes that is more than half a batch after the
+// position. The next batch ends with the last complete event before this offset, if there is one.
+// Fixed boundaries ensure that a file's batches, and thus their keys, are the same in every run.
 func (u *upload) firstBoundary() int64 {
 	return (u.position.Sent+batchBytes/2)/batchBytes*batchBytes + batchBytes
 }
 
 // readWindow reads the text for one batch, and at least minSize bytes after the position. It fails
-// if the text before the position differs from the text that was sent.
+// with errChanged if the text before the position differs from the text that was sent.
 func (u *upload) readWindow(minSize int64) (window, error) {
 	p := u.position
 	w := window{start: max(0, p.Sent-fingerprintBytes)}
@@ -146,8 +149,8 @@ func (u *upload) sendNextBatch(ctx context.Context, w window) error {
 		u.detectTable(w.text[:min(len(w.text), batchBytes)])
 	}
 	if p.Sending <= p.Sent {
-		// After logrotate's copytruncate, a program that continues to write at its old offset
-		// leaves NUL bytes before its next line. Skip them.
+		// The copytruncate option of logrotate empties a file in place. A program that then
+		// continues to write at its old offset leaves NUL bytes before its next line. Skip them.
 		text := w.slice(p.Sent, w.end())
 		if rest := bytes.TrimLeft(text, "\x00"); len(rest) < len(text) {
 			p.skipTo(w, w.end()-int64(len(rest)))
@@ -260,7 +263,8 @@ func (u *upload) skipLongLine(w window) {
 	p.skipTo(w, w.end()-int64(len(rest)))
 }
 
-// warnIfLineGrew prints a warning if the text continues a line that was sent without its end.
+// warnIfLineGrew prints a warning if the window continues a line whose first part was already sent
+// as a complete line.
 func (u *upload) warnIfLineGrew(w window) {
 	p := u.position
 	if p.Sent == 0 || bytes.ContainsAny(w.slice(p.Sent-1, p.Sent), "\n\x00") {
