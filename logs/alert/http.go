@@ -47,7 +47,7 @@ func (c comparison) holds(count int64) bool {
 func parseComparison(text string) (c comparison, ok bool) {
 	digits := strings.TrimLeft(text, "<>=")
 	number, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
-	c = comparison{strings.TrimSuffix(text, digits), number}
+	c = comparison{operator: strings.TrimSuffix(text, digits), number: number}
 	switch c.operator {
 	case ">", ">=", "<", "<=":
 		return c, err == nil && number >= 0

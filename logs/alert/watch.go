@@ -185,7 +185,7 @@ func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 		if len(s.Events) == maxPendingEvents {
 			s.Events = s.Events[2:] // drop a pair, so that firing and resolved still alternate
 		}
-		s.Events = append(s.Events, event{e.ID, strings.TrimSpace(body.String())})
+		s.Events = append(s.Events, event{ID: e.ID, Body: strings.TrimSpace(body.String())})
 	}
 }
 

@@ -114,7 +114,7 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 		Next     string         `json:"next,omitempty"`
 		Coverage store.Coverage `json:"coverage"`
 		Nothing  *emptyHint     `json:"nothing,omitempty"`
-	}{found.Next, found.Coverage, hint})
+	}{Next: found.Next, Coverage: found.Coverage, Nothing: hint})
 	out := BeginResponse(w, "application/json")
 	out.WriteString(`{"items":[`)
 	var item []byte
@@ -147,7 +147,9 @@ func appendItem(b []byte, hit store.Hit) []byte {
 	b = append(b, `","id":`...)
 	b = AppendJSON(b, hit.ID)
 	if level := line.LevelOf(hit.Line); level != "" {
-		b = append(append(append(b, `,"level":"`...), level...), '"')
+		b = append(b, `,"level":"`...)
+		b = append(b, level...)
+		b = append(b, '"')
 	}
 	b = append(b, `,"line":`...)
 	b = appendLine(b, record.Unmarked(hit.Line))

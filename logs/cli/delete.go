@@ -61,8 +61,8 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 		Q          string
 		SplitsLeft int `json:"splits_left"`
 	}
-	if err := c.Call(ctx, http.MethodPost, "/admin/deletions", body,
-		http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+	header := http.Header{"Content-Type": {"application/json"}}
+	if err := c.Call(ctx, http.MethodPost, "/admin/deletions", body, header, &response); err != nil {
 		return terminal.ExitFailed, s.annotateQueryError(err)
 	}
 	count := formatLineCount(response.Lines)

@@ -152,7 +152,7 @@ func (s *fileSet) find(knownPaths []string) []foundFile {
 	}
 	for _, path := range knownPaths {
 		if listed[path] == nil && s.includes(path) {
-			listed[path] = nil
+			listed[path] = nil // add the key, which findRotated uses, although no file is there
 		}
 	}
 	origins := findRotated(listed)

@@ -336,7 +336,8 @@ func (t *tracker) sendFiles(ctx context.Context) error {
 		mayTakeOver := released && f.position == nil
 		if !f.superseded && (!f.idle || mayTakeOver) {
 			err := t.withContent(f, func(text content) error { return t.sendFile(ctx, f, text) })
-			if _, ok := errors.AsType[readError](err); err != nil && !ok {
+			_, isReadError := errors.AsType[readError](err)
+			if err != nil && !isReadError {
 				return err
 			}
 			t.recordError(f, err)
