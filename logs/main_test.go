@@ -134,8 +134,8 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 // A client that disconnects resumes at its position, even if it had not received a line yet.
 func TestTailResumesAfterDisconnect(t *testing.T) {
 	c := start(t)
-	firstEvent := func(last string) sse.Event {
-		stream := c.Stream("/tail?q=level:error", "Last-Event-ID", last)
+	firstEvent := func(lastEventID string) sse.Event {
+		stream := c.Stream("/tail?q=level:error", "Last-Event-ID", lastEventID)
 		defer stream.Close()
 		// Without no-transform, some proxies buffer the lines.
 		if control := stream.Header.Get("Cache-Control"); control != "no-store, no-transform" {
@@ -162,8 +162,8 @@ func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 	c := start(t, "AUTH_URL", authority.URL, "INGEST_KEYS", "0123456789abcdef")
 	basic := func(key string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte("any:"+key)) }
 	for _, test := range []struct {
-		method, path, key string
-		status            int
+		method, path, authorization string
+		status                      int
 	}{
 		{"POST", "/ingest", "Bearer 0123456789abcdef", 200},
 		{"POST", "/ingest", "ApiKey 0123456789abcdef", 200},
@@ -173,7 +173,7 @@ func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 		{"POST", "/admin/compact", "Bearer 0123456789abcdef", 401},
 		{"GET", "/loki/api/v1/labels", "Bearer 0123456789abcdef", 401},
 	} {
-		c.Do(test.method, test.path, "{}", "Authorization", test.key).Want(test.status)
+		c.Do(test.method, test.path, "{}", "Authorization", test.authorization).Want(test.status)
 	}
 }
 
@@ -232,9 +232,9 @@ func TestStored(t *testing.T) {
 				`{"by":{"level":"info"},"count":2,"min":2,"max":7,"sum":9},{"by":{"level":"warn"},"count":1,"min":4,"max":4,"sum":4}],"total":7,`)
 		c.Post("/admin/compact", nil).Want(200)
 	}
-	last := `{"time":"2026-12-18T09:10:00Z","level":"error","service":"pay","n":6,"msg":"in the journal alone"}` + "\n" +
+	lastBatch := `{"time":"2026-12-18T09:10:00Z","level":"error","service":"pay","n":6,"msg":"in the journal alone"}` + "\n" +
 		`{"time":"2099-01-01T00:00:01Z","level":"info","service":"till","n":7,"msg":"still a wrong clock"}` + "\n"
-	c.Post("/ingest", last, "Idempotency-Key", "last").WantText(`"duplicates":2`)
+	c.Post("/ingest", lastBatch, "Idempotency-Key", "last").WantText(`"duplicates":2`)
 	c.Post("/_bulk", `{"create":{"_index":"app","_id":"7"}}`+"\n{}\n").WantText(`"status":409`)
 	c.Get("/queue/jobs?group=mail").WantText(`"value":{"job":2}}],"offsets":{"0":2}`)
 }

@@ -64,8 +64,8 @@ func (a *fakeAuth) fetchCount() int {
 	return len(a.fetches)
 }
 
-// wait blocks while a.hangs is set. It returns ctx's error or a.failWith.
-func (a *fakeAuth) wait(ctx context.Context) error {
+// awaitAvailable blocks while a.hangs is set. It returns ctx's error or a.failWith.
+func (a *fakeAuth) awaitAvailable(ctx context.Context) error {
 	for {
 		a.mu.Lock()
 		hangs, failWith, changed := a.hangs, a.failWith, a.changed
@@ -81,13 +81,15 @@ func (a *fakeAuth) wait(ctx context.Context) error {
 	}
 }
 
-func (a *fakeAuth) Metadata(ctx context.Context) (string, error) { return issuer, a.wait(ctx) }
+func (a *fakeAuth) Metadata(ctx context.Context) (string, error) {
+	return issuer, a.awaitAvailable(ctx)
+}
 
 func (a *fakeAuth) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 	a.mu.Lock()
 	a.fetches = append(a.fetches, time.Now())
 	a.mu.Unlock()
-	err := a.wait(ctx)
+	err := a.awaitAvailable(ctx)
 	a.mu.Lock()
 	keys, ttl, delay := slices.Clone(a.keys), a.ttl, a.keysDelay
 	a.mu.Unlock()
@@ -101,7 +103,7 @@ func (a *fakeAuth) Follow(ctx context.Context, after uint64, handle func(Event))
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for first := true; ; first = false {
-		if err := a.wait(ctx); err != nil {
+		if err := a.awaitAvailable(ctx); err != nil {
 			return err
 		}
 		a.mu.Lock()
@@ -133,11 +135,11 @@ func newKey(t testing.TB, alg token.Alg, seed uint64) *token.Private {
 	t.Helper()
 	var s [32]byte
 	binary.LittleEndian.PutUint64(s[:], seed)
-	p, err := token.Generate(alg, rand.NewChaCha8(s))
+	private, err := token.Generate(alg, rand.NewChaCha8(s))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return p
+	return private
 }
 
 // claimsOf returns the claims of token n. It belongs to session n/2, and is valid for 5 minutes
@@ -151,11 +153,11 @@ func claimsOf(n int) token.Claims {
 }
 
 // mint returns a token with the claims from claimsOf(n), signed with p.
-func mint(t testing.TB, p *token.Private, n int) string { return sign(t, p, claimsOf(n)) }
+func mint(t testing.TB, signer *token.Private, n int) string { return sign(t, signer, claimsOf(n)) }
 
-func sign(t testing.TB, p *token.Private, c token.Claims) string {
+func sign(t testing.TB, signer *token.Private, c token.Claims) string {
 	t.Helper()
-	raw, err := p.Sign(c)
+	raw, err := signer.Sign(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,11 +176,11 @@ func startVerifier(t *testing.T, source Source, options Options) *Verifier {
 }
 
 // withAuth runs test in a synctest bubble, with a verifier for a fake auth that has the key p.
-func withAuth(t *testing.T, test func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier)) {
+func withAuth(t *testing.T, test func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newKey(t, token.ES256, 1)
-		a := newFakeAuth(p)
-		test(t, p, a, startVerifier(t, a, Options{}))
+		signer := newKey(t, token.ES256, 1)
+		a := newFakeAuth(signer)
+		test(t, signer, a, startVerifier(t, a, Options{}))
 	})
 }
 

@@ -153,8 +153,8 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 		{feedPath, stream("data: " + strings.Repeat("x", maxEventBytes) + "\n\n"), "too long"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p, startTime := newKey(t, token.ES256, 1), time.Now()
-			working := authHandler(newFakeAuth(p))
+			signer, startTime := newKey(t, token.ES256, 1), time.Now()
+			working := authHandler(newFakeAuth(signer))
 			handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				// Only the requests at startup get the invalid response.
 				if r.URL.Path == row.path && time.Since(startTime) == 0 {
@@ -169,7 +169,7 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 			if err := v.Ready(); err != nil {
 				t.Errorf("one second after %q: Ready() = %v, want nil", row.wantReason, err)
 			}
-			checkVerify(t, row.wantReason, v, mint(t, p, 0), nil)
+			checkVerify(t, row.wantReason, v, mint(t, signer, 0), nil)
 		})
 	}
 }
@@ -178,16 +178,16 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 // is not.
 func TestAPIKeyExchangesAreCached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newKey(t, token.ES256, 1)
+		signer := newKey(t, token.ES256, 1)
 		var exchanges []string
 		mux := http.NewServeMux()
-		mux.Handle("/", authHandler(newFakeAuth(p)))
+		mux.Handle("/", authHandler(newFakeAuth(signer)))
 		mux.HandleFunc("POST /auth/oauth2/token", func(w http.ResponseWriter, r *http.Request) {
 			key := r.FormValue("refresh_token")
 			exchanges = append(exchanges, key)
 			switch key {
 			case "dk_good":
-				fmt.Fprintf(w, `{"access_token":%q,"expires_in":300}`, mint(t, p, 0))
+				fmt.Fprintf(w, `{"access_token":%q,"expires_in":300}`, mint(t, signer, 0))
 			case "dk_bad":
 				respond(400, `{"error":"invalid_grant"}`)(w, r)
 			default:

@@ -23,10 +23,10 @@ import (
 
 func TestVerify(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		es, ed := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
-		v := startVerifier(t, newFakeAuth(es, ed), Options{})
-		for i, p := range []*token.Private{es, ed} {
-			raw := mint(t, p, i)
+		ecdsaKey, eddsaKey := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
+		v := startVerifier(t, newFakeAuth(ecdsaKey, eddsaKey), Options{})
+		for i, signer := range []*token.Private{ecdsaKey, eddsaKey} {
+			raw := mint(t, signer, i)
 			for range 3 {
 				c, err := v.Verify(raw)
 				if err != nil {
@@ -41,21 +41,21 @@ func TestVerify(t *testing.T) {
 		if cached != 4 || verified != 2 {
 			t.Errorf("%d cache hits and %d signature checks, want 4 and 2", cached, verified)
 		}
-		raw := mint(t, es, 3)
+		raw := mint(t, ecdsaKey, 3)
 		checkVerify(t, "modified signature", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
 		checkVerify(t, "original", v, raw, nil)
 		checkVerify(t, "modified signature, original cached", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
 		checkVerify(t, "empty token", v, "", token.ErrMalformed)
 		other := claimsOf(4)
 		other.Audience = []string{"elsewhere"}
-		checkVerify(t, "for another audience", v, sign(t, es, other), token.ErrAudience)
+		checkVerify(t, "for another audience", v, sign(t, ecdsaKey, other), token.ErrAudience)
 	})
 }
 
 // A cached token is rejected from its expiry time on, and the next sweep removes it from the cache.
 func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
-		raw := mint(t, p, 0)
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
+		raw := mint(t, signer, 0)
 		checkVerify(t, "new", v, raw, nil)
 		advance(5*time.Minute - 1)
 		checkVerify(t, "1 ns before exp", v, raw, nil)
@@ -70,11 +70,11 @@ func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
 }
 
 func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		const n = 40 // two tokens per session
 		tokens := make([]string, n)
 		for i := range tokens {
-			tokens[i] = mint(t, p, i)
+			tokens[i] = mint(t, signer, i)
 			checkVerify(t, "before revocation", v, tokens[i], nil)
 		}
 		// Revoke the first 10 sessions, and the even-numbered tokens of the other sessions.
@@ -95,7 +95,7 @@ func TestRevokedSessionsAndTokensAreRejected(t *testing.T) {
 			checkVerify(t, fmt.Sprintf("token %d", i), v, raw, wantErr)
 		}
 		advance(time.Second)
-		checkVerify(t, "uncached token of a revoked session", v, mint(t, p, 0), ErrRevoked)
+		checkVerify(t, "uncached token of a revoked session", v, mint(t, signer, 0), ErrRevoked)
 		if got := v.revoked.Load().count.Load(); got != n/2 {
 			t.Errorf("%d revocations are stored, want %d", got, n/2)
 		}
@@ -118,7 +118,7 @@ func watchRevocation(v *Verifier, c *token.Claims) (revoked <-chan struct{}, sto
 }
 
 func TestAfterRevoked(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		isClosed := func(c <-chan struct{}) bool {
 			select {
 			case <-c:
@@ -177,8 +177,8 @@ func TestAfterRevoked(t *testing.T) {
 
 func TestReadyAndAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newKey(t, token.ES256, 1)
-		a := newFakeAuth(p)
+		signer := newKey(t, token.ES256, 1)
+		a := newFakeAuth(signer)
 		a.failWith = errAuthDown
 		v := startVerifier(t, a, Options{})
 		if err := v.Ready(); !errors.Is(err, errAuthDown) {
@@ -188,13 +188,13 @@ func TestReadyAndAge(t *testing.T) {
 			t.Errorf("Age() before the first response = %v, want math.MaxInt64", v.Age())
 		}
 		before := time.Now()
-		checkVerify(t, "without keys", v, mint(t, p, 0), ErrUnavailable)
+		checkVerify(t, "without keys", v, mint(t, signer, 0), ErrUnavailable)
 		if waited := time.Since(before); waited != keyWaitTimeout {
 			t.Errorf("Verify without keys waited %v, want %v", waited, keyWaitTimeout)
 		}
 		a.update(func() { a.failWith, a.omitAlive = nil, true })
 		advance(5 * time.Second)
-		checkVerify(t, "with keys", v, mint(t, p, 0), nil)
+		checkVerify(t, "with keys", v, mint(t, signer, 0), nil)
 		if err := v.Ready(); err == nil || v.Age() != math.MaxInt64 {
 			t.Errorf("before the first Alive: Ready() = %v, Age() = %v; want an error and math.MaxInt64",
 				err, v.Age())
@@ -221,7 +221,7 @@ func TestReadyAndAge(t *testing.T) {
 			if err := v.Ready(); err != nil {
 				t.Errorf("auth %s for an hour: Ready() = %v, want nil", name, err)
 			}
-			checkVerify(t, name, v, mint(t, p, 1), nil)
+			checkVerify(t, name, v, mint(t, signer, 1), nil)
 			a.update(func() { a.failWith, a.hangs = nil, false })
 			advance(maxFeedRetryDelay)
 			if v.Age() > maxFeedRetryDelay {
@@ -232,7 +232,7 @@ func TestReadyAndAge(t *testing.T) {
 }
 
 func TestKeysLastOneDayWhileAuthIsDown(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.failWith = errAuthDown })
 		fetches := a.fetchCount()
 		advance(time.Hour)
@@ -240,12 +240,12 @@ func TestKeysLastOneDayWhileAuthIsDown(t *testing.T) {
 			t.Errorf("%d fetches in an hour while auth was down, want at most 1800", tries)
 		}
 		v.keys.current.Load().fetched = time.Now().Add(-24 * time.Hour)
-		checkVerify(t, "keys exactly one day old", v, mint(t, p, 0), nil)
+		checkVerify(t, "keys exactly one day old", v, mint(t, signer, 0), nil)
 		advance(time.Second)
-		checkVerify(t, "after a day", v, mint(t, p, 1), ErrUnavailable)
+		checkVerify(t, "after a day", v, mint(t, signer, 1), ErrUnavailable)
 		a.update(func() { a.failWith = nil })
 		advance(maxKeysRetryDelay)
-		checkVerify(t, "auth is back", v, mint(t, p, 1), nil)
+		checkVerify(t, "auth is back", v, mint(t, signer, 1), nil)
 	})
 }
 
@@ -259,14 +259,14 @@ func (m *movingAuth) Metadata(context.Context) (string, error) { return m.issuer
 
 func TestNewIssuerIsAcceptedAfterRefetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newKey(t, token.ES256, 1)
-		a := &movingAuth{fakeAuth: newFakeAuth(p)}
+		signer := newKey(t, token.ES256, 1)
+		a := &movingAuth{fakeAuth: newFakeAuth(signer)}
 		a.issuer.Store("http://before.example")
 		v := startVerifier(t, a, Options{})
-		checkVerify(t, "before the issuer changed", v, mint(t, p, 0), token.ErrIssuer)
+		checkVerify(t, "before the issuer changed", v, mint(t, signer, 0), token.ErrIssuer)
 		a.issuer.Store(issuer)
 		advance(maxKeysTTL)
-		checkVerify(t, "after the issuer changed", v, mint(t, p, 0), nil)
+		checkVerify(t, "after the issuer changed", v, mint(t, signer, 0), nil)
 	})
 }
 
@@ -300,8 +300,8 @@ func TestFetchIntervalFollowsClampedTTL(t *testing.T) {
 func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
 	withAuth(t, func(t *testing.T, first *token.Private, a *fakeAuth, v *Verifier) {
 		second := newKey(t, token.ES256, 2)
-		old := mint(t, first, 0)
-		checkVerify(t, "first key", v, old, nil)
+		firstToken := mint(t, first, 0)
+		checkVerify(t, "first key", v, firstToken, nil)
 		a.update(func() { a.keys = token.Set{first.Key(), second.Key()} })
 		var wg sync.WaitGroup
 		for i := range 20 {
@@ -311,7 +311,7 @@ func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
 		if n := a.fetchCount(); n != 2 {
 			t.Errorf("%d fetches, want 2: one at startup and one for the new key", n)
 		}
-		checkVerify(t, "first key, still there", v, old, nil)
+		checkVerify(t, "first key, still there", v, firstToken, nil)
 		a.update(func() { a.keys = token.Set{second.Key()} })
 		advance(maxKeysTTL / 2)
 		checkVerify(t, "first key removed, before the next fetch", v, mint(t, first, 1), nil)
@@ -382,7 +382,7 @@ func unknownKidToken(t *testing.T, n int) string {
 }
 
 func TestUnknownKidIsNegativelyCached(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		expiring := unknownKidToken(t, 1)
 		for range 30 {
 			checkVerify(t, "unknown kid", v, unknownKidToken(t, 0), token.ErrUnknownKey)
@@ -406,8 +406,8 @@ func TestUnknownKidIsNegativelyCached(t *testing.T) {
 // A different unknown kid arrives every second for 2 minutes. Fetches must stay within the rate
 // limit, and a key that is published meanwhile must still work within seconds.
 func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
-	withAuth(t, func(t *testing.T, old *token.Private, a *fakeAuth, v *Verifier) {
-		added := newKey(t, token.ES256, 2)
+	withAuth(t, func(t *testing.T, oldKey *token.Private, a *fakeAuth, v *Verifier) {
+		newSigner := newKey(t, token.ES256, 2)
 		startTime := time.Now()
 		var publishedAt, acceptedAt time.Time
 		for n := range 120 {
@@ -416,11 +416,11 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 				t.Fatalf("Verify(unknown kid %d) = %v, want ErrUnknownKey or ErrUnavailable", n, err)
 			}
 			if n == 75 {
-				a.update(func() { a.keys = append(a.keys, added.Key()) })
+				a.update(func() { a.keys = append(a.keys, newSigner.Key()) })
 				publishedAt = time.Now()
 			}
 			if !publishedAt.IsZero() && acceptedAt.IsZero() {
-				switch _, err := v.Verify(mint(t, added, n)); {
+				switch _, err := v.Verify(mint(t, newSigner, n)); {
 				case err == nil:
 					acceptedAt = time.Now()
 				case !errors.Is(err, ErrUnavailable):
@@ -428,7 +428,7 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 				}
 			}
 			if n%25 == 0 {
-				checkVerify(t, "a known key", v, mint(t, old, n), nil)
+				checkVerify(t, "a known key", v, mint(t, oldKey, n), nil)
 			}
 			advance(time.Second)
 		}
@@ -461,7 +461,7 @@ func TestUnknownKidCacheIsBounded(t *testing.T) {
 // While auth hangs, a call with an unknown key waits for 1 second. At most 256 calls wait, and the
 // rest fail immediately.
 func TestWaitingForKeysIsBounded(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.hangs = true })
 		startTime := time.Now()
 		var mu sync.Mutex
@@ -479,7 +479,7 @@ func TestWaitingForKeysIsBounded(t *testing.T) {
 				mu.Unlock()
 			})
 		}
-		checkVerify(t, "a known key meanwhile", v, mint(t, p, 0), nil)
+		checkVerify(t, "a known key meanwhile", v, mint(t, signer, 0), nil)
 		wg.Wait()
 		if diff := cmp.Diff(map[time.Duration]int{0: 44, keyWaitTimeout: maxWaiters}, waited); diff != "" {
 			t.Errorf("tokens by time waited mismatch (-want +got):\n%s", diff)
@@ -541,8 +541,8 @@ func TestKeyRotationRejectsNoValidToken(t *testing.T) {
 }
 
 func TestFeedReconnectResetAndRollback(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
-		sessionToken := func(n int) string { return mint(t, p, 2*n) }
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
+		sessionToken := func(n int) string { return mint(t, signer, 2*n) }
 		expires := func() time.Time { return time.Now().Add(time.Hour) }
 		for n := range 5 {
 			a.revoke(SessionRevoked, fmt.Sprintf("s_%d", n), expires())
@@ -604,7 +604,7 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 }
 
 func TestApplyEventTracksPositionAndLimit(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		v.Close()
 		if _, err := v.applyEvent(Event{Kind: 99}, nil); err == nil {
 			t.Error("applyEvent accepted an unknown kind")
@@ -661,14 +661,14 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 
 func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newKey(t, token.ES256, 1)
-		a := newFakeAuth(p)
+		signer := newKey(t, token.ES256, 1)
+		a := newFakeAuth(signer)
 		var offset atomic.Int64 // added to the wall clock
 		setClock := func(d time.Duration) { offset.Store(int64(d)) }
 		v := startVerifier(t, a, Options{Now: func() time.Time {
 			return time.Now().Round(0).Add(time.Duration(offset.Load()))
 		}})
-		valid, revoked := mint(t, p, 0), mint(t, p, 2)
+		valid, revoked := mint(t, signer, 0), mint(t, signer, 2)
 		checkVerify(t, "valid", v, valid, nil)
 		checkVerify(t, "before its revocation", v, revoked, nil)
 		a.revoke(SessionRevoked, "s_1", time.Now().Add(6*time.Minute))
@@ -698,17 +698,17 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 		checkVerify(t, "valid, after a sweep in the future", v, valid, nil)
 		checkVerify(t, "revoked, after a sweep in the future", v, revoked, ErrRevoked)
 		setClock(-5 * time.Minute)
-		checkVerify(t, "a new token", v, mint(t, p, 0), token.ErrNotYet)
+		checkVerify(t, "a new token", v, mint(t, signer, 0), token.ErrNotYet)
 		setClock(-time.Minute)
-		checkVerify(t, "a new token, within skew", v, mint(t, p, 0), nil)
+		checkVerify(t, "a new token, within skew", v, mint(t, signer, 0), nil)
 	})
 }
 
 func TestClosedVerifierUsesKnownKeysWithoutWaiting(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		v.Close()
 		v.Close()
-		checkVerify(t, "known key", v, mint(t, p, 0), nil)
+		checkVerify(t, "known key", v, mint(t, signer, 0), nil)
 		before := time.Now()
 		checkVerify(t, "unknown key", v, unknownKidToken(t, 0), ErrUnavailable)
 		if time.Since(before) != 0 {
@@ -719,10 +719,10 @@ func TestClosedVerifierUsesKnownKeysWithoutWaiting(t *testing.T) {
 
 // This test is mainly for the race detector.
 func TestConcurrentVerifyRevokeAndWatch(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		tokens := make([]string, 96) // more than the cache holds
 		for i := range tokens {
-			tokens[i] = mint(t, p, i)
+			tokens[i] = mint(t, signer, i)
 		}
 		var wg sync.WaitGroup
 		for g := range 4 {
@@ -799,16 +799,16 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
+	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		for n := range 200 {
-			checkVerify(t, "token", v, mint(t, p, n), nil)
+			checkVerify(t, "token", v, mint(t, signer, n), nil)
 		}
 		if n := v.cache.size(); n > 64 || n < 32 {
 			t.Errorf("%d tokens are cached, want 32 to 64", n)
 		}
 		long := claimsOf(0)
 		long.Groups = []string{strings.Repeat("g", 500), strings.Repeat("h", 500), strings.Repeat("i", 500)}
-		raw := sign(t, p, long)
+		raw := sign(t, signer, long)
 		before := v.outcomes[outcomeVerified].load()
 		checkVerify(t, "long", v, raw, nil)
 		checkVerify(t, "long", v, raw, nil)
@@ -821,8 +821,8 @@ func TestCacheIsBounded(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newKey(t, token.ES256, 1)
-		a := newFakeAuth(p)
+		signer := newKey(t, token.ES256, 1)
+		a := newFakeAuth(signer)
 		a.omitAlive = true
 		v := startVerifier(t, a, Options{})
 		metricsText := func() string { var b bytes.Buffer; v.Metrics(&b); return b.String() }
@@ -830,7 +830,7 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("the metrics do not report an infinite revocation age:\n%s", text)
 		}
 		a.update(func() { a.omitAlive = false })
-		raw := mint(t, p, 0)
+		raw := mint(t, signer, 0)
 		checkVerify(t, "good", v, raw, nil)
 		checkVerify(t, "good", v, raw, nil)
 		checkVerify(t, "unknown kid", v, unknownKidToken(t, 0), token.ErrUnknownKey)
@@ -855,9 +855,9 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestCachedVerifyDoesNotAllocate(t *testing.T) {
-	p := newKey(t, token.ES256, 1)
-	v := benchVerifier(t, p)
-	raw := mint(t, p, 0)
+	signer := newKey(t, token.ES256, 1)
+	v := benchVerifier(t, signer)
+	raw := mint(t, signer, 0)
 	// Add a revocation, because an empty set skips the lookup.
 	v.revoked.Load().add(sessionID("other"), time.Now().Add(time.Hour))
 	allocations := testing.AllocsPerRun(1000, func() {
@@ -871,20 +871,20 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 }
 
 // benchVerifier returns a ready verifier that uses the real clock.
-func benchVerifier(t testing.TB, p *token.Private) *Verifier {
+func benchVerifier(t testing.TB, signer *token.Private) *Verifier {
 	t.Helper()
-	v := Start(t.Context(), newFakeAuth(p), Options{Audience: "dongne"})
+	v := Start(t.Context(), newFakeAuth(signer), Options{Audience: "dongne"})
 	t.Cleanup(v.Close)
 	testwait.Eventually(t, "the verifier is ready", func() bool { return v.Ready() == nil })
 	return v
 }
 
 func benchmarkCached(b *testing.B, run func(v *Verifier, tokens []string)) {
-	p := newKey(b, token.ES256, 1)
-	v := benchVerifier(b, p)
+	signer := newKey(b, token.ES256, 1)
+	v := benchVerifier(b, signer)
 	tokens := make([]string, 1024)
 	for i := range tokens {
-		tokens[i] = mint(b, p, i)
+		tokens[i] = mint(b, signer, i)
 		if _, err := v.Verify(tokens[i]); err != nil {
 			b.Fatal(err)
 		}
@@ -921,9 +921,9 @@ func BenchmarkVerifyCachedParallel(b *testing.B) {
 }
 
 func BenchmarkVerifyUncached(b *testing.B) {
-	p := newKey(b, token.ES256, 1)
-	v := benchVerifier(b, p)
-	raw := mint(b, p, 0)
+	signer := newKey(b, token.ES256, 1)
+	v := benchVerifier(b, signer)
+	raw := mint(b, signer, 0)
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := v.verifyAndCache(raw, 0); err != nil {

@@ -11,8 +11,8 @@ import (
 
 func TestSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		late := errors.New("late")
-		ctx, cancel := context.WithTimeoutCause(t.Context(), 3*time.Second, late)
+		errTimeout := errors.New("late")
+		ctx, cancel := context.WithTimeoutCause(t.Context(), 3*time.Second, errTimeout)
 		defer cancel()
 		start := time.Now()
 		for _, c := range []struct {
@@ -20,8 +20,8 @@ func TestSleep(t *testing.T) {
 			err            error
 		}{
 			{sleep: time.Second, elapsed: time.Second},
-			{sleep: time.Hour, elapsed: 3 * time.Second, err: late},
-			{sleep: 0, elapsed: 3 * time.Second, err: late},
+			{sleep: time.Hour, elapsed: 3 * time.Second, err: errTimeout},
+			{sleep: 0, elapsed: 3 * time.Second, err: errTimeout},
 		} {
 			err := Sleep(ctx, c.sleep)
 			if err != c.err || time.Since(start) != c.elapsed {
@@ -48,7 +48,7 @@ func TestLazily(t *testing.T) {
 	// All times are in nanoseconds, and the interval is 10. The signal at 23 causes the call at 30,
 	// whose own signal causes the call at 40. The context ends before the signal at 243 has an
 	// effect.
-	for idle, want := range map[time.Duration][]time.Duration{0: {30, 40}, 100: {30, 40, 100, 200}} {
+	for idleInterval, want := range map[time.Duration][]time.Duration{0: {30, 40}, 100: {30, 40, 100, 200}} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 245)
 			defer cancel()
@@ -57,14 +57,14 @@ func TestLazily(t *testing.T) {
 			time.AfterFunc(243, func() { Wake(wake) })
 			start := time.Now()
 			var calls []time.Duration
-			Lazily(ctx, 10, idle, wake, func(context.Context) {
+			Lazily(ctx, 10, idleInterval, wake, func(context.Context) {
 				calls = append(calls, time.Since(start))
 				if len(calls) == 1 {
 					Wake(wake)
 				}
 			})
 			if !slices.Equal(calls, want) {
-				t.Errorf("idle = %v: calls at %v, want %v", idle, calls, want)
+				t.Errorf("idle = %v: calls at %v, want %v", idleInterval, calls, want)
 			}
 		})
 	}

@@ -133,10 +133,10 @@ func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached = true }))
 	defer service.Close()
 	good := webpushtest.NewBrowser(1).Subscription(service.URL)
-	noPoint, noSecret := good, good
-	noPoint.Keys.P256DH = "AAAA"
-	noSecret.Keys.Auth = "AAAA"
-	for name, s := range map[string]webpush.Subscription{"p256dh": noPoint, "auth": noSecret} {
+	badPublicKey, badAuthSecret := good, good
+	badPublicKey.Keys.P256DH = "AAAA"
+	badAuthSecret.Keys.Auth = "AAAA"
+	for name, s := range map[string]webpush.Subscription{"p256dh": badPublicKey, "auth": badAuthSecret} {
 		o := newClient(t, true).Send(t.Context(), s, webpush.Message{}, time.Now())
 		if o.Err == nil || o.Temporary() || o.Gone() || s.Check(true) == nil {
 			t.Errorf("invalid %s: Send = %+v, Check = %v; want permanent errors", name, o, s.Check(true))
@@ -154,9 +154,9 @@ func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 	if o.Explain() != "the URL must start with https://" || good.Check(false) == nil {
 		t.Errorf("http:// endpoint: Send = %+v, Check = %v; want both to require https", o, good.Check(false))
 	}
-	named := good
-	named.Endpoint = "https://localhost" + service.URL[strings.LastIndex(service.URL, ":"):]
-	o = guarded.Send(t.Context(), named, webpush.Message{}, time.Now())
+	byHostName := good
+	byHostName.Endpoint = "https://localhost" + service.URL[strings.LastIndex(service.URL, ":"):]
+	o = guarded.Send(t.Context(), byHostName, webpush.Message{}, time.Now())
 	if !errors.Is(o.Err, webhook.ErrNotPublic) {
 		t.Errorf("Send to a private address = %+v, want ErrNotPublic", o)
 	}

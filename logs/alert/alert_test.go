@@ -314,7 +314,7 @@ func TestRoutesManageAlerts(t *testing.T) {
 	testcheck.NoError(t, err)
 	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
 	c.AwaitReady()
-	both := auth.Token("root", api.ReadScope, api.WriteScope)
+	bothScopes := auth.Token("root", api.ReadScope, api.WriteScope)
 	const good = `{"q":"level:error","count":">10","within":"5m","url":"https://hooks.example/"}`
 	for _, step := range []struct {
 		token, method, path, body string
@@ -323,20 +323,20 @@ func TestRoutesManageAlerts(t *testing.T) {
 	}{
 		{auth.Token("ana", api.ReadScope), "PUT", "/alerts/bank", good, 403, "logs:write"},
 		{auth.Token("shop", api.WriteScope), "GET", "/alerts", "", 403, "logs:read"},
-		{both, "PUT", "/alerts/bank", good, 201, `"secret":"whsec_`},
-		{both, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
-		{both, "GET", "/alerts", "", 200,
+		{bothScopes, "PUT", "/alerts/bank", good, 201, `"secret":"whsec_`},
+		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
+		{bothScopes, "GET", "/alerts", "", 200,
 			`"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},
 		// The previous release reads stored windows with time.ParseDuration.
-		{both, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"24h0m0s"`},
-		{both, "PUT", "/alerts/a.b", good, 400, "name: want"},
-		{both, "PUT", "/alerts/b", strings.Replace(good, "level:error", "a OR", 1), 400, "q: column 5"},
-		{both, "PUT", "/alerts/b", strings.Replace(good, ">10", "10", 1), 400, "count: want"},
-		{both, "PUT", "/alerts/b", strings.Replace(good, "5m", "5s", 1), 400, "within: want"},
-		{both, "PUT", "/alerts/b", strings.Replace(good, "https", "ftp", 1), 400, "url: must"},
-		{both, "DELETE", "/alerts/b", "", 404, "alert-unknown"},
-		{both, "DELETE", "/alerts/bank", "", 204, ""},
-		{both, "GET", "/alerts", "", 200, `{"items":[]}`},
+		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"24h0m0s"`},
+		{bothScopes, "PUT", "/alerts/a.b", good, 400, "name: want"},
+		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, "level:error", "a OR", 1), 400, "q: column 5"},
+		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, ">10", "10", 1), 400, "count: want"},
+		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, "5m", "5s", 1), 400, "within: want"},
+		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, "https", "ftp", 1), 400, "url: must"},
+		{bothScopes, "DELETE", "/alerts/b", "", 404, "alert-unknown"},
+		{bothScopes, "DELETE", "/alerts/bank", "", 204, ""},
+		{bothScopes, "GET", "/alerts", "", 200, `{"items":[]}`},
 	} {
 		r := c.Bearer(step.token).Do(step.method, step.path, step.body).Want(step.status).WantText(step.want)
 		if step.method == "GET" && strings.Contains(r.Body, "whsec_") {

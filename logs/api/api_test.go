@@ -46,9 +46,9 @@ func (e *fakeEngine) Aggregate(_ context.Context, q store.Aggregation) (store.Ag
 }
 
 func (e *fakeEngine) Tail(
-	_ context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error,
+	_ context.Context, _ *query.Query, lastPosition string, emit func([]store.Hit, string, bool) error,
 ) error {
-	return emit(e.found.Hits, "7", last == "old")
+	return emit(e.found.Hits, "7", lastPosition == "old")
 }
 
 // HasField reports only the fields level and msg.
@@ -326,7 +326,7 @@ func TestRoutesRequireScopes(t *testing.T) {
 type quietEngine struct{ fakeEngine }
 
 func (e *quietEngine) Tail(
-	ctx context.Context, _ *query.Query, last string, emit func([]store.Hit, string, bool) error,
+	ctx context.Context, _ *query.Query, lastPosition string, emit func([]store.Hit, string, bool) error,
 ) error {
 	if err := emit(nil, "1", false); err != nil {
 		return err
@@ -337,7 +337,7 @@ func (e *quietEngine) Tail(
 		return ctx.Err()
 	}
 	hits := []store.Hit{{ID: "a", Line: []byte("{\r\n}")}, {ID: "b", Line: []byte("{}")}}
-	if err := emit(hits, "3", last == "0"); err != nil {
+	if err := emit(hits, "3", lastPosition == "0"); err != nil {
 		return err
 	}
 	<-ctx.Done()

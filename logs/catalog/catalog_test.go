@@ -107,23 +107,23 @@ func TestCollect(t *testing.T) {
 	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{splitOf("1 ")}))
 	old := splitIDs(c)[0]
 	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []New{splitOf("1 ")}))
-	orphan := newID(c.Manifest().Version, 1)
-	for _, name := range []string{orphan, "foreign"} {
+	abandoned := newID(c.Manifest().Version, 1)
+	for _, name := range []string{abandoned, "foreign"} {
 		if _, err := b.Put(t.Context(), splitsPrefix+name, nil, bucket.When{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, step := range []struct {
-		elapsed time.Duration
+		advance time.Duration
 		deleted int
 	}{
-		{elapsed: 0, deleted: 0},
-		{elapsed: time.Minute - 1, deleted: 0},
-		{elapsed: 1, deleted: 1},           // the replaced split, after one grace period
-		{elapsed: time.Minute, deleted: 1}, // the orphan, after two
-		{elapsed: time.Hour, deleted: 0},
+		{advance: 0, deleted: 0},
+		{advance: time.Minute - 1, deleted: 0},
+		{advance: 1, deleted: 1},           // the replaced split, after one grace period
+		{advance: time.Minute, deleted: 1}, // the orphan, after two
+		{advance: time.Hour, deleted: 0},
 	} {
-		now = now.Add(step.elapsed)
+		now = now.Add(step.advance)
 		if n, err := c.Collect(t.Context()); n != step.deleted || err != nil {
 			t.Errorf("Collect at %v = %d, %v, want %d", now, n, err, step.deleted)
 		}
