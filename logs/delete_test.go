@@ -36,6 +36,7 @@ func TestDeleteCommand(t *testing.T) {
 		{"delete -yes user:kim", 0, "2 lines deleted\n"},
 		{"search user:kim", 1, "no lines found"},
 		{"delete user:*", 0, "1 line would"},
+		// The ingest command reads a line with user kim from standard input.
 		{"ingest -", 1, "the line matches deletion 1;"},
 		{"delete -yes n:9", 0, "logs delete -withdraw 2\n"},
 		{"delete -withdraw 1 user:kim", 2, "cannot be used with a query"},
@@ -74,6 +75,8 @@ func TestDeletedLinesAreRejected(t *testing.T) {
 		{"/ingest", `{"user":"kim"}`, 400, "all lines (1) were rejected"},
 		{"/shop/_bulk", "{\"index\":{}}\n{\"user\":\"kim\"}\n{\"index\":{}}\n{\"user\":\"lee\"}\n", 200,
 			`"errors":true,"items":[{"index":{"_index":"shop","status":409`},
+		// With "attempts" in the action line, the rejection does not set the response's errors
+		// flag.
 		{"/shop/_bulk", "{\"index\":{},\"attempts\":0}\n{\"user\":\"kim\"}\n", 200, `"errors":false`},
 		{"/shop/_doc", `{"user":"kim"}`, 400, "document_parsing_exception"},
 		{"/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"kim"}}]}]}]}`,

@@ -2,7 +2,8 @@ package main
 
 import "testing"
 
-// TestEmbeddedJSONIsSearchable sends JSON in a string, and searches its fields in memory and in a split.
+// TestEmbeddedJSONIsSearchable sends a line whose body is a string that contains JSON. The fields
+// of that JSON must be searchable, both in memory and in a split.
 func TestEmbeddedJSONIsSearchable(t *testing.T) {
 	c := start(t)
 	c.Post("/otlp/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[

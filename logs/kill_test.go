@@ -80,7 +80,7 @@ func (s *sender) checkLines(c servetest.Client) {
 // maxKills caps the kills in TestKilled, because each takes about a quarter of a second.
 const maxKills = 200
 
-// TestKilled kills the service at random moments while clients send lines, and while it
+// TestKilled kills the service at random moments while clients send lines, and while the service
 // continuously publishes and merges. Clients retry unacknowledged batches. In the end, every line
 // must be stored exactly once. DONGNE_KILLS sets the number of kills (default 1), and DONGNE_SEED
 // sets the seed.

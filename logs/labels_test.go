@@ -24,6 +24,8 @@ func TestIngestLabels(t *testing.T) {
 	} {
 		client.Post(target, body).Want(200)
 	}
+	// Three of the five lines have their own host field, whose value is "own". In those lines, the
+	// label is named labels.host instead. The empty label env is not stored.
 	for query, total := range map[string]string{
 		"file:a.log": "5", "host:own": "3", "labels.host:web1": "3", "host:web1": "2", "env:*": "0",
 	} {
@@ -45,8 +47,8 @@ func TestIngestLabels(t *testing.T) {
 	}
 }
 
-// TestEmptyBatchChecksKey checks that an empty batch reveals whether its key was already used. The
-// ingest command relies on this.
+// TestEmptyBatchChecksKey checks that an empty batch reveals whether its idempotency key was
+// already used: the status is 422 if it was, and 400 if not. The ingest command relies on this.
 func TestEmptyBatchChecksKey(t *testing.T) {
 	client := start(t)
 	client.Post("/ingest", "text", "Idempotency-Key", "used").Want(200)

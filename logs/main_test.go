@@ -186,7 +186,7 @@ func TestLokiQueryByPost(t *testing.T) {
 	}
 }
 
-// An invalid setting must stop the start with an error that names it.
+// An invalid setting must prevent startup, with an error that names the setting.
 func TestInvalidSettingsAreNamed(t *testing.T) {
 	for name, value := range map[string]string{
 		"STORAGE":          "ftp://here",
@@ -209,11 +209,13 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 
 // TestStored opens a data directory that a released version wrote. The splits, the journal and the
 // queue must be readable and give the same results as in that version. The exception is a line
-// dated 2099, which the retention pass redates, so that it no longer sorts as the newest.
+// dated 2099. The retention pass gives that line a new time, so that it no longer sorts as the
+// newest.
 func TestStored(t *testing.T) {
 	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	c.Post("/admin/retention", nil).Want(200)
 	for range 2 { // first from the split and the journal, and then from one merged split
+		// Each query maps to the values of the field n in the lines that it must find.
 		for query, want := range map[string][]int{
 			"":                              {7, 6, 5, 4, 3, 2, 1},
 			"q=refused":                     {5, 1},
@@ -232,6 +234,7 @@ func TestStored(t *testing.T) {
 				`{"by":{"level":"info"},"count":2,"min":2,"max":7,"sum":9},{"by":{"level":"warn"},"count":1,"min":4,"max":4,"sum":4}],"total":7,`)
 		c.Post("/admin/compact", nil).Want(200)
 	}
+	// The stored idempotency keys, document IDs and queue offsets must still be known.
 	lastBatch := `{"time":"2026-12-18T09:10:00Z","level":"error","service":"pay","n":6,"msg":"in the journal alone"}` + "\n" +
 		`{"time":"2099-01-01T00:00:01Z","level":"info","service":"till","n":7,"msg":"still a wrong clock"}` + "\n"
 	c.Post("/ingest", lastBatch, "Idempotency-Key", "last").WantText(`"duplicates":2`)

@@ -19,8 +19,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// pastedLines returns log lines by file name. It reads the directory in PUBLIC_LINES, such as a
-// copy of logpai/loghub, or else generates similar lines.
+// pastedLines returns log lines by file name. If the variable PUBLIC_LINES is set, it reads the
+// *.log files in that directory, which can be a copy of logpai/loghub. Otherwise it generates
+// similar lines.
 func pastedLines(t *testing.T) map[string][]string {
 	files := map[string][]string{}
 	if dir := os.Getenv("PUBLIC_LINES"); dir != "" {
@@ -42,6 +43,8 @@ func pastedLines(t *testing.T) map[string][]string {
 	}
 	r := rand.New(rand.NewPCG(3, 1))
 	for i := range 300 {
+		// The lines imitate logs of macOS, Apache and Windows in turn. n and m are arbitrary
+		// numbers.
 		n, m := r.IntN(9), r.IntN(40)
 		files["made"] = append(files["made"], []string{
 			fmt.Sprintf(
@@ -55,8 +58,8 @@ func pastedLines(t *testing.T) map[string][]string {
 	return files
 }
 
-// TestPastedLikeGrep searches for random parts of lines that start and end at word boundaries. Each
-// must match as many lines as with grep -ciFw.
+// TestPastedLikeGrep searches for random pieces of lines, as if a user had pasted them. Each piece
+// starts and ends at a word boundary, and must match as many lines as with grep -ciFw.
 func TestPastedLikeGrep(t *testing.T) {
 	files := pastedLines(t)
 	c := start(t)
@@ -88,7 +91,7 @@ func TestPastedLikeGrep(t *testing.T) {
 	}
 }
 
-// linesWith returns the service's count of the lines of a file that contain piece.
+// linesWith returns how many lines of the file contain piece, according to the service.
 func linesWith(c servetest.Client, file, piece string) int {
 	quote := func(text string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"` }
 	reply := c.Get("/aggregate?limit=1&q=" + url.QueryEscape("file:="+quote(file)+" said:"+quote(piece)))

@@ -33,9 +33,10 @@ type client struct {
 }
 
 // countLinesBySender returns how many lines of each client a process finds. A client numbers its
-// lines and sends one batch at a time, and they are published in that order. The lines found must
-// therefore be numbered from 0 without gaps or duplicates, which their count, minimum, maximum and
-// sum reveal. The test fails otherwise. ok is false if the result was incomplete, which is allowed.
+// lines and sends one batch at a time, and the lines are published in that order. The lines found
+// must therefore be numbered from 0 without gaps or duplicates. The function checks this with the
+// count, minimum, maximum and sum of the numbers, and fails the test otherwise. ok is false if the
+// result was incomplete, which is not a test failure.
 func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	reply, _ := c.Try("GET", "/aggregate?by=sender&of=n", nil)
 	var response struct {
@@ -60,8 +61,8 @@ func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	return found, true
 }
 
-// watchCounts polls a process for its number of lines from each client. The counts must never
-// decrease, and must include all lines that this process has acknowledged.
+// watchCounts repeatedly asks a process how many lines it finds from each client. The counts must
+// never decrease, and must include all lines that this process has acknowledged.
 func watchCounts(ctx context.Context, t *testing.T, process *servetest.Process, clients []*client) {
 	last := map[string]int64{}
 	wait.Every(ctx, soakPause, func(context.Context) {

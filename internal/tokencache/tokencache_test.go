@@ -13,7 +13,7 @@ var start = time.Unix(1_800_000_000, 0)
 func TestGetReusesValuesButNotErrors(t *testing.T) {
 	var cache Cache[int]
 	loads := 0
-	// The value is the number of the load that produced it.
+	// Each load returns its own number, starting at 1, so the value shows which load produced it.
 	for _, step := range []struct {
 		token    string
 		after    time.Duration
@@ -56,6 +56,8 @@ func TestConcurrentGetsShareOneLoad(t *testing.T) {
 }
 
 func TestSizeIsBounded(t *testing.T) {
+	// One token is added per second. With the long TTL, only maxEntries limits the size. With the
+	// short TTL, the eviction of expired entries must keep the cache small.
 	for ttl, wantMax := range map[time.Duration]int{1000 * time.Hour: maxEntries, time.Minute: 1000} {
 		var cache Cache[int]
 		for i := range maxEntries + 100 {

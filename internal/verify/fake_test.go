@@ -142,8 +142,8 @@ func newKey(t testing.TB, alg token.Alg, seed uint64) *token.Private {
 	return private
 }
 
-// claimsOf returns the claims of token n. It belongs to session n/2, and is valid for 5 minutes
-// from now.
+// claimsOf returns the claims of token n. Its ID is t_n, and it is valid for 5 minutes from now.
+// Each session has two tokens: tokens 0 and 1 belong to s_0, tokens 2 and 3 to s_1, and so on.
 func claimsOf(n int) token.Claims {
 	now := time.Now().Truncate(time.Second).UTC()
 	return token.Claims{
@@ -152,7 +152,7 @@ func claimsOf(n int) token.Claims {
 	}
 }
 
-// mint returns a token with the claims from claimsOf(n), signed with p.
+// mint returns a signed token with the claims from claimsOf(n).
 func mint(t testing.TB, signer *token.Private, n int) string { return sign(t, signer, claimsOf(n)) }
 
 func sign(t testing.TB, signer *token.Private, c token.Claims) string {
@@ -175,7 +175,8 @@ func startVerifier(t *testing.T, source Source, options Options) *Verifier {
 	return v
 }
 
-// withAuth runs test in a synctest bubble, with a verifier for a fake auth that has the key p.
+// withAuth runs test in a synctest bubble. It passes a signing key, a fake auth that publishes that
+// key, and a verifier that uses the fake auth.
 func withAuth(t *testing.T, test func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier)) {
 	synctest.Test(t, func(t *testing.T) {
 		signer := newKey(t, token.ES256, 1)
@@ -190,7 +191,8 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-// checkVerify checks that v.Verify(raw) returns wantErr, or claims if wantErr is nil.
+// checkVerify checks that v.Verify(raw) returns wantErr. If wantErr is nil, Verify must return
+// claims. The name identifies the case in a failure message.
 func checkVerify(t *testing.T, name string, v *Verifier, raw string, wantErr error) {
 	t.Helper()
 	c, err := v.Verify(raw)

@@ -100,6 +100,7 @@ func TestHTTPSourceDeliversKeysAndRevocations(t *testing.T) {
 		checkVerify(t, "revoked session", v, mint(t, first, 0), ErrRevoked)
 		checkVerify(t, "revoked token", v, mint(t, second, 2), ErrRevoked)
 
+		// Restart auth without its revocations.
 		a.update(func() { a.failWith = errAuthDown })
 		advance(time.Second)
 		a.update(func() { a.failWith, a.revocations, a.seq = nil, nil, 0 })
@@ -156,7 +157,8 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 			signer, startTime := newKey(t, token.ES256, 1), time.Now()
 			working := authHandler(newFakeAuth(signer))
 			handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				// Only the requests at startup get the invalid response.
+				// Only the requests at startup, before the fake clock advances, get the invalid
+				// response.
 				if r.URL.Path == row.path && time.Since(startTime) == 0 {
 					row.response(w, r)
 				} else {
@@ -202,6 +204,7 @@ func TestAPIKeyExchangesAreCached(t *testing.T) {
 			checkVerify(t, "auth hangs", v, "dk_slow", ErrUnavailable)
 		}
 		synctest.Wait()
+		// Each line lists the keys that are sent to auth in one iteration of the loop above.
 		const want = "dk_good dk_bad dk_slow " + // nothing is cached yet
 			"dk_slow " + // only the timeout was not cached
 			"dk_bad dk_slow " + // the rejection has expired
@@ -222,6 +225,7 @@ func TestParseEvent(t *testing.T) {
 		want       Event
 		wantErr    bool
 	}{
+		// These events are valid. Unknown fields are ignored.
 		{"revocation", session(`"id":"s","expires_at":"2026-01-02T15:04:05.6Z"`),
 			Event{SessionRevoked, 7, "s", expires}, false},
 		{"revocation", session(expiresSeoul + `,"id":"s","more":1`), Event{SessionRevoked, 7, "s", expires}, false},
@@ -229,14 +233,18 @@ func TestParseEvent(t *testing.T) {
 			Event{TokenRevoked, 7, "t", expires}, false},
 		{"reset", `{"seq":0}`, Event{Kind: Reset}, false},
 		{"alive", `{"seq":18446744073709551615}`, Event{Kind: Alive, Seq: 1<<64 - 1}, false},
+		// Unknown events are skipped without an error.
 		{"news", `anything`, Event{}, false},
 		{"", `{"seq":1}`, Event{}, false},
+		// These revocations lack seq, lack kind, have an empty ID, have too long an ID, lack an
+		// expiry, and have a malformed expiry.
 		{"revocation", `{"kind":"session","id":"s",` + expiresUTC + `}`, Event{}, true},
 		{"revocation", `{"seq":7,"id":"s",` + expiresUTC + `}`, Event{}, true},
 		{"revocation", session(`"id":"",` + expiresUTC), Event{}, true},
 		{"revocation", session(`"id":"` + strings.Repeat("x", maxIDBytes+1) + `",` + expiresUTC), Event{}, true},
 		{"revocation", session(`"id":"s"`), Event{}, true},
 		{"revocation", session(`"id":"s","expires_at":"tomorrow"`), Event{}, true},
+		// The first seq overflows a uint64, and the second event has no data.
 		{"alive", `{"seq":18446744073709551616}`, Event{}, true},
 		{"alive", ``, Event{}, true},
 	} {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Only a well-formed response determines the status. A missing route and a failure return different
-// errors, and neither counts as a logout.
+// Only a well-formed response determines the status. A missing route (404) and a failure of auth
+// cause different errors, and neither is mistaken for a logout.
 func TestSessionActive(t *testing.T) {
 	for _, test := range []struct {
 		status     int

@@ -130,7 +130,7 @@ func TestAfterRevoked(t *testing.T) {
 		claims := func(n int) *token.Claims { c := claimsOf(n); return &c }
 		var watches []<-chan struct{}
 		var stops []func()
-		for n := range 6 { // sessions 0, 0, 1, 1, 2, 2
+		for n := range 6 { // tokens 0 to 5, two in each of the sessions s_0, s_1 and s_2
 			c, stop := watchRevocation(v, claims(n))
 			watches, stops = append(watches, c), append(stops, stop)
 		}
@@ -149,8 +149,9 @@ func TestAfterRevoked(t *testing.T) {
 		for _, w := range watches {
 			got = append(got, isClosed(w))
 		}
-		// Watches 0 and 1 belong to s_0, watch 2 is t_2, and watch 4 belongs to s_2. Watch 5 does
-		// too, but it was stopped.
+		// Watch n is for token n. Tokens 0 and 1 belong to the revoked session s_0, and token 2 was
+		// revoked by its ID. Tokens 4 and 5 belong to the revoked session s_2, but watch 5 was
+		// stopped.
 		if diff := cmp.Diff([]bool{true, true, true, false, true, false, false}, got); diff != "" {
 			t.Errorf("notified watches (-want +got):\n%s", diff)
 		}
@@ -320,11 +321,13 @@ func TestAddedAndRemovedKeysTakeEffect(t *testing.T) {
 	})
 }
 
-// A running fetch may have started before the key was published, so a second fetch is needed.
+// A fetch that is already running might have read the key set before the new key was published, so
+// Verify must trigger a second fetch.
 func TestKeyPublishedDuringFetchTriggersAnother(t *testing.T) {
 	withAuth(t, func(t *testing.T, first *token.Private, a *fakeAuth, v *Verifier) {
 		second := newKey(t, token.ES256, 2)
 		a.keysDelay = 200 * time.Millisecond
+		// Wait until the first periodic fetch is running.
 		for a.fetchCount() < 2 {
 			advance(time.Millisecond * 50)
 		}
@@ -433,6 +436,8 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 			advance(time.Second)
 		}
 		elapsed := time.Since(startTime)
+		// The terms are the fetch at startup plus one to spare, the burst, the on-demand fetches
+		// after the burst, and the periodic fetches, which are at least 9 minutes apart.
 		maxFetches := 2 + onDemandBurst + int(elapsed/onDemandInterval) + int(elapsed/(9*time.Minute))
 		if a.fetchCount() > maxFetches {
 			t.Errorf("%d fetches in %v, want at most %d", a.fetchCount(), elapsed, maxFetches)
@@ -458,8 +463,8 @@ func TestUnknownKidCacheIsBounded(t *testing.T) {
 	})
 }
 
-// While auth hangs, a call with an unknown key waits for 1 second. At most 256 calls wait, and the
-// rest fail immediately.
+// While auth hangs, a call with an unknown key waits for 1 second. At most maxWaiters calls wait,
+// and the excess calls fail immediately.
 func TestWaitingForKeysIsBounded(t *testing.T) {
 	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.hangs = true })
@@ -494,8 +499,10 @@ func TestWaitingForKeysIsBounded(t *testing.T) {
 }
 
 // rotateKeys changes the signing key a few times, and returns how often a valid token was rejected.
-// Each key is published publishLead before its first use. It is removed retireEarly before its last
-// token expires. Every 10 seconds, a new token is issued and all unexpired tokens are verified.
+// Every 10 seconds, a new token is issued and all unexpired tokens are verified.
+//
+//   - publishLead is the time between the publication of a key and its first use.
+//   - retireEarly is the time between the removal of a key and the expiry of its last token.
 func rotateKeys(t *testing.T, publishLead, retireEarly time.Duration) (failures int) {
 	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
 		a.update(func() { a.ttl = time.Minute })
@@ -542,6 +549,7 @@ func TestKeyRotationRejectsNoValidToken(t *testing.T) {
 
 func TestFeedReconnectResetAndRollback(t *testing.T) {
 	withAuth(t, func(t *testing.T, signer *token.Private, a *fakeAuth, v *Verifier) {
+		// sessionToken returns a token of the session s_n.
 		sessionToken := func(n int) string { return mint(t, signer, 2*n) }
 		expires := func() time.Time { return time.Now().Add(time.Hour) }
 		for n := range 5 {
@@ -639,8 +647,8 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "t_0", expires}, nil); err != nil {
 			t.Errorf("applyEvent(duplicate) with a full set = %v, want nil", err)
 		}
-		// A duplicate with an earlier expiry must not shorten a revocation. All of them must last
-		// for the full hour.
+		// A duplicate with an earlier expiry must not shorten a revocation. All revocations must
+		// last for the full hour.
 		<-time.After(30 * time.Minute)
 		if _, err := v.applyEvent(Event{TokenRevoked, 1, "t_1", expires.Add(-time.Hour)}, nil); err != nil {
 			t.Errorf("applyEvent(duplicate with an earlier expiry) = %v, want nil", err)
@@ -751,6 +759,7 @@ func TestConcurrentVerifyRevokeAndWatch(t *testing.T) {
 		synctest.Wait()
 		for n, raw := range tokens {
 			wantErr := ErrRevoked
+			// The 16 revoked sessions have the tokens 0 to 31.
 			if n >= 32 {
 				wantErr = nil
 			}
@@ -767,6 +776,7 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 		c.Expires = now.Add(expires)
 		return newEntry(fmt.Sprintf("raw %d", n), hash, &c, nil)
 	}
+	// The cache has a single bucket. Fill it with entries that all have the hash 42.
 	c := newCache(slotsPerBucket)
 	for n := range slotsPerBucket {
 		c.put(makeEntry(n, 42, time.Duration(10+n)*time.Minute))
@@ -787,10 +797,12 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	if c.find(42, "raw 0") != nil || c.find(42, "raw 1") == nil || c.find(7, "raw 100") == nil {
 		t.Error("put into a full bucket did not evict exactly the token that expires first")
 	}
+	// Tokens 1 and 2 expire after 11 and 12 minutes, so the sweep removes both.
 	c.sweep(now.Add(12 * time.Minute))
 	if c.find(42, "raw 2") != nil || c.find(42, "raw 3") == nil || c.size() != slotsPerBucket-2 {
 		t.Errorf("sweep left %d entries, want %d", c.size(), slotsPerBucket-2)
 	}
+	// The capacity is rounded up to a power of two, and is at least one bucket.
 	for tokens, want := range map[int]int{0: 8, 1: 8, 8: 8, 9: 16, 17: 32, 65536: 65536, 65537: 131072} {
 		if got := slotsPerBucket * len(newCache(tokens).buckets); got != want {
 			t.Errorf("newCache(%d) has capacity %d, want %d", tokens, got, want)
@@ -803,6 +815,7 @@ func TestCacheIsBounded(t *testing.T) {
 		for n := range 200 {
 			checkVerify(t, "token", v, mint(t, signer, n), nil)
 		}
+		// startVerifier sets the cache size to 64.
 		if n := v.cache.size(); n > 64 || n < 32 {
 			t.Errorf("%d tokens are cached, want 32 to 64", n)
 		}

@@ -45,9 +45,10 @@ func TestEvery(t *testing.T) {
 }
 
 func TestLazily(t *testing.T) {
-	// All times are in nanoseconds, and the interval is 10. The signal at 23 causes the call at 30,
-	// whose own signal causes the call at 40. The context ends before the signal at 243 has an
-	// effect.
+	// All times are in nanoseconds, and the interval is 10. The signal at 23 causes a call at 30.
+	// That call sends a signal itself, which causes a call at 40. The context ends before the
+	// signal at 243 has an effect. The map's key is the idle interval, and its value lists the
+	// times of the calls.
 	for idleInterval, want := range map[time.Duration][]time.Duration{0: {30, 40}, 100: {30, 40, 100, 200}} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 245)
@@ -83,6 +84,7 @@ func TestBackoff(t *testing.T) {
 	b := Backoff{Min: 10, Max: 50}
 	lowest := func(int64) int64 { return 0 }
 	highest := func(n int64) int64 { return n - 1 }
+	// The map's key is the number of the retry, and its value is the delay.
 	for retry, want := range map[int]time.Duration{-1: 10, 0: 10, 1: 20, 2: 40, 3: 50, 62: 50, 1000: 50} {
 		got := []time.Duration{b.Delay(retry), b.Jitter(retry, lowest), b.Jitter(retry, highest)}
 		if !slices.Equal(got, []time.Duration{want, want / 2, want}) {

@@ -87,7 +87,8 @@ func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	if n := connections.Load(); n != 0 {
 		t.Errorf("%d connections were made, want 0", n)
 	}
-	// Control: without the guard, the same request reaches the server.
+	// As a control, check that the same request reaches the server if private addresses are
+	// allowed.
 	if err := post(unguarded, "localhost"); err != nil || connections.Load() != 1 {
 		t.Errorf("POST to localhost with allowPrivate = %v with %d connections, want nil and 1",
 			err, connections.Load())

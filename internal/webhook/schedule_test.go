@@ -10,6 +10,7 @@ func TestRetryDelay(t *testing.T) {
 	var totalMin, totalMax, totalMid time.Duration
 	failures := 1
 	for ; ; failures++ {
+		// The second argument is the jitter: 0 gives the shortest delay, and 1 the longest.
 		low, ok := RetryDelay(failures, 0, 0)
 		if !ok {
 			break
@@ -35,7 +36,7 @@ func TestRetryAfterOnlyLengthensDelayUpToLimit(t *testing.T) {
 	now := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 	for _, test := range []struct {
 		header string
-		want   time.Duration // after the second failure
+		want   time.Duration // the retry delay; the schedule's own delay is 5 minutes
 	}{
 		{"", 5 * time.Minute},
 		{"10", 5 * time.Minute},

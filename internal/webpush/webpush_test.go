@@ -35,8 +35,8 @@ func newClient(t *testing.T, allowPrivate bool) *webpush.Client {
 	return c
 }
 
-// The push service sees the sender and the headers, and the browser can decrypt a message of any
-// length.
+// The push service must receive the sender's identity and the message's headers. The browser must
+// be able to decrypt a message of any length.
 func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 	browser := webpushtest.NewBrowser(1)
 	var got webpushtest.Push
@@ -53,6 +53,7 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 	c := newClient(t, true)
 	lengths := map[int64]bool{}
 	for _, size := range []int{0, 1, 127, 128, 129, 3900, webpush.MaxBodyBytes} {
+		// Build a text of exactly size bytes. The Korean character has three bytes.
 		text := strings.Repeat("가", size/3) + strings.Repeat("x", size%3)
 		m := webpush.Message{Body: []byte(text), TTL: time.Hour, Topic: webpush.Topic("room 1")}
 		if o := c.Send(t.Context(), browser.Subscription(service.URL+"/push/1"), m, time.Now()); !o.Delivered() {

@@ -17,6 +17,7 @@ func TestRoundTrip(t *testing.T) {
 	b = binary.LittleEndian.AppendUint16(b, 2)
 	b = binary.LittleEndian.AppendUint32(b, 4)
 	b = binary.LittleEndian.AppendUint64(b, 8)
+	// The test reads the first boolean with Byte and the second with Below, so their types differ.
 	want := []any{byte(1), 0, uint64(math.MaxUint64), int64(math.MinInt64), "동네", uint16(2), uint32(4), uint64(8)}
 
 	for size := range len(b) + 1 {
@@ -68,6 +69,7 @@ func TestFirstErrorStays(t *testing.T) {
 }
 
 func TestChecksum(t *testing.T) {
+	// The checksum starts at offset 1, so it does not cover the dash.
 	b := AppendChecksum([]byte("-123456789"), 1)[1:]
 	if string(b) != "123456789\x83\x92\x06\xe3" { // the check value of CRC-32C
 		t.Errorf("AppendChecksum() = %q, want the standard check value of CRC-32C at the end", b)

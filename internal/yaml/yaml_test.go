@@ -11,28 +11,35 @@ import (
 
 // validDocuments are documents and their values in JSON.
 var validDocuments = []struct{ text, json string }{
+	// These cases cover empty documents, comments, quotes and keys.
 	{"", `null`},
 	{"\ufeff# comment\n---\r\na: 1 # comment\r\nb:\r\n", `{"a":1,"b":null}`},
 	{`"b c": "x: \"y\" # z"` + "\n'200': 'it''s'", `{"b c":"x: \"y\" # z","200":"it's"}`},
 	{"/m:batch: {}\n/a/{b}: http://h:80/x#y", `{"/m:batch":{},"/a/{b}":"http://h:80/x#y"}`},
+	// These cases cover block and flow collections.
 	{"a:\n- 1.5\n- b: null\n  c: true\n-\n  d: '1'\n- - e",
 		`{"a":[1.5,{"b":null,"c":true},{"d":"1"},["e"]]}`},
 	{"a: [/x/{y}, {b: -2e3, \"c\":[1], d: x[0] y},]",
 		`{"a":["/x/{y}",{"b":-2000,"c":[1],"d":"x[0] y"}]}`},
 	{"a: [ # comment\n  1,\n  {b:\n    2}\n]\nc: 3", `{"a":[1,{"b":2}],"c":3}`},
+	// These cases cover scalars of several lines.
 	{"a: |\n  b\n\n    c: 'd\n  # e\n\n# f\ng: |-\n h", `{"a":"b\n\n  c: 'd\n# e\n","g":"h"}`},
 	{"a: >+\n  b\n  c\n\n  d\n   e\n  f\n\n", `{"a":"b c\nd\n e\nf\n\n"}`},
 	{"a: b\n  c\n\n  d\ne:\n  f\n  g", `{"a":"b c\nd","e":"f g"}`},
 	{"a: 'b\n  c: d'\ne: \"f\\\n  g\n\n  h\"", `{"a":"b c: d","e":"fg\nh"}`},
+	// These cases cover anchors, aliases and merge keys.
 	{"a: &x\n  b: &y 2026-12-22\nc: *x\nd: [*y, &z 1, *z]",
 		`{"a":{"b":"2026-12-22"},"c":{"b":"2026-12-22"},"d":["2026-12-22",1,1]}`},
 	{"- &a {b: 1, c: 1}\n- &d {c: 2, e: 2}\n- b: 3\n  <<: [*a, *d]\n- {<<: *d, '<<x': 1}\n- '<<': 1",
 		`[{"b":1,"c":1},{"c":2,"e":2},{"b":3,"c":1,"e":2},{"c":2,"e":2,"<<x":1},{"<<":1}]`},
+	// This case covers explicit indentation indicators.
 	{"a: |2\n    b \n  c\nd: >1-\n  e\nf: |\n \tg\n   \n",
 		`{"a":"  b \nc\n","d":" e","f":"\tg\n  \n"}`},
+	// These cases cover directives, document markers, line endings and plain JSON.
 	{"%YAML 1.2\n--- # c\na:\t1 \n\t\n...\n---\n", `{"a":1}`},
 	{"a: 1\rb: 2\r", `{"a":1,"b":2}`},
 	{"{\n\t\"a\" : [1,{\"b\":\"\\ud83d\\ude00\\/\"}],\n\"c\":{}}", `{"a":[1,{"b":"😀/"}],"c":{}}`},
+	// These cases cover scalar types, tags, escapes and explicit keys.
 	{`[~, True, FALSE, 0x1F, 0o17, 010, +1., -.5, 0, 1e3, 1.2.3, ., -e1, yes]`,
 		`[null,true,false,31,15,10,1,-0.5,0,1000,"1.2.3",".","-e1","yes"]`},
 	{`[!!str 1, !!float "2", "\x41\_\e\ ", token: [], {a: , b: 1}]`,
@@ -68,6 +75,7 @@ func TestErrorAffectsOnlyItsEntry(t *testing.T) {
 	} {
 		root, _ := Parse([]byte("first: 1\n" + bad + "\nlast: 2\n"))
 		_, err := root.Value()
+		// The error is on the last line of the bad entry, which starts on line 2.
 		want := fmt.Sprintf("line %d: ", 2+strings.Count(bad, "\n"))
 		if err == nil || !strings.HasPrefix(err.Error(), want) || root.Get("last").Text() != "2" {
 			t.Errorf("%q: error %v, last entry %v; want %s", bad, err, root.Get("last"), want)
@@ -92,8 +100,8 @@ func TestSecondDocumentIsRejected(t *testing.T) {
 }
 
 func TestAliasLimits(t *testing.T) {
-	// Each list item refers to the previous one, so either the size or the depth grows with every
-	// line. The anchors are named a, aa, aaa and so on.
+	// Each list item has aliases to the previous item, so either the size or the depth grows with
+	// every line. The anchors are named a, aa, aaa and so on.
 	for name, value := range map[string]string{"size": "[*a, *a, *a]", "depth": "[[[[[*a]]]]]"} {
 		text := "- &a [x]\n"
 		for i := range 50 {

@@ -53,7 +53,8 @@ func (e *fakeEngine) setResult(count int64, complete bool, err error) {
 	e.result, e.err = store.AggregationResult{Total: count, Coverage: store.Coverage{Complete: complete}}, err
 }
 
-// endpoint records the events that it receives, and responds with a fixed status.
+// endpoint is a webhook receiver. It records the events that it receives, and responds with the
+// status that the test sets.
 type endpoint struct {
 	mu     sync.Mutex
 	status int      // guarded by mu
@@ -112,8 +113,9 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-// An alert sends one event when it fires and one when it is resolved, also across restarts. An
-// uncertain count does not change its state.
+// An alert sends one event when it fires and one when it is resolved, even across restarts. A
+// failed count does not change the alert's state. Nor does an incomplete count, if the missing
+// lines could change the result.
 func TestAlertFiresAndResolvesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		engine, receiver, dir := &fakeEngine{}, &endpoint{status: 204}, t.TempDir()
@@ -196,6 +198,7 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		receiver.setStatus(500)
 		engine.setResult(2, true, nil)
 		advance(5 * 24 * time.Hour)
+		// The first 4 requests are from the steps above.
 		if n := len(receiver.events) - 4; n != len(webhook.Schedule)+1 {
 			t.Errorf("%d attempts in five days, want %d", n, len(webhook.Schedule)+1)
 		}
@@ -206,6 +209,8 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		receiver.setStatus(410)
 		put(t, a, "bank", ">0", "1m")
 		advance(time.Hour)
+		// The endpoint has received the first 4 requests, 10 failed attempts, and 1 attempt after
+		// Put.
 		if v := a.List()[0]; v.GivenUp != "responded with status 410 Gone" || len(receiver.events) != 4+10+1 {
 			t.Errorf("List() after status 410 = %+v with the events %q, want given up after one more attempt",
 				v, receiver.events)
@@ -272,7 +277,8 @@ func TestWebhookIsSigned(t *testing.T) {
 	}
 }
 
-// A file of the first version must be readable, and must be written back unchanged.
+// A file that the first release with alerts wrote must be readable, and must be written back
+// unchanged.
 func TestFileFormatIsStable(t *testing.T) {
 	want, err := os.ReadFile("testdata/alerts.json")
 	testcheck.NoError(t, err)
@@ -284,6 +290,7 @@ func TestFileFormatIsStable(t *testing.T) {
 	a := open(t, dir, e, Options{
 		Now: func() time.Time { return time.Date(2026, 12, 22, 8, 5, 0, 0, time.UTC) }, Transport: &endpoint{},
 	})
+	// An update without a change rewrites the file.
 	a.update("bank", func(*storedAlert) {})
 	got, err := os.ReadFile(path)
 	if diff := cmp.Diff(string(want), string(got)); diff != "" || err != nil {
@@ -327,7 +334,8 @@ func TestRoutesManageAlerts(t *testing.T) {
 		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
 		{bothScopes, "GET", "/alerts", "", 200,
 			`"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},
-		// The previous release reads stored windows with time.ParseDuration.
+		// A window in days is stored in hours, because the previous release reads it with
+		// time.ParseDuration.
 		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"24h0m0s"`},
 		{bothScopes, "PUT", "/alerts/a.b", good, 400, "name: want"},
 		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, "level:error", "a OR", 1), 400, "q: column 5"},

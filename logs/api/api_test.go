@@ -321,8 +321,9 @@ func TestRoutesRequireScopes(t *testing.T) {
 	}
 }
 
-// quietEngine emits a position, then two lines after 20 s, and then nothing. It reports a reset if
-// the last position is "0".
+// quietEngine is an engine whose Tail emits a position, then two lines after 20 s, and then
+// nothing. If the client resumes from the position "0", Tail reports a reset together with the two
+// lines.
 type quietEngine struct{ fakeEngine }
 
 func (e *quietEngine) Tail(
@@ -344,8 +345,8 @@ func (e *quietEngine) Tail(
 	return ctx.Err()
 }
 
-// TestTail checks the event IDs and the keep-alive comment every 15 s, and that line breaks in a
-// line cannot start a new field.
+// TestTail checks three things: the event IDs, the keep-alive comment (":") every 15 s, and that a
+// line break in a log line cannot start a new field of the event stream.
 func TestTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
@@ -369,6 +370,8 @@ func TestTail(t *testing.T) {
 func TestEmptyResultSuggestsQuery(t *testing.T) {
 	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}}
 	client := open(t, e, nil)
+	// matchingQuery is the only query for which the engine finds a line. want is the value of the
+	// response's field "nothing".
 	for _, c := range []struct{ matchingQuery, path, want string }{
 		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
 		{"*x*", "?q=x",

@@ -107,6 +107,7 @@ func TestCollect(t *testing.T) {
 	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{splitOf("1 ")}))
 	old := splitIDs(c)[0]
 	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []New{splitOf("1 ")}))
+	// Add an abandoned upload, and a foreign file whose name is not a split ID.
 	abandoned := newID(c.Manifest().Version, 1)
 	for _, name := range []string{abandoned, "foreign"} {
 		if _, err := b.Put(t.Context(), splitsPrefix+name, nil, bucket.When{}); err != nil {
@@ -120,7 +121,7 @@ func TestCollect(t *testing.T) {
 		{advance: 0, deleted: 0},
 		{advance: time.Minute - 1, deleted: 0},
 		{advance: 1, deleted: 1},           // the replaced split, after one grace period
-		{advance: time.Minute, deleted: 1}, // the orphan, after two
+		{advance: time.Minute, deleted: 1}, // the abandoned upload, after two grace periods
 		{advance: time.Hour, deleted: 0},
 	} {
 		now = now.Add(step.advance)

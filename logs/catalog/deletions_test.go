@@ -54,6 +54,7 @@ func TestDeletions(t *testing.T) {
 		t.Helper()
 		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []New{splitOf("x ")}))
 	}
+	// checkDelete adds a deletion for a query and a time range, and checks the number that it gets.
 	checkDelete := func(query string, from, to int64, wantNumber uint64) {
 		t.Helper()
 		d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to, At: now.UnixNano()})

@@ -57,6 +57,7 @@ func (a *actor) sleepUpTo(limit time.Duration) { time.Sleep(time.Duration(a.rng.
 func splitOf(rows ...string) New { return New{Data: []byte(strings.Join(rows, ""))} }
 
 // nextSplits chooses the next slots of a journal to publish, and returns their rows in two splits.
+// Each slot has one row, such as "a:7 " for slot 7 of writer a.
 func (a *actor) nextSplits(name string, after uint64) (upto uint64, splits []New) {
 	upto = min(after+1+a.rng.Uint64N(4), journalSlots)
 	var rows []string
@@ -100,7 +101,8 @@ func (a *actor) writeWithoutResume(name string) {
 	}
 }
 
-// writeWithResume publishes a journal in the same way as the store, and must never get ErrNotNext.
+// writeWithResume publishes a journal as package store does: it retries a failed call unchanged,
+// and calls Resume after a crash. It must never get ErrNotNext.
 func (a *actor) writeWithResume(name string) {
 	for after := uint64(0); after < journalSlots && !a.hasProblems(); {
 		upto, splits := a.nextSplits(name, after)
@@ -263,7 +265,8 @@ func collect(a *actor) error {
 	return err
 }
 
-// All actors work on one bucket while 5 to 30% of the requests fail.
+// All simulated processes work on one bucket while 5 to 30% of the requests fail, depending on the
+// seed.
 func TestSimulationKeepsEveryRowOnce(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 2, maxSeeds) {
 		synctest.Test(t, func(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 var errNoResponse = errors.New("no answer")
 
-// world is a simulated bucket in virtual time. Its requests can be slow, be lost before or after
-// they take effect, or take effect long after the client gave up. After every change, it checks
-// that all splits in the manifest exist.
+// world is a simulated bucket in virtual time. A request can be slow, or be lost, or lose its
+// response, or take effect long after the client gave up. After every change, the world checks that
+// all splits in the manifest exist.
 type world struct {
 	mu          sync.Mutex // guards the following fields
 	rng         *rand.Rand
@@ -90,6 +90,8 @@ func (w *world) request(ctx context.Context, write bool, effect func()) error {
 			return errNoResponse
 		}
 		w.late.Go(func() {
+			// Delay the effect by a random factor of 1 to 10. The last digit of responseDelay
+			// serves as the random number.
 			time.Sleep(plan.requestDelay * time.Duration(1+plan.responseDelay%10))
 			w.apply(effect)
 		})
@@ -131,6 +133,7 @@ func (w *world) Put(ctx context.Context, name string, data []byte, when bucket.W
 	rejected, tag := false, ""
 	failure := w.request(ctx, true, func() {
 		old, exists := w.objects[name]
+		// The mutant enforces conditions for the first 20 writes, so that the check in Open passes.
 		enforced := !w.unconditional || w.writes < 20
 		violated := when.Absent && exists || when.Tag != "" && when.Tag != old.tag
 		if enforced && violated {
@@ -167,7 +170,8 @@ func (w *world) Delete(ctx context.Context, name string) error {
 	})
 }
 
-// List often returns an outdated listing.
+// List returns the objects with the prefix. While faults are enabled, it returns the result of a
+// random earlier call, to simulate an outdated listing.
 func (w *world) List(ctx context.Context, prefix string) (all []bucket.Object, err error) {
 	failure := w.request(ctx, false, func() {
 		for name := range w.objects {

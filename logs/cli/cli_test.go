@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// dropResponse is a fault in which the service stores a batch and then closes the connection.
+// dropResponse is a special value in fakeService.faults. The service stores the batch, and then
+// closes the connection without a response.
 const dropResponse = 0
 
 // storedBatch is a request to /ingest that the fake service stored.

@@ -42,6 +42,8 @@ func TestImportWithFaults(t *testing.T) {
 }
 
 func TestImportGrownFile(t *testing.T) {
+	// Container runtimes split a long line into parts. CRI marks a partial line with P and the
+	// final part with F. Docker omits the newline from a partial line.
 	const criPart = "2026-03-04T09:00:01Z stdout P one \n"
 	const criRest = "2026-03-04T09:00:01Z stdout F line\n"
 	const dockerRest = `{"log":"end\n","stream":"stdout","time":"2026-03-04T09:00:01Z"}` + "\n"
@@ -106,6 +108,7 @@ func TestBatchesEndBetweenEvents(t *testing.T) {
 
 func TestImportRepeatsOnlyWithResendOrOtherParseFlags(t *testing.T) {
 	m := newMachine(t)
+	// These bytes are Cyrillic letters in CP1251.
 	m.write("a.log", "\xd8\xea\n")
 	m.ingest("a.log")
 	m.ingest("-label", "env=test", "a.log")
@@ -116,6 +119,7 @@ func TestImportRepeatsOnlyWithResendOrOtherParseFlags(t *testing.T) {
 	for _, b := range m.batches {
 		types = append(types, strings.TrimPrefix(b.contentType, "application/x-ndjson"))
 	}
+	// The first run, -resend and the first run with -encoding each send one batch.
 	if diff := cmp.Diff([]string{"", "", "; charset=windows-1251"}, types); diff != "" {
 		t.Errorf("content types (-want +got):\n%s", diff)
 	}
@@ -134,8 +138,9 @@ func TestImportWithoutSavedPosition(t *testing.T) {
 	m.wantBodies(firstEvent, firstEvent)
 }
 
-// TestImportAfter69627d4 checks that files that release 69627d4 has recently imported are not sent
-// again. The service starts with the idempotency keys that this release used for the three files.
+// TestImportAfter69627d4 checks that files are not sent again if release 69627d4 has recently
+// imported them. The fake service starts with the idempotency keys that this release used for the
+// three files.
 func TestImportAfter69627d4(t *testing.T) {
 	m := newMachine(t)
 	m.keys = map[string]storedBatch{}
@@ -227,6 +232,7 @@ func TestInvalidArguments(t *testing.T) {
 func TestDamagedFileDoesNotStopOthers(t *testing.T) {
 	m := newMachine(t)
 	compressed := compress(firstEvent)
+	// Cut off the end of the gzip trailer. The line before it can still be read.
 	m.write("a.gz", compressed[:len(compressed)-4])
 	m.write("b.log", nextEvent)
 	code, output := m.run(func() {}, "*")
@@ -252,6 +258,7 @@ func TestStandardInput(t *testing.T) {
 
 func TestUTF16IsConverted(t *testing.T) {
 	m := newMachine(t)
+	// The file is UTF-16LE with a byte order mark. Standard input is UTF-16LE without one.
 	m.write("a.log", "\xff\xfea\x00\n\x00")
 	m.follow(12, map[int]func(){6: func() { m.write("a.log", "b\x00\n\x00") }}, "a.log")
 	m.stdin = "\x0b\x6e\x37\x8c"
@@ -265,6 +272,8 @@ func TestUTF16IsConverted(t *testing.T) {
 func TestOnlyLinesOverLimitAreRejected(t *testing.T) {
 	m := newMachine(t)
 	long := strings.Repeat("y", 5*batchBytes) + "\n"
+	// The second line exceeds the limit. The line in long is larger than a batch, but within the
+	// limit. The fake service warns that the line "\xb0" is not UTF-8.
 	m.write("a.log", "{}\n"+strings.Repeat("x", maxLineBytes+5*batchBytes)+"\n\xb0\n"+long+"\xb0\n")
 	code, output := m.run(func() {}, "a.log")
 	if code != terminal.ExitIncomplete || strings.Count(output, "not UTF-8") != 1 {

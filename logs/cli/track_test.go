@@ -69,8 +69,8 @@ func (r *rotator) randomStep() {
 }
 
 // runAndKill runs the command while the file changes. After a random number of batches, it
-// simulates a kill. It stops the command, and restores the position files to their state before the
-// last response arrived.
+// simulates a kill: it stops the command, and restores the position files to the state that they
+// had before the last response arrived. Otherwise the command is stopped after 20 polls.
 func (r *rotator) runAndKill(args ...string) {
 	batches, polls := r.rng.IntN(8), 20
 	savedPositions := ""
@@ -151,7 +151,8 @@ func TestFollowIgnoresOldRotatedFiles(t *testing.T) {
 	m.wantBodies("new\n")
 }
 
-// TestSlowCopyTruncate polls during the copy, and between the copy and the truncation.
+// TestSlowCopyTruncate simulates a rotation with logrotate's copytruncate option. The command polls
+// during the copy, and again between the copy and the truncation.
 func TestSlowCopyTruncate(t *testing.T) {
 	m := newMachine(t)
 	text := jsonLines("a", 4*fingerprintBytes)
@@ -222,8 +223,8 @@ func TestFilesWithSameStartAreNotCopies(t *testing.T) {
 	}
 }
 
-// TestCompressedUnderOtherName checks that a file is not sent again after it is compressed to a
-// name that does not look like that of a rotated file.
+// TestCompressedUnderOtherName checks that a file is not sent again after it is compressed, even if
+// the new name does not look like a rotated file's name.
 func TestCompressedUnderOtherName(t *testing.T) {
 	m := newMachine(t)
 	text := jsonLines("a", 2*fingerprintBytes)
@@ -275,9 +276,11 @@ func TestReplacedFile(t *testing.T) {
 }
 
 func TestFollowHoldsIncompleteEvents(t *testing.T) {
+	// These are the two parts of a line that a container runtime has split.
 	const part, rest = "2026-03-04T09:00:01Z stdout P one \n", "2026-03-04T09:00:04Z stdout F line\n"
 	m := newMachine(t)
 	m.write("a.log", firstEvent+errorLine)
+	// The keys are poll numbers. The last part is never completed, so it is sent after maxHoldTime.
 	m.follow(100, map[int]func(){
 		2:  func() { m.write("a.log", traceLines) },
 		10: func() { m.write("a.log", nextEvent[:25]) },
@@ -350,6 +353,8 @@ func TestPositionOf69627d4(t *testing.T) {
 		path := filepath.Join(m.dir, "app.log")
 		saved := strings.Replace(string(fixture), "/var/log/app.log", filepath.ToSlash(path), 1)
 		if inFlight {
+			// Pretend that the service stored the two lines, but the command never got the
+			// response.
 			saved = strings.Replace(saved, `"Line":3,"Sent":8`, `"Line":1,"Sent":0`, 1)
 			const key = "cli:ec7d7b7b30c30d1a64f431a35079e052ee578b4b164dcf77e8c6e8415f7a0086"
 			m.keys = map[string]storedBatch{key: {body: "one\ntwo\n"}}

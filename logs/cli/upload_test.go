@@ -55,6 +55,7 @@ func TestSeveralBatchesInFlight(t *testing.T) {
 	paths, _ := filepath.Glob(filepath.Join(m.positionsDir, "*.json"))
 	p, err := loadPosition(paths[0])
 	testcheck.NoError(t, err)
+	// Rewind the position, so that three batches are in flight. They end at the offsets 2, 4 and 6.
 	p.Line, p.Sent, p.Cuts, p.Done = 1, 0, []int64{2, 4}, ""
 	saved, _ := json.Marshal(p)
 	testcheck.NoError(t, os.WriteFile(paths[0], saved, 0o600))

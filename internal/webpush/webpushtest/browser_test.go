@@ -15,7 +15,7 @@ func mustDecode(t *testing.T, text string) []byte {
 	return b
 }
 
-// The examples of RFC 8188, sections 3.1 and 3.2, and of RFC 8291, section 5.
+// The examples are from RFC 8188, sections 3.1 and 3.2, and RFC 8291, section 5.
 func TestDecryptsRFCExamples(t *testing.T) {
 	for _, example := range []struct{ key, id, body string }{
 		{"yqdlZ-tYemfogSmv7Ws5PQ", "", "I1BsxtFttlv3u_Oo94xnmwAAEAAA-NAVub2qFgBEuQKRapoZu-IxkIva3MEB1PD-ly8Thjg"},
