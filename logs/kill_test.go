@@ -36,12 +36,14 @@ func (s *sender) send(url string, rng *rand.Rand) bool {
 	if s.body == nil {
 		s.batchLines = 1 + rng.IntN(maxBatchLines)
 		for i := range s.batchLines {
+			unixTime := 1766000000 + rng.IntN(1e6)
 			s.body = fmt.Appendf(s.body,
-				`{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n", s.name,
-				s.sentLines+i, 1766000000+rng.IntN(1e6), i, s.batchLines)
+				`{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n",
+				s.name, s.sentLines+i, unixTime, i, s.batchLines)
 		}
 	}
-	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batchNumber))
+	key := fmt.Sprint(s.name, "-", s.batchNumber)
+	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", key)
 	if reply.Status != http.StatusOK {
 		if err == nil && reply.Status < 500 && reply.Status != http.StatusTooManyRequests {
 			// A retry would get the same response.

@@ -20,11 +20,11 @@ func TestGetReusesValuesButNotErrors(t *testing.T) {
 		loadErr  error
 		wantLoad int
 	}{
-		{"a", 0, nil, 1},
-		{"a", time.Minute - 1, nil, 1},
-		{"b", time.Minute - 1, nil, 2},
-		{"a", time.Minute, errors.New("down"), 3},
-		{"a", time.Minute, nil, 4},
+		{token: "a", after: 0, wantLoad: 1},
+		{token: "a", after: time.Minute - 1, wantLoad: 1}, // still cached
+		{token: "b", after: time.Minute - 1, wantLoad: 2},
+		{token: "a", after: time.Minute, loadErr: errors.New("down"), wantLoad: 3}, // expired
+		{token: "a", after: time.Minute, wantLoad: 4},                              // the error was not cached
 	} {
 		got, err := cache.Get(step.token, start.Add(step.after), func() (int, time.Duration, error) {
 			loads++

@@ -147,8 +147,14 @@ func newKey(t testing.TB, alg token.Alg, seed uint64) *token.Private {
 func claimsOf(n int) token.Claims {
 	now := time.Now().Truncate(time.Second).UTC()
 	return token.Claims{
-		Issuer: issuer, Audience: []string{"dongne"}, Subject: fmt.Sprintf("u_%d", n), ID: fmt.Sprintf("t_%d", n),
-		Session: fmt.Sprintf("s_%d", n/2), Scope: []string{"chat"}, Issued: now, Expires: now.Add(5 * time.Minute),
+		Issuer:   issuer,
+		Audience: []string{"dongne"},
+		Subject:  fmt.Sprintf("u_%d", n),
+		ID:       fmt.Sprintf("t_%d", n),
+		Session:  fmt.Sprintf("s_%d", n/2),
+		Scope:    []string{"chat"},
+		Issued:   now,
+		Expires:  now.Add(5 * time.Minute),
 	}
 }
 

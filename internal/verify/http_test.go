@@ -126,7 +126,7 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 		io.WriteString(w, `{"keys":[`)
 	}
 	redirect := http.RedirectHandler("/elsewhere", http.StatusFound).ServeHTTP
-	revocation := eventText(Event{SessionRevoked, 1, "x", time.Unix(1, 0)})
+	revocation := eventText(Event{Kind: SessionRevoked, Seq: 1, ID: "x", Expires: time.Unix(1, 0)})
 	for _, row := range []struct {
 		path       string
 		response   http.HandlerFunc

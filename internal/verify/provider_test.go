@@ -40,7 +40,7 @@ func TestProviderDiscoversAndRefreshesKeys(t *testing.T) {
 			t.Errorf("Verify = %+v, %v; want the scope chat and no session", c, err)
 		}
 		if v.Ready() != nil || v.Age() > time.Second {
-			t.Errorf("Ready() = %v, Age() = %v; want nil and at most 1s, so that strict routes work",
+			t.Errorf("Ready() = %v, Age() = %v; want nil and at most 1s, so that revocation-checked routes work",
 				v.Ready(), v.Age())
 		}
 		a.update(func() { a.keys = append(a.keys, second.Key()) })

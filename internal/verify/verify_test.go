@@ -473,7 +473,8 @@ func TestWaitingForKeysIsBounded(t *testing.T) {
 		waited := map[time.Duration]int{}
 		var wg sync.WaitGroup
 		raw := unknownKidToken(t, 0)
-		for range maxWaiters + 44 {
+		const excessCalls = 44
+		for range maxWaiters + excessCalls {
 			wg.Go(func() {
 				_, err := v.Verify(raw)
 				if !errors.Is(err, ErrUnavailable) {
@@ -486,8 +487,9 @@ func TestWaitingForKeysIsBounded(t *testing.T) {
 		}
 		checkVerify(t, "a known key meanwhile", v, mint(t, signer, 0), nil)
 		wg.Wait()
-		if diff := cmp.Diff(map[time.Duration]int{0: 44, keyWaitTimeout: maxWaiters}, waited); diff != "" {
-			t.Errorf("tokens by time waited mismatch (-want +got):\n%s", diff)
+		want := map[time.Duration]int{0: excessCalls, keyWaitTimeout: maxWaiters}
+		if diff := cmp.Diff(want, waited); diff != "" {
+			t.Errorf("number of calls for each waiting time (-want +got):\n%s", diff)
 		}
 		a.update(func() { a.hangs = false })
 		advance(maxKeysRetryDelay)
@@ -572,7 +574,8 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		// retain all revocations.
 		a.update(func() {
 			a.failWith, a.omitAlive = errAuthDown, true
-			a.revocations, a.seq = []Event{{SessionRevoked, 1, "s_9", expires()}}, 1
+			a.revocations = []Event{{Kind: SessionRevoked, Seq: 1, ID: "s_9", Expires: expires()}}
+			a.seq = 1
 		})
 		advance(2 * time.Second)
 		age := v.Age()
@@ -600,7 +603,10 @@ func TestFeedReconnectResetAndRollback(t *testing.T) {
 		a.revoke(SessionRevoked, "s_10", expires())
 		a.revoke(SessionRevoked, "s_11", expires())
 		synctest.Wait()
-		a.update(func() { a.revocations, a.seq = []Event{{SessionRevoked, 1, "s_20", expires()}}, 1 })
+		a.update(func() {
+			a.revocations = []Event{{Kind: SessionRevoked, Seq: 1, ID: "s_20", Expires: expires()}}
+			a.seq = 1
+		})
 		advance(time.Second)
 		if v.position != 1 || v.Age() > time.Second {
 			t.Errorf("position = %d, Age() = %v after a rollback; want 1 and at most 1s", v.position, v.Age())
@@ -618,9 +624,12 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 			t.Error("applyEvent accepted an unknown kind")
 		}
 		expires := time.Now().Add(time.Hour)
+		revocation := func(seq uint64, id string) Event {
+			return Event{Kind: TokenRevoked, Seq: seq, ID: id, Expires: expires}
+		}
 		replacement, err := v.applyEvent(Event{Kind: Reset}, nil)
 		if err == nil {
-			replacement, err = v.applyEvent(Event{TokenRevoked, 9, "t_0", expires}, replacement)
+			replacement, err = v.applyEvent(revocation(9, "t_0"), replacement)
 		}
 		if err != nil || v.position != 0 {
 			t.Errorf("during a reset: position = %d, err = %v; want 0, nil", v.position, err)
@@ -633,24 +642,26 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		const freeSlots = 10
 		v.revoked.Load().count.Add(maxRevocations - freeSlots)
 		for n := range freeSlots {
-			event := Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n), expires}
+			event := revocation(uint64(n+1), fmt.Sprintf("t_%d", n))
 			if _, err := v.applyEvent(event, nil); err != nil {
 				t.Fatalf("applyEvent(revocation %d): %v", n, err)
 			}
 		}
 		before := v.position
-		_, err = v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil)
+		_, err = v.applyEvent(revocation(maxRevocations+1, "one more"), nil)
 		if err == nil || v.position != before {
 			t.Errorf("applyEvent with a full set = %v, position %d; want an error and position %d",
 				err, v.position, before)
 		}
-		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "t_0", expires}, nil); err != nil {
+		if _, err := v.applyEvent(revocation(maxRevocations+1, "t_0"), nil); err != nil {
 			t.Errorf("applyEvent(duplicate) with a full set = %v, want nil", err)
 		}
 		// A duplicate with an earlier expiry must not shorten a revocation. All revocations must
 		// last for the full hour.
 		<-time.After(30 * time.Minute)
-		if _, err := v.applyEvent(Event{TokenRevoked, 1, "t_1", expires.Add(-time.Hour)}, nil); err != nil {
+		shorter := revocation(1, "t_1")
+		shorter.Expires = expires.Add(-time.Hour)
+		if _, err := v.applyEvent(shorter, nil); err != nil {
 			t.Errorf("applyEvent(duplicate with an earlier expiry) = %v, want nil", err)
 		}
 		v.revoked.Load().sweep(time.Now())
@@ -661,7 +672,7 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		}
 		<-time.After(23 * time.Minute)
 		v.revoked.Load().sweep(time.Now())
-		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "one more", expires}, nil); err != nil {
+		if _, err := v.applyEvent(revocation(maxRevocations+1, "one more"), nil); err != nil {
 			t.Errorf("applyEvent after the other revocations expired = %v, want nil", err)
 		}
 	})
@@ -685,8 +696,13 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 			clockOffset time.Duration
 			want        error
 		}{
-			{0, nil}, {5 * time.Minute, token.ErrExpired}, {-5 * time.Minute, token.ErrNotYet},
-			{3 * time.Minute, nil}, {-2 * time.Minute, nil}, {24 * time.Hour, token.ErrExpired}, {0, nil},
+			{0, nil},
+			{5 * time.Minute, token.ErrExpired},
+			{-5 * time.Minute, token.ErrNotYet},
+			{3 * time.Minute, nil},
+			{-2 * time.Minute, nil},
+			{24 * time.Hour, token.ErrExpired},
+			{0, nil},
 		} {
 			setClock(row.clockOffset)
 			advance(10 * time.Second)

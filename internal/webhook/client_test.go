@@ -205,7 +205,7 @@ func attemptOnce(t *testing.T, transport http.RoundTripper, target string) Outco
 		t.Fatal(err)
 	}
 	return NewClient(transport, true).Send(t.Context(), target, []string{secret},
-		Event{"e1", []byte("{}")}, time.Now())
+		Event{ID: "e1", Body: []byte("{}")}, time.Now())
 }
 
 // endlessTransport returns responses with an infinite body, and counts the bytes read from them.

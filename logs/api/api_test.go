@@ -354,10 +354,16 @@ func TestTail(t *testing.T) {
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/tail?last_event_id=0", nil)
 		testcheck.NoError(t, newHandlers(&quietEngine{}, time.Now).tail(w, r))
 		item := `data: {"time":"1970-01-01T00:00:00.000000000Z","id":`
-		want := []string{"id: 1", ":",
+		want := []string{
+			"id: 1",
+			":", // after 15 s
 			"event: reset\n" + `data: {"reason":"the position is too old: lines were skipped"}`,
-			item + `"a","line":{  }}`, "id: 3\n" + item + `"b","line":{}}`, ":",
-			"event: bye\ndata: {}", ""}
+			item + `"a","line":{  }}`,
+			"id: 3\n" + item + `"b","line":{}}`,
+			":", // after 30 s
+			"event: bye\ndata: {}",
+			"",
+		}
 		retry, rest, _ := strings.Cut(w.Body.String(), "\n\n")
 		if diff := cmp.Diff(want, strings.Split(rest, "\n\n")); diff != "" || !strings.HasPrefix(retry, "retry: ") {
 			t.Errorf("stream after %q mismatch (-want +got):\n%s", retry, diff)

@@ -18,12 +18,12 @@ import (
 func TestStoredManifests(t *testing.T) {
 	for file, want := range map[string]*Manifest{
 		"manifest-1.json.gz": {Format: "dongne-logs-1", Version: 3, Swap: "5",
-			Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
+			Published: map[string]uint64{"w": 9}, Mark: Mark{Version: 1, At: 2},
 			Splits: []Split{
 				{ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5, Blocks: 1},
 			}},
 		"manifest-2.json.gz": {Format: "dongne-logs-2", Version: 3, Swap: "5",
-			Published: map[string]uint64{"w": 9}, Mark: Mark{1, 2},
+			Published: map[string]uint64{"w": 9}, Mark: Mark{Version: 1, At: 2},
 			Splits: []Split{
 				{
 					ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5,

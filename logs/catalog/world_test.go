@@ -141,7 +141,7 @@ func (w *world) Put(ctx context.Context, name string, data []byte, when bucket.W
 			return
 		}
 		w.writes++
-		w.objects[name] = object{string(data), fmt.Sprint(w.writes)}
+		w.objects[name] = object{data: string(data), tag: fmt.Sprint(w.writes)}
 		tag = w.objects[name].tag
 		if name == manifestName {
 			var err error

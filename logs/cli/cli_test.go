@@ -60,7 +60,7 @@ func (s *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	key := r.Header.Get("Idempotency-Key")
-	b := storedBatch{r.URL.RawQuery, r.Header.Get("Content-Type"), string(body)}
+	b := storedBatch{query: r.URL.RawQuery, contentType: r.Header.Get("Content-Type"), body: string(body)}
 	earlier, replayed := s.keys[key]
 	if replayed && earlier != b {
 		http.Error(w, `{"code":"idempotency-key-reused"}`, http.StatusUnprocessableEntity)
@@ -91,10 +91,10 @@ func describeBatch(body string, replayed bool) (response ingestResponse) {
 	for i, line := range strings.Split(body, "\n") {
 		switch {
 		case strings.HasPrefix(line, "bad"):
-			response.Rejected = append(response.Rejected, lineError{int64(i + 1), "why"})
+			response.Rejected = append(response.Rejected, lineError{Line: int64(i + 1), Reason: "why"})
 			response.RejectedTotal++
 		case line == "\xb0":
-			response.NotUTF8 = &lineError{int64(i + 1), "not UTF-8"}
+			response.NotUTF8 = &lineError{Line: int64(i + 1), Reason: "not UTF-8"}
 		case line != "":
 			response.Accepted++
 		}

@@ -58,7 +58,7 @@ func (r *rotator) randomStep() {
 		r.shiftRotatedFiles()
 		r.write("a.log.1", r.read("a.log"))
 		r.truncate("a.log")
-	case 2:
+	case 2: // make the next request fail
 		r.mu.Lock()
 		faults := []int{dropResponse, 503, 429}
 		r.faults = []int{faults[r.rng.IntN(len(faults))]}
