@@ -7,8 +7,8 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 // ---- Elements ----
 
 // make creates an element. Each entry of properties sets the element's property of that name, or an
-// attribute if it has no such property. Strings among the children become text, never markup.
-// Children that are false, null, undefined or empty are left out.
+// attribute if the element has no such property. Strings among the children become text, never
+// markup. Children that are false, null, undefined or empty are left out.
 function make(tag, properties = {}, ...children) {
   const node = document.createElement(tag);
   for (const [name, value] of Object.entries(properties ?? {})) {
@@ -51,8 +51,11 @@ document.documentElement.lang = ko ? 'ko' : 'en';
 const siteName = ko ? '동네' : 'dongne';
 
 // translator returns the function t(key, ...values), which looks up a text in the user's language
-// and replaces {0}, {1} and so on with the values. An entry of the table is either
-// key: [English, Korean] or 'English text': Korean. An unknown key is its own text.
+// and replaces {0}, {1} and so on with the values. If the table does not have the key, t uses the
+// key itself as the text. An entry of the table has one of two forms:
+//
+//   key: ['English text', 'Korean text']
+//   'English text': 'Korean text'
 function translator(table) {
   return (key, ...values) => {
     const entry = Object.hasOwn(table, key) ? table[key] : key;
@@ -62,8 +65,8 @@ function translator(table) {
   };
 }
 
-// fillMarkup sets the texts of elements that name a key in data-t, data-label, data-title or
-// data-hint.
+// fillMarkup fills in the page's texts with the translation function t. An element names a key for
+// t in one of the attributes data-t, data-label, data-title or data-hint.
 function fillMarkup(t) {
   const properties = { t: 'textContent', label: 'ariaLabel', title: 'title', hint: 'placeholder' };
   for (const [name, property] of Object.entries(properties)) {
@@ -112,8 +115,8 @@ const commonText = translator({
 });
 
 // sendRequest returns the response to a request, whatever its status. It takes the options of
-// fetch and two more: json is sent as the body, and timeout is in milliseconds. The timeout does
-// not apply if there is a signal, even a null one.
+// fetch and two more: json is sent as the body, and timeout is in milliseconds. The timeout is
+// ignored if the option signal is given. Pass signal: null for a request without any timeout.
 function sendRequest(method, path, { json, timeout = 30_000, headers = {}, ...options } = {}) {
   if (json !== undefined) {
     headers = { ...headers, 'Content-Type': 'application/json' };
@@ -137,15 +140,15 @@ async function problemOf(response) {
 }
 
 // errorText returns a message in the user's language for an error from problemOf or fetch. The
-// table has the page's own texts, as 'problem-code': [English, Korean]. For an Error that the page
-// created itself, without a status or code, it returns that error's message.
+// table has the page's own texts, as 'problem-code': [English, Korean]. An Error that the page
+// created itself has no status or code, and errorText returns its message unchanged.
 function errorText(error, table = {}) {
   const { name, status, code, message } = error;
   if (Object.hasOwn(table, code)) return translator(table)(code);
   if (name === 'TimeoutError' || name === 'AbortError') return commonText('timeout');
   if (!status && !code) {
     if (name === 'Error') return message;
-    // Browsers word the TypeError of a failed fetch differently.
+    // A failed fetch throws a TypeError, whose message differs between browsers.
     return commonText(/fetch|network|load failed/i.test(message) ? 'offline' : 'failed');
   }
   if (status >= 500 || /-away$/.test(code)) return commonText('unavailable');
@@ -156,9 +159,9 @@ function errorText(error, table = {}) {
   return commonText('rejected', code || status);
 }
 
-// requireOK returns the response if it is successful, and otherwise throws its problem. For status
-// 401, the error's message is the text in needLogin, and if the page is behind the gateway, the
-// browser also goes to the login page.
+// requireOK returns the response if it is successful, and otherwise throws the Error from problemOf.
+// For status 401, the Error's message is the text in needLogin. If the page is behind the gateway,
+// status 401 also sends the browser to the login page.
 async function requireOK(response, needLogin) {
   if (response.ok) return response;
   const error = await problemOf(response);
@@ -170,7 +173,7 @@ async function requireOK(response, needLogin) {
   throw error;
 }
 
-// withQuery appends the parameters that have a value to a path.
+// withQuery appends a query string to a path. It omits parameters that are undefined or empty.
 function withQuery(path, parameters) {
   const pairs = Object.entries(parameters).filter(([, value]) => ![undefined, ''].includes(value));
   return pairs.length > 0 ? `${path}?${new URLSearchParams(pairs)}` : path;

@@ -1,5 +1,5 @@
-// The header of every page. Load it after base.js, and link header.css. It completes this element,
-// whose children are the page's own controls:
+// The header of every page. Load this file after base.js, and link header.css. The script builds the
+// header inside the following element. Any children of the element stay, as the page's own controls.
 //
 //   <header id="site" data-service="pay"></header>
 //
@@ -93,6 +93,8 @@ const siteHeader = (() => {
     brand.href = services.get('market') ?? '/';
   }
 
+  // fillMenu adds the menu's links. caller is the response of /whoami, or null if the user is not
+  // logged in. caller.open is true in development mode, where there is no login.
   function fillMenu(services, caller) {
     menu.append(link('/gateway/?services', 'services'));
     menu.append(link((services.get(service) ?? '/gateway/') + 'docs', 'reference'));
@@ -137,11 +139,12 @@ const siteHeader = (() => {
     document.title = count > 0 ? `(${count}) ${title}` : title;
   }
 
-  // pollUnread keeps the badge current by polling. Chat's event stream would hold one of the six
-  // connections that a browser allows per host, and would make the user appear online.
+  // pollUnread keeps the unread badge current by polling. It does not use chat's event stream, which
+  // would hold one of the six connections that a browser allows per host, and would make the user
+  // appear online.
   function pollUnread(url, caller) {
     let timer;
-    let polling = false; // a return to the tab fires both of the events below
+    let polling = false; // a return to the tab fires both visibilitychange and focus
     async function poll() {
       if (pageCountsUnread || polling) return;
       polling = true;
@@ -161,13 +164,13 @@ const siteHeader = (() => {
 
   // ---- Start ----
 
-  // optional returns the JSON of a GET request, or null if the request fails.
+  // optional sends a GET request, and returns the response's JSON, or null if the request fails.
   async function optional(url, headers) {
     const response = await sendRequest('GET', url, { headers }).catch(() => null);
     return response?.ok ? response.json().catch(() => null) : null;
   }
 
-  // loadServices returns the paths of the gateway's services by name, or null without a gateway.
+  // loadServices returns a Map from each service's name to its path, or null without a gateway.
   // A service that is restarting is included, so that its tab does not disappear.
   async function loadServices() {
     if (base === '/' && service !== 'gateway') return null;

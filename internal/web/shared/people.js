@@ -1,4 +1,4 @@
-// The names of users, from auth's GET /people. Load it after header.js.
+// This file loads the names of users from auth's GET /people. Load it after header.js.
 'use strict';
 
 const { loadPeople, personOf, displayName } = (() => {
@@ -6,7 +6,7 @@ const { loadPeople, personOf, displayName } = (() => {
     unnamed: ['Neighbor {0}', '이웃 {0}'],
     gone: ['Former neighbor', '떠난 이웃'],
   });
-  const maxBatch = 100; // auth's limit
+  const maxBatch = 100; // the most IDs that auth accepts in one request
   const people = new Map(); // by ID
   const lookups = new Map(); // by ID: the request that is running or has succeeded
 
@@ -41,8 +41,9 @@ const { loadPeople, personOf, displayName } = (() => {
     // personOf returns a loaded user as { id, name, login, gone }. Only the ID is always there.
     personOf: (id) => people.get(id) ?? { id },
 
-    // displayName returns what to call a user. An ID that auth generated is never shown in full.
-    // Any other ID, as in development mode, is readable and serves as the name.
+    // displayName returns the name to show for a user. For a user without a name, it uses the ID.
+    // An ID that auth generated is shortened to its last four characters. Any other ID, as in
+    // development mode, is readable and is shown in full.
     displayName(id) {
       const person = people.get(id);
       if (person?.gone) return t('gone');
