@@ -171,7 +171,7 @@ func (c *Client) vapidAuthorization(endpoint string, now time.Time) (string, err
 		Aud string `json:"aud"`
 		Exp int64  `json:"exp"`
 		Sub string `json:"sub"`
-	}{Aud: u.Scheme + "://" + u.Host, Exp: now.Add(tokenLifetime).Unix(), Sub: c.contact})
+	}{u.Scheme + "://" + u.Host, now.Add(tokenLifetime).Unix(), c.contact})
 	if err != nil {
 		return "", err
 	}

@@ -145,5 +145,5 @@ func (h handlers) aggregate(w http.ResponseWriter, r *http.Request) error {
 		Total    int64          `json:"total"`
 		Other    int64          `json:"other"`
 		Coverage store.Coverage `json:"coverage"`
-	}{Items: items, Total: found.Total, Other: found.Other, Coverage: found.Coverage})
+	}{items, found.Total, found.Other, found.Coverage})
 }

@@ -81,7 +81,7 @@ func parseTimeRange(from, to string, now time.Time) (span timeRange, err error) 
 	if from == "" && to == "" {
 		return span, nil
 	}
-	span = timeRange{from: math.MinInt64, to: math.MaxInt64}
+	span = timeRange{math.MinInt64, math.MaxInt64}
 	if from != "" {
 		if span.from, err = parseTime(from, now); err != nil {
 			return span, serve.Invalid("from", "%v", err)

@@ -37,7 +37,7 @@ func Files(ctx context.Context, b bucket.Bucket) ([]File, error) {
 	var files []File
 	for _, o := range objects {
 		if id := strings.TrimPrefix(o.Name, splitsPrefix); isSplitID(id) {
-			files = append(files, File{ID: id, Bytes: o.Bytes, Modified: o.Modified})
+			files = append(files, File{id, o.Bytes, o.Modified})
 		}
 	}
 	slices.SortFunc(files, func(a, b File) int {

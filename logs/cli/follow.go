@@ -38,8 +38,7 @@ func (s *search) openTail(ctx context.Context, lastEventID string) (*tailStream,
 	if err != nil {
 		return nil, err
 	}
-	events := sse.NewReader(response.Body, maxEventBytes)
-	return &tailStream{Closer: response.Body, events: events, lastEventID: lastEventID}, nil
+	return &tailStream{response.Body, sse.NewReader(response.Body, maxEventBytes), lastEventID}, nil
 }
 
 // follow prints new lines as they arrive, until ctx is canceled. After a disconnect, it resumes
