@@ -75,8 +75,8 @@ func TestDeletedLinesAreRejected(t *testing.T) {
 		{"/ingest", `{"user":"kim"}`, 400, "all lines (1) were rejected"},
 		{"/shop/_bulk", "{\"index\":{}}\n{\"user\":\"kim\"}\n{\"index\":{}}\n{\"user\":\"lee\"}\n", 200,
 			`"errors":true,"items":[{"index":{"_index":"shop","status":409`},
-		// With "attempts" in the action line, the rejection does not set the response's errors
-		// flag.
+		// The key "attempts" identifies winston-elasticsearch, which resends all lines if "errors"
+		// is true. For that shipper, a rejection therefore leaves "errors" false.
 		{"/shop/_bulk", "{\"index\":{},\"attempts\":0}\n{\"user\":\"kim\"}\n", 200, `"errors":false`},
 		{"/shop/_doc", `{"user":"kim"}`, 400, "document_parsing_exception"},
 		{"/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"kim"}}]}]}]}`,
