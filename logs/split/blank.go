@@ -28,10 +28,10 @@ func (view *BlockView) blankLine(s *shape) []byte {
 		if form == wholeLine {
 			return nil
 		}
-		blank = append(blank, s.segments.text(s.first+i, nil)...)
+		blank = append(blank, s.segments.text(s.firstSegment+i, nil)...)
 		blank = append(blank, form.blank()...)
 	}
-	return append(blank, s.segments.text(s.first+len(s.columns), nil)...)
+	return append(blank, s.segments.text(s.firstSegment+len(s.columns), nil)...)
 }
 
 // matchShapes returns the candidate lines that match a leaf that query.Shape created. Such a leaf

@@ -115,8 +115,8 @@ func (c *column) cellOf(row int) int {
 type shape struct {
 	// segments holds the text before each scalar, followed by the text after the last one.
 	// Several shapes can share the list, and this shape's segments start at the index first.
-	segments texts
-	first    int
+	segments     texts
+	firstSegment int
 
 	columns []int // the block's column for each scalar
 }
@@ -429,8 +429,8 @@ func (c *content) appendLine(dst []byte, row int) []byte {
 				cell++
 			}
 		}
-		dst = append(dst, s.segments.text(s.first+i, nil)...)
+		dst = append(dst, s.segments.text(s.firstSegment+i, nil)...)
 		dst = append(dst, c.columns[column].cell(cell, buf[:])...)
 	}
-	return append(dst, s.segments.text(s.first+len(s.columns), nil)...)
+	return append(dst, s.segments.text(s.firstSegment+len(s.columns), nil)...)
 }

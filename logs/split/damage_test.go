@@ -87,10 +87,10 @@ func TestMerge(t *testing.T) {
 	lines := sampleLines(rand.New(rand.NewPCG(4, 1)), 3000)
 	var files [][]byte
 	next := 0
-	for _, n := range []int{1, 700, 30, 1500, 769} {
+	for _, linesInFile := range []int{1, 700, 30, 1500, 769} {
 		b, s := NewBuilder(), NewSealer()
 		var blocks []*Sealed
-		for range n {
+		for range linesInFile {
 			if b.Full() {
 				blocks = append(blocks, s.Seal(b.Take()))
 			}

@@ -43,10 +43,10 @@ type section struct {
 func Write(blocks []*Sealed) (data []byte, footer int64) {
 	e := newEncoder()
 	size := len(magic)
-	tokens := make([][]uint64, len(blocks))
+	wordEntries := make([][]uint64, len(blocks))
 	for i, b := range blocks {
 		size += len(b.data)
-		tokens[i] = b.tokens
+		wordEntries[i] = b.wordEntries
 	}
 	data = append(make([]byte, 0, size+size/4), magic...)
 	out := Split{
@@ -68,7 +68,7 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 		data = append(data, b.data...)
 	}
 	out.indexOffset = int64(len(data))
-	data, out.pages, out.droppedBits = appendIndex(data, tokens)
+	data, out.pages, out.droppedBits = appendIndex(data, wordEntries)
 	start := len(data)
 	data = wire.AppendChecksum(out.appendFooter(data, &e), start)
 	data = binary.LittleEndian.AppendUint32(data, uint32(len(data)-start))
@@ -266,10 +266,10 @@ func (r *reader) footer() *Split {
 }
 
 // columnEntry decodes the output of Column.append, for a block with the given number of lines.
-func (r *reader) columnEntry(lines int, name func(uint64) string) Column {
+func (r *reader) columnEntry(lines int, lookUpName func(uint64) string) Column {
 	header := r.Uvarint()
 	c := Column{
-		field:         field{name(header >> 4), form(header >> 1 & 3)},
+		field:         field{lookUpName(header >> 4), form(header >> 1 & 3)},
 		full:          header&1 == 1,
 		usesTemplates: header>>3&1 == 1,
 		cells:         lines,
@@ -282,7 +282,7 @@ func (r *reader) columnEntry(lines int, name func(uint64) string) Column {
 	}
 	c.counts = make([]valueCount, r.upTo(maxCountedValues))
 	for i := range c.counts {
-		c.counts[i] = valueCount{name(r.Uvarint()), r.upTo(lines)}
+		c.counts[i] = valueCount{lookUpName(r.Uvarint()), r.upTo(lines)}
 	}
 	return c
 }

@@ -42,15 +42,15 @@ const spareBits = 3
 // also returns the number of low bits that it dropped from the hashes.
 func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, droppedBits int) {
 	total := 0
-	for _, tokens := range blocks {
-		total += len(tokens)
+	for _, wordEntries := range blocks {
+		total += len(wordEntries)
 	}
 	droppedBits = max(0, 32-spareBits-bits.Len(uint(total)))
 	entries := make([]uint64, 0, total) // hash << 32 | block << 8 | granules
-	for i, tokens := range blocks {
+	for i, wordEntries := range blocks {
 		first := len(entries)
-		for _, token := range tokens {
-			hash, granules := token>>8>>droppedBits, token&0xff
+		for _, wordEntry := range wordEntries {
+			hash, granules := wordEntry>>8>>droppedBits, wordEntry&0xff
 			entry := hash<<32 | uint64(i)<<8 | granules
 			if last := len(entries) - 1; last >= first && entries[last]>>8 == entry>>8 {
 				entries[last] |= entry // two words with one hash

@@ -24,7 +24,7 @@ const noColumn = -1
 func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
 	for i, source := range sources {
-		d.suffix = append(d.suffix, s.segments.text(s.first+i, nil)...)
+		d.suffix = append(d.suffix, s.segments.text(s.firstSegment+i, nil)...)
 		switch source {
 		case noColumn:
 			d.suffix = append(d.suffix, view.Block.columns[s.columns[i]].form.blank()...)
@@ -43,7 +43,7 @@ func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 			d.suffix = append(d.suffix, ':')
 		}
 	}
-	d.suffix = append(d.suffix, s.segments.text(s.first+len(s.columns), nil)...)
+	d.suffix = append(d.suffix, s.segments.text(s.firstSegment+len(s.columns), nil)...)
 	return d
 }
 

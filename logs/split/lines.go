@@ -117,18 +117,18 @@ func (r *LineReader) usesOf(view *BlockView, shape int) []scalarUse {
 		return uses
 	}
 	columns := view.content.shapes[shape].columns
-	scalars, level := r.Needed(blank)
+	scalars, needsLevel := r.Needed(blank)
 	uses := make([]scalarUse, len(columns))
-	if level {
+	if needsLevel {
 		var paths []string
 		for _, column := range columns {
 			paths = append(paths, view.Block.columns[column].path)
 		}
-		cells, levelFields := line.LevelCells(paths)
+		cells, levelFieldCount := line.LevelCells(paths)
 		for i, cell := range cells {
 			uses[cell.Index] = usedAsValue
 			// The cells after the level fields are messages.
-			if i >= levelFields && view.Block.columns[columns[cell.Index]].form == quoted {
+			if i >= levelFieldCount && view.Block.columns[columns[cell.Index]].form == quoted {
 				uses[cell.Index] = usedAsLevel
 			}
 		}

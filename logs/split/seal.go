@@ -17,11 +17,11 @@ import (
 // A Sealed block is one whose lines are compressed and will not change.
 type Sealed struct {
 	Block
-	ID        uint64                // identifies the block in the cache
-	data      []byte                // chunks: the times, the shapes, each column
-	tokens    []uint64              // for each word, hash<<8 | the mask of its granules; sorted
-	lexicons  map[string]*lexicon   // by field: the templates that existed when the block was sealed
-	templates map[string]*templates // by field, shared by all blocks of the split
+	ID          uint64                // identifies the block in the cache
+	data        []byte                // chunks: the times, the shapes, each column
+	wordEntries []uint64              // for each word, hash<<8 | the mask of its granules; sorted
+	lexicons    map[string]*lexicon   // by field: the templates that existed when the block was sealed
+	templates   map[string]*templates // by field, shared by all blocks of the split
 }
 
 // encoder holds the buffers that sealing reuses.
@@ -115,7 +115,7 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 	for path, t := range s.templates {
 		out.lexicons[path] = &lexicon{texts: t.texts}
 	}
-	out.tokens = s.e.words.sorted()
+	out.wordEntries = s.e.words.sorted()
 	return out
 }
 
@@ -202,7 +202,7 @@ func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
 	first := 0
 	for i := range shapes {
 		shapes[i].segments = segments
-		shapes[i].first = first
+		shapes[i].firstSegment = first
 		first += len(shapes[i].columns) + 1
 	}
 	return shapes, shapeOf
@@ -271,18 +271,18 @@ const anyLetter = 1<<26 - 1
 // It does not use templates if the strings are short or contain a newline. If indexed is not nil,
 // the strings are that column's cells, and their words are added to the index.
 func (s *Sealer) appendStrings(
-	dst []byte, path string, v *values, indexed *column,
+	dst []byte, path string, v *values, columnToIndex *column,
 ) (out []byte, usesTemplates bool) {
 	if len(v.data) < minTemplatedBytes || bytes.IndexByte(v.data, variableEnd) >= 0 {
-		if indexed != nil {
-			s.e.addWords(indexed, v, nil)
+		if columnToIndex != nil {
+			s.e.addWords(columnToIndex, v, nil)
 		}
 		return s.e.appendText(dst, v), false
 	}
 	if s.templates[path] == nil {
 		s.templates[path] = newTemplates()
 	}
-	return s.e.appendTemplated(dst, s.templates[path], v, indexed), true
+	return s.e.appendTemplated(dst, s.templates[path], v, columnToIndex), true
 }
 
 // column reads the cells of a column.

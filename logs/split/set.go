@@ -156,9 +156,9 @@ func (m *Memory) indexesPrefixes() bool { return true }
 
 func (m *Memory) postings(_ context.Context, hash uint32) (found []posting, err error) {
 	for i, b := range m.Blocks {
-		j, _ := slices.BinarySearch(b.tokens, uint64(hash)<<8)
-		if j < len(b.tokens) && uint32(b.tokens[j]>>8) == hash {
-			found = append(found, posting{i, uint8(b.tokens[j])})
+		j, _ := slices.BinarySearch(b.wordEntries, uint64(hash)<<8)
+		if j < len(b.wordEntries) && uint32(b.wordEntries[j]>>8) == hash {
+			found = append(found, posting{i, uint8(b.wordEntries[j])})
 		}
 	}
 	for i := range m.Open {

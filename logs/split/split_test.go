@@ -130,20 +130,20 @@ func TestLinesRoundTripExactly(t *testing.T) {
 			t.Errorf("%s: lines (-want +got):\n%s", name, cmp.Diff(want, got))
 		}
 	}
-	raw := 0
+	totalBytes := 0
 	for _, line := range want {
-		raw += len(line)
+		totalBytes += len(line)
 	}
 	t.Logf("%d lines of %d bytes take %.1f bytes each",
-		len(want), raw/len(want), float64(len(data))/float64(len(want)))
+		len(want), totalBytes/len(want), float64(len(data))/float64(len(want)))
 }
 
 // parsedLine is a fully parsed line, for naiveSearch.
 type parsedLine struct {
-	raw   string
-	time  int64
-	row   []query.Cell
-	named []query.Cell
+	raw        string
+	time       int64
+	cells      []query.Cell
+	levelCells []query.Cell
 }
 
 func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
@@ -154,12 +154,12 @@ func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 		p := parsedLine{raw: string(raw), time: arrival}
 		paths := line.Paths(raw, cells)
 		for i, c := range cells {
-			p.row = append(p.row, query.Cell{
+			p.cells = append(p.cells, query.Cell{
 				Path: paths[i], Kind: c.Kind, Plain: line.Unescape(raw[c.Start:c.End], nil),
 			})
 		}
 		if level := line.LevelOf(raw); level != "" {
-			p.named = append(p.named, query.Cell{Path: "level", Kind: line.String, Plain: []byte(level)})
+			p.levelCells = append(p.levelCells, query.Cell{Path: "level", Kind: line.String, Plain: []byte(level)})
 		}
 		ns, ok := line.Clock{Now: arrival}.LineTime(raw, cells, line.TimeCells(paths))
 		if ok && !line.IsTooFarAhead(ns, arrival) {
@@ -173,7 +173,7 @@ func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 // naiveSearch returns the matching lines by testing each one.
 func naiveSearch(lines []parsedLine, q *query.Query, from, to int64) (found []string) {
 	for _, p := range lines {
-		if from <= p.time && p.time < to && q.MatchRow(p.row, p.named...) {
+		if from <= p.time && p.time < to && q.MatchRow(p.cells, p.levelCells...) {
 			found = append(found, p.raw)
 		}
 	}
@@ -221,14 +221,14 @@ func TestQueriesLikeNaive(t *testing.T) {
 	remote := openTestFile(t, data, footer, NewCache(200<<10))
 	remote.Gap = networkGap
 	sets["remote"] = remote
-	rows := parse(t, lines)
-	first := int64(1766021153_000_000_000)
+	parsed := parse(t, lines)
+	firstTime := int64(1766021153_000_000_000)
 	queries := slices.Clone(testQueries)
 	for i := range testsize.Fewer(20) { // add queries for trace IDs that exist
 		cells, _ := line.Scan(lines[i*97], nil)
 		for _, c := range cells {
-			if text := lines[i*97][c.Start:c.End]; c.Kind == line.String && len(text) == 32 {
-				queries = append(queries, string(text), "trace_id:"+string(text))
+			if value := lines[i*97][c.Start:c.End]; c.Kind == line.String && len(value) == 32 {
+				queries = append(queries, string(value), "trace_id:"+string(value))
 			}
 		}
 	}
@@ -237,8 +237,8 @@ func TestQueriesLikeNaive(t *testing.T) {
 		if err != nil {
 			t.Fatalf("Parse(%s) = %v, want no error", text, err)
 		}
-		for _, span := range [][2]int64{{math.MinInt64, math.MaxInt64}, {first + 3e9, first + 20e9}} {
-			want := naiveSearch(rows, q, span[0], span[1])
+		for _, span := range [][2]int64{{math.MinInt64, math.MaxInt64}, {firstTime + 3e9, firstTime + 20e9}} {
+			want := naiveSearch(parsed, q, span[0], span[1])
 			for name, set := range sets {
 				got := search(t, set, q, span[0], span[1])
 				if slices.Equal(want, got) {

@@ -13,14 +13,14 @@ func TestTallyIsBounded(t *testing.T) {
 		{valueBytes: 1, wantGroups: MaxGroups},
 		{valueBytes: 1 << 20, wantGroups: maxGroupValueBytes>>20 - 1},
 	} {
-		tally, long, n := NewTally(), strings.Repeat("x", test.valueBytes), 0
+		tally, value, calls := NewTally(), strings.Repeat("x", test.valueBytes), 0
 		var err error
-		for ; err == nil; n++ {
-			_, err = tally.group(Key{By: [2]string{strconv.Itoa(n), long}})
+		for ; err == nil; calls++ {
+			_, err = tally.group(Key{By: [2]string{strconv.Itoa(calls), value}})
 		}
-		if !errors.Is(err, ErrGroups) || n-1 != test.wantGroups {
+		if !errors.Is(err, ErrGroups) || calls-1 != test.wantGroups {
 			t.Errorf("with values of %d bytes, group() created %d groups and then returned %v, want %d groups and ErrGroups",
-				test.valueBytes, n-1, err, test.wantGroups)
+				test.valueBytes, calls-1, err, test.wantGroups)
 		}
 	}
 }

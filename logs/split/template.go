@@ -185,8 +185,8 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	for i, t := range used {
 		dst = binary.AppendUvarint(dst, uint64(t.number-last))
 		last = t.number
-		for _, text := range t.stringIndexes {
-			slots[text] = i + 1
+		for _, stringIndex := range t.stringIndexes {
+			slots[stringIndex] = i + 1
 		}
 	}
 	out := e.variables[:0]
@@ -216,15 +216,15 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 
 	// Append the variables, in groups of templates.
 	out = out[:0]
-	first := 0
+	firstInGroup := 0
 	for i, t := range used {
 		if c != nil {
 			e.indexTemplate(t, v, c)
 		}
 		out = e.appendVariables(out, t, v, firstSpans, c)
 		if len(out) >= minVariableGroupBytes || i == len(used)-1 {
-			dst = e.appendPacked(binary.AppendUvarint(dst, uint64(i+1-first)), out)
-			out, first = out[:0], i+1
+			dst = e.appendPacked(binary.AppendUvarint(dst, uint64(i+1-firstInGroup)), out)
+			out, firstInGroup = out[:0], i+1
 		}
 	}
 	e.variables = out

@@ -52,7 +52,7 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 			t.Fatalf("%s: lines (-want +got):\n%.1000s", name, diff)
 		}
 	}
-	rows := parse(t, lines)
+	parsed := parse(t, lines)
 	for range max(40, testsize.Fewer(150)) {
 		pattern := patterns[r.IntN(len(patterns))]
 		from := r.IntN(len(pattern))
@@ -70,7 +70,7 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 		if err != nil {
 			t.Fatalf("Parse(%s) = %v, want no error", queryText, err)
 		}
-		want := naiveSearch(rows, q, 0, 1<<62)
+		want := naiveSearch(parsed, q, 0, 1<<62)
 		for name, s := range map[string]Set{"memory": inMemory, "file": inFile} {
 			if got := search(t, s, q, 0, 1<<62); !cmp.Equal(want, got) {
 				t.Fatalf("%s: %s: %d lines, want %d (-want +got):\n%.1000s",

@@ -17,8 +17,8 @@ type lexicon struct {
 	texts values
 	code  *huffmanCode // nil for templates
 
-	mu      sync.Mutex
-	matched map[*query.Leaf]*templateVerdicts // guarded by mu
+	mu             sync.Mutex
+	verdictsByLeaf map[*query.Leaf]*templateVerdicts // guarded by mu
 }
 
 func (r *reader) lexicon() *lexicon {
@@ -51,17 +51,17 @@ const (
 func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m := l.matched[leaf]
+	m := l.verdictsByLeaf[leaf]
 	if m == nil {
-		if l.matched == nil || len(l.matched) == maxCachedLeaves {
-			l.matched = map[*query.Leaf]*templateVerdicts{}
+		if l.verdictsByLeaf == nil || len(l.verdictsByLeaf) == maxCachedLeaves {
+			l.verdictsByLeaf = map[*query.Leaf]*templateVerdicts{}
 		}
 		m = &templateVerdicts{
 			leaf:       leaf,
 			matcher:    leaf.TemplateMatcher(maskVariables),
 			byTemplate: make([]atomic.Uint32, l.texts.len()),
 		}
-		l.matched[leaf] = m
+		l.verdictsByLeaf[leaf] = m
 	}
 	return m
 }
@@ -125,9 +125,9 @@ type group struct {
 // variables is a compressed part with the variables of some templates.
 type variables struct {
 	packed
-	first, end        int // its templates are templateNumbers[first:end]
-	n                 int // the number of variables; set by locateVariables
-	inflated, indexed sync.Once
+	first, end                int // its templates are templateNumbers[first:end]
+	n                         int // the number of variables; set by locateVariables
+	inflateOnce, findEndsOnce sync.Once
 	values
 }
 
@@ -218,7 +218,7 @@ func (t *templated) locateVariables() {
 // all returns the variables, each followed by variableEnd. It returns nil if they are malformed
 // despite a valid checksum.
 func (v *variables) all() []byte {
-	v.inflated.Do(func() {
+	v.inflateOnce.Do(func() {
 		data, err := v.open()
 		if err == nil && bytes.Count(data, []byte{variableEnd}) == v.n &&
 			bytes.HasSuffix(data, []byte{variableEnd}) {
@@ -265,7 +265,7 @@ func (t *templated) text(i int, buf []byte) []byte {
 	}
 	t.once.Do(t.locateVariables)
 	g := &t.groups[slot]
-	g.variables.indexed.Do(g.variables.findEnds)
+	g.variables.findEndsOnce.Do(g.variables.findEnds)
 	next := g.firstVariable + int(t.nth[i])
 	if slot == verbatim {
 		return g.variables.at(next)
@@ -320,23 +320,23 @@ func (t *templated) markStringsWithWord(word string, v *variables, found []uint6
 		digits = append(digits, variableEnd)
 	}
 	slot, variable := v.first, 0
-	for from := 0; ; { // from is the start of a variable
-		match := bytes.Index(data[from:], digits)
+	for searchStart := 0; ; { // from is the start of a variable
+		match := bytes.Index(data[searchStart:], digits)
 		if match < 0 {
 			return found
 		}
-		start := from + bytes.LastIndexByte(data[from:from+match], variableEnd) + 1
-		end := from + match + bytes.IndexByte(data[from+match:], variableEnd)
-		variable += bytes.Count(data[from:start], []byte{variableEnd})
+		start := searchStart + bytes.LastIndexByte(data[searchStart:searchStart+match], variableEnd) + 1
+		end := searchStart + match + bytes.IndexByte(data[searchStart+match:], variableEnd)
+		variable += bytes.Count(data[searchStart:start], []byte{variableEnd})
 		if end-start == len(word) && bytes.EqualFold(data[start:end], []byte(word)) {
 			// Find the template that the variable belongs to, and from that its string.
 			for slot+1 < v.end && variable >= t.groups[slot+1].firstVariable {
 				slot++
 			}
 			g := &t.groups[slot]
-			text := t.byTemplate[g.first+(variable-g.firstVariable)%g.count]
-			found[text/64] |= 1 << (text % 64)
+			stringIndex := t.byTemplate[g.first+(variable-g.firstVariable)%g.count]
+			found[stringIndex/64] |= 1 << (stringIndex % 64)
 		}
-		from, variable = end+1, variable+1
+		searchStart, variable = end+1, variable+1
 	}
 }
