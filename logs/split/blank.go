@@ -34,16 +34,16 @@ func (view *BlockView) blankLine(s *shape) []byte {
 	return append(blank, s.segments.text(s.firstSegment+len(s.columns), nil)...)
 }
 
-// matchShapes returns the candidate lines that match a leaf that query.Shape created. Such a leaf
-// tests only a line's shape.
+// matchShapes returns the candidate lines that match a leaf from query.Shape. Such a leaf tests
+// only a line's shape.
 func (view *BlockView) matchShapes(
 	ctx context.Context, leaf *query.Leaf, candidates lineSet,
 ) (matched lineSet, err error) {
 	if err := view.load(ctx, []int{partShapes}); err != nil {
 		return matched, err
 	}
-	// A verdict is 1 for a shape that matches and 0 otherwise, so it can be shifted into the bit
-	// set.
+	// A verdict is 1 for a shape that matches and 0 otherwise. It is a number, so that the loop
+	// below can shift it directly into the bit set of matching lines.
 	verdicts := make([]uint64, len(view.content.shapes))
 	for i, blank := range view.blankLines() {
 		if blank == nil || leaf.AcceptShape(blank) {

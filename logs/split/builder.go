@@ -73,7 +73,7 @@ func (f form) kind(text []byte) line.Kind {
 // field in a line, and a row is a line's position in the block.
 type column struct {
 	field
-	texts              // its values
+	texts              // the column's values
 	ids   *dictIndexes // for each cell, the position of its value in texts; if nil, cell i has value i
 	rows  []uint16     // for each cell, its row; if nil, cell i belongs to row i
 }
@@ -113,8 +113,8 @@ func (c *column) cellOf(row int) int {
 
 // shape is the text around the scalars of a line.
 type shape struct {
-	// segments holds the text before each scalar, followed by the text after the last one.
-	// Several shapes can share the list, and this shape's segments start at the index first.
+	// segments holds the text before each scalar, followed by the text after the last one. Several
+	// shapes can share one list. This shape's part of the list starts at the index firstSegment.
 	segments     texts
 	firstSegment int
 
@@ -126,7 +126,7 @@ type knownShape struct {
 	shape
 	fields []field
 	times  []line.TimeCell  // the scalars that may hold the line's time
-	levels []line.LevelCell // the scalars that may hold its level
+	levels []line.LevelCell // the scalars that may hold the line's level
 	block  *content         // the last block that the shape was added to
 	id     uint16           // the shape's index in that block
 }
@@ -180,8 +180,8 @@ func (b *Builder) startBlock() {
 	b.addColumn(levelField)
 }
 
-// addColumn adds a column to the open block, and returns its number. It preallocates as much memory
-// as the column used in the previous block.
+// addColumn adds a column to the open block, and returns the column's index. It preallocates a
+// little more memory than the column used in the previous block.
 func (b *Builder) addColumn(f field) (index int) {
 	index = len(b.block.columns)
 	v := &values{}
@@ -200,9 +200,10 @@ func (b *Builder) Lines() int { return len(b.block.times) }
 // Full reports whether the open block has no space for another line.
 func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.rawBytes >= maxBlockBytes }
 
-// Add appends a line to the open block. writer and number identify the line. If the line has no
-// usable timestamp, its arrival time (Unix ns) is used instead. timed reports whether the line
-// contains a timestamp. Add fails if line.Scan rejects the line.
+// Add appends a line to the open block. The line is identified by its writer and by its number
+// among that writer's lines. If the line has no usable timestamp, its arrival time (Unix ns) is
+// used instead. The result timed reports whether the line contains a timestamp. Add fails if
+// line.Scan rejects the line.
 func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed bool, err error) {
 	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.TimeCell) (lineTime int64) {
 		lineTime, timed = TimeOf(raw, cells, stamps, arrival)
@@ -296,7 +297,7 @@ func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *knownShape {
 	hash := hashShape(raw, cells)
 	k := b.shapes[hash]
 	if k != nil && !k.fits(raw, cells) {
-		return nil // a hash collision
+		return nil // another shape has the same hash
 	}
 	if k == nil {
 		if len(b.shapes) == maxKnownShapes {
@@ -378,7 +379,7 @@ func (b *Builder) addShape(k *knownShape) bool {
 	if len(b.block.shapes) >= maxShapesPerBlock || len(b.block.columns)+len(k.fields) > maxColumnsPerBlock {
 		return false
 	}
-	k.columns = make([]int, len(k.fields)) // readers may still use the old slice
+	k.columns = make([]int, len(k.fields)) // a new slice, because readers may still use the old one
 	for i, f := range k.fields {
 		index, ok := b.columnByField[f]
 		if !ok {

@@ -13,9 +13,9 @@ type Cache struct {
 	maxBytes   int
 }
 
-// cacheKey identifies a part of a file, or of a sealed block in memory. Within a block, part is a
-// column number, partTimes or partShapes. For data that belongs to the entire file, block is one of
-// the negative constants below.
+// cacheKey identifies a part of a file, or of a sealed block in memory. For a part of a block, the
+// field part is a column number, partTimes or partShapes. For data that belongs to the entire file,
+// the field block is one of the negative constants below.
 type cacheKey struct {
 	sourceID    uint64
 	block, part int
@@ -62,8 +62,8 @@ func (c *Cache) add(key cacheKey, value any, bytes int) {
 	c.put(key, cacheEntry{value, bytes})
 }
 
-// put adds an entry to the young generation, unless it is so large that it would evict much of the
-// cache. The caller must hold mu.
+// put adds an entry to the young generation, unless the entry is so large that it would evict much
+// of the cache. The caller must hold mu.
 func (c *Cache) put(key cacheKey, value cacheEntry) {
 	if value.bytes > c.maxBytes/8 {
 		return

@@ -10,13 +10,14 @@ import (
 
 // dictIndexes holds the position of each cell's value in a dictionary.
 type dictIndexes struct {
-	data     []byte // padded, so that the method at can always read four bytes
+	data     []byte // the positions, padded so that four bytes can be read at any of them
 	width    int    // bits per position
 	n        int    // the number of cells
 	distinct int    // the number of values in the dictionary
 }
 
-// at returns the position of a cell's value. Scans call it for every line, so keep it inlinable.
+// at returns the position of a cell's value. Scans call this method for every line, so keep it
+// small enough to be inlined.
 func (l *dictIndexes) at(cell int) int {
 	bit := uint(cell * l.width)
 	word := binary.LittleEndian.Uint32(l.data[bit/8:]) >> (bit % 8)
@@ -67,7 +68,8 @@ func appendIDs(dst []byte, distinct int, ids []uint16) []byte {
 	return w.close()
 }
 
-// dictionary reads the distinct values and the positions of n cells.
+// dictionary reads a column of n cells that has a dictionary. It returns the distinct values, and
+// the position of each cell's value among them.
 func (r *reader) dictionary(n int, l *lexicon) (texts, *dictIndexes) {
 	distinct := r.upTo(n)
 	if distinct == 0 {

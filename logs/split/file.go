@@ -38,8 +38,9 @@ type section struct {
 	bytes  int
 }
 
-// Write encodes blocks as a split file. One Sealer must have sealed all of them, with no call of
-// [Sealer.Next] in between. footer is the number of bytes at the end of data that [Read] needs.
+// Write encodes blocks as a split file. The blocks must share their templates, so one Sealer must
+// have sealed all of them, with no call of [Sealer.Next] in between. The result footer is the
+// number of bytes at the end of the file that [Read] needs.
 func Write(blocks []*Sealed) (data []byte, footer int64) {
 	e := newEncoder()
 	size := len(magic)
@@ -174,8 +175,9 @@ func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 	return binary.LittleEndian.AppendUint32(append(dst, e.compress(head)...), uint32(len(head)))
 }
 
-// append appends a column's footer entry: its name, flags, size and letters. A full column then has
-// its value counts, and any other column has its number of cells.
+// append appends a column's footer entry, which starts with the column's name, flags, size and
+// letters. For a full column, the number of lines with each value follows. For any other column,
+// the number of cells follows.
 func (c *Column) append(dst []byte, names *nameTable) []byte {
 	flags := boolToBit(c.usesTemplates)<<3 | uint64(c.form)<<1 | boolToBit(c.full)
 	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|flags)
@@ -266,7 +268,10 @@ func (r *reader) footer() *Split {
 }
 
 // columnEntry decodes the output of Column.append, for a block with the given number of lines.
+// lookUpName returns the entry with a given number from the footer's list of names.
 func (r *reader) columnEntry(lines int, lookUpName func(uint64) string) Column {
+	// Bit 0 of the header is set for a full column, bits 1 and 2 are the form, bit 3 is set if the
+	// column uses templates, and the higher bits are the number of the field's name.
 	header := r.Uvarint()
 	c := Column{
 		field:         field{lookUpName(header >> 4), form(header >> 1 & 3)},
@@ -287,8 +292,8 @@ func (r *reader) columnEntry(lines int, lookUpName func(uint64) string) Column {
 	return c
 }
 
-// OpenFile opens a split by reading its footer, unless that is cached. size is the length of the
-// file, and footer is the footer size that [Write] returned.
+// OpenFile opens a split by reading its footer, unless the footer is cached. The parameter size is
+// the length of the file, and footer is the footer size that [Write] returned.
 func OpenFile(ctx context.Context, source Source, size, footer int64) (*File, error) {
 	key := cacheKey{sourceID: source.ID, block: footerKey}
 	s, _ := source.Shared.get(key).(*Split)

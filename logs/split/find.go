@@ -30,8 +30,8 @@ func (r *Row) Compare(o *Row) int {
 }
 
 // Find returns the block's lines that match q, in the order in which they are stored. It searches
-// only the granules whose bits are set in the mask. Set prefetch if you will read the text of the
-// lines, so that a remote block is fetched with one request.
+// only the granules whose bits are set in the given mask. Set prefetch if you will read the text of
+// the lines. A block in remote storage is then fetched with one request.
 func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetch bool) ([]Row, error) {
 	found, err := view.matchingLines(ctx, q, granules, prefetch)
 	if err != nil || found == (lineSet{}) {
@@ -58,7 +58,8 @@ func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, pref
 	return rows, nil
 }
 
-// matchingLines is like Find, but returns the matches as a bit set.
+// matchingLines returns the block's lines that match q, as a bit set. It has the same parameters as
+// Find.
 func (view *BlockView) matchingLines(
 	ctx context.Context, q *Filter, granules uint8, prefetch bool,
 ) (lineSet, error) {
@@ -112,7 +113,8 @@ func (view *BlockView) HasField(ctx context.Context, q *Filter, path string) (bo
 		mayHave = mayHave || c.form == wholeLine
 	}
 	allInRange := q.From <= view.Min && view.Max < q.To
-	// In these two cases, the block's list of columns is enough to decide.
+	// The list of columns decides the result in two cases: the field has a column and the entire
+	// block is in the time range, or no column can hold the field.
 	if hasColumn && allInRange || !hasColumn && !mayHave {
 		return hasColumn, nil
 	}

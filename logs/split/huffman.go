@@ -2,8 +2,8 @@ package split
 
 import "math/bits"
 
-// maxCodeBits exceeds the length of any code, because a longer code would need more symbols than a
-// split can hold.
+// maxCodeBits is an upper bound on the length of a Huffman code. A code of this length would need
+// more symbols than a split can hold.
 const maxCodeBits = 48
 
 // huffmanCode is a canonical Huffman code. Codes of the same length are consecutive, in the order
@@ -12,9 +12,10 @@ type huffmanCode struct {
 	lengths []uint8
 	order   []uint32                // the symbols, sorted by code length and then by number
 	first   [maxCodeBits + 2]uint64 // for each length, the code of its first symbol
-	index   [maxCodeBits + 2]int    // for each length, its first symbol's position in order
-	// table is indexed by the next tableBits bits of the input. An entry is symbol<<6 | length, or
-	// 0 if the code is longer than tableBits.
+	index   [maxCodeBits + 2]int    // for each length, the position in c.order of its first symbol
+	// table decodes short codes in one step. It is indexed by the next tableBits bits of the input.
+	// An entry has the code's length in its low 6 bits and the symbol in the higher bits. The entry
+	// is 0 if the code is longer than tableBits.
 	table []uint32
 }
 

@@ -34,12 +34,13 @@ type posting struct {
 	granules uint8
 }
 
-// spareBits is the number of bits that a stored hash has in addition to those needed to number all
-// words. An absent word is a false positive with a probability of about 1/(1<<spareBits).
+// spareBits is the number of bits that a stored hash has in addition to the bits that are needed to
+// number all words. A lookup of an absent word has a false positive with a probability of about
+// 1/(1<<spareBits).
 const spareBits = 3
 
-// appendIndex appends the index pages for the sorted tokens of each block (see Sealed.tokens). It
-// also returns the number of low bits that it dropped from the hashes.
+// appendIndex appends the index pages of a split. blocks has each block's Sealed.wordEntries.
+// appendIndex also returns the number of low bits that it dropped from the hashes.
 func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, droppedBits int) {
 	total := 0
 	for _, wordEntries := range blocks {
@@ -53,7 +54,7 @@ func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, dropp
 			hash, granules := wordEntry>>8>>droppedBits, wordEntry&0xff
 			entry := hash<<32 | uint64(i)<<8 | granules
 			if last := len(entries) - 1; last >= first && entries[last]>>8 == entry>>8 {
-				entries[last] |= entry // two words with one hash
+				entries[last] |= entry // two words have the same shortened hash, so merge their granules
 				continue
 			}
 			entries = append(entries, entry)
@@ -140,8 +141,8 @@ func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 }
 
 // granules writes the set of granules that contain a word. If there is only one, it writes a 0 bit
-// and the granule's number in 3 bits. Otherwise it writes the code for "all granules", because an
-// exact mask would take more space than the faster searches are worth.
+// and the granule's number in 3 bits. Otherwise it writes the code for "all granules". An exact
+// mask would make searches faster, but not by enough to justify its space.
 func (w *bitWriter) granules(granules uint8) {
 	if bits.OnesCount8(granules) == 1 {
 		w.write(uint64(bits.TrailingZeros8(granules))<<1, 4)
@@ -161,8 +162,8 @@ func (r *bitReader) granules() uint8 {
 	return uint8(r.read(8))
 }
 
-// findPage returns the number of the only page that can contain a hash, and its offset from the
-// first page. It returns -1 if the hash precedes all pages.
+// findPage returns the number of the only page that can contain a hash, and that page's byte offset
+// from the first page. The number is -1 if the hash precedes all pages.
 func findPage(pages []page, hash uint32) (i int, offset int64) {
 	i, found := slices.BinarySearchFunc(pages, hash, func(p page, hash uint32) int {
 		return cmp.Compare(p.firstHash, hash)

@@ -7,7 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// intsPerGroup is the number of integers that share a base and a width.
+// intsPerGroup is the number of integers that are stored relative to the same minimum (the base),
+// and with the same number of bits (the width).
 const intsPerGroup = 128
 
 // These are the encodings of a list of integers, which its first byte selects.
@@ -150,8 +151,8 @@ func (r *reader) varints(n int) *ints {
 	return l
 }
 
-// stored returns the integer that is stored at a position, which is a difference if isDifferences
-// is set.
+// stored returns the integer that is stored at position i. If isDifferences is set, the result is
+// the difference between element i and the element before it.
 func (l *ints) stored(i int) int64 {
 	g := &l.groups[i/intsPerGroup]
 	return g.base + int64(bitsAt(g.data, i%intsPerGroup*g.width, g.width))
@@ -180,21 +181,21 @@ func (l *ints) all() []int64 {
 	return values
 }
 
-// bitsAt returns the bits of data at the given offset and width, which are both in bits. Bits
-// beyond the end of data are zero.
+// bitsAt returns a range of bits from data. The offset and the width of the range are measured in
+// bits. Bits beyond the end of data are zero.
 func bitsAt(data []byte, offset, width int) uint64 {
 	r := bitReader{data, offset}
 	return r.read(width)
 }
 
-// bitWriter appends bits to dst, the lowest first.
+// bitWriter appends bits to dst. It fills each byte from the lowest bit.
 type bitWriter struct {
 	dst  []byte
 	word uint64
 	n    int // the number of bits in word, which is less than 64
 }
 
-// write appends the low width bits of v. Its other bits must be zero.
+// write appends v as a number with the given width in bits. The higher bits of v must be zero.
 func (w *bitWriter) write(v uint64, width int) {
 	w.word |= v << w.n
 	if w.n+width < 64 {
@@ -202,7 +203,7 @@ func (w *bitWriter) write(v uint64, width int) {
 		return
 	}
 	w.dst = binary.LittleEndian.AppendUint64(w.dst, w.word)
-	w.word = v >> (64 - w.n) // 0 for a shift by 64
+	w.word = v >> (64 - w.n) // the bits that did not fit; a shift by 64 yields 0
 	w.n += width - 64
 }
 
@@ -221,7 +222,7 @@ type bitReader struct {
 	offset int // in bits
 }
 
-// read consumes and returns the next width bits.
+// read consumes and returns a number with the given width in bits.
 func (r *bitReader) read(width int) uint64 {
 	if width == 0 {
 		return 0

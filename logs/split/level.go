@@ -8,15 +8,15 @@ import (
 	"dongne/logs/query"
 )
 
-// levelField is the column with each line's level (line.Level), or "" if the line has none. It
-// belongs to no shape. Its name is not valid in JSON, so no real field can have the same name. A
-// query for the field "level" also reads this column. Splits of version 1 lack it; see
-// addLevelColumn.
+// levelField is the column with each line's level (line.Level), or "" if the line has none. The
+// column belongs to no shape. Its name is not valid in JSON, so no real field can have the same
+// name. A query for the field "level" also reads this column. Splits of version 1 lack the column,
+// and addLevelColumn supplies it.
 var levelField = field{"\xfe", quoted}
 
 const (
-	levelColumn = 0       // the level column's number, unless it is derived
-	levelPath   = "level" // the field name under which queries see it
+	levelColumn = 0       // the level column's number, except in a version 1 split
+	levelPath   = "level" // the field name under which queries see the level column
 
 	// currentLevels is a flag in Column.letters, above the bits for the 26 letters. It marks a
 	// level column that was filled by the current rules of line.Level. Earlier versions ignore the
@@ -30,9 +30,9 @@ func (view *BlockView) hasCurrentLevels() bool {
 	return view.source == nil || len(columns) > 0 && columns[levelColumn].letters&currentLevels != 0
 }
 
-// matchLevels returns the candidate lines that match a leaf that query.Level created. If the
-// block's levels were detected by older rules, it cannot rule out any line and returns all
-// candidates.
+// matchLevels returns the candidate lines that match a leaf from query.Level. If older rules
+// detected the block's levels, the level column cannot rule out any line, and matchLevels returns
+// all candidates.
 func (view *BlockView) matchLevels(
 	ctx context.Context, leaf *query.Leaf, candidates lineSet,
 ) (matched lineSet, err error) {
@@ -47,8 +47,8 @@ func (view *BlockView) matchLevels(
 }
 
 // levelName normalizes a value of the field "level" to the name that the level column would have
-// for it. The value and the result are JSON. The exception is an empty JSON string, for which the
-// result is "", as for a missing value.
+// for it. Both the value and the result are JSON, so a level is in quotes. An empty JSON string
+// counts as a missing value, and the result for it has zero length.
 func levelName(text string) string {
 	if level := line.ParseLevel(strings.Trim(text, `"`)); level != "" {
 		return `"` + level + `"`

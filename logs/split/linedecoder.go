@@ -5,14 +5,14 @@ type lineDecoder struct {
 	steps   []step
 	suffix  []byte // the constant text after the last step
 	keyBits int    // the total width of the steps' dictionary indexes
-	hasKeys bool   // every step has a dictionary, and the indexes fit into the result of key
+	hasKeys bool   // every step has a dictionary, so that the method key can be used
 }
 
 // step appends constant text, and then one cell of a column.
 type step struct {
 	prefix []byte
 	column *column
-	repeat int // how many earlier scalars of the line are in the same column
+	repeat int // the number of earlier scalars of the line that are in the same column
 	cursor int // the first cell of the line that was decoded last
 }
 
@@ -20,7 +20,7 @@ type step struct {
 const noColumn = -1
 
 // newLineDecoder returns the decoder for a shape. For each scalar, sources has the number of the
-// column to read, or noColumn. Those columns must be loaded.
+// column to read, or noColumn. The columns to read must be loaded.
 func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
 	for i, source := range sources {
@@ -37,8 +37,9 @@ func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 			}
 			d.addColumn(view.content.columns[source], repeat)
 		default:
-			// The source is the level column, which replaces a message. Add a colon, because
-			// line.LevelInMessage recognizes a level in the form "error:".
+			// The scalar is a message of which only the level is needed, so the source is the level
+			// column. Add a colon, because line.LevelInMessage recognizes a level in the form
+			// "error:".
 			d.addColumn(view.content.columns[source], 0)
 			d.suffix = append(d.suffix, ':')
 		}
@@ -73,7 +74,7 @@ func (d *lineDecoder) appendLine(dst []byte, row int) []byte {
 }
 
 // key packs a row's dictionary indexes into one number. Two rows with the same key have identical
-// lines. hasKeys must be true.
+// lines. Call it only if hasKeys is true, which also ensures that the indexes fit.
 func (d *lineDecoder) key(row int) (key uint64) {
 	for i := range d.steps {
 		s := &d.steps[i]

@@ -9,15 +9,15 @@ import (
 
 const (
 	maxNeededShapes = 256 // the number of results of Needed that a LineReader caches
-	shapeBits       = 16  // bits of a group's key that hold the shape
-	slotBits        = 12  // bits of a hash table position; the table must have more slots than BlockRows
+	shapeBits       = 16  // the number of bits in a lineGroup's key that hold the shape
+	slotBits        = 12  // LineReader.table has 1<<slotBits slots, which must exceed BlockRows
 )
 
-// Needed tells a reader which columns it can skip. It receives a blank line, in which all values
-// are placeholders (see query.Shape). It returns whether each scalar of lines with that shape is
-// needed, and whether their level is needed. The reader may leave the other scalars blank. If a
-// message is needed only for its level, the reader may replace it with another text that has the
-// same level.
+// Needed tells a LineReader which columns it can skip. The function receives a blank line, in which
+// all values are placeholders (see query.Shape). It returns whether each scalar of lines with that
+// shape is needed, and whether the level of such lines is needed. The LineReader is allowed to
+// leave the other scalars blank. If a message is needed only for its level, the LineReader is
+// allowed to replace it with other text that has the same level.
 type Needed func(blank []byte) (scalars []bool, level bool)
 
 // LineReader reconstructs the matching lines of one block after another. It is not safe for
@@ -54,8 +54,8 @@ type lineGroup struct {
 	times   []int64
 }
 
-// Open finds the lines that match q in some granules of a block, and loads their columns. It fails
-// if the block cannot be read.
+// Open finds the lines that match q in the given granules of a block, and loads their columns. It
+// fails if the block cannot be read.
 func (r *LineReader) Open(ctx context.Context, view *BlockView, q *Filter, granules uint8) error {
 	r.block, r.matches = nil, lineSet{}
 	// Prefetch the block if all of its columns are needed.
@@ -127,7 +127,7 @@ func (r *LineReader) usesOf(view *BlockView, shape int) []scalarUse {
 		cells, levelFieldCount := line.LevelCells(paths)
 		for i, cell := range cells {
 			uses[cell.Index] = usedAsValue
-			// The cells after the level fields are messages.
+			// LevelCells lists the level fields first, and then the messages.
 			if i >= levelFieldCount && view.Block.columns[columns[cell.Index]].form == quoted {
 				uses[cell.Index] = usedAsLevel
 			}
@@ -196,8 +196,8 @@ func (b *Block) IsSampled(n int) bool {
 	return fibonacciHash(fibonacciHash(uint64(b.Min))^uint64(b.Max)^uint64(b.Bytes))>>32%uint64(n) == 0
 }
 
-// FilterRows returns the rows whose lines are accepted. It reuses the memory of rows. A line is
-// valid only until accept returns. FilterRows fails if a line cannot be read.
+// FilterRows returns the rows for whose lines accept returns true. The result overwrites the given
+// slice. A line is valid only until accept returns. FilterRows fails if a line cannot be read.
 func FilterRows(ctx context.Context, rows []Row, accept func(time int64, raw []byte) bool) ([]Row, error) {
 	accepted := rows[:0]
 	var loaded *BlockView

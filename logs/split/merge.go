@@ -13,12 +13,12 @@ import (
 // Merge combines the lines of several complete split files into a new one. It also returns the new
 // file's footer size and blocks.
 func Merge(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*Sealed, err error) {
-	return merge(ctx, files, math.MaxInt64) // no time is after this, so no line is redated
+	return merge(ctx, files, math.MaxInt64) // with this as the current time, no line is in the future
 }
 
-// Redate rewrites a split that has lines dated too far in the future, which earlier versions
-// accepted. now is the current time in Unix ns. Each such line gets the latest time of the lines
-// before it, because it cannot have arrived earlier than they did.
+// Redate rewrites a split that has lines dated too far in the future. Earlier versions accepted
+// such lines. Each of them gets the latest time of the lines before it, because it cannot have
+// arrived earlier than they did. The parameter now is the current time in Unix ns.
 func Redate(
 	ctx context.Context, file []byte, now int64,
 ) (data []byte, footer int64, blocks []*Sealed, err error) {
@@ -74,7 +74,7 @@ func NewCopier() *Copier { return &Copier{builder: NewBuilder(), sealer: NewSeal
 // A LineID identifies a line across all writers.
 type LineID struct{ Writer, Number uint64 }
 
-// Copy adds the lines of a block for which keep returns true.
+// Copy calls keep for each line of a block, and adds the line if keep returns true.
 func (c *Copier) Copy(ctx context.Context, view *BlockView, keep func(LineID) bool) error {
 	return view.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
 		if !keep(LineID{writer, number}) {

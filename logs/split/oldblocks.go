@@ -10,9 +10,10 @@ import (
 	"dongne/logs/query"
 )
 
-// Splits of version 1 lack two things that a search relies on. Their blocks have no level column,
-// so it is derived from the lines. Their index treats the end of a color code as part of the next
-// word ("31mfatal" instead of "fatal"), so it cannot rule out a block that has color codes.
+// Splits of version 1 lack two things that a search relies on. First, their blocks have no level
+// column, so that column is derived from the lines. Second, their index treats the end of an ANSI
+// color code as part of the next word ("31mfatal" instead of "fatal"). The index therefore cannot
+// rule out a block that has color codes.
 
 // addLevelColumn adds an entry for the level column to a block that was written without one. The
 // entry is marked as derived, and deriveLevels computes its values on demand.
@@ -52,7 +53,7 @@ func (view *BlockView) deriveLevels(ctx context.Context, number int) error {
 // levelSources are the columns that may contain the level of a line, in order of precedence.
 type levelSources struct {
 	columns []int
-	cells   []line.LevelCell // for each column, unless the column has whole lines
+	cells   []line.LevelCell // one for each column, or nil if the line is stored verbatim
 }
 
 func (view *BlockView) levelSourcesOf(s shape) levelSources {
@@ -100,7 +101,8 @@ func (s *Split) distrustIndex() {
 	for _, b := range s.Blocks {
 		for i := range b.columns {
 			c := &b.columns[i]
-			// A color code is a JSON escape, which sets all letters.
+			// A color code starts with a JSON escape, and a column that contains an escape has all
+			// bits of its letter set turned on.
 			if c.letters == anyLetter && c.indexed() {
 				c.unindexed = new(atomic.Bool)
 				c.unindexed.Store(true)
@@ -109,9 +111,9 @@ func (s *Split) distrustIndex() {
 	}
 }
 
-// trustIndexUnlessColored clears the mark that distrustIndex set if the column's decoded values
-// have no color code. As a result, only the first search of a version 1 split has to read all of
-// it.
+// trustIndexUnlessColored checks the column's decoded values for color codes. If there are none, it
+// clears the mark that distrustIndex set. As a result, only the first search of a version 1 split
+// has to read the entire split.
 func (c *Column) trustIndexUnlessColored(decoded texts) {
 	if c.unindexed == nil || !c.unindexed.Load() {
 		return
@@ -126,8 +128,8 @@ func (c *Column) trustIndexUnlessColored(decoded texts) {
 	c.unindexed.Store(false)
 }
 
-// addUnindexed selects all granules of each block in which the index may lack words for a leaf.
-// granules has one bit mask for each block.
+// addUnindexed selects all granules of each block whose words may be missing from the index, in a
+// column that the leaf searches. granules has one bit mask for each block.
 func (f *File) addUnindexed(leaf *query.Leaf, granules []uint8) {
 	if !f.isV1 {
 		return

@@ -21,7 +21,7 @@ func (r *reader) oldLexicon() *lexicon {
 	n := r.upTo(maxV1Words)
 	r.Byte() // skip the encoding byte, which is always asText
 	words := r.texts(n)
-	r.Byte() // the same
+	r.Byte() // skip the encoding byte of the code lengths too
 	lengths := r.texts(1)
 	if r.Err() != nil || len(lengths.data) != tokenWords+n {
 		r.Failf("found %d codes for %d words", len(lengths.data), n)
@@ -77,8 +77,8 @@ func (l *lexicon) appendText(v *values, r *bitReader) bool {
 	}
 }
 
-// appendDigits reads a number with the given count of digits, and appends it with leading zeros. It
-// is stored in as many bits as the largest such number needs.
+// appendDigits reads a number with the given count of digits, and appends it with leading zeros.
+// The number is stored in as many bits as the largest number of that length needs.
 func appendDigits(dst []byte, r *bitReader, digits int) []byte {
 	limit := uint64(1)
 	for range digits {

@@ -10,7 +10,7 @@ import (
 // ErrDamaged means that a split is corrupt or truncated.
 var ErrDamaged = errors.New("damaged")
 
-// verifyChecksum verifies the checksum that ends every chunk, page and footer, and returns the rest.
+// verifyChecksum verifies the checksum at the end of a chunk, and returns the chunk without it.
 func verifyChecksum(data []byte) ([]byte, error) {
 	body, ok := wire.CutChecksum(data)
 	if !ok {

@@ -40,7 +40,8 @@ type encoder struct {
 	variables      []byte // a buffer for appendTemplated
 }
 
-// Sealer compresses blocks, for one split after another. It is not safe for concurrent use.
+// Sealer compresses blocks. It can be reused for another split after a call of Next. It is not safe
+// for concurrent use.
 type Sealer struct {
 	e         encoder
 	templates map[string]*templates // by field
@@ -268,8 +269,8 @@ const minTemplatedBytes = 256
 const anyLetter = 1<<26 - 1
 
 // appendStrings appends the strings of a field, and reports whether it encoded them by templates.
-// It does not use templates if the strings are short or contain a newline. If indexed is not nil,
-// the strings are that column's cells, and their words are added to the index.
+// It does not use templates if the strings are short or contain a newline. If columnToIndex is not
+// nil, the strings are that column's cells, and their words are added to the index.
 func (s *Sealer) appendStrings(
 	dst []byte, path string, v *values, columnToIndex *column,
 ) (out []byte, usesTemplates bool) {
@@ -314,8 +315,8 @@ func (c *column) cellTimes(times []int64) []int64 {
 	return result
 }
 
-// trimmedFraction is a special number of digits. It stands for a fraction without trailing zeros,
-// as in time.RFC3339Nano.
+// trimmedFraction is a special value for the number of fractional digits in a time. It selects a
+// fraction without trailing zeros, as in time.RFC3339Nano.
 const trimmedFraction = 10
 
 // timeTexts formats the lines' times as strings.
@@ -346,8 +347,8 @@ func appendTime(dst []byte, t int64, digits byte) []byte {
 	return append(dst, 'Z')
 }
 
-// timeDigits reports whether a column's values are the lines' times, and with how many fractional
-// digits.
+// timeDigits reports whether a column's values are the lines' times in RFC 3339. If so, it also
+// returns the number of fractional digits that they are written with.
 func timeDigits(c *column, times []int64) (digits byte, ok bool) {
 	if c.form != quoted || !isTime(c.path) {
 		return 0, false
@@ -425,12 +426,12 @@ type Column struct {
 	cells         int
 	bytes         int          // the size of its chunk
 	full          bool         // each line has exactly one cell
-	usesTemplates bool         // it uses the split's templates; see lexicon
+	usesTemplates bool         // the column uses the split's templates; see lexicon
 	letters       uint32       // a bit set of the letters in its strings; see query.LettersOf
 	counts        []valueCount // the number of lines with each value, if there are few values
 
-	derived   bool         // it is not in the file, but computed by deriveLevels
-	unindexed *atomic.Bool // true if a version 1 index may lack its words; nil means false
+	derived   bool         // the column is not in the file, and deriveLevels computes it
+	unindexed *atomic.Bool // a version 1 index may lack the column's words; nil means false
 }
 
 type valueCount struct {

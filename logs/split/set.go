@@ -15,14 +15,14 @@ import (
 type Source struct {
 	// Get returns a part of the file.
 	Get func(ctx context.Context, offset, length int64) ([]byte, error)
-	// Gap is the number of unneeded bytes that may be read to avoid another Get.
+	// Gap is the maximum number of unneeded bytes between two parts that are read with one Get.
 	Gap int64
 	// Name identifies the file in error messages.
 	Name string
 	// ID identifies the file in the caches, and must be unique.
 	ID     uint64
 	Cache  *Cache // caches the decoded parts of blocks
-	Shared *Cache // caches what all blocks share: the footer, lexicons and index pages
+	Shared *Cache // caches the footer, lexicons and index pages, which all blocks share
 }
 
 // getFrom returns a Get for a file that is in memory.
@@ -77,7 +77,7 @@ func (f *File) View(i int) *BlockView {
 	return &BlockView{Block: b, source: &f.Source, offset: b.offset, number: i, loadLexicon: f.lexicon}
 }
 
-// lexicon returns a field's lexicon from the cache or the file, or nil if it has none.
+// lexicon returns a field's lexicon from the cache or the file, or nil if the field has none.
 func (f *File) lexicon(ctx context.Context, path string) (*lexicon, error) {
 	section, ok := f.Split.lexiconSections[path]
 	if !ok {
@@ -225,8 +225,8 @@ func appendWordHashes(node *query.Node, withPrefixes bool, words []uint32) []uin
 	return words
 }
 
-// candidateGranules is the recursive part of Candidates. The index cannot rule out anything for a
-// negation.
+// candidateGranules is the recursive part of Candidates. For a negation, it returns all granules,
+// because the index shows only that a granule contains a word, and not that every line does.
 func candidateGranules(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	if words := indexedWords(node, s.indexesPrefixes()); words != nil {
 		granules := make([]uint8, s.Len())
@@ -267,8 +267,9 @@ func indexedWords(node *query.Node, withPrefixes bool) [][]uint32 {
 	return node.Leaf.Words(withPrefixes)
 }
 
-// wordCandidates finds the granules that have all words of at least one of the alternatives, and
-// sets their bits in granules, which has one mask for each block.
+// wordCandidates looks up alternatives, each of which is a list of word hashes. It finds the
+// granules that have all words of at least one alternative, and sets their bits in the last
+// argument, which has one mask for each block.
 func wordCandidates(ctx context.Context, s Set, alternatives [][]uint32, granules []uint8) error {
 	for _, words := range alternatives {
 		var common []posting

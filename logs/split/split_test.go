@@ -54,6 +54,7 @@ func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 	return lines
 }
 
+// These are the writer's ID and the arrival time (Unix ns) of the test lines.
 const (
 	writer  = 7
 	arrival = 1766021153_000_000_001

@@ -42,15 +42,15 @@ func TestFilesOfEachVersionAreReadable(t *testing.T) {
 	}
 }
 
-// The index of a version 1 split lacks the words that follow a color code. Every second one of the
-// 200 lines starts with a red FATAL.
+// The index of a version 1 split lacks the words that follow a color code. The test file has 200
+// lines, and half of them start with the word FATAL in red.
 func TestV1FileFindsWordAfterColorCode(t *testing.T) {
 	data, err := os.ReadFile("testdata/dongneS1-colours")
 	testcheck.NoError(t, err)
 	q, err := query.Parse("fatal")
 	testcheck.NoError(t, err)
 	f := openTestFile(t, data, int64(len(data)), nil)
-	for range 2 { // the second search uses the record of which columns have color codes
+	for range 2 { // the second search reuses what the first learned about color codes
 		if got := search(t, f, q, 0, 1<<62); len(got) != 100 {
 			t.Errorf("search(fatal) = %d lines, want 100", len(got))
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// These functions evaluate a term that query.Contains created, without reconstructing most strings.
+// These functions evaluate a substring term (query.Contains) without reconstructing most strings.
 // An occurrence of the substring either lies within the constant text of a template, or overlaps a
 // variable. Variables are complete words, so in the second case a variable contains one of the
 // substring's words.

@@ -16,7 +16,7 @@ const (
 	MaxGroups = 100_000
 
 	maxGroupValueBytes = 32 << 20      // the total length of the groups' values
-	maxCachedPairs     = 4 * BlockRows // value pairs of a block whose groups are cached
+	maxCachedPairs     = 4 * BlockRows // the number of value pairs whose groups Count caches
 )
 
 // ErrGroups means that a Tally has exceeded its limits.
@@ -27,7 +27,7 @@ var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group va
 type Count struct {
 	Filter
 	Interval int64    // the length of a time bucket in ns, or 0 for none
-	Origin   int64    // the start of any time bucket, in Unix ns; it aligns all of them
+	Origin   int64    // the start of one time bucket in Unix ns; the others are aligned to it
 	By       []string // the fields to group by
 	Of       string   // a field whose numbers are summarized, or ""
 }
@@ -107,7 +107,8 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 	if err != nil || matched == (lineSet{}) {
 		return err
 	}
-	// labels[0] is for the first field to group by, and labels[1] is for all others, as in Key.By.
+	// As in Key.By, labels[0] has the values of the first field to group by, and labels[1] has the
+	// combined values of all other fields.
 	var labels [2]labels
 	for i := range labels {
 		labels[i].names = []string{""}
@@ -128,8 +129,8 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 	if err != nil {
 		return err
 	}
-	// groups caches the current time bucket's group for each pair of values. It is cleared
-	// whenever the bucket changes, so it is used only if there are few pairs.
+	// groups caches the current time bucket's group for each pair of values. The cache must be
+	// cleared whenever the bucket changes, which is cheap enough only if there are few pairs.
 	var groups []*Group
 	if pairs := len(labels[0].names) * len(labels[1].names); pairs <= maxCachedPairs {
 		groups = make([]*Group, pairs)
@@ -221,7 +222,7 @@ func groupName(path, value string) string {
 
 // labels holds each line's value of one field, for grouping the lines of a block.
 type labels struct {
-	names   []string // JSON; the first is "", for lines without a value
+	names   []string // the distinct values as JSON; names[0] is "", for lines without a value
 	indexes []uint16 // an index into names for each line; nil if all are 0
 }
 
@@ -232,7 +233,8 @@ func (l *labels) at(row int) int {
 	return int(l.indexes[row])
 }
 
-// combine combines the values of two fields into one name for each distinct pair.
+// combine returns labels whose names are pairs of a value of l and a value of o, separated by a
+// newline. Each distinct pair has one name.
 func (l *labels) combine(o *labels) labels {
 	combined, ids := labels{indexes: make([]uint16, len(l.indexes))}, map[[2]uint16]uint16{}
 	for row := range l.indexes {
@@ -332,8 +334,9 @@ func (view *BlockView) numbers(ctx context.Context, path string) ([]float64, err
 }
 
 // groupValue returns the column's value with the given index, for use in a group's key. If the
-// column holds entire lines, it returns that line's scalar at path, or the one that takes
-// precedence if there are several (see columnsByPrecedence). ok is false if there is no value.
+// column holds entire lines, the value is a line, and groupValue returns the line's scalar at the
+// given path. If the line has several scalars there, strings take precedence over numbers, and
+// numbers over literals. ok is false if there is no value.
 func (c *column) groupValue(path string, value int) (f form, text []byte, ok bool) {
 	if c.form != wholeLine {
 		text = c.text(value, nil)

@@ -12,11 +12,11 @@ import (
 )
 
 // Messages from one program differ in only a few places, such as numbers, addresses and IDs. Each
-// is stored as a template and its variables. The variables are the words that contain a digit, and
-// the template has a hole in place of each. The variables of one hole are stored together, because
-// they are similar. All blocks of a split share a field's templates. CLP uses the same technique
-// (Rodrigues, Luo and Yuan, "CLP: Efficient and Scalable Search on Compressed Text Logs", OSDI
-// 2021).
+// message is stored as a template and its variables. The variables are the words that contain a
+// digit, and the template has a hole in place of each. The variables of one hole are stored
+// together, because they are similar. All blocks of a split share a field's templates. CLP uses the
+// same technique (Rodrigues, Luo and Yuan, "CLP: Efficient and Scalable Search on Compressed Text
+// Logs", OSDI 2021).
 const (
 	hole = 0 // marks a variable in a template
 	// placeholder fills each hole when a template is matched against a query. It is a digit, so it
@@ -45,10 +45,10 @@ type templates struct {
 type template struct {
 	number      int      // 0 until the template occurs a second time
 	words       []uint32 // the hashes of its constant words
-	hasNonASCII bool     // if true, a variable may be only part of an indexed word
+	hasNonASCII bool     // if true, an indexed word may span a variable and non-ASCII text
 
-	block         int   // the last block in which it occurred
-	stringIndexes []int // the indexes of the strings in that block that use it
+	block         int   // the last block in which the template occurred
+	stringIndexes []int // the indexes of that block's strings that use the template
 }
 
 func newTemplates() *templates {
@@ -135,8 +135,8 @@ func (e *encoder) extractTemplate(text []byte, offset int) []byte {
 	}
 }
 
-// hasUnicodeEscape reports whether a JSON string has a \u escape. That can stand for any character,
-// such as the start of a color code.
+// hasUnicodeEscape reports whether a JSON string has a \u escape. Such an escape can stand for any
+// character, including the start of a color code.
 func hasUnicodeEscape(text []byte) bool {
 	for {
 		i := bytes.IndexByte(text, '\\')
@@ -178,8 +178,8 @@ func isASCII(text []byte) bool {
 func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column) []byte {
 	used, verbatims, firstSpans := e.assignTemplates(t, v)
 	dst = binary.AppendUvarint(append(dst, asTemplates), uint64(len(used)))
-	// For each string, slots has its template's position in the list used, counting from 1. It has
-	// 0 for a string that is stored verbatim.
+	// For each string, slots has the position of the string's template among the used templates,
+	// counting from 1. It has 0 for a string that is stored verbatim.
 	slots := make([]int, v.len())
 	last := 0
 	for i, t := range used {
@@ -279,9 +279,9 @@ func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 	}
 }
 
-// appendVariables appends the variables of a template's strings: those of the first hole for all
-// strings, then those of the second hole, and so on. If c is not nil, it also adds them to the
-// index.
+// appendVariables appends the variables of a template's strings. It appends the first variable of
+// every string, then the second variable of every string, and so on. If c is not nil, it also adds
+// the variables to the index.
 func (e *encoder) appendVariables(dst []byte, t *template, v *values, firstSpans []int, c *column) []byte {
 	first := t.stringIndexes[0]
 	for hole := range firstSpans[first+1] - firstSpans[first] {

@@ -14,7 +14,7 @@ import (
 )
 
 // fragments are typical parts of log messages, including some that could be mistaken for a variable
-// or part of one.
+// or part of one. In the literal, they are separated by |.
 var fragments = strings.Split(
 	"user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K1|결제|결제가|결제12|12원|원|é9|é|error|[error]|\x1b[31m1|\x1b[0m|\n|\n1|C:\\new1|\\|\"1\"|=|: |, |-|.|/| | | | | | ", "|")
 

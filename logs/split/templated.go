@@ -43,8 +43,8 @@ const (
 	verdictNo
 	verdictYes
 	verdictMaybe  // the result depends on the variables
-	ifWordPresent // a match requires that a variable is TemplateMatcher.Word
-	ifOverlaps    // a match requires that a variable overlaps the leaf's substring
+	ifWordPresent // a string can match only if one of its variables is TemplateMatcher.Word
+	ifOverlaps    // a string can match only if the leaf's substring overlaps a variable
 )
 
 // verdictsFor returns the cached verdicts of a leaf, which are filled in on demand.
@@ -104,7 +104,7 @@ func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 type templated struct {
 	lexicon         *lexicon
 	slots           []uint16     // for each string, its template's index in templateNumbers
-	templateNumbers []int        // the numbers in the lexicon of the templates in use
+	templateNumbers []int        // the lexicon's number for each template in use
 	filter          packed       // a filter of the words in the verbatim strings; may be empty
 	parts           []*variables // the first part holds the verbatim strings
 
@@ -119,7 +119,7 @@ type templated struct {
 type group struct {
 	count, first  int        // how many strings there are, and where they start in byTemplate
 	variables     *variables // the part that holds their variables
-	firstVariable int        // their first variable in that part
+	firstVariable int        // the index of their first variable in that part
 }
 
 // variables is a compressed part with the variables of some templates.
@@ -256,7 +256,8 @@ func (v *variables) at(i int) []byte {
 }
 
 // text reconstructs string i by filling the holes of its template. Variables are stored hole by
-// hole, so those of one string are as far apart as the template has strings.
+// hole. If n strings use the template, consecutive variables of one string are therefore n
+// positions apart.
 func (t *templated) text(i int, buf []byte) []byte {
 	slot := t.slots[i]
 	template := t.template(slot)
@@ -271,7 +272,7 @@ func (t *templated) text(i int, buf []byte) []byte {
 		return g.variables.at(next)
 	}
 	buf = buf[:0]
-	for _, c := range template { // The text between holes is too short for IndexByte to pay off.
+	for _, c := range template { // a plain loop, because IndexByte is slower for such short text
 		if c != hole {
 			buf = append(buf, c)
 			continue
@@ -302,14 +303,15 @@ func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 	return verdictNo
 }
 
-// markStringsWithWord finds the strings that have the given word as one of their variables in v. It
-// sets their bits in the bit set found, and returns that set. It allocates the set if it is nil.
+// markStringsWithWord searches v for variables that equal the given word, and marks their strings
+// in a bit set. It returns that set, and allocates it first if the argument is nil.
 func (t *templated) markStringsWithWord(word string, v *variables, found []uint64) []uint64 {
 	if found == nil {
 		found = make([]uint64, (len(t.slots)+63)/64)
 	}
 	data := v.all()
-	// The word matches in any case. Search for its first run of digits, which have no case.
+	// The comparison ignores case, so bytes.Index cannot search for the entire word. Search for the
+	// word's first run of digits instead.
 	first := strings.IndexAny(word, "0123456789")
 	end := first + 1
 	for end < len(word) && word[end] <= '9' {
@@ -320,7 +322,7 @@ func (t *templated) markStringsWithWord(word string, v *variables, found []uint6
 		digits = append(digits, variableEnd)
 	}
 	slot, variable := v.first, 0
-	for searchStart := 0; ; { // from is the start of a variable
+	for searchStart := 0; ; {
 		match := bytes.Index(data[searchStart:], digits)
 		if match < 0 {
 			return found

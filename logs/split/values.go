@@ -58,7 +58,7 @@ const (
 	asNumbers          // decimal numbers with a common prefix
 	asHex              // hexadecimal IDs with a common pattern
 	asWords            // tokens of version 1; see oldWords
-	asTemplates        // by templates
+	asTemplates        // templates and variables; see appendTemplated
 )
 
 // appendPatterned appends strings that are all numbers or all hexadecimal IDs. It returns false if
@@ -288,8 +288,8 @@ func (n *numbers) text(i int, buf []byte) []byte {
 // scale returns the decimal places of a number.
 func (n *numbers) scale(i int) int { return int(min(uint64(n.scales.at(i)), maxDigits)) }
 
-// float returns number i as a float64. ok is true if the result is the same as that of
-// strconv.ParseFloat. That requires that there is no prefix, and that a float64 holds the digits
+// float returns number i as a float64. ok is true if the result is the same as the result of
+// strconv.ParseFloat. For this, the strings must have no prefix, and a float64 must hold the digits
 // exactly, so that only the division rounds.
 func (n *numbers) float(i int) (v float64, ok bool) {
 	const exact = 1 << 53
@@ -299,9 +299,9 @@ func (n *numbers) float(i int) (v float64, ok bool) {
 
 func isHexDigit(c byte) bool { return c-'0' < 10 || c-'a' < 6 }
 
-// appendHex appends strings such as trace IDs, UUIDs and hashes. They must have the same length,
-// and consist of lowercase hexadecimal digits and of other characters that are identical in all of
-// them.
+// appendHex appends strings such as trace IDs, UUIDs and hashes. The strings must have the same
+// length, with lowercase hexadecimal digits in the same positions. At every other position, all
+// strings must have the same character. appendHex returns false if they do not.
 func appendHex(dst []byte, v *values) ([]byte, bool) {
 	const minHexDigits = 8
 	mask := bytes.Clone(v.at(0))
@@ -338,7 +338,7 @@ func appendHex(dst []byte, v *values) ([]byte, bool) {
 
 // hexes is a list of strings that appendHex has encoded.
 type hexes struct {
-	mask   []byte // the text, with a zero for each digit
+	mask   []byte // the common text of the strings, with a zero byte for each digit
 	digits int    // the number of digits in each string
 	packed []byte
 	n      int

@@ -20,8 +20,8 @@ type BlockView struct {
 	loadLexicon func(ctx context.Context, path string) (*lexicon, error)
 
 	content // the parts that have been loaded; complete for an open block
-	// isLoaded is indexed by the part number plus 2, because the lowest part number, partTimes, is
-	// -2.
+	// isLoaded records which parts have been loaded. The lowest part number is partTimes (-2), so
+	// the entry for part i is isLoaded[i+2].
 	isLoaded []bool
 	blanks   [][]byte // by shape; see blankLines
 }
@@ -156,7 +156,7 @@ func (view *BlockView) readChunks(ctx context.Context, parts []int) (chunks [][]
 	return chunks, nil
 }
 
-// lexicons returns the templates that the parts share with other blocks, by field.
+// lexicons returns the lexicons that are needed to decode the given parts, by field.
 func (view *BlockView) lexicons(ctx context.Context, parts []int) (map[string]*lexicon, error) {
 	var paths []string
 	for _, i := range parts {
@@ -332,7 +332,7 @@ func (view *BlockView) match(
 	case query.All:
 		return candidates, nil
 	case query.And:
-		for _, cheap := range []bool{true, false} { // cheap terms go first, and leave fewer lines to test
+		for _, cheap := range []bool{true, false} { // test cheap terms first, to leave fewer lines
 			for _, child := range node.Children {
 				if isCheap(child) != cheap {
 					continue
@@ -391,7 +391,7 @@ func isCheap(node *query.Node) bool {
 }
 
 // match tests the column's cells against a leaf. If a cell matches and its line is among the
-// candidates, the line is added to the set matched.
+// candidates, match adds the line to *matched.
 func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 	if t, ok := c.texts.(*templated); ok && c.ids == nil {
 		c.matchTemplates(t, leaf, candidates, matched)
@@ -480,7 +480,7 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matc
 	}
 }
 
-// scratch holds a value and its unescaped form.
+// scratch has buffers for a value and for its unescaped form.
 type scratch struct{ text, plain [512]byte }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}

@@ -16,8 +16,8 @@ func (f field) indexed() bool { return f.form == wholeLine || !isTime(f.path) }
 
 func isTime(path string) bool { return slices.Contains(line.TimeFields, path) }
 
-// addWords adds a column's words and their granules to the index. ids holds each cell's position in
-// v. If it is nil, cell i has value i.
+// addWords adds a column's words and their granules to the index. v has the column's values, and
+// ids has the position of each cell's value in v. If ids is nil, cell i has value i.
 func (e *encoder) addWords(c *column, v *values, ids []uint16) {
 	if !c.indexed() {
 		return
@@ -47,7 +47,7 @@ func (e *encoder) addWords(c *column, v *values, ids []uint16) {
 func eachCell(raw []byte, visit func(f field, text []byte)) {
 	cells, err := line.Scan(raw, nil)
 	if err != nil {
-		return // the line was validated on arrival, and its checksum on reading
+		return // unexpected, because the line was validated and has a checksum
 	}
 	for i, path := range line.Paths(raw, cells) {
 		visit(field{path, formOf(cells[i].Kind)}, raw[cells[i].Start:cells[i].End])
@@ -83,7 +83,7 @@ func (t *wordTable) addText(text []byte, granules uint8) {
 	}
 }
 
-// add records that some granules contain the word with a hash.
+// add records that the given granules contain the word with the given hash.
 func (t *wordTable) add(hash uint32, granules uint8) {
 	if t.filter != nil {
 		index, bit := filterBit(hash)
