@@ -73,9 +73,12 @@ func (f form) kind(text []byte) line.Kind {
 // field in a line, and a row is a line's position in the block.
 type column struct {
 	field
-	texts              // the column's values
-	ids   *dictIndexes // for each cell, the position of its value in texts; if nil, cell i has value i
-	rows  []uint16     // for each cell, its row; if nil, cell i belongs to row i
+	texts // the column's values
+	// ids has, for each cell, the position of the cell's value in texts. If ids is nil, cell i has
+	// value i.
+	ids *dictIndexes
+	// rows has the row of each cell. If rows is nil, cell i belongs to row i.
+	rows []uint16
 }
 
 // values returns the values of a column that a Builder created.
@@ -205,10 +208,11 @@ func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.rawBytes >= m
 // used instead. The result timed reports whether the line contains a timestamp. Add fails if
 // line.Scan rejects the line.
 func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed bool, err error) {
-	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.TimeCell) (lineTime int64) {
+	timeOf := func(cells []line.Cell, stamps []line.TimeCell) (lineTime int64) {
 		lineTime, timed = TimeOf(raw, cells, stamps, arrival)
 		return lineTime
-	})
+	}
+	err = b.add(writer, number, raw, timeOf)
 	return timed, err
 }
 

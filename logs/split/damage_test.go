@@ -27,7 +27,8 @@ func searchFile(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 	}
 	var found [][]byte
 	for i, mask := range granules {
-		rows, err := f.View(i).Find(ctx, &Filter{root, math.MinInt64, math.MaxInt64}, mask, true)
+		filter := &Filter{Root: root, From: math.MinInt64, To: math.MaxInt64}
+		rows, err := f.View(i).Find(ctx, filter, mask, true)
 		if err != nil {
 			return nil, err
 		}

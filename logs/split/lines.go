@@ -58,8 +58,8 @@ type lineGroup struct {
 // fails if the block cannot be read.
 func (r *LineReader) Open(ctx context.Context, view *BlockView, q *Filter, granules uint8) error {
 	r.block, r.matches = nil, lineSet{}
-	// Prefetch the block if all of its columns are needed.
-	matches, err := view.matchingLines(ctx, q, granules, r.Needed == nil)
+	prefetch := r.Needed == nil // all columns of the block are needed
+	matches, err := view.matchingLines(ctx, q, granules, prefetch)
 	if err != nil || matches == (lineSet{}) {
 		return err
 	}

@@ -31,7 +31,7 @@ type encoder struct {
 	deflate        *flate.Writer
 	deflated       bytes.Buffer
 	seed           maphash.Seed
-	table          []uint16 // the hash table of distinct: a value's index plus 1, or 0 if free
+	table          []uint16 // the hash table of encoder.distinct; a slot is a value's index plus 1, or 0
 	distinctValues values
 	ids            []uint16
 	words          wordTable
@@ -439,9 +439,11 @@ type valueCount struct {
 	lines int
 }
 
+// The footer records the number of lines with each value of a column only if the column's distinct
+// values are within these limits.
 const (
-	maxCountedValues = 12  // the footer has a column's counts only up to this many distinct values
-	maxCountedBytes  = 128 // and only up to this total length of those values
+	maxCountedValues = 12  // the number of distinct values
+	maxCountedBytes  = 128 // their total length
 )
 
 func (b *Block) size() int64 {

@@ -22,8 +22,8 @@ import (
 // sampleLines returns n random lines. Most have the same shape, and a few have unusual ones.
 func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 	pick := func(texts ...string) string { return texts[r.IntN(len(texts))] }
-	words := strings.Fields(
-		"the listing was captured after buyer confirmed handover at station and refused connection timeout by upstream 동네 마켓 결제가 실패했습니다")
+	words := strings.Fields("the listing was captured after buyer confirmed handover at station " +
+		"and refused connection timeout by upstream 동네 마켓 결제가 실패했습니다")
 	t := int64(1766021153_000_000_000)
 	for i := range n {
 		t += r.Int64N(20_000_000) - 2_000_000
@@ -38,14 +38,15 @@ func sampleLines(r *rand.Rand, n int) (lines [][]byte) {
 			200+r.IntN(5)*100, r.ExpFloat64()*20,
 			pick("rooms", "transfers"), r.IntN(50), strings.Join(msg, " "))
 		switch r.IntN(40) {
-		case 0:
+		case 0: // spaces, arrays, nested objects, and a status that is a string
 			text = fmt.Sprintf(
-				`{ "level" : "%s", "status":"%d", "tags":["a","b\n%d"], "deep":{"er":[{"x":%d},{"x":null}]}, "ok":%s }`, pick("info", "debug"), 200+i%3, i, i, pick("true", "false"))
-		case 1:
+				`{ "level" : "%s", "status":"%d", "tags":["a","b\n%d"], "deep":{"er":[{"x":%d},{"x":null}]}, "ok":%s }`,
+				pick("info", "debug"), 200+i%3, i, i, pick("true", "false"))
+		case 1: // a field that no other line has
 			text = fmt.Sprintf(`{"k%d":%d,"msg":"odd one out","ts":%d}`, i, i, t/1e6)
-		case 2:
+		case 2: // no fields
 			text = `{}`
-		case 3:
+		case 3: // so many values that the line is stored verbatim
 			text = `{"msg":"wide","n":[` + strings.Repeat("1,", maxCellsPerLine) + fmt.Sprint(i) +
 				`],"level":"warn","time":"` + string(timestamp) + `"}`
 		}
@@ -271,7 +272,15 @@ func BenchmarkBuild(b *testing.B) {
 func TestRedate(t *testing.T) {
 	const minute, now = int64(60e9), int64(1800000000e9)
 	b, s := NewBuilder(), NewSealer()
-	times := []int64{now + 1e18, now - 9*minute, now + 1e18, now + 20*minute, now + 40*minute, now - 5*minute}
+	const farAhead = 1e18
+	times := []int64{
+		now + farAhead, // no line precedes it, so it gets the block's earliest time
+		now - 9*minute,
+		now + farAhead,  // gets the time of the previous line
+		now + 20*minute, // is within the tolerance, and keeps its time
+		now + 40*minute, // is beyond the tolerance, and gets the current time
+		now - 5*minute,
+	}
 	for i, at := range times {
 		if _, err := b.Add(writer, uint64(i), fmt.Appendf(nil, `{"time":%d}`, at), now+2e18); err != nil {
 			t.Fatal(err)
@@ -281,7 +290,8 @@ func TestRedate(t *testing.T) {
 	data, footer, _, err := Redate(t.Context(), data, now)
 	testcheck.NoError(t, err)
 	var got []int64
-	err = openTestFile(t, data, footer, nil).View(0).Each(t.Context(), func(_, _ uint64, _ []byte, at int64) error {
+	block := openTestFile(t, data, footer, nil).View(0)
+	err = block.Each(t.Context(), func(_, _ uint64, _ []byte, at int64) error {
 		got = append(got, (at-now)/minute)
 		return nil
 	})

@@ -141,7 +141,7 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 			return err
 		}
 	}
-	t.Total += int64(matched.count()) // after all reads, so that an unreadable block adds nothing
+	t.Total += int64(matched.count()) // do this after all reads, in case one of them fails
 	matched.each(func(row int) {
 		if spansBuckets {
 			if rowBucket := c.bucket(view.content.times[row]); rowBucket != bucket {
@@ -182,7 +182,7 @@ func (view *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error
 	if !allMatch || !oneBucket || c.Of != "" || len(c.By) > 1 || view.Lines == 0 {
 		return false, nil
 	}
-	counts := []valueCount{{"", view.Lines}}
+	counts := []valueCount{{lines: view.Lines}} // without a field to group by, there is one group
 	if len(c.By) == 1 && c.By[0] == levelPath {
 		counts = view.levelCounts()
 		if len(counts) == 0 {

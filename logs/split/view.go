@@ -374,7 +374,8 @@ func (view *BlockView) match(
 	columns := slices.DeleteFunc(view.columnsOf(node.Leaf.Path), func(i int) bool {
 		c := &view.Block.columns[i]
 		lacksLetter := letters&^c.letters != 0
-		return lacksLetter || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
+		notSearched := node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
+		return lacksLetter || notSearched
 	})
 	if err := view.load(ctx, columns); err != nil {
 		return matched, err
