@@ -99,8 +99,8 @@ func (q *Query) Suggest(text string) (all []string) {
 		if child.Op != Term {
 			continue
 		}
-		for k, broader := range child.Leaf.broaderTerms() {
-			if k == 0 {
+		for rank, broader := range child.Leaf.broaderTerms() {
+			if rank == 0 {
 				broadened[i] = broader
 			}
 			add(slices.Concat(terms[:i], []string{broader}, terms[i+1:])...)

@@ -198,8 +198,8 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 	}
 	start := p.pos
 	name, ok := p.parseFieldName()
-	named := ok && p.isFieldName(name)
-	if named {
+	hasField := ok && p.isFieldName(name)
+	if hasField {
 		field = strings.TrimPrefix(name, star) // *: is any field
 	} else {
 		p.pos = start
@@ -212,7 +212,7 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 	}
 	leaf := &Leaf{Path: field}
 	parse := p.parseTerm
-	if !named && !p.atOperator() {
+	if !hasField && !p.atOperator() {
 		parse = func(l *Leaf) error { return p.parsePhrase(l, "") }
 	}
 	if err := parse(leaf); err != nil {
@@ -349,7 +349,7 @@ func (p *parser) canParse(parse func() error) bool {
 
 // readWord reads up to whitespace, a quoted phrase, a group or one of the characters in stops. It
 // resolves escapes, and encodes the wildcards * and ? as anyRun and anyOne.
-func (p *parser) readWord(stops string) string {
+func (p *parser) readWord(stopChars string) string {
 	var b strings.Builder
 	start := p.pos
 	for p.pos < len(p.text) {
@@ -357,7 +357,7 @@ func (p *parser) readWord(stops string) string {
 		pair, closed := p.pairs[p.pos]
 		startsGroup := r == '(' && pair.hasSpace && p.pos > start
 		switch {
-		case unicode.IsSpace(r) || strings.ContainsRune(stops, r) || r == '"' && closed || startsGroup:
+		case unicode.IsSpace(r) || strings.ContainsRune(stopChars, r) || r == '"' && closed || startsGroup:
 			return b.String()
 		case r == '\\' && isEscaped(p.text[p.pos+1:]):
 			p.pos++
@@ -399,7 +399,7 @@ func (p *parser) readQuoted(end int) string {
 }
 
 // readValue reads a quoted phrase or a word.
-func (p *parser) readValue(stops string) (string, error) {
+func (p *parser) readValue(stopChars string) (string, error) {
 	c, start := p.skipSpace(), p.pos
 	if err := p.countWords(start, 1); err != nil {
 		return "", err
@@ -407,7 +407,7 @@ func (p *parser) readValue(stops string) (string, error) {
 	if quote, ok := p.pairs[start]; ok && c == '"' {
 		return p.readQuoted(quote.end), nil
 	}
-	text := p.readWord(stops)
+	text := p.readWord(stopChars)
 	switch {
 	case p.pos > start:
 		return text, nil

@@ -26,9 +26,9 @@ var (
 	letters = []string{
 		"a", "b", "A", "i", "İ", "k", "\u212a", "é", "É", "한", "1", "5", "_", "\u0301", "pay", "Pay",
 	}
-	separators = []string{" ", "-", "/", ".", "…"}
-	paths      = []string{"x", "y.z", "a name", "NOT"}
-	number     = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
+	separators    = []string{" ", "-", "/", ".", "…"}
+	paths         = []string{"x", "y.z", "a name", "NOT"}
+	numberPattern = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 )
 
 func drawText(t *rapid.T, label string, maxParts int, from ...[]string) string {
@@ -128,8 +128,8 @@ func naiveFinds(pattern string, slop int, withWildcards bool, c Cell) bool {
 	return false
 }
 
-// drawFind returns a random word or phrase, and its naive matcher.
-func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
+// drawPhrase returns a random word or phrase, and its naive matcher.
+func drawPhrase(t *rapid.T) (text string, matches func(Cell) bool) {
 	if rapid.Bool().Draw(t, "quoted") {
 		slop := rapid.IntRange(-1, 3).Draw(t, "slop")
 		words := "a" + drawText(t, "phrase", 6, letters, separators, []string{"*", `"`})
@@ -152,7 +152,7 @@ func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
 	return word, func(c Cell) bool { return naiveFinds(effective, -1, true, c) }
 }
 
-func rat(text string) *big.Rat {
+func mustParseRat(text string) *big.Rat {
 	r, ok := new(big.Rat).SetString(text)
 	if !ok {
 		panic(text)
@@ -160,8 +160,8 @@ func rat(text string) *big.Rat {
 	return r
 }
 
-// drawTest returns a random term without a field, and its naive matcher.
-func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
+// drawTerm returns a random term without a field, and its naive matcher.
+func drawTerm(t *rapid.T) (text string, matches func(Cell) bool) {
 	switch rapid.IntRange(0, 5).Draw(t, "test") {
 	case 0:
 		word := drawText(t, "value", 3, letters, separators)
@@ -169,8 +169,8 @@ func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
 	case 1:
 		low, high := drawNumber(t), drawNumber(t)
 		return fmt.Sprintf("[%s TO %s}", low, high), func(c Cell) bool {
-			return number.Match(c.Plain) && rat(string(c.Plain)).Cmp(rat(low)) >= 0 &&
-				rat(string(c.Plain)).Cmp(rat(high)) < 0
+			return numberPattern.Match(c.Plain) && mustParseRat(string(c.Plain)).Cmp(mustParseRat(low)) >= 0 &&
+				mustParseRat(string(c.Plain)).Cmp(mustParseRat(high)) < 0
 		}
 	case 2:
 		low := "a" + drawText(t, "bound", 3, letters, separators)
@@ -179,21 +179,21 @@ func drawTest(t *rapid.T) (text string, matches func(Cell) bool) {
 		var texts []string
 		var matchers []func(Cell) bool
 		for range rapid.IntRange(1, maxLinearPhrases+5).Draw(t, "items") {
-			text, matches := drawFind(t)
+			text, matches := drawPhrase(t)
 			texts, matchers = append(texts, text), append(matchers, matches)
 		}
 		return "IN [" + strings.Join(texts, " ") + "]", func(c Cell) bool {
 			return slices.ContainsFunc(matchers, func(matches func(Cell) bool) bool { return matches(c) })
 		}
 	}
-	return drawFind(t)
+	return drawPhrase(t)
 }
 
 // drawQuery returns a random query that is nested at most depth levels.
 func drawQuery(t *rapid.T, depth int) queryCase {
 	op := rapid.IntRange(0, 6).Draw(t, "op")
 	if depth == 0 || op > 2 {
-		text, matches := drawTest(t)
+		text, matches := drawTerm(t)
 		path := rapid.SampledFrom(append([]string{""}, paths...)).Draw(t, "path")
 		if path != "" {
 			text = Quote(path) + ":" + text

@@ -109,14 +109,14 @@ type Cell struct {
 
 // MatchRow reports whether a line matches the query. row holds the line's values. named holds
 // additional values, such as the detected level, that match only terms that name their field.
-func (q *Query) MatchRow(row []Cell, named ...Cell) bool { return q.Root.match(row, named) }
+func (q *Query) MatchRow(row []Cell, extraCells ...Cell) bool { return q.Root.match(row, extraCells) }
 
-func (n *Node) match(row, named []Cell) bool {
+func (n *Node) match(row, extraCells []Cell) bool {
 	switch n.Op {
 	case All:
 		return true
 	case Not:
-		return !n.Children[0].match(row, named)
+		return !n.Children[0].match(row, extraCells)
 	case Term:
 		// These terms only narrow down the candidates, so they match wherever they cannot be
 		// evaluated.
@@ -128,13 +128,13 @@ func (n *Node) match(row, named []Cell) bool {
 				return true
 			}
 		}
-		return slices.ContainsFunc(named, func(c Cell) bool {
+		return slices.ContainsFunc(extraCells, func(c Cell) bool {
 			return n.Leaf.Path == c.Path && n.Leaf.Match(c.Kind, c.Plain)
 		})
 	}
 	// An Or stops at the first match, and an And at the first mismatch.
 	for _, child := range n.Children {
-		if child.match(row, named) == (n.Op == Or) {
+		if child.match(row, extraCells) == (n.Op == Or) {
 			return n.Op == Or
 		}
 	}

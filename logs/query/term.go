@@ -63,11 +63,11 @@ func (p *parser) parseRegexp(l *Leaf) (err error) {
 
 // parsePhrase parses a word or a quoted phrase, and adds it to the leaf. An unquoted word also ends
 // at any of the characters in stops. A lone * makes the leaf test whether the field exists.
-func (p *parser) parsePhrase(l *Leaf, stops string) error {
+func (p *parser) parsePhrase(l *Leaf, stopChars string) error {
 	c, start := p.skipSpace(), p.pos
 	_, quoted := p.pairs[start]
 	quoted = quoted && c == '"'
-	text, err := p.readValue(stops)
+	text, err := p.readValue(stopChars)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	if quoted && hasTilde && digits != "" && digits[0]-'0' < 10 { // a slop, as in "a b"~2
 		p.pos++
 		pos := p.pos
-		slop, err := strconv.Atoi(p.readWord(stops))
+		slop, err := strconv.Atoi(p.readWord(stopChars))
 		if err != nil || slop > MaxSlop {
 			return p.errorAt(pos, "want a number of words after ~, at most %d", MaxSlop)
 		}
@@ -205,8 +205,8 @@ func (p *parser) parseRange(l *Leaf) error {
 }
 
 // parseBound parses one end of a range. * means unbounded.
-func (p *parser) parseBound(l *Leaf, b *bound, stops string) error {
-	text, err := p.readValue(stops)
+func (p *parser) parseBound(l *Leaf, b *bound, stopChars string) error {
+	text, err := p.readValue(stopChars)
 	if text == star {
 		*b = bound{}
 	} else {

@@ -29,15 +29,15 @@ type byteProbe struct{ fold, want uint64 }
 
 func newByteProbe(c byte) byteProbe {
 	if 'a' <= c && c <= 'z' {
-		return byteProbe{0x20 * ones, uint64(c) * ones}
+		return byteProbe{0x20 * lowBits, uint64(c) * lowBits}
 	}
-	return byteProbe{0, uint64(c) * ones}
+	return byteProbe{0, uint64(c) * lowBits}
 }
 
-// ones has the lowest bit of each byte set, and highs has the highest.
+// lowBits has the lowest bit of each byte set, and highs has the highest.
 const (
-	ones  = 0x0101010101010101
-	highs = 0x8080808080808080
+	lowBits  = 0x0101010101010101
+	highBits = 0x8080808080808080
 )
 
 // newWord chooses the longest part of a pattern whose bytes are fixed, and builds the probes for
@@ -115,7 +115,7 @@ func (w *word) candidate(text []byte, pos int) int {
 		x |= (binary.LittleEndian.Uint64(b) | last.fold) ^ last.want
 		// A byte of x is 0 where both probes match. The expression below marks the first such byte.
 		// It may also mark later bytes wrongly, so only its lowest set bit is used.
-		if zeroBytes := (x - ones) &^ x & highs; zeroBytes != 0 {
+		if zeroBytes := (x - lowBits) &^ x & highBits; zeroBytes != 0 {
 			return len(text) - len(a) + bits.TrailingZeros64(zeroBytes)/8
 		}
 	}
