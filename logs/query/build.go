@@ -28,16 +28,17 @@ func Contains(path, text string) *Node {
 	return newTerm(Leaf{Path: path, test: testContains, low: bound{text: text}})
 }
 
-// Satisfies returns a term that matches the values for which accept returns true. accept has the
-// same arguments as [Leaf.Match], and is not called for [] and {}. It must be deterministic and
-// safe for concurrent use, and must not retain its argument plain.
+// Satisfies returns a term that matches the values for which accept returns true. The function
+// accept has the same arguments as [Leaf.Match], and is not called for [] and {}. It must be
+// deterministic and safe for concurrent use, and must not retain the byte slice that it receives.
 func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Node {
 	return newTerm(Leaf{Path: path, test: testFunc, accept: accept})
 }
 
 // Shape returns a term that selects candidate lines by their keys and layout, without reading their
-// values. It passes a blank line to accept. In a blank line, every string is empty, every number is
-// 0, and true, false, [] and {} are null. accept must be deterministic and safe for concurrent use.
+// values. The term calls accept with a blank line, which is a line with placeholders for its
+// values. Every string is empty, every number is 0, and null replaces true, false, [] and {}.
+// accept must be deterministic and safe for concurrent use.
 //
 // If no blank line is available, as for a line that is stored verbatim, the term matches. Never
 // negate the term, because the negation would lose those lines.
@@ -62,9 +63,9 @@ func Matches(path string, pattern *regexp.Regexp) *Node {
 }
 
 // InFields returns a copy of a term that tests every stored field for which include returns true,
-// instead of the term's own field. It never tests the level that is derived from a line. If include
-// accepts a timestamp field, the term cannot use the index. include must be deterministic and safe
-// for concurrent use.
+// instead of the term's own field. The copy never tests the level that is derived from a line.
+// Timestamp fields are not indexed, so the copy cannot use the index if include accepts one of
+// them. include must be deterministic and safe for concurrent use.
 func InFields(term *Node, include func(path string) bool) *Node {
 	leaf := *term.Leaf
 	leaf.Path = ""

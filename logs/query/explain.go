@@ -150,6 +150,7 @@ func (l *Leaf) broaderTerms() (all []string) {
 		all = append(all, field+"*"+ph.text+"*")
 	}
 	if field != "" {
+		// Also suggest the term and its broader forms without the field name.
 		all = append(all, ph.String())
 		for _, broader := range slices.Clone(all[:len(all)-1]) {
 			all = append(all, strings.TrimPrefix(broader, field))

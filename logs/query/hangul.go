@@ -44,9 +44,10 @@ func mapRuns(text string, inRun func(rune) bool, convert func(string) string) st
 // maxPrefixes is the maximum number of prefixes of one word that an index contains.
 const maxPrefixes = 16
 
-// Prefixes calls visit with the first maxPrefixes proper prefixes of a word that end with a Hangul
-// syllable. Korean attaches particles and endings to its words, as in 결제가, so a search for such a
-// prefix also finds the word. An index contains the hashes of these prefixes.
+// Prefixes calls visit with each proper prefix of a word that ends with a Hangul syllable, from the
+// shortest, and stops after maxPrefixes of them. Korean attaches particles and endings to its
+// words, as in 결제가 (결제 plus the particle 가), so a search for such a prefix should also find the
+// word. An index contains the hashes of these prefixes.
 func Prefixes(word []byte, visit func(prefix []byte)) {
 	var last rune
 	for i, found := 0, 0; i < len(word) && found < maxPrefixes; {
@@ -67,8 +68,8 @@ func matchesAsPrefix(pattern string) bool {
 }
 
 // indexedPrefix returns the text to look up in an index to find all words that start with a
-// pattern. That is the pattern itself, unless it is longer than the longest indexed prefix, which
-// is returned instead.
+// pattern. That is usually the pattern itself. An index has only maxPrefixes prefixes of each word,
+// so a longer pattern is shortened to the last of those.
 func indexedPrefix(pattern string) []byte {
 	part, found := []byte(pattern), 0
 	Prefixes(part, func(prefix []byte) {

@@ -84,8 +84,9 @@ func (l *Leaf) AppliesTo(path string) bool {
 }
 
 // Words returns alternative lists of word hashes. A matching line contains all words of at least
-// one list, in the fields that the leaf applies to. If the result is nil, any line may match. The
-// caller must not modify it. Set withPrefixes if the index has word prefixes (see [Prefixes]).
+// one list, in the fields that the leaf applies to. If the result is nil, any line might match. The
+// caller must not modify the result. Set withPrefixes if the index has word prefixes (see
+// [Prefixes]).
 func (l *Leaf) Words(withPrefixes bool) [][]uint32 {
 	if withPrefixes {
 		return l.words
@@ -93,8 +94,8 @@ func (l *Leaf) Words(withPrefixes bool) [][]uint32 {
 	return l.wordsWithoutPrefixes
 }
 
-// Match reports whether a value matches. plain is the result of line.Unescape for a string, and the
-// JSON token for any other kind. Match allocates only to remove color codes.
+// Match reports whether a value matches. The parameter plain is the result of line.Unescape for a
+// string, and the JSON token for any other kind. Match allocates only to remove color codes.
 func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	switch {
 	case l.test == testExists:
@@ -122,7 +123,8 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	return false
 }
 
-// matchLongList tries each phrase whose first word is in the value, at most once.
+// matchLongList implements Match for a leaf with many phrases. It tries a phrase only if the value
+// contains the phrase's first word, and tries no phrase twice.
 func (l *Leaf) matchLongList(kind line.Kind, plain []byte) bool {
 	var tried [maxSpellings*MaxWords/64 + 1]uint64 // a bit set of indexes into l.phrases
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
@@ -200,8 +202,9 @@ func (l *Leaf) prepare() {
 	}
 }
 
-// requiredWords computes the result of [Leaf.Words]. It omits a variant spelling that requires all
-// the words of the previous list, because that list already finds the variant's lines.
+// requiredWords computes the result of [Leaf.Words]. It omits the list for a variant spelling if
+// that list includes all words of the previous list. A lookup of the previous list already finds
+// the lines with that variant.
 func (l *Leaf) requiredWords(withPrefixes bool) (all [][]uint32) {
 	for i := range l.phrases {
 		words := l.phrases[i].hashes(withPrefixes)
@@ -299,7 +302,7 @@ func Quote(text string) string {
 	return `"` + escaper.Replace(text) + `"`
 }
 
-// isBareRune reports whether a character can appear unescaped at an offset in a word.
+// isBareRune reports whether a character can appear unescaped at the given offset in a word.
 func isBareRune(offset int, r rune) bool {
 	return r == '.' || r == '/' || r == '@' || r == '-' && offset > 0 || line.IsWordRune(r)
 }

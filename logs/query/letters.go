@@ -33,7 +33,8 @@ func asciiLetters(text string) uint32 {
 
 // LettersOf returns the set of letters that JSON text may contain. It returns all letters if the
 // text has an escape or a character outside ASCII. An escape can stand for any letter, and a few
-// other characters, such as the Kelvin sign, are ASCII letters in lower case.
+// non-ASCII characters become ASCII letters when they are converted to lower case. For example, the
+// Kelvin sign becomes k.
 func LettersOf(text []byte) uint32 {
 	letters := uint32(0)
 	for _, c := range text {

@@ -5,14 +5,16 @@ import "cmp"
 // maxExponent is the value at which exponents are capped.
 const maxExponent = 100_000_000_000_000_000
 
-// decimal is a number of any size: 0.digits × 10^magnitude.
+// decimal is a number of any size. Its value is sign × 0.DIGITS × 10^magnitude, where DIGITS are
+// the digits in the field digits.
 type decimal struct {
 	sign      int
 	magnitude int64
 	digits    []byte // the text from the first to the last nonzero digit; it may include the decimal point
 }
 
-// parseDecimal parses a JSON number, but also allows leading zeros. The result refers to text.
+// parseDecimal parses a JSON number, but also allows leading zeros. The result shares memory with
+// text.
 func parseDecimal(text []byte) (d decimal, ok bool) {
 	i, sign := 0, 1
 	if len(text) > 0 && text[0] == '-' {
@@ -79,7 +81,7 @@ func parseExponent(text []byte) (n int64, ok bool) {
 	return n, len(text) > 0
 }
 
-// compare returns -1, 0 or 1 as d is less than, equal to or greater than e.
+// compare returns -1 if d is less than e, 0 if they are equal, and 1 if d is greater.
 func (d *decimal) compare(e *decimal) int {
 	if d.sign != e.sign || d.sign == 0 {
 		return cmp.Compare(d.sign, e.sign)
@@ -95,7 +97,8 @@ func (d *decimal) compare(e *decimal) int {
 			j++
 		}
 		switch {
-		case i == len(d.digits) || j == len(e.digits): // the longer one still has a nonzero digit
+		// The number with more digits has the larger absolute value.
+		case i == len(d.digits) || j == len(e.digits):
 			return d.sign * cmp.Compare(len(d.digits)-i, len(e.digits)-j)
 		case d.digits[i] != e.digits[j]:
 			return d.sign * cmp.Compare(d.digits[i], e.digits[j])

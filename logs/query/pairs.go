@@ -12,7 +12,7 @@ import (
 // one.
 type pair struct {
 	end      int  // the offset of the closing character
-	hasSpace bool // it encloses whitespace; f(x) is one word, but a(b OR c) is not
+	hasSpace bool // the pair encloses whitespace, so a(b OR c) is not one word like f(x)
 	nonEmpty bool
 }
 

@@ -11,10 +11,11 @@ import (
 )
 
 // These are the limits of a query. They bound the time of Parse and Match. In the worst case, Match
-// takes time proportional to the number of words in the query times the number in the value.
+// takes time proportional to the number of words in the query times the number of words in the
+// value.
 const (
 	MaxTextBytes    = 64 << 10
-	MaxWords        = 1000 // in all terms, counting range bounds and slop
+	MaxWords        = 1000 // in all terms; range bounds and the N of "a b"~N count too
 	MaxPhraseWords  = 100
 	MaxSlop         = 100
 	MaxDepth        = 50  // levels of nested parentheses
@@ -25,14 +26,15 @@ const (
 
 var keywords = []string{"AND", "OR", "NOT", "TO", "IN"}
 
-// Parse parses a query in which every name before a colon is a field. The error is an *Error.
+// Parse parses a query in which every name before a colon is a field. If it fails, it returns an
+// *Error.
 func Parse(text string) (*Query, error) {
 	return Read(text, func(string) bool { return true })
 }
 
 // Read parses a query that a user typed or pasted. A name before a colon is a field if isField
 // returns true for it, or if an operator follows the colon. Otherwise the name and the colon are
-// text to search for. The error is an *Error.
+// text to search for. If Read fails, it returns an *Error.
 func Read(text string, isField func(name string) bool) (*Query, error) {
 	return parseWith(text, parser{text: text, isField: isField})
 }
@@ -59,16 +61,16 @@ func parseWith(text string, p parser) (*Query, error) {
 	return &Query{root}, nil
 }
 
-// Follow is like [Read], but for a query on lines that have not arrived yet, which may have new
-// fields. If isField does not know a name before a colon, the term matches both as a field and as
-// text.
+// Follow parses a query for lines that have not arrived yet, and that might have new fields. It is
+// like [Read], except for a term name:value for which isField(name) is false. That term matches
+// both the value in a field of that name, and the text "name:value" in any field.
 func Follow(text string, isField func(name string) bool) (*Query, error) {
 	return parseWith(text, parser{text: text, isField: isField, ambiguousFields: true})
 }
 
-// parser is a recursive descent parser. Several of its methods have a parameter named field. That
-// is the default field for terms that do not name one, as inside status:(500 OR 503). It is "" for
-// any field.
+// parser is a recursive descent parser. Several of its methods have the parameter "field". It is
+// the default field for terms that do not name one, such as the terms in the parentheses of
+// status:(500 OR 503). It is "" if such terms search all fields.
 type parser struct {
 	text            string // inside a group, this is cut off at the closing parenthesis
 	pos             int
@@ -200,7 +202,7 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 	name, ok := p.parseFieldName()
 	hasField := ok && p.isFieldName(name)
 	if hasField {
-		field = strings.TrimPrefix(name, star) // *: is any field
+		field = strings.TrimPrefix(name, star) // the name * means any field, so it becomes ""
 	} else {
 		p.pos = start
 		if ok && p.ambiguousFields {
@@ -225,8 +227,8 @@ func (p *parser) parseOperand(field string) (*Node, error) {
 	return &Node{Op: Term, Leaf: leaf}, nil
 }
 
-// isFieldName reports whether a name, whose colon was just consumed, is a field and not text.
-// It skips whitespace.
+// isFieldName reports whether the given name is a field, and not text to search for. The parser
+// must have just consumed the colon after the name. isFieldName skips the whitespace that follows.
 func (p *parser) isFieldName(name string) bool {
 	if p.skipSpace() == endOfQuery {
 		return false
@@ -238,8 +240,8 @@ func (p *parser) isFieldName(name string) bool {
 	return p.text[p.pos] != '=' && p.atOperator() || strings.HasPrefix(p.text[p.pos:], `="`)
 }
 
-// parseAmbiguous parses name:value with an unknown name. The result matches either the value in
-// that field, or the entire text in any field.
+// parseAmbiguous parses name:value with an unknown name. The result matches either the value in a
+// field of that name, or the entire text "name:value" in any field.
 func (p *parser) parseAmbiguous(name string) (*Node, error) {
 	asText, asField := &Leaf{}, &Leaf{Path: name}
 	start := p.pos
@@ -261,7 +263,7 @@ func (p *parser) parseAmbiguous(name string) (*Node, error) {
 	return &Node{Op: Term, Leaf: asText}, nil
 }
 
-// parseGroup parses a query in parentheses. end is the offset of the closing one.
+// parseGroup parses a query in parentheses. end is the offset of the closing parenthesis.
 func (p *parser) parseGroup(field string, end int) (*Node, error) {
 	p.depth++
 	if p.depth > MaxDepth {
@@ -282,7 +284,8 @@ func (p *parser) parseFieldName() (name string, ok bool) {
 	start := p.pos
 	c := p.skipSpace()
 	switch quote, closed := p.pairs[p.pos]; {
-	// An operator or a group starts here. A colon inside it may be part of a time of day.
+	// An operator or a group starts here, so this is not a name. It might still contain a colon,
+	// for example in a time of day.
 	case strings.IndexByte("=<>[{~", c) >= 0 || c == '(' && closed:
 		return "", false
 	case c == '"' && closed:
@@ -301,8 +304,8 @@ func (p *parser) parseFieldName() (name string, ok bool) {
 	return name, true
 }
 
-// atOperator reports whether an operator is next, as opposed to text that looks like one, such as
-// <b>, => or [main].
+// atOperator reports whether an operator is next. It returns false for text that only looks like an
+// operator, such as <b>, => or [main].
 func (p *parser) atOperator() bool {
 	c, rest := p.skipSpace(), ""
 	if c != endOfQuery {
@@ -347,8 +350,8 @@ func (p *parser) canParse(parse func() error) bool {
 	return err == nil
 }
 
-// readWord reads up to whitespace, a quoted phrase, a group or one of the characters in stops. It
-// resolves escapes, and encodes the wildcards * and ? as anyRun and anyOne.
+// readWord reads until it reaches whitespace, a quoted phrase, a group or one of the characters in
+// stopChars. It resolves escapes, and encodes the wildcards * and ? as anyRun and anyOne.
 func (p *parser) readWord(stopChars string) string {
 	var b strings.Builder
 	start := p.pos
@@ -398,7 +401,8 @@ func (p *parser) readQuoted(end int) string {
 	return b.String()
 }
 
-// readValue reads a quoted phrase or a word.
+// readValue reads a quoted phrase or a word. A word also ends at any of the characters in
+// stopChars.
 func (p *parser) readValue(stopChars string) (string, error) {
 	c, start := p.skipSpace(), p.pos
 	if err := p.countWords(start, 1); err != nil {
@@ -417,7 +421,8 @@ func (p *parser) readValue(stopChars string) (string, error) {
 	return "", p.errorAt(start, "want a word or a quoted phrase before %c", c)
 }
 
-// countWords adds the words of the term at pos to the query's total, and fails above MaxWords.
+// countWords adds the words of the term at pos to the query's total, and fails if the total exceeds
+// MaxWords.
 func (p *parser) countWords(pos, words int) error {
 	p.words += words
 	if p.words > MaxWords {

@@ -31,7 +31,7 @@ type phrase struct {
 	near       bool     // any punctuation and a few other words may separate the words
 	slop       int      // the number of other words that a near phrase allows
 	rarest     int      // the index of the longest word, which is probably the rarest
-	isVariant  bool     // it is another spelling of the phrase before it
+	isVariant  bool     // this is another spelling of an earlier phrase in the leaf
 }
 
 // newPhrase divides a text into words and separators.
@@ -51,8 +51,8 @@ func newPhrase(text string) phrase {
 	}
 }
 
-// newNear returns a phrase whose words may be separated by any punctuation and up to slop other
-// words.
+// newNear returns a phrase whose words may be separated by any punctuation, and by a limited number
+// of other words. The parameter slop is that limit.
 func newNear(text string, slop int) phrase {
 	ph := newPhrase(text)
 	// A single word without punctuation has no separators to relax.
@@ -69,7 +69,8 @@ var asTyped = strings.NewReplacer("\xff", "*", "\xfe", "?", "\n", `\n`, "\r", `\
 const maxSpellings = 4
 
 // spellings returns a phrase and its variants. One variant treats the wildcards and escapes as
-// literal text, because the \n in a pasted C:\new is not a newline. Others have decomposed Hangul.
+// literal text, because the \n in a pasted C:\new is not a newline. The other variants have their
+// Hangul syllables decomposed into jamo.
 func spellings(ph phrase) []phrase {
 	texts := []string{ph.text}
 	raw := asTyped.Replace(ph.text)
@@ -123,8 +124,8 @@ func nextPattern(text string, pos int) (start, end int) {
 	return start, skip(start, true)
 }
 
-// matches reports whether a value, which must not be Empty, contains the phrase. A Number must
-// match as a whole.
+// matches reports whether a value contains the phrase. If the value is a number, the phrase must
+// match all of it. The kind must not be line.Empty.
 func (ph *phrase) matches(kind line.Kind, plain []byte) bool {
 	if kind == line.Number {
 		return matchWildcards(ph.text, plain)
@@ -164,7 +165,8 @@ func (ph *phrase) occursIn(text []byte) bool {
 const escapeCode = 0x1b
 
 // withoutColors removes the color codes from a text, except where they are the only separator
-// between two words. The result has the same words as the text, which are the words in the index.
+// between two words. The result therefore has the same words as the original text, and agrees with
+// the index.
 func withoutColors(text []byte) []byte {
 	if bytes.IndexByte(text, escapeCode) < 0 {
 		return text
@@ -245,7 +247,7 @@ func endsWith(text []byte, separators string) bool {
 	return true
 }
 
-// mayRepeat reports whether a separator in a query also matches several of its kind.
+// mayRepeat reports whether a separator in a query also matches a run of such separators in a text.
 func mayRepeat(r rune) bool { return r == '\\' || unicode.IsSpace(r) }
 
 // sameSeparator reports whether the character r of a text matches the separator want.
@@ -255,8 +257,8 @@ func sameSeparator(want, r rune) bool {
 }
 
 // restFollows reports whether the phrase's remaining words occur in text after pos, with at most
-// slop other words between them. It is enough to take the nearest occurrence of each word, because
-// that leaves the most slop for the following words.
+// ph.slop other words between them in total. It is enough to take the nearest occurrence of each
+// word, because that skips the fewest other words.
 func (ph *phrase) restFollows(text []byte, pos int) bool {
 	slop := ph.slop
 	for i := range ph.words[1:] {
@@ -278,9 +280,9 @@ func (ph *phrase) restFollows(text []byte, pos int) bool {
 	return true
 }
 
-// hashes returns the distinct hashes of the first MaxPhraseWords words, except those with
-// wildcards. Unless the index has word prefixes (withPrefixes), it also omits the words that match
-// as a prefix.
+// hashes returns the distinct hashes of the phrase's first MaxPhraseWords words. It omits words
+// with wildcards. If withPrefixes is false, the index has no word prefixes, so the words that match
+// as a prefix are omitted too.
 func (ph *phrase) hashes(withPrefixes bool) (all []uint32) {
 	if strings.IndexByte(ph.text, escapeCode) >= 0 {
 		return nil // some of its words are parts of color codes, which are not indexed

@@ -31,6 +31,7 @@ var (
 	numberPattern = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 )
 
+// drawText joins up to maxParts random strings from the given lists.
 func drawText(t *rapid.T, label string, maxParts int, from ...[]string) string {
 	return strings.Join(rapid.SliceOfN(rapid.SampledFrom(slices.Concat(from...)), 1, maxParts).Draw(t, label), "")
 }
@@ -68,7 +69,8 @@ func naiveMatchWord(pattern, text []rune, withWildcards bool) bool {
 	return firstMatches && naiveMatchWord(pattern[1:], text[1:], withWildcards)
 }
 
-// naivePhrase tries every way to match the words of pattern in order, skipping up to slop words.
+// naivePhrase tries every way to match the words of pattern in order. The parameter slop is the
+// number of other words that it is allowed to skip.
 func naivePhrase(pattern, text []string, slop int, withWildcards bool) bool {
 	if len(pattern) == 0 {
 		return true
@@ -99,7 +101,8 @@ func naiveTokens(text, wildcards string) (pieces []string) {
 }
 
 // naiveFinds reports whether a value contains the pattern. If slop is -1, the punctuation must
-// match too. Otherwise only the words count, and up to slop other words may be between them.
+// match too. Otherwise only the words count, and slop is the number of other words that are allowed
+// between them.
 func naiveFinds(pattern string, slop int, withWildcards bool, c Cell) bool {
 	switch c.Kind {
 	case line.Empty:

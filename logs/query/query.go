@@ -23,20 +23,22 @@
 //	*                      every line, like the empty query
 //
 // Adjacent terms, and terms joined by AND, must all match. NOT binds tighter than AND, which binds
-// tighter than OR, so a b OR NOT c means (a AND b) OR (NOT c). Parentheses group terms. -x means
-// NOT x, and status:(500 OR 503) applies both terms to one field. AND, OR, NOT, TO and IN are
-// keywords only in upper case. A backslash escapes the punctuation character after it. In quotes,
-// only \ and " are special, and \n, \r and \t have the same meaning as in JSON.
+// tighter than OR, so the query `a b OR NOT c` means `(a AND b) OR (NOT c)`. Parentheses group
+// terms. `-x` means `NOT x`, and `status:(500 OR 503)` applies both terms to one field. AND, OR,
+// NOT, TO and IN are keywords only in upper case. A backslash escapes the punctuation character
+// after it. In quotes, only \ and " are special, and \n, \r and \t have the same meaning as in
+// JSON.
 //
 // # Pasted text
 //
 // Users often paste part of a log line as their query, so the parser accepts such text:
 //
 //   - A name before a colon is a field if a line in the time range has that field, and is text
-//     otherwise (see [Read]). It is also text if // follows the colon.
-//   - An unmatched quote or parenthesis is literal text. So are f(x), [main], <b>, =>, and a -
-//     before a space.
-//   - * and ? also match themselves. So does \ before a letter or a digit, as in C:\Users.
+//     otherwise (see [Read]). The name is also text if // follows the colon, as in a URL.
+//   - An unmatched quote or parenthesis is literal text. So are f(x), [main], <b>, =>, and a minus
+//     sign before a space.
+//   - The wildcards * and ? also match a literal * or ?. A backslash before a letter or a digit is
+//     literal, as in C:\Users.
 //
 // # Matching
 //
@@ -45,18 +47,19 @@
 // (line.TimeFields). NOT status:200 also matches lines that have no status.
 //
 //   - A word is a run of letters, digits, marks and underscores (see package line). Matching
-//     ignores case, and treats composed and decomposed Hangul (NFC and NFD) as equal. true, false
-//     and null are matched as words.
+//     ignores case, and treats composed and decomposed Hangul (NFC and NFD) as equal. The JSON
+//     literals true, false and null are matched as words.
 //   - A word that ends with a Hangul syllable also matches as a prefix. See [Prefixes].
 //   - Punctuation must match exactly, but whitespace matches any run of whitespace.
 //   - A number matches only as a complete value: status:200 matches 200 and "200", but not 200.5 or
-//     -200. 5* matches 503.
-//   - With =, the text of a string, number, true, false or null must be identical.
+//     -200. Wildcards apply to numbers too, so 5* matches 503.
+//   - With the operator =, the value's text must be identical to the term. The value can be a
+//     string, a number, true, false or null.
 //   - Comparisons and ranges with numeric bounds match numbers, and strings that contain only a
 //     number. They are exact for any number of digits, except that exponents are capped at 10¹⁷.
-//   - With a non-numeric bound, they match only strings, which are compared byte by byte. This
-//     orders timestamps correctly if they have the same format.
-//   - [] and {} match only field:*.
+//   - Comparisons and ranges with a non-numeric bound match only strings, which are compared byte
+//     by byte. This orders timestamps correctly if they have the same format.
+//   - An empty array or object matches only the existence test, field:*.
 package query
 
 import (
@@ -104,11 +107,12 @@ type Node struct {
 type Cell struct {
 	Path  string
 	Kind  line.Kind
-	Plain []byte // as from line.Unescape, or the token's text
+	Plain []byte // the result of line.Unescape for a string, and otherwise the JSON token
 }
 
-// MatchRow reports whether a line matches the query. row holds the line's values. named holds
-// additional values, such as the detected level, that match only terms that name their field.
+// MatchRow reports whether a line matches the query. The parameter row holds the line's values.
+// extraCells holds additional values, such as the detected level. A term can match one of those
+// only if it names that value's field.
 func (q *Query) MatchRow(row []Cell, extraCells ...Cell) bool { return q.Root.match(row, extraCells) }
 
 func (n *Node) match(row, extraCells []Cell) bool {
@@ -118,8 +122,8 @@ func (n *Node) match(row, extraCells []Cell) bool {
 	case Not:
 		return !n.Children[0].match(row, extraCells)
 	case Term:
-		// These terms only narrow down the candidates, so they match wherever they cannot be
-		// evaluated.
+		// Shape and Level terms only narrow down the candidates. They cannot be evaluated on a row
+		// of values, so they must not reject the line here.
 		if n.Leaf.AcceptShape != nil || n.Leaf.IsLevel {
 			return true
 		}
@@ -141,8 +145,8 @@ func (n *Node) match(row, extraCells []Cell) bool {
 	return n.Op == And
 }
 
-// String returns the canonical form of the query. Parse reads it as the same query, unless it is
-// longer than MaxTextBytes.
+// String returns the canonical form of the query. Parse reads that text as the same query, unless
+// the text is longer than MaxTextBytes.
 func (q *Query) String() string {
 	var b strings.Builder
 	q.Root.write(&b)

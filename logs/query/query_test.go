@@ -39,6 +39,8 @@ func tree(n *Node) string {
 }
 
 func TestGrammar(t *testing.T) {
+	// In the expected trees, operators are written as and(…), or(…) and not(…), and terms have
+	// their canonical form.
 	for _, c := range []struct{ text, want string }{
 		{``, `*`},
 		{" \t\n\u00a0", `*`},
@@ -48,6 +50,7 @@ func TestGrammar(t *testing.T) {
 		{`level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`,
 			`and(level:error, "connection refused", service:pay*, latency_ms:>=500, not(path:/health))`},
 
+		// Operators, precedence and keywords.
 		{`a b OR NOT c d`, `or(and(a, b), and(not(c), d))`},
 		{`a OR b AND c`, `or(a, and(b, c))`},
 		{`(a OR b) c`, `and(or(a, b), c)`},
@@ -59,6 +62,7 @@ func TestGrammar(t *testing.T) {
 		{`AND:x NOT:y IN:z`, `and("AND":x, "NOT":y, "IN":z)`},
 		{`a"b c"d(e)f g(h i)`, `and(a, "b c", "d(e)f", g, h, i)`},
 
+		// Field names, and punctuation that is only text.
 		{`http.status:503 @timestamp:x x-request-id:y`, `and(http.status:503, @timestamp:x, x-request-id:y)`},
 		{`"a name":x a\:name:y "*":z "say \"hi\"":q`, `and("a name":x, "a:name":y, "*":z, "say \"hi\"":q)`},
 		{`"level": "error"`, `level:error`},
@@ -69,11 +73,13 @@ func TestGrammar(t *testing.T) {
 			`and(path:"/transfers/{id}/capture", "items[0]", "a~2", "x>5")`},
 		{`10.0.0.5 conn-refused user@host Ärger 완료`, `and(10.0.0.5, conn-refused, user@host, ärger, 완료)`},
 
+		// Wildcards, escapes, near phrases and exact values.
 		{`*pay p?y pay* *a* a\*b* \-x* /api/*`, `and(*pay, p?y, pay*, *a*, a\*b*, \-x*, /api/*)`},
 		{`"pay*" "a \"b\" \\ c\nd\te"`, `and("pay*", "a \"b\" \\ c\nd\te")`},
 		{`"a b"~2 a:"c"~0`, `and("a b"~2, a:c)`},
 		{`a:="Kim, J." b:=x/y?z=* c:="" d:= e`, `and(a:="Kim, J.", b:="x/y?z=*", c:="", d:=e)`},
 
+		// Comparisons, ranges, lists and unusual characters.
 		{`*:</ >"a b"`, `and(*:</, *:>"a b")`},
 		{"a \x00 b:\x00 c:IN [\x00]", "and(a, \"\x00\", b:\"\x00\", c:\"\x00\")"},
 		{`a:>1 b:>= 2 c:<-3 d:<=2026-03-01T00:00:00Z e:>*`,
@@ -111,6 +117,7 @@ func TestParseErrors(t *testing.T) {
 		{`a:~"` + strings.Repeat("b", 1001) + `"`, 4, "at most 1000 bytes, but it has 1001"},
 		{"한국 \xff", 4, "not valid UTF-8"},
 
+		// Queries that exceed a limit, or are very long.
 		{`x *a*b*c*`, 3, "at most 2 *"},
 		{strings.Repeat("a?", 51), 1, "at most 100 bytes, but this word has 102"},
 		{strings.Repeat("a OR ", 10_000) + "a", 5*MaxWords + 1, "the limit of 1000 words"},
@@ -222,6 +229,7 @@ func TestMatch(t *testing.T) {
 			matching:    []string{`"결제가 실패했습니다"`},
 			nonMatching: []string{`"결제가 또 실패했습니다"`},
 		},
+		// The escapes in this and the next cases are the same syllables, decomposed into jamo.
 		{
 			query:       `하`,
 			matching:    []string{`"하나"`, "\"\u1112\u1161\u1102\u1161\""},
@@ -257,12 +265,14 @@ func TestMatch(t *testing.T) {
 			matching:    []string{`"İSTANBUL"`, `"istanbul"`, `"in İstanbul"`},
 			nonMatching: []string{`"ıstanbul"`},
 		},
+		// U+212A is the Kelvin sign, whose lower case is k.
 		{
 			query:       `kiki`,
 			matching:    []string{"\"\u212aiKİ\""},
 			nonMatching: []string{`"kik"`},
 		},
 
+		// Wildcards and regular expressions.
 		{
 			query:       `pay*`,
 			matching:    []string{`"pay"`, `"to PAYMENT"`, `"repay pay"`},
@@ -314,6 +324,7 @@ func TestMatch(t *testing.T) {
 			nonMatching: []string{`5031`, `[]`},
 		},
 
+		// Numbers and literals.
 		{
 			query:       `200`,
 			matching:    []string{`200`, `"200"`, `"HTTP 200"`},
@@ -345,6 +356,7 @@ func TestMatch(t *testing.T) {
 			nonMatching: []string{`false`, `{}`},
 		},
 
+		// Exact values.
 		{
 			query:       `="Kim, J."`,
 			matching:    []string{`"Kim, J."`},
@@ -371,6 +383,7 @@ func TestMatch(t *testing.T) {
 			nonMatching: []string{`[]`},
 		},
 
+		// Numeric comparisons and ranges.
 		{
 			query: `>=500`,
 			matching: []string{
@@ -422,6 +435,7 @@ func TestMatch(t *testing.T) {
 			nonMatching: []string{`12.3`, `12.345`, `12.33`},
 		},
 
+		// Comparisons and ranges of strings.
 		{
 			query:       `>=2026-03-01T00:00:00Z`,
 			matching:    []string{`"2026-03-01T00:00:00Z"`, `"2026-04"`, `"x"`},
@@ -443,6 +457,7 @@ func TestMatch(t *testing.T) {
 			nonMatching: []string{`"b"`, `"d"`, `"a"`, `"C"`},
 		},
 
+		// Lists. The second one has more than maxLinearPhrases entries.
 		{
 			query:       `IN [a, "b c" d* 5]`,
 			matching:    []string{`"x a"`, `"b c"`, `"dd"`, `5`},
@@ -527,6 +542,8 @@ func TestBuiltQueries(t *testing.T) {
 }
 
 func TestWords(t *testing.T) {
+	// Each query maps to the alternative lists of words that the index is searched for. A nil
+	// result means that the index cannot narrow the search.
 	for text, want := range map[string][][]string{
 		`Refused`:      {{"refused"}},
 		`"a b a"~3`:    {{"a", "b"}},
@@ -605,6 +622,7 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 // Any pasted part of a line must find that line.
 func TestPastedTextFindsItsLine(t *testing.T) {
 	isField := func(name string) bool { return name == "level" || name == "msg" }
+	// Each line maps to some parts of it that a user might paste as a query.
 	for text, pieces := range map[string][]string{
 		`Error: connect ECONNREFUSED 127.0.0.1:5432 at /api/users/17?page=2`: {
 			"127.0.0.1:5432", "Error: connect ECONNREFUSED", "Error:", ":5432", "/api/users/17?page=2",
@@ -717,8 +735,8 @@ func TestExplainAndSuggest(t *testing.T) {
 	}
 }
 
-// TestLongestList checks that the last word of a list is found when all others have the maximum
-// number of spellings.
+// TestLongestList checks that the last word of a list is found when all other words in the list
+// have the maximum number of spellings.
 func TestLongestList(t *testing.T) {
 	q := mustParse(t, "IN ["+strings.Repeat("한? ", MaxWords-1)+"last]")
 	if !q.Root.Leaf.Match(line.String, []byte("the last")) {

@@ -8,8 +8,8 @@ import "strings"
 type TemplateMatcher struct {
 	// Leaf matches the masked form of every ASCII text that the original leaf matches.
 	*Leaf
-	// Exact is true if the original leaf has no variable. Leaf then matches the masked form of a
-	// text if and only if the original matches the text.
+	// Exact is true if the original leaf has no variable. In that case, Leaf matches the masked
+	// form of a text if and only if the original leaf matches the text itself.
 	Exact bool
 	// Word is a variable that every matching text contains, in lower case, or "" if there is none.
 	Word string
@@ -17,8 +17,9 @@ type TemplateMatcher struct {
 	WordSuffices bool
 }
 
-// TemplateMatcher returns the leaf's matcher for texts that are masked by mask. It returns nil if a
-// masked text reveals nothing about the leaf, as for ranges, wildcards and regular expressions.
+// TemplateMatcher returns the leaf's matcher for masked texts. The function mask must replace the
+// variables in a text with the placeholder. The result is nil if a masked text cannot show whether
+// the leaf matches, which is the case for ranges, wildcards and regular expressions.
 func (l *Leaf) TemplateMatcher(mask func(text string) string) *TemplateMatcher {
 	if l.test != testPhrase && l.test != testEquals {
 		return nil

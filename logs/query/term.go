@@ -35,7 +35,7 @@ func (p *parser) parseTerm(l *Leaf) (err error) {
 }
 
 // atBracketedWord reports whether the brackets that start here contain a single word, as in [main].
-// A range has several.
+// Such brackets cannot be a range, which has several words.
 func (p *parser) atBracketedWord() bool {
 	end := strings.IndexFunc(p.text[p.pos:], func(r rune) bool {
 		return r == ']' || r == '}' || unicode.IsSpace(r)
@@ -43,8 +43,8 @@ func (p *parser) atBracketedWord() bool {
 	return end > 0 && !unicode.IsSpace(rune(p.text[p.pos+end]))
 }
 
-// parseRegexp parses a quoted regular expression. \" stands for a quote, and all other text is
-// taken as it is.
+// parseRegexp parses a quoted regular expression. The text between the quotes is compiled
+// unchanged. A quote inside it must be written as \".
 func (p *parser) parseRegexp(l *Leaf) (err error) {
 	start := p.pos + 1
 	end := p.pairs[start].end
@@ -62,7 +62,7 @@ func (p *parser) parseRegexp(l *Leaf) (err error) {
 }
 
 // parsePhrase parses a word or a quoted phrase, and adds it to the leaf. An unquoted word also ends
-// at any of the characters in stops. A lone * makes the leaf test whether the field exists.
+// at any of the characters in stopChars. A lone * makes the leaf test whether the field exists.
 func (p *parser) parsePhrase(l *Leaf, stopChars string) error {
 	c, start := p.skipSpace(), p.pos
 	_, quoted := p.pairs[start]

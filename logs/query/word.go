@@ -12,19 +12,19 @@ import (
 
 // word is a word to find, which may have wildcards.
 //
-// To scan several bytes per nanosecond, [word.next] looks for positions at which two bytes match:
-// the first and the last byte of a literal part of the pattern. It then compares only the words at
-// these positions. Wojciech Muła describes this search for vector instructions. Here, a vector is
-// the eight bytes of a uint64.
+// [word.next] scans several bytes per nanosecond. To do so, it takes a literal part of the pattern,
+// and looks for positions in the text where both the first and the last byte of that part match. It
+// then compares only the words at these positions. Wojciech Muła describes this search for vector
+// instructions. Here, a vector is the eight bytes of a uint64.
 type word struct {
 	pattern  string // in lower case
-	isPrefix bool   // it also matches the words that start with it
+	isPrefix bool   // the pattern also matches longer words that start with it
 	probes   [2]byteProbe
 	gap      int // the distance from the first to the last byte of the literal part; -1 if there is none
 }
 
-// byteProbe tests eight bytes at a time. A byte b matches if b|fold equals want. For a letter, fold
-// has the bit that converts it to lower case. Both fields repeat one byte eight times.
+// byteProbe tests eight bytes at a time. A byte b matches if b|fold == want. To find a letter, fold
+// has the bit that converts ASCII letters to lower case. Both fields repeat one byte eight times.
 type byteProbe struct{ fold, want uint64 }
 
 func newByteProbe(c byte) byteProbe {
@@ -34,14 +34,15 @@ func newByteProbe(c byte) byteProbe {
 	return byteProbe{0, uint64(c) * lowBits}
 }
 
-// lowBits has the lowest bit of each byte set, and highs has the highest.
+// These masks have the lowest and the highest bit of each byte set, respectively.
 const (
 	lowBits  = 0x0101010101010101
 	highBits = 0x8080808080808080
 )
 
-// newWord chooses the longest part of a pattern whose bytes are fixed, and builds the probes for
-// its ends.
+// newWord returns the word for a pattern. Its literal part is the longest part of the pattern that
+// has no wildcards, and no characters with other encodings. The probes test the first and the last
+// byte of that part.
 func newWord(pattern string) word {
 	part := ""
 	for _, s := range strings.FieldsFunc(pattern, hasOtherEncodings) {
@@ -60,9 +61,10 @@ func newWord(pattern string) word {
 	}
 }
 
-// hasOtherEncodings reports whether a character of a pattern can match different bytes in a text,
-// other than an ASCII letter in the other case. This includes i and k, which are the lower case of
-// İ and of the Kelvin sign.
+// hasOtherEncodings reports whether a character of a pattern can match different bytes in a text.
+// The upper case of an ASCII letter does not count, because a probe handles it. The result is true
+// for wildcards, which decode as utf8.RuneError, and for non-ASCII letters that have another case.
+// It is also true for i and k, which are the lower case of İ and of the Kelvin sign.
 func hasOtherEncodings(r rune) bool {
 	return r == utf8.RuneError /* a wildcard */ || r == 'i' || r == 'k' ||
 		r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
@@ -130,8 +132,8 @@ func (w *word) candidate(text []byte, pos int) int {
 // matchWildcards reports whether the entire text matches a pattern, ignoring case. After a
 // mismatch, it backtracks so that the last * consumes one more character.
 func matchWildcards(pattern string, text []byte) bool {
-	// p and t are positions in pattern and text. afterStar and resume are the positions to
-	// backtrack to.
+	// p is a position in the pattern, and t is a position in the text. After a mismatch, they are
+	// reset from afterStar and resume. afterStar is -1 until the first * is reached.
 	p, t, afterStar, resume := 0, 0, -1, 0
 	for t < len(text) {
 		r, n := rune(text[t]), 1
