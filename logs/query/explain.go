@@ -54,7 +54,7 @@ func (l *Leaf) explain() string {
 	for i := range l.phrases {
 		ph := &l.phrases[i]
 		switch {
-		case ph.isVariant:
+		case ph.isVariant: // the user did not type this spelling, so omit it
 		case ph.near:
 			texts = append(texts,
 				fmt.Sprintf("the words of %s, with at most %d other words between them,",

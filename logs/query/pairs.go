@@ -26,7 +26,7 @@ func isEscaped(rest string) bool {
 
 // findPairs returns the pairs in a text, by the offset of their opening character.
 func findPairs(text string) map[int]pair {
-	type opened struct{ offset, spaces int }
+	type opened struct{ offset, spaces int } // a parenthesis, and the number of spaces before it
 	var open []opened
 	pairs, spaces := map[int]pair{}, 0
 	for i := 0; i < len(text); i++ {

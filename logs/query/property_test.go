@@ -37,8 +37,8 @@ func drawText(t *rapid.T, label string, maxParts int, from ...[]string) string {
 }
 
 func drawNumber(t *rapid.T) string {
-	return rapid.StringMatching(
-		`-?(0|[1-9][0-9]{0,3}|9007199254740993)(\.[05]{1,3})?([eE][+-]?[0-9])?`).Draw(t, "number")
+	const pattern = `-?(0|[1-9][0-9]{0,3}|9007199254740993)(\.[05]{1,3})?([eE][+-]?[0-9])?`
+	return rapid.StringMatching(pattern).Draw(t, "number")
 }
 
 // naiveWords returns the words of a text in lower case. The given wildcard characters count as
@@ -166,19 +166,19 @@ func mustParseRat(text string) *big.Rat {
 // drawTerm returns a random term without a field, and its naive matcher.
 func drawTerm(t *rapid.T) (text string, matches func(Cell) bool) {
 	switch rapid.IntRange(0, 5).Draw(t, "test") {
-	case 0:
+	case 0: // an exact value
 		word := drawText(t, "value", 3, letters, separators)
 		return "=" + Quote(word), func(c Cell) bool { return c.Kind != line.Empty && string(c.Plain) == word }
-	case 1:
+	case 1: // a numeric range
 		low, high := drawNumber(t), drawNumber(t)
 		return fmt.Sprintf("[%s TO %s}", low, high), func(c Cell) bool {
 			return numberPattern.Match(c.Plain) && mustParseRat(string(c.Plain)).Cmp(mustParseRat(low)) >= 0 &&
 				mustParseRat(string(c.Plain)).Cmp(mustParseRat(high)) < 0
 		}
-	case 2:
+	case 2: // a comparison of strings
 		low := "a" + drawText(t, "bound", 3, letters, separators)
 		return ">" + Quote(low), func(c Cell) bool { return c.Kind == line.String && string(c.Plain) > low }
-	case 3:
+	case 3: // a list
 		var texts []string
 		var matchers []func(Cell) bool
 		for range rapid.IntRange(1, maxLinearPhrases+5).Draw(t, "items") {
@@ -194,7 +194,7 @@ func drawTerm(t *rapid.T) (text string, matches func(Cell) bool) {
 
 // drawQuery returns a random query that is nested at most depth levels.
 func drawQuery(t *rapid.T, depth int) queryCase {
-	op := rapid.IntRange(0, 6).Draw(t, "op")
+	op := rapid.IntRange(0, 6).Draw(t, "op") // 0 is AND, 1 is OR, 2 is NOT, and the rest are terms
 	if depth == 0 || op > 2 {
 		text, matches := drawTerm(t)
 		path := rapid.SampledFrom(append([]string{""}, paths...)).Draw(t, "path")
@@ -228,8 +228,8 @@ func drawRow(t *rapid.T, query string) (row []Cell) {
 		c := Cell{Path: path, Kind: line.Kind(rapid.IntRange(int(line.String), int(line.Empty)).Draw(t, "kind"))}
 		switch c.Kind {
 		case line.String:
-			c.Plain = []byte(drawText(t, "text", rapid.SampledFrom([]int{1, 3, 30}).Draw(t, "pieces"),
-				letters, separators, strings.Split(query, `"`)))
+			maxPieces := rapid.SampledFrom([]int{1, 3, 30}).Draw(t, "pieces")
+			c.Plain = []byte(drawText(t, "text", maxPieces, letters, separators, strings.Split(query, `"`)))
 		case line.Number:
 			c.Plain = []byte(drawNumber(t))
 		default:

@@ -520,7 +520,8 @@ func TestMatchRow(t *testing.T) {
 
 func TestBuiltQueries(t *testing.T) {
 	a, b := mustParse(t, "a").Root, mustParse(t, "b OR c").Root
-	if got, want := tree(Join(Or, Negate(Negate(a)), b, Negate(Join(And)))), "or(a, b, c, not(*))"; got != want {
+	joined := Join(Or, Negate(Negate(a)), b, Negate(Join(And)))
+	if got, want := tree(joined), "or(a, b, c, not(*))"; got != want {
 		t.Errorf("Join() = %s, want %s", got, want)
 	}
 	row := []Cell{{"app", line.String, []byte("pay")}, {"msg", line.String, []byte("Paid")}}
@@ -608,9 +609,11 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 			t.Errorf("%.40s… matches, want no match", text)
 		}
 	}
-	colored, near := append([]byte("b \x1b[0m"), manyWords...), mustParse(t, `"a b"~1`).Root.Leaf
-	if copies := testing.AllocsPerRun(1, func() { near.Match(line.String, colored[:2000]) }); copies > 1 {
-		t.Errorf("Match() made %v allocations to remove color codes, want at most 1", copies)
+	colored := append([]byte("b \x1b[0m"), manyWords...)
+	near := mustParse(t, `"a b"~1`).Root.Leaf
+	allocs := testing.AllocsPerRun(1, func() { near.Match(line.String, colored[:2000]) })
+	if allocs > 1 {
+		t.Errorf("Match() made %v allocations to remove color codes, want at most 1", allocs)
 	}
 	digits := append([]byte("1."), bytes.Repeat([]byte("0"), size)...)
 	if !mustParse(t, "[1 TO 1]").Root.Leaf.Match(line.Number, digits) ||

@@ -66,7 +66,7 @@ func newWord(pattern string) word {
 // for wildcards, which decode as utf8.RuneError, and for non-ASCII letters that have another case.
 // It is also true for i and k, which are the lower case of İ and of the Kelvin sign.
 func hasOtherEncodings(r rune) bool {
-	return r == utf8.RuneError /* a wildcard */ || r == 'i' || r == 'k' ||
+	return r == utf8.RuneError || r == 'i' || r == 'k' ||
 		r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
 }
 
