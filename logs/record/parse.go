@@ -163,7 +163,7 @@ func (o object) hasZone(clock line.Clock) bool {
 // statedLevel returns the first level that a field of the objects or of a text states, or "".
 func statedLevel(objects []object, fields []format.Field) string {
 	for _, o := range objects {
-		if level := line.Level(o.raw, o.cells, o.levelCells[:o.levelFields]); level != "" {
+		if level := line.Level(o.raw, o.cells, o.levelCells[:o.levelFieldCount]); level != "" {
 			return level
 		}
 	}

@@ -12,10 +12,10 @@ const maxShapeCacheBytes = 256 << 10
 // shape holds the information that depends only on an object's keys, so that objects with the same
 // keys can share it.
 type shape struct {
-	paths       []string // the path of each scalar
-	stamps      []line.TimeCell
-	levelCells  []line.LevelCell // the scalars that may hold the level; see line.LevelCells
-	levelFields int              // how many of levelCells are level fields rather than messages
+	paths           []string // the path of each scalar
+	stamps          []line.TimeCell
+	levelCells      []line.LevelCell // the scalars that may hold the level; see line.LevelCells
+	levelFieldCount int              // how many of levelCells are level fields rather than messages
 
 	hasSyslogFields bool
 
@@ -68,7 +68,7 @@ func (c *shapeCache) get(object []byte, cells []line.Cell) *shape {
 	s := &shape{paths: line.Paths(object, cells)}
 	s.hasSyslogFields = line.IsSyslog(s.paths)
 	s.stamps = line.TimeCells(s.paths)
-	s.levelCells, s.levelFields = line.LevelCells(s.paths)
+	s.levelCells, s.levelFieldCount = line.LevelCells(s.paths)
 	if c.shapes == nil || c.bytes > maxShapeCacheBytes {
 		c.shapes, c.bytes = map[string]*shape{}, 0
 	}

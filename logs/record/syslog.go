@@ -49,8 +49,8 @@ func (b *Builder) preferOwnLevel(c *content) {
 	c.ownLevel = own
 	o := c.objects[0]
 	if i := slices.Index(o.paths, "level"); i >= 0 {
-		key := bytes.LastIndex(o.raw[:o.cells[i].Start], []byte(`"level"`)) + 1
-		c.objects[0] = b.replaceOuter(o, slices.Concat(o.raw[:key], []byte(Labels+"."), o.raw[key:]))
+		keyStart := bytes.LastIndex(o.raw[:o.cells[i].Start], []byte(`"level"`)) + 1
+		c.objects[0] = b.replaceOuter(o, slices.Concat(o.raw[:keyStart], []byte(Labels+"."), o.raw[keyStart:]))
 	}
 }
 
