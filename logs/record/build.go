@@ -30,9 +30,10 @@ type Builder struct {
 	hasIndex bool            // the current record is a document, so IndexField is taken too
 }
 
-// IsPlain reports whether [Builder.Append] would add no field to a JSON object that has no envelope
-// and no whitespace around it. The caller can then use [AppendPlain], which avoids a second scan
-// for most JSON lines. The cells must be the result of line.Scan for the object.
+// IsPlain reports whether [Builder.Append] would store a JSON object without adding a field. The
+// object must have no envelope and no whitespace around it, and cells must be the result of
+// line.Scan for it. If IsPlain returns true, the caller can use [AppendPlain], which avoids a
+// second scan for most JSON lines.
 func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
 	if b.Reader.HasTimeSettings() {
 		return false
@@ -61,8 +62,9 @@ func (b *Builder) hasContent(value []byte) bool {
 	return len(fields) > 0 || ns != 0 || startsLikeObject(bytes.TrimSpace(text))
 }
 
-// AppendPlain returns the record of an object for which [Builder.IsPlain] is true, and the extended
-// buffer. For most objects, the record is the object itself, and nothing is appended to the buffer.
+// AppendPlain returns the record of an object for which [Builder.IsPlain] is true. If the record
+// needs a marker, it is appended to the buffer. The second result is the buffer after that. For
+// most objects, the record is the object itself, and the buffer is unchanged.
 func AppendPlain(buffer, object []byte) (record, extended []byte) {
 	if !needsBareMarker(object) {
 		return object, buffer
@@ -149,9 +151,10 @@ func appendBare(dst, object []byte) []byte {
 	return dst
 }
 
-// needsBareMarker reports whether an object starts like the record of a text line from an earlier
-// version, and so needs bareMarker to be recognized as an object. An object of the maximum length
-// has no room for the marker. It is then read as a text line, and LogQL shows only its message.
+// needsBareMarker reports whether an object needs bareMarker to be recognized as an object. That is
+// the case if it starts with textPrefix, because earlier versions stored text lines in that form.
+// An object of the maximum length has no space for the marker. Such an object is read as a text
+// line, and LogQL shows only its message.
 func needsBareMarker(object []byte) bool {
 	return bytes.HasPrefix(object, []byte(textPrefix)) && len(object) < line.MaxBytes
 }
@@ -190,8 +193,8 @@ func (b *Builder) reserveName(group Group, name string) string {
 }
 
 // deriveFields starts the derived section with the members of the inner objects and the fields of
-// the text. It skips a field if the outer object has the same name and value, because the shipper
-// has then already parsed it.
+// the text. It skips a field if the outer object has the same name and value, because that shows
+// that the shipper has already parsed the field.
 func (b *Builder) deriveFields(c *content) {
 	w := writer{buffer: b.derived[:0]}
 	var outer map[string][]byte // the members of the outer object; parsed at the first name clash
@@ -224,8 +227,8 @@ func (b *Builder) deriveFields(c *content) {
 	b.derived = w.buffer
 }
 
-// deriveLevel adds a level to the derived section. For a line in a syslog envelope, that is the
-// line's own level if it overrides the envelope's. Otherwise, it is the shipper's level. If the
+// deriveLevel adds a level to the derived section. It usually adds the shipper's level. For a line
+// in a syslog envelope, it adds the line's own level if that overrides the envelope's level. If the
 // line already has a level field, deriveLevel only reserves the name "level", so that a label
 // cannot override that field.
 func (b *Builder) deriveLevel(c *content, e *Event) {
@@ -252,9 +255,9 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 	b.derived = AppendString(w.buffer, level)
 }
 
-// deriveTime returns the key under which to write the record's time in the head section, and that
-// time. The key is empty if there is no time, or if parsing the line's own fields gives the same
-// time. deriveTime also reserves the field names that could override the time.
+// deriveTime returns the record's time, and the key under which to write it in the head section.
+// The key is empty if there is no time, or if parsing the line's own fields gives the same time.
+// deriveTime also reserves the field names that could override the time.
 func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	hasStamps := slices.ContainsFunc(c.objects, func(o object) bool { return len(o.stamps) > 0 })
 	if e.Time == 0 && c.textTime == 0 && len(b.derived) == 0 && !b.Reader.HasTimeSettings() {
@@ -265,8 +268,8 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	switch {
 	case ns == 0 || b.ownFieldsHaveTime(c, ns):
 	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):
-		// This name has the highest precedence among the time fields. If the line has it too, the
-		// key in the head wins because it comes first.
+		// "@timestamp" has the highest precedence among the time fields. If the line has that field
+		// too, the key in the head wins because it comes first.
 		key = "@timestamp"
 	default:
 		key = "time"
@@ -293,6 +296,7 @@ func (b *Builder) ownFieldsHaveTime(c *content, ns int64) bool {
 		paths = append(paths, f.Name)
 	}
 	stamps := line.TimeCells(paths)
+	// The time field with the highest precedence must belong to the outer object.
 	if stamps[0].Index >= len(outer.paths) || stamps[0].Nanos >= len(outer.paths) {
 		return false
 	}

@@ -35,7 +35,7 @@ func AppendString[T string | []byte](dst []byte, text T) []byte {
 }
 
 // appendJSON appends valid JSON with spaces in place of its tabs and newlines. This does not change
-// its value, because a JSON string cannot contain them unescaped.
+// the JSON value, because those characters cannot occur unescaped inside a string.
 func appendJSON(dst, value []byte) []byte {
 	start := len(dst)
 	dst = append(dst, value...)

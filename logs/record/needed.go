@@ -18,13 +18,15 @@ type Needs struct {
 	ReadsMetadata bool     // the reader uses all metadata
 }
 
-// Scalars reports for each scalar of a record whether the reader might depend on its value, and
-// whether the reader might depend on the record's level. The result is the same for all records
-// that differ only in their scalars. When in doubt, it reports true.
+// Scalars reports for each scalar of a record whether the reader might depend on the scalar's
+// value. It also reports whether the reader might depend on the record's level. The results are the
+// same for all records that differ only in their scalars. When in doubt, Scalars reports true.
 func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 	e := new(Viewer).View(raw)
 	e.scan()
-	// A label with a nil value may be an empty object, which does not count as a label.
+	// n.Inferred applies only to records without labels. In a blank line, an empty object has
+	// become null, and an empty object is not a label. A label with a nil value is therefore not
+	// counted.
 	if !slices.ContainsFunc(e.Labels, func(l Label) bool { return l.Value != nil }) {
 		n.Names = slices.Concat(n.Names, n.Inferred)
 	}
@@ -33,7 +35,7 @@ func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 		section := bytes.Count(raw[:cell.Start], []byte{separator})
 		switch {
 		case cell.Kind != line.String && cell.Kind != line.Number:
-			needed[i] = true // [] and {} are part of the structure.
+			needed[i] = true // a null might stand for [] or {}, which affect the structure
 		case section == labelsSection && hasSections(raw):
 			needed[i] = true
 		case section == metadataSection && hasSections(raw) && n.ReadsMetadata:

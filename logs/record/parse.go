@@ -9,8 +9,8 @@ import (
 	"dongne/logs/line"
 )
 
-// maxInnerObjects limits how many levels of JSON objects are parsed when each is nested as a string
-// in the previous one.
+// maxInnerObjects limits the depth to which JSON objects are parsed if each one is encoded as a
+// string inside the previous object.
 const maxInnerObjects = 3
 
 // object is a JSON object that line.Scan has accepted.
@@ -20,15 +20,16 @@ type object struct {
 	cells []line.Cell
 }
 
-// content is a parsed line. It has JSON objects, each nested as a string in the previous one, and
-// at most one text. The text is the line itself, or a string in the last object.
+// content is a parsed line. It has a list of JSON objects, each encoded as a string inside the
+// previous object, and at most one plain text. The text is the line itself, or a string in the last
+// object.
 type content struct {
 	objects  []object
 	fields   []format.Field // parsed from the text
 	text     []byte         // set only if it was parsed
 	textTime int64          // parsed from the text, or 0
 
-	ownLevel string // the program's level, if it overrides a syslog envelope's level
+	ownLevel string // the inner line's level, if it overrides a syslog envelope's level
 }
 
 // parse returns the content of an event's text. If derive is false, it only checks whether the text
@@ -83,15 +84,15 @@ func (b *Builder) scanObject(e *Event, text []byte, depth int) (o object, ok boo
 }
 
 // innerLine returns the line that an object carries in a string, or nil if there is none. If that
-// line is not JSON, readFormats reports whether to parse it as text. The package comment has
-// the rules.
+// line is not JSON, readFormats reports whether to parse it as text. Text in the field "msg" is
+// parsed only if the object is an Elasticsearch document.
 func (o object) innerLine(isDocument bool) (text []byte, readFormats bool) {
 	for i, path := range o.paths {
 		if o.cells[i].Kind != line.String || !line.CarriesLine(path) {
 			continue
 		}
 		value := o.raw[o.cells[i].Start:o.cells[i].End]
-		if isDocument { // rsyslog keeps the space after the tag
+		if isDocument { // rsyslog starts the message with the space after the syslog tag
 			value = bytes.TrimLeft(value, " ")
 		}
 		isText := path != "msg" || isDocument
@@ -119,8 +120,8 @@ func startsLikeObject(value []byte) bool {
 	return len(value) > 0 && value[0] == '{'
 }
 
-// oddZone is one second ahead of UTC. A timestamp that parses to the same time in UTC and in
-// oddZone does not depend on the default zone, which means that it specifies its own.
+// oddZone is one second ahead of UTC. It is used to detect whether a timestamp specifies its own
+// zone. Such a timestamp parses to the same time with UTC and with oddZone as the default zone.
 var oddZone = time.FixedZone("", 1)
 
 // time returns the time of a record, or 0 if it has none. The package comment has the rules.
@@ -160,7 +161,8 @@ func (o object) hasZone(clock line.Clock) bool {
 	return o.time(utc) == o.time(odd)
 }
 
-// statedLevel returns the first level that a field of the objects or of a text states, or "".
+// statedLevel returns the level in the first level field of the objects, or else in the given
+// fields of a text. It returns "" if there is none.
 func statedLevel(objects []object, fields []format.Field) string {
 	for _, o := range objects {
 		if level := line.Level(o.raw, o.cells, o.levelCells[:o.levelFieldCount]); level != "" {

@@ -7,7 +7,8 @@
 //
 // A record is one JSON object on one line. The index and the query language see only its members.
 // The structure is marked with whitespace, which JSON readers ignore, and which a split stores once
-// for all similar lines. The record's last byte gives its kind:
+// for all similar lines. A line's envelope is everything else that the shipper sent with it, such
+// as labels and a timestamp. The record's last byte gives its kind:
 //
 //	tab     A record with five sections, separated by four tabs. It contains no other tabs.
 //	space   An object that arrived without an envelope, and whose first member is a string "msg".
@@ -38,17 +39,18 @@
 // # Name clashes
 //
 // The line's own fields keep their names. A label or a metadata field whose name is taken gets its
-// [Group] as a prefix, as in labels.host. A space before its key marks it as renamed.
+// [Group] as a prefix, as in labels.host. A space before the key marks such a field as renamed.
 //
 // # Lines in strings
 //
 // Many shippers pass a line on as a string in a field (see line.CarriesLine). If that string is a
-// JSON object, its members are added to the derived section. The same applies to the fields that
-// package format parses from it. The outer object keeps its names, so an inner field whose name is
-// taken gets the prefix "text.", or is left out if the outer field has the same value.
+// JSON object, its members are added to the derived section. If it is plain text, the fields that
+// package format parses from it are added instead. The fields of the outer object keep their names.
+// If an inner field has the same name as an outer field, it gets the prefix "text.", or is left out
+// if their values are equal too.
 //
-// A plain text in the field "msg" is parsed only in an Elasticsearch document, because rsyslog puts
-// a line there. In other objects, "msg" is the message of a structured logger, or the text of a
+// Plain text in the field "msg" is parsed only in an Elasticsearch document, because rsyslog puts a
+// line there. In other objects, "msg" is the message of a structured logger, or the text of a
 // record that was exported.
 //
 // Strings are parsed up to three levels deep. If the derived fields would make a record longer than
@@ -63,15 +65,16 @@
 //  3. Any other time in the line, interpreted in the zone of [Builder.Reader].
 //
 // As in Loki, a time in a plain text line ranks below the shipper's timestamp even if it has a
-// zone, because it often has only whole seconds. The exception is a shipper's timestamp that only
-// says when the line was read ([Event.IsObservedTime]). A time with a zone ranks above that.
+// zone, because such a time often has only whole seconds. There is one exception. If the shipper's
+// timestamp only records when the line was read ([Event.IsObservedTime]), a time with a zone in the
+// text takes precedence over it.
 //
 // # Level
 //
-// A level field of the line wins over the shipper's level, which wins over a level that is only a
-// word in the message (see line.Level). A *syslog envelope* is an object from rsyslog, syslog-ng or
-// the systemd journal. Its level counts as the shipper's level. If that level is syslog's default,
-// however, even a word in the message overrides it.
+// A level field of the line takes precedence over the shipper's level. The shipper's level takes
+// precedence over a level that is only a word in the message (see line.Level). A *syslog envelope*
+// is an object from rsyslog, syslog-ng or the systemd journal. Its level counts as the shipper's
+// level. If that level is syslog's default, however, even a word in the message overrides it.
 package record
 
 import (
@@ -89,7 +92,8 @@ type Event struct {
 	Labels   []Field
 	Metadata []Field
 
-	// IsObservedTime means that Time is when the shipper read the line, not when it was written.
+	// IsObservedTime means that Time is when the shipper read the line, not when the line was
+	// written.
 	IsObservedTime bool
 
 	// IsDocument marks an Elasticsearch document.
@@ -123,7 +127,7 @@ const (
 )
 
 // IndexField is the metadata field with the name of the Elasticsearch index that a document was
-// sent to. It is never renamed, because searches select an index by it.
+// sent to. The field is never renamed, because searches use it to select an index.
 const IndexField = "_index"
 
 const (
@@ -165,7 +169,8 @@ func LabelName(path string) string {
 }
 
 // appendLabelName appends a key with an underscore for each character that LogQL does not allow in
-// a name. isFirst is false for a key that continues a name, which may start with a digit.
+// a name. isFirst is true if the key starts a name. A leading digit then gets an underscore before
+// it.
 func appendLabelName(dst, key []byte, isFirst bool) []byte {
 	if isFirst && (len(key) == 0 || key[0] >= '0' && key[0] <= '9') {
 		dst = append(dst, '_')
@@ -180,8 +185,9 @@ func appendLabelName(dst, key []byte, isFirst bool) []byte {
 	return dst
 }
 
-// MayHoldLabel reports whether the field at path can be the label, the metadata or the other field
-// that has the given LogQL name. An index query for a name must search all such paths.
+// MayHoldLabel reports whether a stored field with the given path might have the given name in
+// LogQL. That includes a label or metadata field that was renamed after a name clash. An index
+// query for a LogQL name must search all such paths.
 func MayHoldLabel(path, name string) bool {
 	if LabelName(path) == name {
 		return true

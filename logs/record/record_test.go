@@ -25,7 +25,7 @@ func newBuilder(t testing.TB, zone string) *Builder {
 	return &Builder{Reader: reader, Now: noon}
 }
 
-// inString returns an object that carries text in a string.
+// inString returns a JSON object with one member, whose value is the given text as a string.
 func inString(key, text string) string {
 	return `{"` + key + `":` + string(AppendString(nil, text)) + `}`
 }
@@ -82,7 +82,8 @@ func drawObject(t *rapid.T, depth int) string {
 	return "{" + spaces.Draw(t, "space") + strings.Join(members, ",") + "}"
 }
 
-// drawFields returns fields, and the description of the labels that a Viewer must return for them.
+// drawFields returns random fields. It also returns the labels that a Viewer must return for them,
+// in the notation of formatLabels.
 func drawFields(t *rapid.T) (fields []Field, want string) {
 	var labels []Label
 	for range rapid.IntRange(0, 3).Draw(t, "fields") {
@@ -147,6 +148,9 @@ func checkRoundTrip(t *rapid.T, builder *Builder, viewer *Viewer) {
 }
 
 func TestTimePrecedence(t *testing.T) {
+	// The times in the lines are 09:00 UTC, except for the outer "date", which is noon. The
+	// shipper's time is noon, or 0 if there is none. The zone applies to times that do not specify
+	// one.
 	const atNoon, atNine = "12:00:00", "09:00:00"
 	for _, test := range []struct {
 		text, zone  string
@@ -179,6 +183,7 @@ func TestTimePrecedence(t *testing.T) {
 }
 
 func TestLevelPrecedence(t *testing.T) {
+	// The shipper's level is warn in every case, so "error" means that the line's own level won.
 	for _, test := range []struct{ text, want string }{
 		{`{"severity":"ERROR"}`, "error"},
 		{`severity=error order=17`, "error"},
@@ -233,6 +238,7 @@ func TestDerivedFieldsRespectDepthAndSizeLimits(t *testing.T) {
 		}
 		return text
 	}
+	// Parsing an inner object stores its content twice, as the string and as derived fields.
 	for name, test := range map[string]struct {
 		text       string
 		wantParsed bool
@@ -254,7 +260,8 @@ func TestDerivedFieldsRespectDepthAndSizeLimits(t *testing.T) {
 	}
 }
 
-// TestStoredRecords views records in the current layout, and records that two releases stored.
+// TestStoredRecords decodes records in the current layout, and records that two earlier releases
+// stored. The files of those releases are named after their commits.
 func TestStoredRecords(t *testing.T) {
 	for _, file := range []string{"sections", "69627d4", "aa7bca6"} {
 		data, err := os.ReadFile("testdata/" + file + ".json")

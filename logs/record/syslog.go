@@ -9,8 +9,8 @@ import (
 )
 
 // isSyslog reports whether an object is a syslog envelope. A document from a custom rsyslog
-// template may have no syslog fields. It is recognized by a leading space in "msg", because rsyslog
-// keeps the space that follows the syslog tag.
+// template might have no syslog fields. Such a document is recognized by a leading space in "msg",
+// because rsyslog keeps the space that follows the syslog tag.
 func (o object) isSyslog(e *Event) bool {
 	i := slices.Index(o.paths, "msg")
 	return o.hasSyslogFields || e.IsDocument && i >= 0 && o.raw[o.cells[i].Start] == ' '

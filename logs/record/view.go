@@ -15,8 +15,9 @@ type Entry struct {
 	Text     []byte // the original line, byte for byte
 	IsObject bool   // Text is a JSON object
 
-	// Labels and Metadata are as the shipper declared them, and are empty in records of earlier
-	// versions. An object is flattened into one label for each member. An array is its JSON text.
+	// Labels and Metadata are the fields that the shipper declared. They are empty in records of
+	// earlier versions. If a field's value is an object, each of its members becomes a separate
+	// label. If the value is an array, the label has the array's JSON text.
 	Labels, Metadata []Label
 
 	raw           []byte
@@ -27,7 +28,8 @@ type Entry struct {
 	shape  *shape // nil until scan is called
 	cells  []line.Cell
 	shapes shapeCache
-	// A cache: its raw is the most recent labels section, and its Labels are the parsed form.
+	// lastLabels caches the most recent labels section. The section's text is in lastLabels.raw,
+	// and the parsed labels are in lastLabels.Labels.
 	lastLabels *Entry
 	fields     []Label
 	buffer     []byte // holds names and values that are not slices of raw
@@ -145,9 +147,9 @@ func (e *Entry) Level() string {
 	return line.Level(e.raw, e.cells, e.shape.levelCells)
 }
 
-// Field returns the first value with the given LogQL name that is not a label or metadata. For the
-// names "level" and "detected_level", it returns [Entry.Level] if the line has a level. The values
-// null, [] and {} count as missing.
+// Field returns the value of the first field with the given LogQL name. It ignores the labels and
+// the metadata. For the names "level" and "detected_level", it returns [Entry.Level] if the line
+// has a level. The values null, [] and {} count as missing.
 func (e *Entry) Field(name string) (value []byte, ok bool) {
 	e.scan()
 	if name == "level" || name == "detected_level" {
@@ -163,8 +165,8 @@ func (e *Entry) Field(name string) (value []byte, ok bool) {
 	return nil, false
 }
 
-// Fields returns the values that are not labels, metadata or the quoted text, in their stored
-// order. A name repeats if it has several values, as an array does.
+// Fields returns the record's values in their stored order, except for the labels, the metadata and
+// the quoted text. A name occurs several times if it has several values, as in an array.
 func (e *Entry) Fields() []Label {
 	e.scan()
 	e.fields = e.fields[:0]
@@ -178,7 +180,7 @@ func (e *Entry) Fields() []Label {
 
 func (e *Entry) scan() {
 	if e.shape == nil {
-		e.cells, _ = line.Scan(e.raw, e.cells[:0]) // it was validated before it was stored
+		e.cells, _ = line.Scan(e.raw, e.cells[:0]) // the record was validated before it was stored
 		e.shape = e.shapes.get(e.raw, e.cells)
 	}
 }
