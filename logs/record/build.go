@@ -266,7 +266,7 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	}
 	ns = c.time(e, b.Reader.Clock(b.Now))
 	switch {
-	case ns == 0 || b.ownFieldsHaveTime(c, ns):
+	case ns == 0 || b.ownFieldsHaveTime(c, ns): // the head needs no time
 	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):
 		// "@timestamp" has the highest precedence among the time fields. If the line has that field
 		// too, the key in the head wins because it comes first.

@@ -132,7 +132,7 @@ const IndexField = "_index"
 
 const (
 	separator     = '\t'
-	bareMarker    = ' '
+	bareMarker    = ' ' // ends an object that has no envelope and starts with textPrefix
 	textPrefix    = `{"msg":"`
 	exactPrefix   = `{"_text":"`
 	newlineEnding = " }\t" // ends a record whose text is its object section plus a newline

@@ -138,8 +138,8 @@ func checkRoundTrip(t *rapid.T, builder *Builder, viewer *Viewer) {
 		t.Fatalf("the record %q does not have the shipper's time", raw)
 	}
 	cells, err := line.Scan(event.Text, nil)
-	if err == nil && text == strings.TrimSpace(text) && !strings.Contains(text, "\n") &&
-		builder.IsPlain(event.Text, cells) {
+	isTrimmedLine := text == strings.TrimSpace(text) && !strings.Contains(text, "\n")
+	if err == nil && isTrimmedLine && builder.IsPlain(event.Text, cells) {
 		plain, _ := AppendPlain(nil, event.Text)
 		if full := builder.Append(nil, Event{Text: event.Text}); !bytes.Equal(plain, full) {
 			t.Fatalf("AppendPlain returns %q, but Append returns %q", plain, full)
