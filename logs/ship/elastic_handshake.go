@@ -32,7 +32,7 @@ var fixedElasticResponses = map[string]string{
 
 // elasticRoutes returns Elasticsearch's routes. One pattern covers all actions under an index,
 // because http.ServeMux rejects /{index}/_bulk as a conflict with /queue/{topic}.
-func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handler) map[string]serve.Handler {
+func elasticRoutes(bulk, document serve.Handler, searchRoutes map[string]serve.Handler) map[string]serve.Handler {
 	action := func(w http.ResponseWriter, r *http.Request) error {
 		name := r.PathValue("action")
 		if r.Method == http.MethodPost || r.Method == http.MethodPut {
@@ -43,7 +43,7 @@ func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handl
 				return document(w, r)
 			}
 		}
-		if search := searches[r.Method+" /"+name]; search != nil {
+		if search := searchRoutes[r.Method+" /"+name]; search != nil {
 			return search(w, r)
 		}
 		return writeFixedElasticResponse(w, r)

@@ -60,13 +60,13 @@ func TestLokiProto(t *testing.T) {
 		return protoMessage(1, encoded)
 	}
 
-	plain := append(
+	validPush := append(
 		stream(`{app="a", level="info"}`,
 			entry(1734485153, 123456789, `plain "text"`, "app", "m", "user", "u1"),
 			entry(1734485153, 0, `{"time":1734485153000,"level":30,"msg":"kept"}`),
 			entry(1734485154, 0, `{"time":"soon" }`)),
 		stream("{}", entry(1734485154, 0, `{"half":`))...)
-	c.Post("/loki/api/v1/push", snappyLiteral(plain), protobufHeader...).Want(204)
+	c.Post("/loki/api/v1/push", snappyLiteral(validPush), protobufHeader...).Want(204)
 	m.wantLines(t, lokiLines...)
 
 	// Invalid labels affect only their own stream. The second stream's line is in CP949.

@@ -78,12 +78,12 @@ type Store interface {
 // sender needs a token with the scope logs:write, or one of the given keys. The searches argument
 // holds Elasticsearch's search routes, such as "POST /_search". The returned handlers serve them
 // under an index name, as in POST /{index}/_search.
-func Routes(dest Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
+func Routes(dest Store, keys Keys, searchRoutes map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: dest, keys: keys, now: time.Now}
 	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: dest.Check} }
 	bulk := h.newHandler(h.bulk, writeBulkFailure)
 	document := h.newHandler(h.singleDocument, writeBulkFailure)
-	routes := elasticRoutes(bulk, document, searches)
+	routes := elasticRoutes(bulk, document, searchRoutes)
 	routes["PUT /{index}"] = h.newHandler(createIndex, writeBulkFailure)
 	routes["POST /ingest"] = h.newHandler(h.ingest, writeFailure)
 	routes["POST /v1/logs"] = otlpProblems(h.newHandler(h.otlp, writeOTLPFailure))

@@ -43,9 +43,9 @@ func (m *memoryStore) Check([]byte, []line.Cell) error { return nil }
 func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entry) (store.AppendResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	response := store.AppendResult{Replayed: key != "" && m.seen["key:"+key]}
-	if m.err != nil || response.Replayed {
-		return response, m.err
+	result := store.AppendResult{Replayed: key != "" && m.seen["key:"+key]}
+	if m.err != nil || result.Replayed {
+		return result, m.err
 	}
 	if m.seen == nil {
 		m.seen = map[string]bool{}
@@ -56,13 +56,13 @@ func (m *memoryStore) Append(_ context.Context, key string, entries []store.Entr
 			panic(fmt.Sprintf("Append got %.100q (%v), want one line of valid JSON", e.Line, err))
 		}
 		seen := e.ID != "" && m.seen[e.ID]
-		response.IsDuplicate = append(response.IsDuplicate, seen)
+		result.IsDuplicate = append(result.IsDuplicate, seen)
 		if !seen {
 			m.lines = append(m.lines, bytes.Clone(e.Line))
 		}
 		m.seen[e.ID] = true
 	}
-	return response, nil
+	return result, nil
 }
 
 // takeRecords returns the records that were appended since the last call.
@@ -326,8 +326,8 @@ func TestTotalMemoryIsLimitedAndReleased(t *testing.T) {
 	for _, b := range append(all, late) {
 		h.recycleBatch(b)
 	}
-	if left := h.totalReserved.Load(); left != 0 {
-		t.Errorf("%d bytes are still reserved after recycling, want 0", left)
+	if stillReserved := h.totalReserved.Load(); stillReserved != 0 {
+		t.Errorf("%d bytes are still reserved after recycling, want 0", stillReserved)
 	}
 }
 
@@ -352,8 +352,8 @@ func TestDecodedJSONMemoryIsLimitedAndReleased(t *testing.T) {
 	for _, b := range all {
 		h.recycleBatch(b)
 	}
-	if left := h.totalReserved.Load(); left != 0 {
-		t.Errorf("%d bytes are still reserved after recycling, want 0", left)
+	if stillReserved := h.totalReserved.Load(); stillReserved != 0 {
+		t.Errorf("%d bytes are still reserved after recycling, want 0", stillReserved)
 	}
 }
 
