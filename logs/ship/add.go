@@ -13,10 +13,11 @@ import (
 )
 
 // The methods in this file turn the lines of every route into records. If a line is rejected, they
-// return the reason. id is the line's ID for deduplication, or "" if it has none.
+// return the reason. Their parameter id is the line's ID for deduplication, or "" if it has none.
 
-// add counts and adds a JSON object that has no envelope, which means no timestamp, labels or
-// metadata from a shipper. The batch may keep a reference to raw.
+// add counts a JSON object as a line, and adds it to the batch. The object has no envelope, which
+// means that no shipper supplied a timestamp, labels or metadata. The batch might keep a reference
+// to raw.
 func (b *batch) add(raw []byte, id string) error {
 	b.countLine()
 	return b.addObject(raw, id)
@@ -56,7 +57,7 @@ func (b *batch) addRecord(event record.Event, id string) error {
 }
 
 // eventFunc receives each event of a request, or the reason why the event is invalid. It returns an
-// error if the entire request has failed.
+// error only if the entire request has failed.
 type eventFunc func(record.Event, error) error
 
 // eventAdder returns a function that adds events to the batch, and extends t to include their
@@ -123,8 +124,9 @@ func (b *batch) toUTF8(text []byte) []byte {
 	return appendEscaped(nil, text, `\x`, false)
 }
 
-// appendEntry adds a record whose scalars are in b.cells. If b.check rejects the record, it is
-// still added, but marked as Rejected, so that a retry of the batch has the same checksum.
+// appendEntry adds a record whose scalars are in b.cells. If b.check rejects the record, the record
+// is still added, but marked as Rejected. The store computes a checksum over all entries, and this
+// keeps the checksum the same if a retry of the batch has a different result for the check.
 func (b *batch) appendEntry(raw []byte, id string) error {
 	b.reserveRecords()
 	err := b.check(raw, b.cells)
@@ -136,8 +138,8 @@ func (b *batch) appendEntry(raw []byte, id string) error {
 }
 
 // reserveRecords counts the bytes that were added to b.records against the memory limits, and fails
-// the batch if it exceeds them. This is needed because a small body can expand into many lines with
-// long labels.
+// the batch if a limit is exceeded. Limiting the body is not enough, because a small body can
+// expand into many lines with long labels.
 func (b *batch) reserveRecords() {
 	if n := len(b.records) - b.reservedRecordBytes; n > 0 {
 		b.reservedRecordBytes += n

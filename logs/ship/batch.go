@@ -28,8 +28,8 @@ const (
 	maxReportedErrors = 100       // the number of rejected lines whose reason is reported
 	maxJSONValues     = 1 << 20   // for a JSON body that is decoded in one piece
 	// bytesPerJSONValue is the memory that is reserved for each decoded JSON value. A value can
-	// really use up to 300 bytes, but 80 is enough to ensure that only one body with maxJSONValues
-	// values fits into maxTotalBytes at a time.
+	// really use up to 300 bytes. The lower number is still high enough that maxTotalBytes admits
+	// only one body with maxJSONValues values at a time.
 	bytesPerJSONValue = 80
 	maxReusedBytes    = 4 << 20 // for a buffer that is reused
 	maxReusedEntries  = 1 << 16
@@ -39,7 +39,7 @@ const (
 type batch struct {
 	body        bytes.Buffer // decompressed
 	entries     []store.Entry
-	failedCheck int   // the number of entries that check rejected
+	failedCheck int   // the number of entries that the function in b.check rejected
 	lines       int   // lines found, including rejected ones
 	err         error // if set, the entire batch fails with this error
 
@@ -89,8 +89,8 @@ func (h *handlers) recycleBatch(b *batch) {
 	h.batches.Put(b)
 }
 
-// reserve reserves n more bytes. It fails if this batch then exceeds limit, or all batches exceed
-// maxTotalBytes.
+// reserve reserves n more bytes. It fails if this batch then exceeds the given limit, or if all
+// batches together exceed maxTotalBytes.
 func (b *batch) reserve(n, limit int) error {
 	b.reservedBytes += n
 	total := b.totalReserved.Add(int64(n))
@@ -187,7 +187,7 @@ func (m *meteredReader) Read(p []byte) (int, error) {
 // accepted returns the number of lines to store.
 func (b *batch) accepted() int { return len(b.entries) - b.failedCheck }
 
-// countLine counts a valid or invalid line, and fails the batch if it has too many.
+// countLine counts a valid or invalid line, and fails the batch if it has too many lines.
 func (b *batch) countLine() {
 	b.lines++
 	if b.lines > maxLines {

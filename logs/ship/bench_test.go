@@ -26,7 +26,8 @@ const sampleLine = `{"time":"2026-12-18T01:25:53.123456Z","service":"pay","level
 	`"path":"/transfers/{transfer}/capture","status":201,"latency_ms":12.873,"http":{"bytes":1932,"proto":"HTTP/1.1","peer":"10.3.7.19"},` +
 	`"msg":"captured the hold for the listing after the buyer confirmed the handover at the station"}` + "\n"
 
-// BenchmarkReceive measures the whole handler with 2,000 lines in a body, without the store and the network.
+// BenchmarkReceive measures the entire handler, without the store and the network. Each request
+// body has 2,000 lines.
 func BenchmarkReceive(b *testing.B) {
 	doc := strings.TrimSpace(sampleLine)
 	// list returns 2,000 copies of a JSON value, separated by commas.

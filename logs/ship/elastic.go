@@ -22,7 +22,7 @@ type bulkAction struct{ op, index, id string }
 // bulkItem is an action of a bulk request, with its result.
 type bulkItem struct {
 	bulkAction
-	entry  int // the position of its document in the batch
+	entry  int // the position of its document in batch.entries
 	status int
 	reason string // set if the status is an error
 }
@@ -72,7 +72,8 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 }
 
 // bulkResponse encodes the response to a bulk request. The order of the members and the lack of
-// spaces matter: Fluent Bit searches for "errors":false,"items":[ if a response exceeds its buffer.
+// spaces matter. If a response exceeds Fluent Bit's buffer, Fluent Bit does not parse it, but
+// searches it for the exact text "errors":false,"items":[.
 func bulkResponse(elapsed time.Duration, hasErrors bool, items []bulkItem) []byte {
 	text := fmt.Appendf(nil, `{"took":%d,"errors":%t,"items":[`, elapsed.Milliseconds(), hasErrors)
 	for i, item := range items {
@@ -103,8 +104,8 @@ var elasticErrorTypes = map[int]string{
 	http.StatusTooManyRequests: "es_rejected_execution_exception",
 }
 
-// addBulkItems adds the documents of a bulk request, and returns an item for each action. It sets
-// the status of rejected items only.
+// addBulkItems adds the documents of a bulk request, and returns an item for each action. Rejected
+// items have their status set. The status of the other items is still 0.
 func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem) {
 	var action bulkAction
 	// Consecutive actions without an _id are often identical, so a line that equals lastActionLine
@@ -141,8 +142,9 @@ func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem
 			b.rejected++
 		}
 		if errors.Is(err, store.ErrDeleted) {
-			// A conflict is the only error of an item that Fluent Bit does not count as a failure
-			// to retry (see the error check in its plugins/out_opensearch/opensearch.c).
+			// A deletion covers this line, so a retry would be pointless. Fluent Bit retries after
+			// any error in an item except a conflict, so report a conflict (see the error check in
+			// Fluent Bit's plugins/out_opensearch/opensearch.c).
 			item.status = http.StatusConflict
 			// winston-elasticsearch resends all lines 400 times if the response has "errors":true
 			// (see write in its bulk_writer.js), so this rejection is not counted. That shipper is
@@ -156,9 +158,9 @@ func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem
 	return items
 }
 
-// nextDocument returns the line after an action. If that line is empty and another action follows,
-// the document is empty, as in Elasticsearch's BulkRequestParser. Otherwise, empty lines before the
-// document are skipped.
+// nextDocument returns the document that follows an action. If the next line is empty and another
+// action follows it, the document is empty, as in Elasticsearch's BulkRequestParser. Otherwise,
+// empty lines before the document are skipped.
 func (b *batch) nextDocument(data []byte) (document, rest []byte) {
 	first, afterFirst, _ := bytes.Cut(data, []byte("\n"))
 	first = bytes.TrimSpace(first)
@@ -227,7 +229,8 @@ func (b *batch) parseAction(raw []byte, defaultIndex string) (a bulkAction, err 
 	return a, nil
 }
 
-// metadata returns the field with the name of the action's index, if it has one.
+// metadata returns a metadata field with the name of the action's index, or nil if the action has
+// no index.
 func (a bulkAction) metadata() []record.Field {
 	if a.index == "" {
 		return nil
@@ -235,7 +238,8 @@ func (a bulkAction) metadata() []record.Field {
 	return []record.Field{record.StringField(record.IndexField, a.index)}
 }
 
-// lineID returns the ID for deduplication, or "". An _id is unique only within its index.
+// lineID returns the ID for deduplication, or "" if the action has no _id. The ID includes the
+// index, because an _id is unique only within its index.
 func (a bulkAction) lineID() string {
 	if a.id == "" {
 		return ""
@@ -293,11 +297,12 @@ func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *bat
 // writeBulkFailure reports a store error in a way that makes the shipper retry. Shippers differ in
 // what makes them retry:
 //
-//   - rsyslog treats any response as final, so its connection is closed instead. It is the only
-//     shipper that sends no User-Agent.
-//   - Elastic's own clients give up after the status 429 or 507, but retry the items that have their
-//     own 429. bulk handles this case.
-//   - All other shippers retry because of the status, and Vector checks nothing else.
+//   - rsyslog treats any response as final, so the connection is closed without a response. rsyslog
+//     is recognized as the only shipper that sends no User-Agent.
+//   - Elastic's own clients give up if the response has the status 429 or 507. They do retry the
+//     individual items that have the status 429, so the method bulk responds with such items.
+//   - All other shippers retry if the response's status indicates a temporary failure. Vector
+//     checks only that status.
 func writeBulkFailure(w http.ResponseWriter, r *http.Request, f storeFailure) error {
 	if f.isRetryable() && r.UserAgent() == "" {
 		panic(http.ErrAbortHandler)

@@ -30,8 +30,9 @@ var fixedElasticResponses = map[string]string{
 	"_refresh":        elasticShards,
 }
 
-// elasticRoutes returns Elasticsearch's routes. One pattern covers all actions under an index,
-// because http.ServeMux rejects /{index}/_bulk as a conflict with /queue/{topic}.
+// elasticRoutes returns Elasticsearch's routes. The pattern /{index}/{action} covers all actions
+// under an index. A specific pattern such as /{index}/_bulk cannot be used, because http.ServeMux
+// would reject it as a conflict with the service's route /queue/{topic}.
 func elasticRoutes(bulk, document serve.Handler, searchRoutes map[string]serve.Handler) map[string]serve.Handler {
 	action := func(w http.ResponseWriter, r *http.Request) error {
 		name := r.PathValue("action")
@@ -64,7 +65,8 @@ func elasticRoutes(bulk, document serve.Handler, searchRoutes map[string]serve.H
 }
 
 // indexExists handles HEAD /{index}. Every index exists, because any name can be written to and
-// searched. The route's method is GET, because HEAD would conflict with routes such as GET /search.
+// searched. The route is registered for GET, which includes HEAD. A pattern for HEAD would conflict
+// with routes such as GET /search.
 func indexExists(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return WriteElasticVersion(w, r)
@@ -93,7 +95,7 @@ func writeFixedElasticResponse(w http.ResponseWriter, r *http.Request) error {
 	for part := range strings.SplitSeq(r.URL.Path, "/") {
 		response, ok := fixedElasticResponses[part]
 		if ok && r.Method == http.MethodPut {
-			response = `{"acknowledged":true}` // as if it had been set up
+			response = `{"acknowledged":true}` // pretend that the template or policy was created
 		}
 		if ok {
 			return writeElasticJSON(w, r, http.StatusOK, []byte(response))
@@ -107,8 +109,8 @@ func WriteElasticVersion(w http.ResponseWriter, r *http.Request) error {
 	return writeElasticJSON(w, r, http.StatusOK, []byte(elasticVersion))
 }
 
-// MayBeElasticClient reports whether a request for / might be from an Elasticsearch client. That is
-// the case unless it accepts HTML, which only browsers do.
+// MayBeElasticClient reports whether a request for / might be from an Elasticsearch client. It
+// returns false only if the request accepts HTML, which shows that it is from a browser.
 func MayBeElasticClient(r *http.Request) bool {
 	return !strings.Contains(r.Header.Get("Accept"), "text/html")
 }

@@ -10,8 +10,10 @@ import (
 
 func TestBulk(t *testing.T) {
 	c, m := newTestService(t)
-	// In a response below, R" stands for the status 400, the error type and the start of the reason
-	// of a rejected item.
+	// Each case has a name, a path, a request body, the expected response and the expected lines.
+	// In the responses, R" abbreviates this text of a rejected item:
+	//
+	//	"status":400,"error":{"type":"document_parsing_exception","reason":"
 	for _, test := range []struct {
 		name, path, body, response string
 		lines                      []string
@@ -97,6 +99,7 @@ what
 		},
 	} {
 		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
+		// Remove the member "took", which varies.
 		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
 		// Expand the abbreviation R".
 		want := strings.ReplaceAll(test.response, `R"`,

@@ -23,8 +23,8 @@ const (
 )
 
 // decodeBody returns a text body with as many lines as possible converted to UTF-8. The given
-// separator ends a line. Any remaining invalid bytes are escaped later, because the escape depends
-// on whether the line is JSON.
+// separator ends a line. Any remaining invalid bytes are escaped later, because the form of the
+// escape depends on whether the line is JSON.
 func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	b.decoded = true
 	body := b.body.Bytes()
@@ -55,7 +55,8 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 }
 
 // decodeProtoOrJSONBody returns a protobuf body unchanged, and converts a JSON body to UTF-8. JSON
-// is often a single line, so it is converted string by string.
+// is often a single line, so the quote serves as the separator, and each string is converted
+// separately.
 func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	if isProto(r) {
 		return b.body.Bytes(), nil
@@ -63,8 +64,8 @@ func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	return b.decodeBody(r, '"')
 }
 
-// decodeText is like decodeBody, but converts a single line from syslog or protobuf. These
-// protocols do not declare an encoding.
+// decodeText converts a single line from syslog or protobuf to UTF-8, as far as possible, and
+// records a warning if the line was not UTF-8. These protocols do not declare an encoding.
 func (b *batch) decodeText(text []byte) []byte {
 	if b.decoded || utf8.Valid(text) {
 		return text
@@ -119,7 +120,7 @@ func escapeJSON(text []byte) []byte {
 
 // appendEscaped appends text to dst, and replaces each invalid byte with the given prefix and two
 // hexadecimal digits. If trailingBackslash is set, it also escapes a backslash that follows a
-// non-ASCII byte.
+// non-ASCII byte, because that backslash might be the second byte of a character.
 func appendEscaped(dst, text []byte, prefix string, trailingBackslash bool) []byte {
 	const hex = "0123456789abcdef"
 	for i := 0; i < len(text); {

@@ -21,8 +21,8 @@ func singleMessage(t *testing.T, lines []string) string {
 	return stored.Msg
 }
 
-// TestCharsets checks that no protocol loses bytes, and that each warns if it guessed or escaped an
-// encoding.
+// TestCharsets checks that no protocol loses bytes. Each protocol must also warn if it guessed the
+// encoding, or escaped bytes that it could not decode.
 func TestCharsets(t *testing.T) {
 	var logged bytes.Buffer
 	m := &memoryStore{}
@@ -68,6 +68,7 @@ func TestCharsets(t *testing.T) {
 		export := `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"` +
 			test.text + `"}}]}]}]}`
 		post("/v1/logs", contentType, export, inResponse)
+		// Protobuf and syslog cannot declare a charset.
 		if test.charset != "" {
 			continue
 		}

@@ -34,7 +34,7 @@ func readFrame(in *bufio.Reader) (text []byte, err error) {
 			return text, err
 		}
 		part, _ := in.Peek(in.Buffered())
-		end := bytes.IndexAny(part, "\n\x00") + 1 // Python ends messages with a NUL
+		end := bytes.IndexAny(part, "\n\x00") + 1 // Python's syslog handler ends messages with a NUL
 		if end > 0 {
 			part = part[:end]
 		}
@@ -65,9 +65,11 @@ func readLengthPrefix(in *bufio.Reader) (length int, err error) {
 			return 0, err
 		}
 		switch c := head[n-1]; {
+		// A length is a decimal number without a leading zero.
 		case c >= '0' && c <= '9' && !(n == 1 && c == '0'):
 			length = length*10 + int(c-'0')
 		case c == ' ' && length > 0:
+			// The digits are a length only if the message after them starts with "<".
 			head, _ = in.Peek(n + 1)
 			if len(head) <= n || head[n] != '<' {
 				return 0, nil

@@ -39,7 +39,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		return err
 	}
 	body = bytes.TrimLeft(body, "\uFEFF\x00") // logrotate's copytruncate can leave NUL bytes
-	if !bytes.Contains(body, []byte("\n")) {  // classic Mac OS and serial ports end lines with CR
+	if !bytes.Contains(body, []byte("\n")) {  // classic Mac OS and serial ports use CR
 		body = bytes.ReplaceAll(body, []byte("\r"), []byte("\n"))
 	}
 	var ambiguousTime *lineError
@@ -78,12 +78,12 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	return serve.JSON(w, http.StatusOK, response)
 }
 
-// commandKey matches the idempotency keys of the ingest command.
+// commandKey matches the idempotency keys that the command "logs ingest" sends.
 var commandKey = regexp.MustCompile(`^cli:[0-9a-f]{64}$`)
 
-// hasCommandKey reports whether a request has an idempotency key from the ingest command. Those
-// keys are hashes of the body, so a reused key always means a retry, even if an earlier release
-// built different records from that body.
+// hasCommandKey reports whether a request has an idempotency key from the command "logs ingest".
+// Those keys are hashes of the body, so a reused key always means a retry, even if an earlier
+// release built different records from that body.
 func hasCommandKey(r *http.Request) bool {
 	return commandKey.MatchString(r.Header.Get("Idempotency-Key"))
 }
@@ -143,7 +143,8 @@ func (b *batch) addFileText(event format.Event) error {
 	return b.addRecord(record.Event{Time: event.Time, Text: event.Text, Labels: labels}, "")
 }
 
-// addTable adds the records of a table, and returns the same kind of warning as addEvents.
+// addTable adds the records of a CSV table. It returns a warning about the first timestamp that was
+// not used because it is ambiguous, or nil.
 func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *lineError) {
 	for offset := table.Start; offset < len(body) && b.err == nil; {
 		text := body[offset:][:table.Next(body[offset:], false)]
@@ -193,7 +194,7 @@ func (b *batch) addLeadingArrays(body []byte) []byte {
 			break
 		}
 		array, rest := splitJSONValue(start)
-		if rest == nil { // the array does not end, so only its first line is known to be part of it
+		if rest == nil { // the array is not closed, so use only its first line
 			array, rest, _ = bytes.Cut(start, []byte("\n"))
 			b.addValues(array)
 			return rest

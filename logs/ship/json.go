@@ -12,8 +12,8 @@ import (
 	"dongne/logs/store"
 )
 
-// readJSON reserves memory for the decoded values, and then decodes body into v. A value of the
-// wrong type is skipped, and the first such value is reported as the warning.
+// readJSON reserves memory for the decoded values, and then decodes body into v. It skips values of
+// the wrong type, and returns a warning about the first of them.
 func (b *batch) readJSON(body []byte, v any) (warning, err error) {
 	body, err = b.escapeBody(body)
 	if err != nil {
@@ -71,9 +71,9 @@ func trimQuotes(value json.RawMessage) string {
 	return string(value)
 }
 
-// replaceWithSpaces replaces each occurrence of a whitespace byte, which is a newline or a tab,
-// with a space. It modifies raw, which must be valid JSON. The JSON value does not change, because
-// a string cannot contain either byte unescaped.
+// replaceWithSpaces replaces each occurrence of the given byte with a space. That byte must be a
+// newline or a tab. The function modifies raw, which must be valid JSON. The JSON value does not
+// change, because a string cannot contain either byte unescaped.
 func replaceWithSpaces(raw []byte, whitespace byte) {
 	for {
 		i := bytes.IndexByte(raw, whitespace)

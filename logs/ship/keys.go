@@ -44,7 +44,8 @@ func (k Keys) contains(secret string) bool {
 }
 
 // matchesHeader reports whether an Authorization header contains a key. The key can be a Bearer
-// token, an ApiKey or a Basic password. Elastic's shippers send an ApiKey that is id:key in base64.
+// token, an ApiKey or a Basic password. Elastic's shippers use the scheme ApiKey, and send "id:key"
+// in base64.
 func (k Keys) matchesHeader(authorization string) bool {
 	scheme, secret, _ := strings.Cut(authorization, " ")
 	scheme, secret = strings.ToLower(scheme), strings.TrimSpace(secret)

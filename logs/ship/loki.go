@@ -41,8 +41,9 @@ func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error 
 		return b.noLinesError(`{"streams":[{"stream":{},"values":[["Unix ns","text"]]}]}`)
 	}
 	if b.rejected > 0 {
-		// Loki's distributor responds in the same way. Its clients log the reason, and do not retry
-		// after any 4xx status except 429.
+		// Loki's distributor also responds with 400 after it has stored the valid lines. Loki's
+		// clients log the reason. They do not retry after any 4xx status except 429, so no line is
+		// stored twice.
 		return serve.Problem(http.StatusBadRequest, "lines-rejected",
 			"%d lines were stored, and the rest were rejected; the first error is in line %d: %s",
 			b.accepted(), b.lineErrors[0].Line, b.lineErrors[0].Reason).Outcome("applied")

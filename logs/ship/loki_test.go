@@ -10,6 +10,7 @@ import (
 	"dongne/logs/record"
 )
 
+// lokiLines are the lines that TestLokiJSON and TestLokiProto expect for their valid entries.
 var lokiLines = []string{
 	`{"msg":"plain \"text\"","time":"2024-12-18T01:25:53.123456789Z","app":"a","level":"info", "metadata.app":"m","user":"u1"}`,
 	`{"time":1734485153000,"level":30,"msg":"kept","app":"a", "labels.level":"info"}`,
@@ -19,6 +20,7 @@ var lokiLines = []string{
 
 func TestLokiJSON(t *testing.T) {
 	c, m := newTestService(t)
+	// In the first stream, the first three values are valid, and the rest are malformed.
 	const body = `{"streams":[{"stream":{"level":"info","app":"a"},"values":[
 ["1734485153123456789","plain \"text\"",{"user":"u1","app":"m"}],
 ["1734485153000000000","{\"time\":1734485153000,\"level\":30,\"msg\":\"kept\"}"],

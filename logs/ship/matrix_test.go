@@ -44,12 +44,13 @@ func (s shippedLine) document(key string) string {
 	return `{` + timestamp + `"` + key + `":` + s.quoted() + `,"host":"node1"}`
 }
 
-// route is one way to send a line. Except for plain /ingest, the shipper adds host=node1.
+// route is one way to send a line. On every route except plain /ingest, the shipper adds the field
+// host=node1.
 type route struct {
 	name        string
 	send        func(c servetest.Client, m *memoryStore, s shippedLine)
 	addedFields []string // other fields that the route adds
-	clashedHost string   // the field that gets the shipper's host if the line has its own host
+	clashedHost string   // the name of the shipper's host field if the line has its own
 	carrier     string   // the field of a document that carries the line, if any
 }
 
@@ -153,6 +154,9 @@ func TestRouteMatrix(t *testing.T) {
 			for _, s := range []shippedLine{{text: test.text}, {test.text, shipperTime}} {
 				want := storedLine{Text: test.text, Fields: r.wantFields(test.fields)}
 				want.Time, want.Level = test.time, test.level
+				// Plain /ingest cannot carry a shipper's timestamp. On the other routes, only a
+				// JSON time with a zone overrides it, and only if the line is not inside a
+				// document.
 				keepsOwnTime := r.name == "ingest" || test.name == "JSON with a zone" && r.carrier == ""
 				if !s.time.IsZero() && !keepsOwnTime {
 					want.Time = s.time.Format(time.RFC3339Nano)
@@ -228,6 +232,7 @@ func TestTextInMsgIsParsedOnlyInDocuments(t *testing.T) {
 func TestObservedTime(t *testing.T) {
 	c, m := newTestService(t)
 	const lineTime, observed = "2026-03-04T09:00:01Z", "2026-03-04T17:00:00Z"
+	// A time in the text overrides the observed time only if it has a zone.
 	for text, want := range map[string]string{
 		`2026-03-04T09:00:01Z ERROR no stock`:                               lineTime,
 		`ts=2026-03-04T18:00:01+09:00 level=warn`:                           lineTime,
@@ -309,7 +314,9 @@ func TestLineOfMaximumLengthIsAccepted(t *testing.T) {
 	}
 }
 
-// TestRetryAfterUpgradeSucceeds retries a body from which an earlier version built different records.
+// TestRetryAfterUpgradeSucceeds simulates the retry of a body that an earlier version stored as
+// different records. The store then returns ErrKeyReused. That must count as success if the key was
+// derived from the body, and as an error if the client chose the key.
 func TestRetryAfterUpgradeSucceeds(t *testing.T) {
 	c, m := newTestService(t)
 	m.err = store.ErrKeyReused

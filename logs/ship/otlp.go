@@ -19,12 +19,13 @@ const otlpExample = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"str
 
 // otlp handles an OTLP/HTTP export, and responds in the encoding of the request.
 //
-// The OTLP specification asks for a successful response to an empty export. An export that has no
-// records but is not empty gets a warning, or a 400 if it is evidently some other kind of data.
+// The OTLP specification requires a successful response to an empty export. An export that has
+// resources but no records gets a warning. A body that is clearly another kind of data, such as
+// traces, gets a 400.
 //
 // Rejected records are reported as a partial success, even if no record was stored. A 400 would
-// block an OpenTelemetry Collector that reads from Kafka, because it does not move past a message
-// that fails.
+// block an OpenTelemetry Collector that reads from Kafka, because the Collector does not move past
+// a message that fails.
 func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error {
 	body, err := b.decodeProtoOrJSONBody(r)
 	if err != nil {
@@ -87,8 +88,9 @@ func (b *batch) readOTLPJSON(body []byte, onEvent eventFunc) (warning, err error
 	return nil, b.checkEmptyExport(body)
 }
 
-// checkEmptyExport returns an error if a JSON body without resources has any other member, as
-// traces, metrics and plain log lines do.
+// checkEmptyExport checks a JSON body that has no resources. It returns an error if the body has
+// any member other than "resourceLogs". Such a body is not an empty export, but other data, such as
+// traces, metrics or a plain log line.
 func (b *batch) checkEmptyExport(body []byte) error {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(body, &members); err != nil || members == nil {
@@ -147,10 +149,10 @@ func writeOTLPFailure(w http.ResponseWriter, r *http.Request, f storeFailure) er
 	return serve.JSON(w, f.status, map[string]any{"code": code, "message": f.err.Error()})
 }
 
-// otlpProblems wraps a handler. If the request is protobuf, it converts a serve.Problem to a
-// google.rpc.Status, because exporters cannot read anything else (OTLP specification, "OTLP/HTTP
-// Response", "Failures"). A 401 is left to the server framework, which adds the WWW-Authenticate
-// header.
+// otlpProblems wraps a handler. If the request is protobuf, the wrapper converts a serve.Problem to
+// a google.rpc.Status, because exporters cannot read anything else (see "Failures" under "OTLP/HTTP
+// Response" in the OTLP specification). A 401 is left to the server framework, which adds the
+// WWW-Authenticate header.
 func otlpProblems(next serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := next(w, r)

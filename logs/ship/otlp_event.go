@@ -155,10 +155,10 @@ func parseUnixNano(value json.RawMessage) int64 {
 	return ns
 }
 
-// level returns the severity text if it is the name of a level, and otherwise the name of the
-// severity number. OpenTelemetry's Logs Data Model assigns four numbers to each level, starting at
-// 1. If the severity text is itself a number, its scale is unknown, so it is used only if the
-// record has no severity number.
+// level returns the record's level. It prefers the severity text if that is the name of a level.
+// Otherwise it derives a name from the severity number. OpenTelemetry's Logs Data Model assigns
+// four numbers to each level, starting at 1. A severity text that is itself a number has an unknown
+// scale, so it is used only if the record has no severity number.
 func (r *logRecord) level() string {
 	names := [...]string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
 	if r.SeverityNumber < 1 || r.SeverityNumber > 4*len(names) {
@@ -212,8 +212,8 @@ func (v *anyValue) appendJSON(dst []byte) []byte {
 	return append(dst, "null"...)
 }
 
-// appendInt appends an intValue as a JSON number. If it is not a 64-bit integer, it is appended as
-// it was sent.
+// appendInt appends the field intValue of an AnyValue as a JSON number. If the value is not a
+// 64-bit integer, it is appended as it was sent.
 func appendInt(dst []byte, value json.RawMessage) []byte {
 	n, err := strconv.ParseInt(trimQuotes(value), 10, 64)
 	if err != nil {

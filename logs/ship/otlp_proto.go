@@ -24,8 +24,8 @@ var (
 )
 
 // readOTLPProto calls onEvent for every record of an ExportLogsServiceRequest. It decodes one
-// record at a time, because decoded records are much larger. If a resource or a scope is invalid,
-// only its own records are rejected.
+// record at a time, because decoded records need much more memory than their protobuf form. If a
+// resource or a scope is invalid, only its own records are rejected.
 func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 	var converter otlpConverter
 	records := 0
@@ -44,8 +44,9 @@ func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 				var r logRecord
 				recordErr := r.read(data)
 				if err := cmp.Or(resourceErr, scopeErr, recordErr); err != nil {
-					// Do not convert a rejected record. That would copy the resource's attributes
-					// for each such record, and no limit would apply to the total.
+					// Do not convert a rejected record. Conversion copies the resource's
+					// attributes, and rejected records do not count against the memory limits, so
+					// nothing would bound that work.
 					return onEvent(record.Event{}, err)
 				}
 				return onEvent(converter.toEvent(&r), nil)
@@ -72,6 +73,7 @@ func protoProblem(err error) error {
 
 // readResource returns the attributes of the resource in a ResourceLogs message.
 func readResource(resourceLogs []byte) (attributes []attribute, err error) {
+	// The resource is field 1 of ResourceLogs, and its attributes are field 1 of Resource.
 	err = forEachMessage(resourceLogs, 1, func(resource []byte) error {
 		if len(resource) > line.MaxBytes {
 			return errLineTooLong
@@ -92,7 +94,7 @@ func forEachLineField(message []byte, f func(field int, number uint64, data []by
 	return forEachField(message, f)
 }
 
-// forEachMessage calls f for each length-delimited field with the given field number. It stops at
+// forEachMessage calls f with the data of each field that has the given field number. It stops at
 // the first error.
 func forEachMessage(message []byte, number int, f func([]byte) error) error {
 	return forEachField(message, func(field int, _ uint64, data []byte) error {

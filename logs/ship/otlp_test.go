@@ -19,6 +19,7 @@ const exportJSON = `{"resourceLogs":[{"resource":{"attributes":[{"key":"service.
 {"observedTimeUnixNano":1734485154000000000,"severityText":"notice","severityNumber":10,"body":{"kvlistValue":{"values":[{"key":"a","value":{"intValue":1}}]}},"eventName":"e"}
 ]}]}]}`
 
+// exportLines are the lines that exportJSON and exportProto must be stored as.
 var exportLines = []string{
 	`{"msg":"a \"text\"\n","time":"2024-12-18T01:25:53.123456789Z","service.name":"pay",` +
 		`"severity_number":9,"trace_id":"4bf92f3577b34da6a3ce929d0e0e4736",` +
@@ -126,7 +127,8 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 		tooDeep = arrayValue(tooDeep)
 	}
 
-	// Three invalid records, and one that is valid although it is not UTF-8.
+	// The extra records are too deeply nested, malformed and too long, in that order. The last one
+	// is valid although it is not UTF-8.
 	body := exportProto(
 		recordWithBody(tooDeep),
 		[]byte("\xff"),
@@ -158,12 +160,15 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	if lines := m.takeLines(); len(lines) != 3 {
 		t.Errorf("stored %q, want 3 lines", lines)
 	}
-	// A malformed body is reported in the encoding of the request.
+	// A malformed body is reported in the encoding of the request. In protobuf, the response is a
+	// google.rpc.Status with the code 3 (INVALID_ARGUMENT).
 	c.Post("/v1/logs", "{]").WantProblem(400, "json-invalid")
 	c.Post("/v1/logs", "{]", protobufHeader...).Want(400).WantHeader(protobufHeader[0], protobufHeader[1]).
 		WantBody(string(protoMessage(1, 3, 2, "invalid protobuf data")))
 }
 
+// TestOTLPBackpressure checks that temporary store errors get a status that exporters retry, and a
+// google.rpc.Status with the code 14 (UNAVAILABLE).
 func TestOTLPBackpressure(t *testing.T) {
 	c, m := newTestService(t)
 	for err, want := range map[error]int{store.ErrBusy: 429, store.ErrDiskFull: 503, store.ErrStopped: 503} {

@@ -12,7 +12,8 @@ import (
 // time_zone and time_layout. It fails if one of them is invalid.
 func newReader(r *http.Request) (*format.Reader, error) {
 	query := r.URL.Query()
-	// Query drops a parameter with an invalid escape, such as the %Y of a layout.
+	// URL.Query silently drops a parameter with an invalid percent escape, such as an unencoded %Y
+	// in a layout. Detect that by looking at the raw query.
 	if !query.Has("time_layout") && strings.Contains("&"+r.URL.RawQuery, "&time_layout=") {
 		return nil, errors.New("time_layout is not URL-encoded; write %25 for each %, as in %25Y")
 	}

@@ -49,7 +49,7 @@ type Receiver struct {
 	writerDone    chan struct{} // closed when writeLoop has returned
 
 	mu          sync.Mutex
-	changed     sync.Cond // signals a change to the following fields, which mu guards
+	changed     sync.Cond // signals a change to the fields below, which mu guards
 	queue       []Message
 	queuedBytes int
 	connections map[net.Conn]bool
@@ -105,8 +105,8 @@ func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) 
 // Address returns the address that the Receiver listens on.
 func (r *Receiver) Address() string { return r.tcp.Addr().String() }
 
-// Close stops receiving. It returns when all received messages are stored, or have failed to be
-// stored.
+// Close stops receiving. It returns when every received message has been stored, or has been
+// dropped because storing it failed.
 func (r *Receiver) Close() error {
 	err := errors.Join(r.tcp.Close(), r.udp.Close())
 	r.mu.Lock()

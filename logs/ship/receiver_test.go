@@ -20,6 +20,7 @@ import (
 // message that was rejected as too long.
 func TestReadFrame(t *testing.T) {
 	long := strings.Repeat("x", maxMessageBytes)
+	// Each key is the content of a stream. A number and a space before "<" is a length prefix.
 	for stream, want := range map[string][]string{
 		"<13>a\x00<13>b\x00":                    {"<13>a\x00", "<13>b\x00"},
 		"<13>a\n<13>b\r\n":                      {"<13>a\n", "<13>b\r\n"},
@@ -83,6 +84,7 @@ func TestReceiverRetriesAndBlocksReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stored, attempts, enqueued atomic.Int64
 		r := newReceiver(func(batch []Message) error {
+			// The first three attempts fail.
 			if attempts.Add(1) < 4 {
 				return errors.New("no room")
 			}

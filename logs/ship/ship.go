@@ -13,21 +13,21 @@
 // deflate). Its valid lines are stored atomically and durably before the response is sent.
 //
 // A retry creates no duplicates if the batch has an Idempotency-Key, or if each Elasticsearch
-// document has an _id. OpenTelemetry and Loki batches need no key if their lines have more than one
-// timestamp. A sender's batches do not overlap in time, so an identical batch must be a retry. (If
-// all lines have the same timestamp, the sender may really have logged them twice.)
+// document has an _id. OpenTelemetry and Loki batches need no key if their lines have at least two
+// different timestamps. A sender's batches do not overlap in time, so an identical batch must be a
+// retry. (If all lines have the same timestamp, the sender may really have logged them twice.)
 //
-// Elasticsearch shippers therefore create duplicates after a lost response unless they set an _id.
-// Use dynBulkId and bulkId in rsyslog, Generate_ID in Fluent Bit, id_key in Vector, or the action's
-// _id in Elastic's own clients.
+// If a response is lost, an Elasticsearch shipper creates duplicates unless it sets an _id. To set
+// one, use dynBulkId and bulkId in rsyslog, Generate_ID in Fluent Bit, id_key in Vector, or the
+// action's _id in Elastic's own clients.
 //
 // # Lines
 //
 // Each protocol only decodes its requests into events. Package record turns these into stored lines
-// (see add.go). An invalid line does not affect the rest of the batch. It is rejected, with its
-// number and the reason if the protocol can report them. If a request has no valid line, the
-// response reports an error or a warning, except for an empty OpenTelemetry export. Content-Type is
-// ignored unless the protocol needs it. Edge cases are handled as follows:
+// (see add.go). An invalid line is rejected, and does not affect the rest of the batch. The
+// response has the line's number and the reason, if the protocol can report them. If a request has
+// no valid line, the response reports an error or a warning, except for an empty OpenTelemetry
+// export. Content-Type is ignored unless the protocol needs it. Edge cases are handled as follows:
 //
 //   - Text is decoded by the rules of package charset. Bytes that cannot be decoded are stored as
 //     escapes such as \xb0, and are reported (see encoding.go). A lone surrogate (\ud800) is stored
@@ -43,9 +43,10 @@
 //
 // # Backpressure
 //
-// If lines arrive faster than they can be written, or the disk is full, nothing of the batch is
-// stored. The response has a status that makes the sender retry: 429 or 507, or 503 for
-// OpenTelemetry. For Elasticsearch, see writeBulkFailure.
+// If lines arrive faster than they can be written, or the disk is full, no line of the batch is
+// stored. The response has a status that makes the sender retry. It is 429 for overload, and 507
+// for a full disk, except that OpenTelemetry gets 503 instead of 507. Some Elasticsearch shippers
+// need another kind of response, which writeBulkFailure describes.
 package ship
 
 import (
@@ -75,8 +76,8 @@ type Store interface {
 }
 
 // Routes returns the handlers for ingestion, and for the requests that shippers make at startup. A
-// sender needs a token with the scope logs:write, or one of the given keys. The searches argument
-// holds Elasticsearch's search routes, such as "POST /_search". The returned handlers serve them
+// sender needs a token with the scope logs:write, or one of the given keys. searchRoutes holds
+// Elasticsearch's search routes, such as "POST /_search". The returned handlers also serve these
 // under an index name, as in POST /{index}/_search.
 func Routes(dest Store, keys Keys, searchRoutes map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: dest, keys: keys, now: time.Now}
@@ -100,9 +101,9 @@ type handlers struct {
 	batches       sync.Pool    // of *batch
 }
 
-// newHandler returns the handler for a protocol. The handle function converts the body to lines,
-// stores them and responds. If it fails with a store error, reportFailure reports that error in the
-// protocol's format.
+// newHandler returns the handler for a protocol. The first argument is a function that converts the
+// body to lines, stores them and responds. If that function fails with a store error, reportFailure
+// reports the error in the protocol's format.
 func (h *handlers) newHandler(handle func(http.ResponseWriter, *http.Request, *batch) error,
 	reportFailure func(http.ResponseWriter, *http.Request, storeFailure) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -140,8 +141,8 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 	return nil
 }
 
-// storeBatch stores the batch durably. If the request has no idempotency key, it uses bodyKey,
-// which is a hash of the body or "".
+// storeBatch stores the batch durably. If the request has no idempotency key, bodyKey is used as
+// the key. It is a hash of the body, or "" to store the batch without a key.
 func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.AppendResult, error) {
 	requestKey, err := serve.IdempotencyKey(r)
 	if err != nil {
@@ -157,8 +158,8 @@ func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.
 	}
 	appended, err := h.store.Append(r.Context(), cmp.Or(requestKey, bodyKey), b.entries)
 	if requestKey == "" && errors.Is(err, store.ErrKeyReused) {
-		// The body is the same, so this is a retry, although an earlier version built different
-		// records from it.
+		// The key is a hash of the body, so this request is a retry. The store reports different
+		// content only because an earlier version built different records from the same body.
 		return store.AppendResult{Replayed: true}, nil
 	}
 	return appended, err

@@ -109,6 +109,8 @@ var protobufHeader = []string{"Content-Type", "application/x-protobuf"}
 
 func TestIngest(t *testing.T) {
 	c, m := newTestService(t)
+	// Each case has a name, a request body, the expected lines, and text that the response must
+	// contain. If that text is "", the response's body is not checked.
 	for _, test := range []struct {
 		name, body string
 		lines      []string
@@ -238,6 +240,8 @@ func TestEdgeCaseLines(t *testing.T) {
 		fmt.Fprintf(&object, `"f%d":%d,`, i, i)
 	}
 	fields := "{" + object.String() + `"end":1}`
+	// Each raw line is sent between two valid lines. If stored is "", the line must be rejected
+	// with the given reason.
 	for _, test := range []struct{ name, raw, stored, reason string }{
 		{"invalid UTF-8", "{\"a\":\"x\xff\xfey\xe2\x82\"}", `{"a":"x\\xff\\xfey\\xe2\\x82"}`, ""},
 		{"lone surrogate", `{"a":"\ud800"}`, `{"a":"\ud800"}`, ""},

@@ -12,8 +12,9 @@ import (
 	"dongne/logs/record"
 )
 
-// Syslog returns a function that stores syslog messages as lines. The protocol has no responses, so
-// the function logs a warning about messages that are rejected or are not UTF-8.
+// Syslog returns a function that stores syslog messages as lines. Syslog has no responses to report
+// errors in. The function therefore logs a warning about messages that are rejected or are not
+// UTF-8.
 func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 	totalReserved := new(atomic.Int64)
 	return func(messages []Message) error {
@@ -46,7 +47,8 @@ func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 
 // syslogEvent splits a message into its header and its text. The host, the service, the facility
 // and the level become labels, and the rest of the header becomes metadata. The host defaults to
-// the sender's address. A time without a zone is local, because syslog senders are usually nearby.
+// the sender's address. A time without a zone is read in the server's zone, because syslog senders
+// are usually in the same zone.
 func (b *batch) syslogEvent(m Message) record.Event {
 	message := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
 	header, ns, text := format.Syslog(message, line.Clock{Zone: time.Local, Now: b.now})

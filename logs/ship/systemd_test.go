@@ -16,7 +16,8 @@ import (
 func TestSystemdService(t *testing.T) {
 	c, m := newTestService(t)
 	quote := func(text string) string { return shippedLine{text: text}.quoted() }
-	escape := strings.NewReplacer("\x1b", "#033").Replace // as rsyslog does
+	escape := strings.NewReplacer("\x1b", "#033").Replace // rsyslog writes the ESC character as #033
+	// Each function returns what that shipper sends for a line.
 	routes := map[string]func(text string) (sent string){
 		"rsyslog": func(text string) string {
 			return `{"severity":"info","facility":"daemon","msg":` + quote(escape(text)) + `}`
@@ -36,6 +37,8 @@ func TestSystemdService(t *testing.T) {
 		},
 		"syslog": escape,
 	}
+	// Each case has a line, its expected level, and the expected value of its field "order", if
+	// any.
 	for _, test := range []struct{ text, level, order string }{
 		{`{"level":"error","order":17,"msg":"declined"}`, "error", "17"},
 		{`{"levelname":"ERROR","order":17,"message":"declined"}`, "error", "17"},

@@ -12,8 +12,9 @@ var (
 	errInvalidSnappy   = errors.New("invalid Snappy data")
 )
 
-// forEachField calls f for each field of a protobuf message, until f fails. It passes a
-// length-delimited value in the argument data, and any other value in the argument number.
+// forEachField calls f for each field of a protobuf message, until f fails. f receives the field's
+// number and its value. The value is in the []byte argument if it is length-delimited, and
+// otherwise in the uint64 argument.
 func forEachField(message []byte, f func(field int, number uint64, data []byte) error) error {
 	for r := wire.NewReader(message); r.Len() > 0; {
 		var number uint64
@@ -76,7 +77,7 @@ func decodeSnappy(data []byte, reserve func(n int) error) ([]byte, error) {
 			out, data = append(out, rest[:size]...), rest[size:]
 			continue
 		}
-		for size > 0 { // a copy may overlap itself
+		for size > 0 { // the source of a copy may overlap its destination
 			n := min(size, offset)
 			out = append(out, out[len(out)-offset:][:n]...)
 			size -= n
@@ -89,8 +90,9 @@ func decodeSnappy(data []byte, reserve func(n int) error) ([]byte, error) {
 }
 
 // parseSnappyElement parses the header of the element at the start of data. It returns the
-// element's decompressed size, and how far back in the output its bytes are copied from. An offset
-// of 0 means a literal, whose bytes are at the start of rest. If the element is invalid, rest is
+// element's decompressed size, its offset, and the data after the header. The offset is how far
+// back in the output the element's bytes are copied from. An offset of 0 means a literal, whose
+// bytes are at the start of the remaining data. If the element is invalid, the remaining data is
 // nil.
 func parseSnappyElement(data []byte) (size, offset int, rest []byte) {
 	tag := data[0]
