@@ -1,6 +1,7 @@
 package ship
 
 import (
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -141,7 +142,7 @@ func TestBulkBackpressure(t *testing.T) {
 	} {
 		m.err = err
 		reply := c.Post("/_bulk", body, "User-Agent", "Vector/0.1").Want(status).WantText(`{"error":{"type":"`)
-		wantRetry := status != 413
+		wantRetry := status != http.StatusRequestEntityTooLarge
 		if retry := reply.Header.Get("Retry-After"); (retry == "1") != wantRetry {
 			t.Errorf("%v: Retry-After = %q, want 1 unless the status is 413", reply, retry)
 		}

@@ -28,9 +28,9 @@ func TestCharsets(t *testing.T) {
 	m := &memoryStore{}
 	handler := newHandler(t, m, Keys{}, "", &logged)
 	for _, test := range []struct{ text, charset, want, warning string }{
-		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"},
+		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"},                   // Köln in Latin-1
 		{"\xb1\xb1\xbe\xa9", "", `\xb1\xb1\xbe\xa9`, "could not be decoded"}, // 北京 in GBK
-		{"\xb0\xe1\xc1\xa6", "", "결제", "read as Korean"},
+		{"\xb0\xe1\xc1\xa6", "", "결제", "read as Korean"},                     // CP949
 		{"\xb0\xe1\xc1\xa6", "; charset=utf-8", "결제", "read as Korean"},
 		{"\xd8\xea\xe0\xf4", "; charset=cp1251", "Шкаф", ""},
 		{"Köln", "; charset=ISO-8859-1", "Köln", ""},
@@ -40,7 +40,8 @@ func TestCharsets(t *testing.T) {
 			t.Helper()
 			got := singleMessage(t, m.takeLines())
 			warned := strings.Contains(report, "declare the encoding")
-			if got != test.want || warned != (test.warning != "") || !strings.Contains(report, test.warning) {
+			wantWarning := test.warning != ""
+			if got != test.want || warned != wantWarning || !strings.Contains(report, test.warning) {
 				t.Errorf("%s: stored %q and reported %s; want %#v", protocol, got, report, test)
 			}
 		}

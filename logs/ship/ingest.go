@@ -147,7 +147,8 @@ func (b *batch) addFileText(event format.Event) error {
 // not used because it is ambiguous, or nil.
 func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *lineError) {
 	for offset := table.Start; offset < len(body) && b.err == nil; {
-		text := body[offset:][:table.Next(body[offset:], false)]
+		length := table.Next(body[offset:], false)
+		text := body[offset:][:length]
 		if !table.Blank(text) {
 			row := bytes.ReplaceAll(bytes.TrimRight(text, "\r\n"), []byte("\r\n"), []byte("\n"))
 			if err := b.addFileText(format.Event{Text: row}); err != nil {

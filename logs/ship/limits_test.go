@@ -11,11 +11,14 @@ import (
 // TestAmplifyingBodiesAreRejected sends small bodies that would expand to a lot of memory.
 func TestAmplifyingBodiesAreRejected(t *testing.T) {
 	c, m := newTestService(t)
-	label := protoMessage(1, "k", 2, protoMessage(1, strings.Repeat("x", 1<<19)))
-	records := bytes.Repeat(protoMessage(2, ""), 1000)
+	// This OTLP export has a resource with one attribute of 512 KiB, and 1,000 empty records. The
+	// attribute is copied into every line.
+	resource := protoMessage(1, keyValue("k", stringValue(strings.Repeat("x", 1<<19))))
+	scopeLogs := bytes.Repeat(protoMessage(2, ""), 1000)
+	resourceLogs := protoMessage(1, resource, 2, scopeLogs)
 	for _, test := range []struct{ name, path, media, body, want string }{
 		{"long labels", "/v1/logs", "application/x-protobuf",
-			string(protoMessage(1, protoMessage(1, protoMessage(1, label), 2, records))),
+			string(protoMessage(1, resourceLogs)),
 			"the request body exceeds the limit of"},
 		{
 			"many records",

@@ -86,9 +86,14 @@ var matrixRoutes = []route{
 		}},
 	{name: "OTLP protobuf", clashedHost: "attributes.host",
 		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
-			logRecord := protoMessage(1, uint64(s.nanoseconds()), 5, protoMessage(1, s.text),
-				6, protoMessage(1, "host", 2, protoMessage(1, "node1")))
-			body := protoMessage(1, protoMessage(2, protoMessage(2, logRecord)))
+			logRecord := protoMessage(
+				1, uint64(s.nanoseconds()), // time
+				5, stringValue(s.text), // body
+				6, keyValue("host", stringValue("node1")), // attribute
+			)
+			scopeLogs := protoMessage(2, logRecord)
+			resourceLogs := protoMessage(2, scopeLogs)
+			body := protoMessage(1, resourceLogs)
 			c.Post("/otlp/v1/logs", string(body), protobufHeader...).Want(200).WantBody("")
 		}},
 	{name: "Loki JSON", clashedHost: "labels.host",
@@ -99,9 +104,11 @@ var matrixRoutes = []route{
 		}},
 	{name: "Loki protobuf", clashedHost: "metadata.host",
 		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
-			entry := protoMessage(1, protoMessage(1, int(s.nanoseconds()/1e9), 2, int(s.nanoseconds()%1e9)),
-				2, s.text, 3, protoMessage(1, "host", 2, "node1"))
-			body := protoMessage(1, protoMessage(1, "{}", 2, entry))
+			timestamp := protoMessage(1, int(s.nanoseconds()/1e9), 2, int(s.nanoseconds()%1e9))
+			metadata := protoMessage(1, "host", 2, "node1")
+			entry := protoMessage(1, timestamp, 2, s.text, 3, metadata)
+			stream := protoMessage(1, "{}", 2, entry) // "{}" means no labels
+			body := protoMessage(1, stream)
 			c.Post("/loki/api/v1/push", snappyLiteral(body), protobufHeader...).Want(204)
 		}},
 	{name: "syslog", clashedHost: "labels.host", addedFields: []string{"facility", "labels.level"},
@@ -151,7 +158,9 @@ func TestRouteMatrix(t *testing.T) {
 	} {
 		c, m := newTestService(t)
 		for _, r := range matrixRoutes {
-			for _, s := range []shippedLine{{text: test.text}, {test.text, shipperTime}} {
+			withoutTime := shippedLine{text: test.text}
+			withTime := shippedLine{text: test.text, time: shipperTime}
+			for _, s := range []shippedLine{withoutTime, withTime} {
 				want := storedLine{Text: test.text, Fields: r.wantFields(test.fields)}
 				want.Time, want.Level = test.time, test.level
 				// Plain /ingest cannot carry a shipper's timestamp. On the other routes, only a
@@ -175,7 +184,7 @@ func (r route) wantFields(lineFields map[string]string) map[string]string {
 	fields := maps.Clone(lineFields)
 	host, clashes := lineFields["host"]
 	switch {
-	case r.name == "ingest":
+	case r.name == "ingest": // no shipper adds a host
 	case !clashes:
 		fields["host"] = "node1"
 	case r.carrier != "": // a document is stored as it was sent

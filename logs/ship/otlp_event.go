@@ -164,7 +164,7 @@ func (r *logRecord) level() string {
 	if r.SeverityNumber < 1 || r.SeverityNumber > 4*len(names) {
 		return r.SeverityText
 	}
-	if line.ParseLevel(r.SeverityText) != "" && r.SeverityText[0] > '9' {
+	if line.ParseLevel(r.SeverityText) != "" && r.SeverityText[0] > '9' { // a name, not a number
 		return r.SeverityText
 	}
 	return names[(r.SeverityNumber-1)/4]

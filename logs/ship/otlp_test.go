@@ -82,8 +82,8 @@ func exportProto(extraRecords ...[]byte) string {
 		9, "\x4b\xf9\x2f\x35\x77\xb3\x4d\xa6\xa3\xce\x92\x9d\x0e\x0e\x47\x36", // trace ID
 		10, "\x00\xf0\x67\xaa\x0b\xa9\x02\xb7", // span ID
 		6, keyValue("msg", intValue(-9007199254740993)), // attributes
-		6, keyValue("host", protoMessage(4, math.Float64bits(0.5))),
-		6, keyValue("ok", protoMessage(2, 1)),
+		6, keyValue("host", protoMessage(4, math.Float64bits(0.5))), // a double
+		6, keyValue("ok", protoMessage(2, 1)), // a bool
 		6, keyValue("all", arrayValue(stringValue("x"), kvlistValue(keyValue("k", bytesValue)), nil)),
 	)
 	second := protoMessage(
@@ -93,7 +93,8 @@ func exportProto(extraRecords ...[]byte) string {
 		5, kvlistValue(keyValue("a", intValue(1))), // body
 		12, "e", // event name
 	)
-	scopeLogs := protoMessage(1, protoMessage(1, "lib", 2, "1.2"), 2, first, 2, second)
+	scope := protoMessage(1, "lib", 2, "1.2") // name and version
+	scopeLogs := protoMessage(1, scope, 2, first, 2, second)
 	for _, logRecord := range extraRecords {
 		scopeLogs = appendBytesField(scopeLogs, 2, logRecord)
 	}
@@ -135,8 +136,10 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 		recordWithBody(stringValue(strings.Repeat("x", 1<<20))),
 		recordWithBody(stringValue("\xffgood")),
 	)
+	const rejectedRecords = 3
+	partialSuccess := protoMessage(1, rejectedRecords, 2, "record 3: the value is nested too deeply")
 	c.Post("/v1/logs", body, protobufHeader...).Want(200).
-		WantBody(string(protoMessage(1, protoMessage(1, 3, 2, "record 3: the value is nested too deeply"))))
+		WantBody(string(protoMessage(1, partialSuccess)))
 	if lines := m.takeLines(); len(lines) != 3 || !strings.HasPrefix(lines[2], `{"msg":"\\xffgood"`) {
 		t.Errorf("stored %d lines: %.1000q; want the 3 valid records", len(lines), lines)
 	}

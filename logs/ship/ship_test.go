@@ -417,7 +417,8 @@ func FuzzIngest(f *testing.F) {
 				b.lines, len(b.entries), b.rejected)
 		}
 		for _, e := range b.entries {
-			if !json.Valid(e.Line) || !utf8.Valid(e.Line) || e.Line[0] != '{' || bytes.ContainsRune(e.Line, '\n') {
+			isObject := json.Valid(e.Line) && e.Line[0] == '{'
+			if !isObject || !utf8.Valid(e.Line) || bytes.ContainsRune(e.Line, '\n') {
 				t.Errorf("stored %q, want a JSON object in UTF-8 on one line", e.Line)
 			}
 		}
