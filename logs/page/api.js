@@ -29,8 +29,9 @@ class ExactNumber {
   }
 }
 
-// parseExactJSON is like JSON.parse, but returns an ExactNumber where a number would change. Older
-// browsers do not pass the source text to the reviver, so they get ordinary numbers.
+// parseExactJSON is like JSON.parse, but returns an ExactNumber for each number whose text would
+// change. Older browsers do not pass the source text to the callback of JSON.parse, so they get
+// ordinary numbers.
 function parseExactJSON(text) {
   return JSON.parse(text, (_, value, context) => {
     const wouldChange = typeof value === 'number' && context && context.source !== String(value);
@@ -44,9 +45,9 @@ async function fetchAggregate(parameters, signal) {
   return parseExactJSON(await getText('aggregate', parameters, signal));
 }
 
-// parseItem parses one search result, which has a line with its ID and time. It adds the property
-// raw, which holds the line's original JSON. This relies on the server sending "line" as the last
-// field.
+// parseItem parses one search result, which has a log line with its ID and time. It adds the
+// property "raw", which holds the line's original JSON. This relies on the server sending "line" as
+// the last field.
 function parseItem(text) {
   const lineKey = '"line":';
   const item = parseExactJSON(text);

@@ -28,8 +28,9 @@ const sum = (numbers) => numbers.reduce((total, n) => total + n, 0);
 const barTotal = (bar) => sum(Object.values(bar));
 const barTime = (index) => chart.start + index * chart.interval;
 
-// chartRange returns the chart's [from, to]. If the search has no start that the page can parse, it
-// uses the times of the first and last matching lines for the missing bounds.
+// chartRange returns the chart's time range as [from, to]. If the search has no start that the page
+// can parse, the range starts at the oldest matching line. In that case, a missing end is taken
+// from the newest matching line.
 async function chartRange(signal) {
   const from = parseTime(criteria.from);
   const to = parseTime(criteria.to);
@@ -132,7 +133,8 @@ function selectionNodes({ barWidth, baseline }) {
   ];
 }
 
-// barNodes returns the rectangles of all bars. Each bar stacks its severities, with errors lowest.
+// barNodes returns the rectangles of all bars. Each bar is a stack with one rectangle for each
+// severity, and errors are at the bottom.
 function barNodes({ barWidth, baseline }) {
   const minHeight = 2; // keeps one error among many lines visible
   const maxHeight = baseline - 8;

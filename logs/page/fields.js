@@ -3,7 +3,7 @@
 
 const maxListedFields = 60;
 const maxListedValues = 12;
-const initiallyOpenFields = ['service', 'service.name', 'app']; // only the first that exists
+const initiallyOpenFields = ['service', 'service.name', 'app']; // the first that exists is opened
 
 let fields = []; // from GET /fields, with the most common first
 
@@ -39,8 +39,8 @@ function fieldNode(path, open) {
   return node;
 }
 
-// fetchTopValues returns a field's most frequent values as { value, count }. The filter may have
-// the parameters q, from and to.
+// fetchTopValues returns a field's most frequent values as { value, count }. The filter is an
+// object with the optional search parameters "q", "from" and "to".
 async function fetchTopValues(path, filter, signal) {
   const { items } = await fetchAggregate({ ...filter, by: path, limit: maxListedValues }, signal);
   return items.filter(({ by }) => by).map(({ by, count }) => ({ value: by[path], count }));

@@ -11,10 +11,11 @@ let isLive = false;
 let stream = null; // the EventSource, while live mode is on
 let lastEventID = ''; // where the stream resumes after a pause; a new search clears it
 let pendingLines = []; // received but not shown yet, oldest first
-let hasGap = false; // whether lines before pendingLines were skipped
+let hasGap = false; // whether lines were skipped before the first pending line
 let flushTimer = 0;
 
-// setLive updates the mode and its button. Turning it on does not open the stream.
+// setLive updates the mode and its button. Turning live mode off closes the stream, but turning it
+// on does not open one. Call openStream for that.
 function setLive(on) {
   isLive = on;
   $('live').ariaPressed = String(on);
@@ -80,7 +81,8 @@ function isUserReading() {
 }
 
 // flushPendingLines adds the pending lines to the list. While the user is reading, it leaves the
-// list unchanged and shows the number of pending lines on a button, unless force is set.
+// list unchanged, and shows the number of pending lines on a button instead. With the option force,
+// it adds the lines even then.
 function flushPendingLines({ force = false } = {}) {
   clearTimeout(flushTimer);
   flushTimer = 0;
@@ -114,7 +116,8 @@ function insertByTime(items) {
   }
 }
 
-// removeOldestRows shortens the list to maxLiveRows, and makes the next page start at its new end.
+// removeOldestRows shortens the list to maxLiveRows. It then makes the next page start after the
+// last remaining row, so that scrolling down loads the removed lines again.
 function removeOldestRows() {
   const list = $('rows');
   if (list.childElementCount <= maxLiveRows) return;

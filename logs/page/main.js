@@ -4,8 +4,8 @@
 
 const liveChartRefreshMs = 10_000;
 
-// The / key focuses the query field. j and k move between rows, as do the arrow keys within the
-// list.
+// The "/" key focuses the query field. The keys "j" and "k" move between rows. The arrow keys do
+// the same while a row has the focus.
 addEventListener('keydown', (event) => {
   const { key, target } = event;
   if (event.ctrlKey || event.metaKey || event.altKey) return;
@@ -56,7 +56,7 @@ async function startPage() {
   readCriteria();
   showRange();
   try {
-    // This request is first, because it redirects a user who must log in.
+    // Make this request first, because it redirects a user who must log in.
     const caller = await getJSON('whoami', searchRequests.signal);
     if (mayReadAlerts(caller)) watchAlerts();
     setLive(!location.search); // without a search in the URL, the page starts in live mode

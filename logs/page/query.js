@@ -23,9 +23,9 @@ function quoteField(path) {
   return parts.every(isBareWord) ? path : quote(path);
 }
 
-// fieldTerm returns a term that matches a value of a field. A single word is searched as a word,
-// and any other value must match exactly. A very long value is searched as a phrase of its first
-// words.
+// fieldTerm returns a term that matches a value of a field. If the value is a single word, the term
+// searches for that word. A longer value must match exactly. If the value is very long, the term
+// searches for its first words as a phrase.
 function fieldTerm(path, value) {
   const field = quoteField(path);
   const text = valueText(value);
@@ -59,7 +59,8 @@ function freeTextTerms(q) {
 }
 
 // buildHighlightPattern returns a RegExp that finds a query's free-text terms in a line, or null if
-// there are none. It matches entire words, and any punctuation between the words of a phrase.
+// there are none. The RegExp matches only entire words, and allows any punctuation between the
+// words of a phrase.
 function buildHighlightPattern(q) {
   const wordChar = '[\\p{L}\\p{M}\\p{N}_]';
   const separator = '[^\\p{L}\\p{M}\\p{N}_]+';
@@ -77,8 +78,8 @@ function buildHighlightPattern(q) {
 
 let highlightPattern = null; // for the current query
 
-// highlight returns a text as strings and mark elements. Splitting at a pattern with one group puts
-// the matches at the odd indexes.
+// highlight splits a text into plain strings and <mark> elements for the query's matches. Splitting
+// at a pattern with one group puts the matches at the odd indexes.
 function highlight(text) {
   if (!highlightPattern) return [text];
   return text.split(highlightPattern).map((part, i) => (i % 2 ? make('mark', {}, part) : part));

@@ -18,7 +18,8 @@ const maxSummaryFields = 12; // in a closed row
 const lowPriorityField = /^(process|pid|host|hostname|_index|(trace|span|request)_?id)$/i;
 const leadingTimestamp = /^\s*(\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:[\d:.,]+(Z|[+-]\d\d:?\d\d)? +)?/;
 
-// Levels are grouped into severities, each of which has a color. The numbers are pino's levels.
+// Levels are grouped into severities, each of which has a color. The numbers are the levels of the
+// Node.js logger pino.
 const severityPatterns = {
   error: /^(err|fatal|crit|alert|emerg|panic|severe|[56]0$)/i,
   warn: /^(warn|40$)/i,
@@ -48,11 +49,13 @@ function flattenFields(value, path = '') {
 // original text, so it only repeats the other fields.
 const displayFields = (item) => flattenFields(item.line).filter(([path]) => path !== '_text');
 
-// summarizeLine returns the texts for the columns of a closed row. Each field appears only once.
+// summarizeLine returns the texts for the columns of a closed row. No field appears in more than
+// one column.
 function summarizeLine(item) {
   const remaining = displayFields(item);
 
-  // extract removes the first nonempty field that has one of the paths, and returns its text or ''.
+  // extract finds the first nonempty field that has one of the paths, removes it from the remaining
+  // fields, and returns its text. It returns '' if there is no such field.
   const extract = (...paths) => {
     const index = remaining.findIndex(
       ([path, value]) => paths.includes(path) && value !== null && valueText(value) !== '',
@@ -63,7 +66,8 @@ function summarizeLine(item) {
     return displayText(value);
   };
 
-  // Prefer the level that the server derived, because the chart and level:error use it too.
+  // Prefer the level that the server derived, because the chart and queries such as level:error use
+  // that level too.
   const level = item.level ?? extract('level');
   if (item.level) extract(...levelFields);
   const service = extract(...serviceFields) || extract('file').replace(/.*\//, '');

@@ -2,9 +2,10 @@
 'use strict';
 
 const linesPerPage = 100;
-const prefetchDistancePx = 800; // older lines load when the list ends this close below the window
+const prefetchDistancePx = 800; // load older lines when the list's end is this close to the window
 
-// The parameters of the URL. from and to are in the API's formats, and '' means no bound.
+// The search parameters in the URL. "from" and "to" are times in the API's formats, or '' for no
+// bound.
 let criteria = { q: '', from: '-1h', to: '' };
 let searchRequests = new AbortController(); // aborted when a new search starts
 
@@ -12,7 +13,7 @@ let searchRequests = new AbortController(); // aborted when a new search starts
 let firstPageQuery = {};
 let nextPageQuery = null; // null after the last page
 let isLoadingOlder = false;
-const shownIDs = new Set(); // of the lines in the list
+const shownIDs = new Set(); // the IDs of the lines in the list
 
 // changeSearch changes some of the criteria, adds a history entry and searches again.
 function changeSearch(changes) {
@@ -23,8 +24,8 @@ function changeSearch(changes) {
   search();
 }
 
-// readCriteria reads the search criteria from the URL. If the URL has no parameter from, a search
-// with a query covers all time, and a search without a query covers the last hour.
+// readCriteria reads the search criteria from the URL. If the URL lacks the parameter "from", a
+// search with a query covers all time, and a search without a query covers the last hour.
 function readCriteria() {
   const parameters = new URLSearchParams(location.search);
   const q = parameters.get('q') ?? '';
@@ -32,7 +33,8 @@ function readCriteria() {
   criteria = { q, from, to: parameters.get('to') ?? '' };
 }
 
-// absoluteBound converts a bound to an ISO time, or leaves it for the server to interpret.
+// absoluteBound converts the start or end of a time range to an ISO time. If the page cannot parse
+// the text, it returns the text unchanged, for the server to interpret.
 function absoluteBound(text) {
   const time = parseTime(text);
   return time === null ? text : toISO(time);
@@ -89,7 +91,8 @@ function showError(message) {
   $('query').setSelectionRange(offset, offset + 1);
 }
 
-// appendPage adds a page of results to the list. query has the parameters that returned the page.
+// appendPage adds a page of results to the list. Its second argument has the parameters of the
+// request that returned the page.
 function appendPage(page, query) {
   nextPageQuery = page.next ? { ...query, cursor: page.next } : null;
   const newItems = page.items.filter((item) => !shownIDs.has(item.id));
@@ -134,8 +137,7 @@ async function loadOlderLines() {
 }
 
 // showNoResults explains an empty result. The server sends its interpretation of the query, and the
-// most similar search that has results. That search differs either in its time range or in its
-// query.
+// most similar search that has results. That search has either another time range or another query.
 function showNoResults({ read: interpretation, nearest }) {
   if (!criteria.q && !nearest) {
     const command = `curl ${new URL('ingest', location)} -d '{"level":"info","msg":"hello"}'`;

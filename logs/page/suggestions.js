@@ -8,9 +8,10 @@ const suggestedValues = new Map();
 let activeSuggestion = -1; // the index of the highlighted suggestion, or -1
 let suggestionGeneration = 0; // increases with every input, so that late responses are ignored
 
-// termAtCursor returns the term that ends at the cursor, as { start, path, text }. start is the
-// term's offset. If the term has a colon, path is the field before the colon, and text is the
-// partial value after it. Otherwise path is undefined, and text is the entire term.
+// termAtCursor returns the term that ends at the cursor, as { start, path, text }. The property
+// "start" is the term's offset. If the term has a colon, "path" is the field before the colon, and
+// "text" is the partial value after it. Otherwise "path" is undefined, and "text" is the entire
+// term.
 function termAtCursor() {
   const beforeCursor = $('query').value.slice(0, $('query').selectionStart);
   // A term ends at a space or a parenthesis, except within quotes. A leading minus negates it.
@@ -23,7 +24,8 @@ function termAtCursor() {
   };
 }
 
-// A suggestion has a text and a note to display, and the term to insert.
+// fieldSuggestions returns a suggestion for each known field. A suggestion has a text and a note,
+// which are displayed, and the term that is inserted if the user accepts it.
 function fieldSuggestions() {
   return fields.map(({ path, kinds }) => ({
     text: path,

@@ -40,7 +40,8 @@ const localTimePattern =
   /^(\d{4}-\d\d-\d\d|\d{1,2} [A-Z][a-z]{2,3}(?: \d{4})?|today|오늘)? ?(\d{1,2}:\d\d(?::\d\d(?:\.\d+)?)?)?$/;
 
 // parseLocalTime parses the output of formatTime, such as 22:47 or 31 Jan 22:47, in the browser's
-// time zone. A time without a date refers to yesterday if it would be in the future.
+// time zone. A time without a date refers to today, or to yesterday if that time is still to come
+// today.
 function parseLocalTime(text) {
   const [, date = '', timeOfDay = ''] = localTimePattern.exec(text) ?? [];
   if (!date && !timeOfDay) return null;
@@ -87,8 +88,9 @@ function formatDate(date) {
   );
 }
 
-// formatTime formats a time down to days, minutes, seconds or milliseconds. precision is the
-// smallest duration that the text must distinguish. The date is omitted if it is today.
+// formatTime formats a time down to days, minutes, seconds or milliseconds. The precision is the
+// smallest duration that the text must distinguish. Today's date is omitted, unless the text would
+// otherwise be empty.
 function formatTime(time, precision) {
   const date = formatDate(new Date(time));
   if (precision >= day) return date || t('today');

@@ -71,7 +71,8 @@ $('histogram').onpointerleave = $('histogram').onblur = () => {
   if (chart && !isDragging) clearSelection();
 };
 
-// The arrow keys move the selection, starting at the last bar. With Shift, they extend it.
+// The arrow keys move the selection, and select the last bar if none is selected. With Shift, they
+// extend the selection.
 $('histogram').onkeydown = (event) => {
   if (event.key === 'Enter') zoomToSelection();
   const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
