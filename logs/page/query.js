@@ -24,8 +24,8 @@ function quoteField(path) {
 }
 
 // fieldTerm returns a term that matches a value of a field. If the value is a single word, the term
-// searches for that word. A longer value must match exactly. If the value is very long, the term
-// searches for its first words as a phrase.
+// searches for that word. If the value is very long, the term searches for its first words as a
+// phrase. Any other value must match exactly.
 function fieldTerm(path, value) {
   const field = quoteField(path);
   const text = valueText(value);

@@ -44,10 +44,10 @@ func mapRuns(text string, inRun func(rune) bool, convert func(string) string) st
 // maxPrefixes is the maximum number of prefixes of one word that an index contains.
 const maxPrefixes = 16
 
-// Prefixes calls visit with each proper prefix of a word that ends with a Hangul syllable, from the
-// shortest, and stops after maxPrefixes of them. Korean attaches particles and endings to its
-// words, as in 결제가 (결제 plus the particle 가), so a search for such a prefix should also find the
-// word. An index contains the hashes of these prefixes.
+// Prefixes calls visit with some proper prefixes of a word, from the shortest to the longest. It
+// selects the prefixes that end with a Hangul syllable, and stops after maxPrefixes of them. Korean
+// attaches particles and endings to its words, as in 결제가 (결제 plus the particle 가), so a search for
+// such a prefix should also find the word. An index contains the hashes of these prefixes.
 func Prefixes(word []byte, visit func(prefix []byte)) {
 	var last rune
 	for i, found := 0, 0; i < len(word) && found < maxPrefixes; {

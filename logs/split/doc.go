@@ -90,21 +90,31 @@
 //
 // The footer is deflated, and is followed by its uncompressed length (4 bytes). It contains:
 //
-//	names      u count; for each, u length and the name. Below, a name is stored as u its number.
+//	names      u count; for each, u length and the name. Later parts refer to a name by u index.
 //	blocks     u count; for each block:
 //	             u number of runs; for each, the writer's name (8 bytes), u number of its first line,
 //	               and u number of lines
 //	             z first time minus the previous block's first time; u last time minus first time
 //	             u original size of the lines; u length of the times; u length of the shapes
 //	             u number of columns; for each column:
-//	               u field name × 16 + 8 if it has templates + 2 × form + 1 if it is full
+//	               u header (see below)
 //	               u length; u bit set of the letters that its strings may contain
-//	               if it is not full, u number of cells; otherwise u number of counted values, and
-//	               for each, the name that holds its JSON and u number of lines
+//	               if the column is not full: u number of cells
+//	               if it is full: u number of values that have a count; for each, the value's JSON
+//	                 (stored as a name) and u number of lines with that value
 //	templates  u number of fields with templates; for each, the name and u length
 //	index      u number of low bits dropped from the hashes (line.Hash); u number of pages; for each,
-//	           u first hash minus the previous page's first hash, and u length; finally u 1 if word
-//	           prefixes (query.Prefixes) are indexed too, which older files omit
+//	           u first hash minus the previous page's first hash, and u length
+//	prefixes   u 1 if the index also has word prefixes (query.Prefixes), and otherwise u 0
+//
+// Older files end before the prefixes flag, and their index has no prefixes.
+//
+// A column's header has these bits:
+//
+//   - Bit 0 is set if the column is full.
+//   - Bits 1 and 2 are the form of its values.
+//   - Bit 3 is set if the column uses templates.
+//   - The higher bits are the index of the field's name in the list of names.
 //
 // # Index pages
 //
