@@ -37,8 +37,8 @@ type dedupEntry struct {
 
 const dedupEntryBytes = len(dedupID{}) + 4
 
-func (r dedupEntry) append(dst []byte) []byte {
-	return binary.LittleEndian.AppendUint32(append(dst, r.id[:]...), r.sum)
+func (entry dedupEntry) append(dst []byte) []byte {
+	return binary.LittleEndian.AppendUint32(append(dst, entry.id[:]...), entry.sum)
 }
 
 func readDedupEntry(data []byte) dedupEntry {
@@ -58,8 +58,8 @@ func batchChecksum(entries []Entry) uint32 {
 }
 
 // beginSlot starts a slot. Add its lines with wire.AppendString, and then call endSlot.
-func beginSlot(dst []byte, first uint64, arrival int64) []byte {
-	dst = binary.LittleEndian.AppendUint64(dst, first)
+func beginSlot(dst []byte, firstLine uint64, arrival int64) []byte {
+	dst = binary.LittleEndian.AppendUint64(dst, firstLine)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(arrival))
 	return append(dst, 0, 0, 0, 0)
 }
@@ -68,8 +68,8 @@ func beginSlot(dst []byte, first uint64, arrival int64) []byte {
 // the IDs.
 func endSlot(data []byte, ids []dedupEntry) []byte {
 	binary.LittleEndian.PutUint32(data[16:], uint32(len(data)-slotHeadBytes))
-	for _, r := range ids {
-		data = r.append(data)
+	for _, entry := range ids {
+		data = entry.append(data)
 	}
 	return data
 }

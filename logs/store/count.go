@@ -13,7 +13,7 @@ import (
 // the lines in the journal that are not in a split yet.
 type Counter struct {
 	manifest     *catalog.Manifest // nil if the splits are in a bucket
-	writer       string
+	writerName   string
 	journalLines int
 }
 
@@ -28,11 +28,11 @@ func (c *Counter) Add(item backup.Item) error {
 		return json.NewDecoder(text).Decode(&c.manifest)
 	case item.Kind == backup.File && item.Name == "journal/writer":
 		id, err := item.Bytes()
-		c.writer = fmt.Sprintf("%x", id)
+		c.writerName = fmt.Sprintf("%x", id)
 		return err
 	case item.Kind != backup.Slot || item.Name != "journal":
 		return nil
-	case c.manifest != nil && item.Slot <= c.manifest.Published[c.writer]:
+	case c.manifest != nil && item.Slot <= c.manifest.Published[c.writerName]:
 		return nil // the slot's lines are counted with the splits
 	}
 	data, err := item.Bytes()

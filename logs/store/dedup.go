@@ -48,7 +48,7 @@ func (s *dedupSet) lookUp(key dedupID) (sum uint32, ok bool) {
 }
 
 // add records an entry. It first starts a new generation if the young one is full or too old.
-func (s *dedupSet) add(r dedupEntry, now int64) {
+func (s *dedupSet) add(entry dedupEntry, now int64) {
 	if len(s.young) == 0 {
 		s.startTime = now
 	}
@@ -57,7 +57,7 @@ func (s *dedupSet) add(r dedupEntry, now int64) {
 		s.young = map[dedupID]uint32{}
 		s.startTime = now
 	}
-	s.young[r.id] = r.sum
+	s.young[entry.id] = entry.sum
 }
 
 // A snapshot of the journal holds the number of the next line and the dedupSet. Integers are

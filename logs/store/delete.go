@@ -143,7 +143,7 @@ func deletionText(q *query.Query) (string, error) {
 // overlaps the inclusive time range [from, to].
 func deletionFilters(
 	m *catalog.Manifest, lastApplied uint64, from, to int64,
-) (all []split.Filter, err error) {
+) (filters []split.Filter, err error) {
 	for _, d := range m.Deletions {
 		if d.Number <= lastApplied || to < d.From || from >= d.To {
 			continue
@@ -153,9 +153,9 @@ func deletionFilters(
 			return nil, fmt.Errorf(
 				"cannot read deletion %d, which a newer version may have written: %w", d.Number, err)
 		}
-		all = append(all, split.Filter{Root: q.Root, From: d.From, To: d.To})
+		filters = append(filters, split.Filter{Root: q.Root, From: d.From, To: d.To})
 	}
-	return all, nil
+	return filters, nil
 }
 
 // cleanSplits rewrites the splits that contain deleted or expired lines. It repeats until no split
@@ -163,9 +163,9 @@ func deletionFilters(
 func (s *Store) cleanSplits(ctx context.Context) error {
 	s.cleaning.Lock()
 	defer s.cleaning.Unlock()
-	for again := true; again; {
+	for splitsChanged := true; splitsChanged; {
 		m := s.currentManifest()
-		again = false
+		splitsChanged = false
 		var cleanIDs []string // splits that have no deleted lines
 		appliedRules := map[string]int{}
 		for i := range m.Splits {
@@ -181,7 +181,7 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 				if err != nil {
 					return err
 				}
-				again = again || rewritten
+				splitsChanged = splitsChanged || rewritten
 				continue
 			}
 			appliedRules[info.ID] = expiredRules
@@ -205,15 +205,15 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 // s.cleaning.
 func (s *Store) discardFilters(
 	m *catalog.Manifest, info *catalog.Split,
-) (all []split.Filter, expiredRules int, err error) {
-	if all, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
+) (filters []split.Filter, expiredRules int, err error) {
+	if filters, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
 		return nil, 0, err
 	}
 	expiredRules, expired := s.options.Retention.expiredFilter(info.Max, s.options.Now().UnixNano())
 	if expiredRules > s.appliedRules[info.ID] {
-		all = append(all, expired)
+		filters = append(filters, expired)
 	}
-	return all, expiredRules, nil
+	return filters, expiredRules, nil
 }
 
 // splitHasDiscarded reports whether a split has a line that matches one of the filters.

@@ -27,19 +27,19 @@ func mustDiscard(filters []split.Filter, raw []byte, t int64) (bool, error) {
 
 // firstMatch is like mustDiscard, but returns the index of the first matching filter, or -1.
 func firstMatch(filters []split.Filter, raw []byte, t int64) (int, error) {
-	var values, named []query.Cell
-	for i, q := range filters {
-		if t < q.From || t >= q.To {
+	var values, levelField []query.Cell
+	for i, filter := range filters {
+		if t < filter.From || t >= filter.To {
 			continue
 		}
-		if values == nil && q.Root.Op != query.All { // the query * matches without looking at any value
+		if values == nil && filter.Root.Op != query.All { // the query * matches without looking at any value
 			var err error
-			values, named, err = valuesOf(raw)
+			values, levelField, err = valuesOf(raw)
 			if err != nil {
 				return -1, err
 			}
 		}
-		if (&query.Query{Root: q.Root}).MatchRow(values, named...) {
+		if (&query.Query{Root: filter.Root}).MatchRow(values, levelField...) {
 			return i, nil
 		}
 	}
@@ -48,7 +48,7 @@ func firstMatch(filters []split.Filter, raw []byte, t int64) (int, error) {
 
 // valuesOf returns the arguments of MatchRow for a line. values are the line's own values. named
 // holds the line's detected level as the field "level", and is empty if the line has no level.
-func valuesOf(raw []byte) (values, named []query.Cell, err error) {
+func valuesOf(raw []byte) (values, levelField []query.Cell, err error) {
 	cells, err := line.Scan(raw, nil)
 	if err != nil {
 		return nil, nil, err
@@ -60,9 +60,9 @@ func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 	}
 	levelCells, _ := line.LevelCells(paths)
 	if level := line.Level(raw, cells, levelCells); level != "" {
-		named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
+		levelField = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
-	return values, named, nil
+	return values, levelField, nil
 }
 
 type linesByID map[split.LineID][]byte
@@ -73,11 +73,11 @@ func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filte
 	granules []uint8) (linesByID, error) {
 	discarded := linesByID{}
 	for i := range filters {
-		q := &filters[i]
-		if granules[i] == 0 || view.Max < q.From || view.Min >= q.To {
+		filter := &filters[i]
+		if granules[i] == 0 || view.Max < filter.From || view.Min >= filter.To {
 			continue
 		}
-		candidates, err := s.options.findCandidates(view, ctx, q, granules[i], false)
+		candidates, err := s.options.findCandidates(view, ctx, filter, granules[i], false)
 		if err != nil {
 			return nil, err
 		}
@@ -103,8 +103,8 @@ func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filte
 func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Filter,
 	visit func(*split.BlockView, linesByID) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // by block, then by filter
-	for _, q := range filters {
-		candidates, err := split.Candidates(ctx, set, q.Root)
+	for _, filter := range filters {
+		candidates, err := split.Candidates(ctx, set, filter.Root)
 		if err != nil {
 			return err
 		}
@@ -149,18 +149,18 @@ func (s *Store) hasOnlyDiscarded(
 	if err != nil {
 		return false, err
 	}
-	all := true
-	for block := 0; block < file.Len() && all; block++ {
+	onlyDiscarded := true
+	for block := 0; block < file.Len() && onlyDiscarded; block++ {
 		err := file.View(block).Each(ctx, func(_, _ uint64, raw []byte, t int64) error {
 			discard, err := mustDiscard(filters, raw, t)
-			all = all && discard
+			onlyDiscarded = onlyDiscarded && discard
 			return err
 		})
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return false, err
 		}
 	}
-	return all, nil
+	return onlyDiscarded, nil
 }
 
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.

@@ -23,8 +23,8 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 	var found atomic.Bool
 	// Check the newest target first, because it usually has the field. Then check the other targets
 	// in concurrent batches.
-	for n := 1; len(targets) > 0 && !found.Load() && ctx.Err() == nil; n = maxTargetsPerRound {
-		batch := targets[:min(n, len(targets))]
+	for batchSize := 1; len(targets) > 0 && !found.Load() && ctx.Err() == nil; batchSize = maxTargetsPerRound {
+		batch := targets[:min(batchSize, len(targets))]
 		targets = targets[len(batch):]
 		runParallel(run.concurrency, len(batch), func(_, i int) {
 			run.runStep(ctx, batch[i].split.ID, func() {

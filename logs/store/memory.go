@@ -56,7 +56,7 @@ func (s *Store) applySlot(decoded *slot, unpublished bool) {
 		g.startTime = decoded.arrival
 	}
 	s.nextLine = decoded.firstLine
-	s.untimed = s.untimed[:0]
+	s.untimedLines = s.untimedLines[:0]
 	for lines := wire.NewReader(decoded.lines); lines.Len() > 0; {
 		raw := lines.Bytes()
 		if unpublished && s.nextLine > s.lastPublishedLine {
@@ -86,9 +86,9 @@ func (s *Store) notifyChanged() {
 // journal, but possibly by a less strict version of the service. If this version rejects the line,
 // addLine stores a substitute that has the original line in "msg" and the reason in "error".
 func (s *Store) addLine(raw []byte, arrival int64) {
-	timed, err := s.builder.Add(s.writerID, s.nextLine, raw, arrival)
-	if !timed {
-		s.untimed = append(s.untimed, s.nextLine)
+	hasTimestamp, err := s.builder.Add(s.writerID, s.nextLine, raw, arrival)
+	if !hasTimestamp {
+		s.untimedLines = append(s.untimedLines, s.nextLine)
 	}
 	if err == nil {
 		return

@@ -103,7 +103,7 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	s.installManifest()
 	if removed > 0 {
 		s.mu.Lock()
-		s.recent = nil // Tail must not return the lines that were removed
+		s.lastPublished = nil // Tail must not return the lines that were removed
 		s.mu.Unlock()
 	}
 	s.splitsPublished.Add(int64(len(splits)))
@@ -144,7 +144,7 @@ func (s *Store) installManifest() {
 		return
 	}
 	if m.LastDeletion > s.manifest.LastDeletion {
-		s.recent = nil // it may contain deleted lines
+		s.lastPublished = nil // it may contain deleted lines
 		wait.Wake(s.pollDue)
 	}
 	s.manifest = m
@@ -152,7 +152,7 @@ func (s *Store) installManifest() {
 		s.activateDeletions()
 	}
 	for s.generations[0].closed && s.generations[0].upto <= m.Published[s.writerName] {
-		s.recent, s.generations = s.generations[0], s.generations[1:]
+		s.lastPublished, s.generations = s.generations[0], s.generations[1:]
 	}
 	s.notifyChanged()
 }
@@ -294,10 +294,10 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 			return split.Redate(ctx, files[0], now)
 		}
 		again, err := s.rewrite(ctx, redate, func(intact []catalog.Split) []catalog.Split {
-			ahead := slices.DeleteFunc(intact, func(o catalog.Split) bool {
+			futureSplits := slices.DeleteFunc(intact, func(o catalog.Split) bool {
 				return !line.IsTooFarAhead(o.Max, now)
 			})
-			return ahead[:min(1, len(ahead))]
+			return futureSplits[:min(1, len(futureSplits))]
 		})
 		if !again || err != nil {
 			return err
@@ -451,8 +451,8 @@ func (s *Store) dropSplits(ctx context.Context) error {
 // for cleanSplits to rewrite. The lines of a damaged split cannot be checked, so such a split is
 // removed because its time range in the manifest has expired.
 func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired split.Filter) error {
-	all, err := s.hasOnlyDiscarded(ctx, info, []split.Filter{expired})
-	if all || isDamage(err) {
+	allExpired, err := s.hasOnlyDiscarded(ctx, info, []split.Filter{expired})
+	if allExpired || isDamage(err) {
 		return s.removeSplit(ctx, info, "RETENTION")
 	}
 	return err

@@ -85,10 +85,10 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 // readFooter reads a split's footer, and fills in info from it. The footer's size is unknown, so it
 // reads a longer suffix of the file until one can be decoded.
 func readFooter(
-	ctx context.Context, from bucket.Bucket, info *catalog.Split,
+	ctx context.Context, splitBucket bucket.Bucket, info *catalog.Split,
 ) (footer *split.Split, err error) {
 	for info.Footer = min(initialFooterBytes, info.Bytes); ; info.Footer = min(8*info.Footer, info.Bytes) {
-		tail, _, err := from.Get(ctx, "splits/"+info.ID, -info.Footer, 0)
+		tail, _, err := splitBucket.Get(ctx, "splits/"+info.ID, -info.Footer, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -108,9 +108,9 @@ func readFooter(
 // copyUnknownLines returns a new split that has the lines of the given split that are not in the
 // set known.
 func copyUnknownLines(
-	ctx context.Context, from bucket.Bucket, info *catalog.Split, known lineSet,
+	ctx context.Context, splitBucket bucket.Bucket, info *catalog.Split, known lineSet,
 ) (catalog.New, error) {
-	data, _, err := from.Get(ctx, "splits/"+info.ID, 0, -1)
+	data, _, err := splitBucket.Get(ctx, "splits/"+info.ID, 0, -1)
 	if err != nil {
 		return catalog.New{}, err
 	}

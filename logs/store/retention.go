@@ -112,10 +112,10 @@ func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	return shortest
 }
 
-// stampCache remembers, for each shape of line, which of the line's values may hold its timestamp.
+// timestampCache remembers, for each shape of line, which of the line's values may hold its timestamp.
 // A shape is the text around the values. Finding the possible timestamps takes longer than parsing
 // them.
-type stampCache struct {
+type timestampCache struct {
 	seed    maphash.Seed
 	mu      sync.RWMutex
 	byShape map[uint64][]line.TimeCell // the key is a hash of the shape; guarded by mu
@@ -125,7 +125,7 @@ const maxCachedShapes = 4096
 
 // get returns the values of a line that may hold its timestamp. cells are the line's values from
 // line.Scan.
-func (s *stampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
+func (s *timestampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
 	hash, start := uint64(len(cells)), uint32(0)
 	for _, cell := range cells {
 		hash = hash*0x9e3779b97f4a7c15 ^ maphash.Bytes(s.seed, raw[start:cell.Start])
@@ -149,12 +149,12 @@ func (s *stampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
 // Check returns an error if a new line must be rejected, because it would be deleted as soon as it
 // was stored. The error wraps ErrTooOld or ErrDeleted. cells are the line's scalars from line.Scan.
 func (s *Store) Check(raw []byte, cells []line.Cell) error {
-	r, active := s.options.Retention, s.active.Load()
-	if active.filters == nil && !slices.ContainsFunc(r, func(rule Rule) bool { return rule.Age > 0 }) {
+	retention, active := s.options.Retention, s.active.Load()
+	if active.filters == nil && !slices.ContainsFunc(retention, func(rule Rule) bool { return rule.Age > 0 }) {
 		return nil
 	}
 	now := s.options.Now().UnixNano()
-	t, _ := split.TimeOf(raw, cells, s.stampCache.get(raw, cells), now)
+	t, _ := split.TimeOf(raw, cells, s.timestampCache.get(raw, cells), now)
 	i, _ := firstMatch(active.filters, raw, t) // it cannot fail, because the line was scanned
 	if i >= 0 {
 		// The error omits the deletion's query, because the query may name a person, and log
@@ -162,7 +162,7 @@ func (s *Store) Check(raw []byte, cells []line.Cell) error {
 		return fmt.Errorf("%w %d; to accept such lines again, run logs delete -withdraw %[2]d",
 			ErrDeleted, active.deletions[i].Number)
 	}
-	_, expired := r.expiredFilter(t, now) // matches nothing if no rule has expired
+	_, expired := retention.expiredFilter(t, now) // matches nothing if no rule has expired
 	discard, err := mustDiscard([]split.Filter{expired}, raw, t)
 	if !discard || err != nil {
 		return err

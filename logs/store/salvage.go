@@ -81,7 +81,7 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 		return err
 	}
 	writer := writerName(id)
-	published, lastPublishedLine := c.Manifest().Published[writer], c.Manifest().Numbers[writer]
+	lastPublishedSlot, lastPublishedLine := c.Manifest().Published[writer], c.Manifest().Numbers[writer]
 	newDir := filepath.Join(o.Dir, newJournal)
 	if err := os.RemoveAll(newDir); err != nil {
 		return err
@@ -102,11 +102,11 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 		// Salvage passes the snapshot as slot 0.
 		if slot == 0 {
 			snapshotSlot, data := snapshotToSlot(data)
-			published = max(published, snapshotSlot) // all lines up to the snapshot are published
+			lastPublishedSlot = max(lastPublishedSlot, snapshotSlot) // all lines up to the snapshot are published
 			return appendSlot(data)
 		}
 		copied, lines, err := copySlot(data, nextLine, func(number uint64) bool {
-			return slot > published && number > lastPublishedLine
+			return slot > lastPublishedSlot && number > lastPublishedLine
 		})
 		if err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
@@ -121,7 +121,7 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	for _, d := range damage {
 		// Damage matters only if it may include unpublished slots. d.Before is the first intact
 		// slot after the damage, or 0 if there is none.
-		if d.Before == 0 || d.Before-1 > published {
+		if d.Before == 0 || d.Before-1 > lastPublishedSlot {
 			lost = append(lost, d.String())
 		}
 	}

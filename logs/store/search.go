@@ -202,15 +202,15 @@ func (s *Store) Search(ctx context.Context, q Search) (SearchResult, error) {
 	defer finish()
 	f := finder{queryRun: run, limit: q.Limit, ascending: q.Ascending, accept: q.Accept}
 	if q.Cursor != "" {
-		after, err := readCursor(q.Cursor)
+		previous, err := readCursor(q.Cursor)
 		if err != nil {
 			return SearchResult{}, err
 		}
-		f.after = after
+		f.after = previous
 		if q.Ascending {
-			run.filter.From = max(run.filter.From, after.Time)
+			run.filter.From = max(run.filter.From, previous.Time)
 		} else {
-			run.filter.To = min(run.filter.To, after.Time+1)
+			run.filter.To = min(run.filter.To, previous.Time+1)
 		}
 	}
 	var err error

@@ -99,21 +99,21 @@ type Store struct {
 	// numbers. Otherwise it is 0.
 	lastPublishedLine uint64
 
-	untimed []uint64 // numbers of the last slot's lines that have no timestamp; used by the writer
+	untimedLines []uint64 // numbers of the last slot's lines that have no timestamp; used by the writer
 
-	mu          sync.RWMutex
-	builder     *split.Builder    // guarded by mu
-	generations []*generation     // unpublished; new lines go to the last one; guarded by mu
-	recent      *generation       // the last published generation, retained for Tail; guarded by mu
-	manifest    *catalog.Manifest // consistent with generations; guarded by mu
-	changed     chan struct{}     // closed when lines are added or published; guarded by mu
-	lastBlockID atomic.Uint64     // the ID of the last sealed block
+	mu            sync.RWMutex
+	builder       *split.Builder    // guarded by mu
+	generations   []*generation     // unpublished; new lines go to the last one; guarded by mu
+	lastPublished *generation       // the last published generation, retained for Tail; guarded by mu
+	manifest      *catalog.Manifest // consistent with generations; guarded by mu
+	changed       chan struct{}     // closed when lines are added or published; guarded by mu
+	lastBlockID   atomic.Uint64     // the ID of the last sealed block
 
 	merging sync.Mutex
 	damaged map[string]bool // IDs of damaged splits, which merges skip; guarded by merging
 
-	stampCache stampCache // used by Check
-	lost       []Failure  // data lost from damaged journals; every result reports it
+	timestampCache timestampCache // used by Check
+	lost           []Failure      // data lost from damaged journals; every result reports it
 
 	active atomic.Pointer[activeDeletions] // the manifest's deletions; Check reads them without locking mu
 	// recheckUntil is a time in Unix ns. Lines that arrive before it may have passed Check without
@@ -160,23 +160,23 @@ func Open(ctx context.Context, options Options) (*Store, error) {
 		return nil, errors.Join(err, journal.Close())
 	}
 	s := &Store{
-		options:      options,
-		journal:      journal,
-		blockCache:   split.NewCache(options.CacheBytes / 2),
-		splitCache:   split.NewCache(options.CacheBytes / 2),
-		seed:         maphash.MakeSeed(),
-		queue:        make(chan *request, maxQueuedRequests),
-		sealQueue:    make(chan *memoryBlock, maxUnsealedBlocks),
-		publishDue:   make(chan struct{}, 1),
-		pollDue:      make(chan struct{}, 1),
-		dedup:        newDedupSet(),
-		nextLine:     1,
-		builder:      split.NewBuilder(),
-		changed:      make(chan struct{}),
-		damaged:      map[string]bool{},
-		appliedRules: map[string]int{},
-		stampCache:   stampCache{seed: maphash.MakeSeed()},
-		lost:         lost,
+		options:        options,
+		journal:        journal,
+		blockCache:     split.NewCache(options.CacheBytes / 2),
+		splitCache:     split.NewCache(options.CacheBytes / 2),
+		seed:           maphash.MakeSeed(),
+		queue:          make(chan *request, maxQueuedRequests),
+		sealQueue:      make(chan *memoryBlock, maxUnsealedBlocks),
+		publishDue:     make(chan struct{}, 1),
+		pollDue:        make(chan struct{}, 1),
+		dedup:          newDedupSet(),
+		nextLine:       1,
+		builder:        split.NewBuilder(),
+		changed:        make(chan struct{}),
+		damaged:        map[string]bool{},
+		appliedRules:   map[string]int{},
+		timestampCache: timestampCache{seed: maphash.MakeSeed()},
+		lost:           lost,
 	}
 	s.memoryScheduler, s.splitScheduler = newSchedulers(options.Remote)
 	s.closeCtx, s.cancel = context.WithCancel(context.Background())
@@ -225,10 +225,10 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 
 // loadWriterID returns the random number that identifies this journal. If the journal is empty and
 // has no ID yet, it generates and saves one.
-func (s *Store) loadWriterID(isEmpty bool) (uint64, error) {
+func (s *Store) loadWriterID(journalIsEmpty bool) (uint64, error) {
 	path := filepath.Join(s.options.Dir, "journal", "writer")
 	id, err := readWriterID(path)
-	if err == nil || !isEmpty {
+	if err == nil || !journalIsEmpty {
 		return id, err
 	}
 	id = s.options.Random()
@@ -256,11 +256,11 @@ func WriteFile(path string, data []byte) error {
 
 // replay restores the deduplication state and loads the unpublished slots into memory.
 func (s *Store) replay(ctx context.Context, tail uint64) error {
-	published := s.manifest.Published[s.writerName]
-	if published > tail {
+	lastPublishedSlot := s.manifest.Published[s.writerName]
+	if lastPublishedSlot > tail {
 		return fmt.Errorf(
 			"the last slot is %d, but slot %d is already published; "+
-				"the journal was replaced by an older copy", tail, published)
+				"the journal was replaced by an older copy", tail, lastPublishedSlot)
 	}
 	if data, err := s.journal.LoadSnapshot(ctx); err == nil {
 		snapshot, err := sharedlog.DecodeSnapshot(data)
@@ -274,7 +274,7 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 		return err
 	}
 	s.lastPublishedLine = s.manifest.Numbers[s.writerName]
-	s.generations = []*generation{{after: published, first: s.nextLine, next: s.nextLine}}
+	s.generations = []*generation{{after: lastPublishedSlot, first: s.nextLine, next: s.nextLine}}
 	for slotNumber := max(1, s.journal.First()); slotNumber <= tail && ctx.Err() == nil; slotNumber++ {
 		data, err := s.journal.Get(ctx, slotNumber)
 		if err != nil {
@@ -285,7 +285,7 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 		if err != nil {
 			return fmt.Errorf("slot %d: %w", slotNumber, err)
 		}
-		s.applySlot(decoded, slotNumber > published)
+		s.applySlot(decoded, slotNumber > lastPublishedSlot)
 		s.publishWhenDue(nil, decoded.arrival, false)
 	}
 	s.lastSlot = tail

@@ -46,17 +46,17 @@ func (s *Store) Tail(
 			var err error
 			// If the scheduler does not run the step, after and skipped keep these initial values,
 			// and the next iteration tries again.
-			after, skipped := next, false
+			resumeAt, skipped := next, false
 			s.memoryScheduler.runStep(ctx, new(queryUsage), func() {
-				hits, after, skipped, err = s.readTail(ctx, q, next, end)
+				hits, resumeAt, skipped, err = s.readTail(ctx, q, next, end)
 			})
 			if err != nil {
 				return err
 			}
-			if err := emit(hits, s.formatPosition(after), reset || skipped); err != nil {
+			if err := emit(hits, s.formatPosition(resumeAt), reset || skipped); err != nil {
 				return err
 			}
-			next, reset = after, false
+			next, reset = resumeAt, false
 			wait.Sleep(ctx, tailPause)
 			continue
 		}
@@ -94,8 +94,8 @@ func (s *Store) resumeFrom(position string) (next uint64, reset bool) {
 // oldestTailLine returns the number of the first line that Tail can still read. The caller must
 // hold mu.
 func (s *Store) oldestTailLine() uint64 {
-	if s.recent != nil {
-		return s.recent.first
+	if s.lastPublished != nil {
+		return s.lastPublished.first
 	}
 	return s.generations[0].first
 }
@@ -105,14 +105,14 @@ func (s *Store) oldestTailLine() uint64 {
 // published one. reset is true if some of the requested lines are no longer in memory.
 func (s *Store) readTail(
 	ctx context.Context, q *query.Query, next, end uint64,
-) (hits []Hit, after uint64, reset bool, err error) {
+) (hits []Hit, resumeAt uint64, reset bool, err error) {
 	run := s.newRun(q.Root, 0, 0)
 	s.mu.RLock()
 	if oldest := s.oldestTailLine(); next < oldest {
 		next, reset = oldest, true
 	}
-	if s.recent != nil && next < s.generations[0].first {
-		run.memory = s.inMemory(append([]*generation{s.recent}, s.generations...))
+	if s.lastPublished != nil && next < s.generations[0].first {
+		run.memory = s.inMemory(append([]*generation{s.lastPublished}, s.generations...))
 	}
 	s.mu.RUnlock()
 	// Skip old blocks early, because few blocks have new lines, and many clients may be tailing.

@@ -19,10 +19,10 @@ const (
 	// entryOverheadBytes is the most that a line's length and ID add to a slot.
 	entryOverheadBytes = binary.MaxVarintLen32 + dedupEntryBytes
 
-	maxQueuedRequests = 1024     // Appends that wait for the writer
-	maxQueuedBytes    = 64 << 20 // their total size
-	maxSlotBytes      = 8 << 20  // a slot of this size accepts no further Appends
-	maxUnpublished    = 4        // Append returns ErrBusy if more generations wait to be published
+	maxQueuedRequests    = 1024     // Appends that wait for the writer
+	maxQueuedBytes       = 64 << 20 // their total size
+	maxSlotBytes         = 8 << 20  // a slot of this size accepts no further Appends
+	maxClosedGenerations = 4        // Append returns ErrBusy if more generations wait to be published
 )
 
 // request is a queued Append. A request without entries makes the writer publish the lines in
@@ -80,7 +80,7 @@ func (s *Store) enqueue(r *request) error {
 	}
 	waiting := s.queuedBytes.Add(r.bytes)
 	isPublishRequest := len(r.entries) == 0
-	if isPublishRequest || waiting <= maxQueuedBytes && s.closedGenerations() <= maxUnpublished {
+	if isPublishRequest || waiting <= maxQueuedBytes && s.closedGenerations() <= maxClosedGenerations {
 		select {
 		case s.queue <- r:
 			return nil
@@ -183,8 +183,8 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 			r.result, r.err = AppendResult{}, err
 		} else if r.newLines > 0 {
 			// Count the untimed lines whose numbers belong to this request.
-			from, _ := slices.BinarySearch(s.untimed, r.firstLine)
-			to, _ := slices.BinarySearch(s.untimed, r.firstLine+uint64(r.newLines))
+			from, _ := slices.BinarySearch(s.untimedLines, r.firstLine)
+			to, _ := slices.BinarySearch(s.untimedLines, r.firstLine+uint64(r.newLines))
 			r.result.Untimed = to - from
 		}
 	}

@@ -127,8 +127,8 @@ func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, 
 			}
 		}
 	})
-	for _, p := range cursors {
-		if err := t.checkOffset(p.partition, max(0, p.offset)); err != nil {
+	for _, cursor := range cursors {
+		if err := t.checkOffset(cursor.partition, max(0, cursor.offset)); err != nil {
 			return nil, err
 		}
 	}
@@ -169,22 +169,22 @@ func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byt
 // page and starve the others.
 func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found page) {
 	var sum int64
-	for _, p := range cursors {
-		sum += p.offset
+	for _, cursor := range cursors {
+		sum += cursor.offset
 	}
 	start := queue.PartitionOf(strconv.AppendInt(nil, sum, 10), len(cursors))
 	found.next = slices.Concat(cursors[start:], cursors[:start])
 	t.read(func(s *queue.State) {
 		for i := range found.next {
-			p := &found.next[i]
-			first, next := s.Bounds(p.partition)
-			if p.offset != fromFirst {
-				found.skipped += max(0, first-p.offset)
+			cursor := &found.next[i]
+			first, next := s.Bounds(cursor.partition)
+			if cursor.offset != fromFirst {
+				found.skipped += max(0, first-cursor.offset)
 			}
-			p.offset = max(first, p.offset)
-			p.runs = s.Find(p.partition, p.offset, limit, maxPollBytes-int(found.bytes))
-			limit -= int(min(int64(limit), next-p.offset))
-			for _, run := range p.runs {
+			cursor.offset = max(first, cursor.offset)
+			cursor.runs = s.Find(cursor.partition, cursor.offset, limit, maxPollBytes-int(found.bytes))
+			limit -= int(min(int64(limit), next-cursor.offset))
+			for _, run := range cursor.runs {
 				found.bytes += int64(run.Bytes)
 			}
 		}
@@ -195,14 +195,14 @@ func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found p
 // readMessages reads the messages that locateMessages found, and advances the cursors.
 func (t *topicLog) readMessages(found *page, limit int) error {
 	for i := range found.next {
-		p := &found.next[i]
-		messages, err := queue.Read(t.engine, p.runs, p.offset, limit-found.messages)
+		cursor := &found.next[i]
+		messages, err := queue.Read(t.engine, cursor.runs, cursor.offset, limit-found.messages)
 		if err != nil {
 			return err
 		}
 		for _, m := range messages {
-			found.items = appendMessage(found.items, p.partition, &m)
-			p.offset = m.Offset + 1
+			found.items = appendMessage(found.items, cursor.partition, &m)
+			cursor.offset = m.Offset + 1
 		}
 		found.messages += len(messages)
 	}
@@ -233,13 +233,13 @@ func (p *page) write(w http.ResponseWriter) error {
 		return cmp.Or(len(a.partition)-len(b.partition), strings.Compare(a.partition, b.partition))
 	})
 	b = append(b, `],"offsets":{`...)
-	for i, partition := range p.next {
+	for i, cursor := range p.next {
 		if i > 0 {
 			b = append(b, ',')
 		}
 		b = append(b, '"')
-		b = append(b, partition.partition...)
-		b = strconv.AppendInt(append(b, `":`...), partition.offset, 10)
+		b = append(b, cursor.partition...)
+		b = strconv.AppendInt(append(b, `":`...), cursor.offset, 10)
 	}
 	b = strconv.AppendInt(append(b, `},"skipped":`...), p.skipped, 10)
 	b = append(b, "}\n"...)

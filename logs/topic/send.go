@@ -34,7 +34,7 @@ const (
 // value is one message. Otherwise each line is a message, and a line that is not JSON is stored as
 // a string.
 func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
-	id, err := serve.IdempotencyKey(r)
+	idempotencyKey, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	serve.LimitBody(r, maxSendBytes)
-	body := budgetedReader{body: r.Body, sends: &q.sendBudget}
+	body := budgetedReader{body: r.Body, budget: &q.sendBudget}
 	defer func() { q.sendBudget.release(body.bytes) }()
 	data, err := io.ReadAll(&body)
 	if err != nil {
@@ -59,9 +59,9 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	request := queue.Request{Sends: t.assignPartitions(messages, q.options.Now().UnixNano())}
-	if id != "" {
+	if idempotencyKey != "" {
 		user, _ := serve.User(r) // cannot fail, because the caller is authorized
-		hash := sha256.Sum256([]byte(user + " " + id))
+		hash := sha256.Sum256([]byte(user + " " + idempotencyKey))
 		request.ID = string(hash[:16])
 		request.Fingerprint = keys.fingerprint(data)
 	}
@@ -114,15 +114,15 @@ func (b *byteBudget) release(bytes int64) { b.used.Add(-bytes) }
 
 // budgetedReader reads a request body, and reserves the bytes that it reads in a budget.
 type budgetedReader struct {
-	body  io.Reader
-	sends *byteBudget
-	bytes int64
+	body   io.Reader
+	budget *byteBudget
+	bytes  int64
 }
 
 func (r *budgetedReader) Read(p []byte) (int, error) {
 	n, err := r.body.Read(p)
 	r.bytes += int64(n)
-	return n, cmp.Or(r.sends.reserve(int64(n)), err)
+	return n, cmp.Or(r.budget.reserve(int64(n)), err)
 }
 
 // assignPartitions groups messages into runs by the partition of their key. All messages without a

@@ -105,7 +105,7 @@ func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
 	}
 	t.churnAtSnapshot = churnBytes
 	// Keep the slots that still hold messages, and those that the snapshot does not cover.
-	var floor uint64
-	t.read(func(s *queue.State) { floor = s.Floor() })
-	return t.engine.Trim(min(floor, slot+1))
+	var oldestNeededSlot uint64
+	t.read(func(s *queue.State) { oldestNeededSlot = s.Floor() })
+	return t.engine.Trim(min(oldestNeededSlot, slot+1))
 }
