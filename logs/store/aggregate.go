@@ -76,13 +76,14 @@ func (run *queryRun) countBlocks(ctx context.Context, countBlock blockCounter) (
 	return tallies[0], nil
 }
 
-// sortGroups sorts the groups by time and then by descending count, and applies the limit.
+// sortGroups converts a tally to a result. It sorts the groups by time and then by descending
+// count, and keeps the first q.Limit groups.
 func sortGroups(t *split.Tally, q *Aggregation) AggregationResult {
 	out := AggregationResult{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
 	for key, g := range t.Groups {
 		by := slices.Clone(key.By[:min(len(q.By), len(key.By))])
-		// A tally's key has room for two values. If the query groups by more than two fields, the
-		// key's second value holds the values of all fields but the first, separated by newlines.
+		// A tally's key has room for only two values. If the query groups by more than two fields,
+		// key.By[1] holds the values of the second and all later fields, separated by newlines.
 		if len(q.By) > len(key.By) {
 			by = append(by[:1], strings.Split(key.By[1], "\n")...)
 		}

@@ -9,8 +9,9 @@ import (
 	"dongne/logs/record"
 )
 
-// A slot of the journal holds the lines of one or more Appends, and the IDs and idempotency keys
-// that arrived with them. Integers are little-endian:
+// A slot of the journal holds the lines of one or more calls of Append, and the IDs and idempotency
+// keys that arrived with them. The table shows each part's offset and size in bytes. Integers are
+// little-endian:
 //
 //	 0  8   number of the first line
 //	 8  8   their arrival time in Unix ns
@@ -45,9 +46,12 @@ func readDedupEntry(data []byte) dedupEntry {
 	return dedupEntry{dedupID(data[:16]), binary.LittleEndian.Uint32(data[16:])}
 }
 
-// batchChecksum returns the checksum that distinguishes a retry from another batch with the same
-// key. It ignores the tabs that mark the parts of a record. Earlier versions did not write those
-// tabs, and the retry of a batch that they stored must have the same checksum.
+// batchChecksum returns the checksum that distinguishes a retry from a different batch with the
+// same idempotency key.
+//
+// A line may contain tabs that mark the parts of a record (see package record). The checksum
+// ignores them. Earlier versions of the service did not write those tabs, and a batch that such a
+// version stored must still be recognized when it is retried.
 func batchChecksum(entries []Entry) uint32 {
 	sum := uint32(len(entries))
 	for _, e := range entries {

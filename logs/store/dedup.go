@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// dedupGenerationSize is the number of IDs and keys at which a generation is full. At least
-	// this many are remembered when they arrive quickly.
+	// dedupGenerationSize is the number of IDs and keys at which a generation of a dedupSet is
+	// full. However quickly they arrive, the set remembers at least this many.
 	dedupGenerationSize = 1_000_000
-	// dedupGenerationAge is the age at which a generation is too old. IDs and keys that arrive
-	// slowly are remembered for at least this long.
+	// dedupGenerationAge is the age at which a generation is replaced even if it is not full. IDs
+	// and keys that arrive slowly are remembered for at least this long.
 	dedupGenerationAge = 12 * time.Hour
 )
 
@@ -60,8 +60,8 @@ func (s *dedupSet) add(entry dedupEntry, now int64) {
 	s.young[entry.id] = entry.sum
 }
 
-// A snapshot of the journal holds the number of the next line and the dedupSet. Integers are
-// little-endian:
+// A snapshot of the journal holds the number of the next line and the dedupSet. The table shows
+// each part's offset and size in bytes. Integers are little-endian:
 //
 //	 0  8   number of the next line
 //	 8  8   start time of the young generation in Unix ns

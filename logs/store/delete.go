@@ -17,12 +17,13 @@ const (
 	maxDeletionQueryBytes = 4 << 10
 
 	// deletionPropagationTime is how long it can take until a new deletion is enforced everywhere.
-	// In that time, other processes load the new manifest, and batches that had already passed
-	// Check reach the journal.
+	// Two things must happen in that time. Other processes must load the new manifest, and batches
+	// that Check accepted before the deletion must reach the journal.
 	deletionPropagationTime = 5 * pollInterval
 )
 
-// Deletion is a query whose lines were deleted. While it is active, matching new lines are rejected.
+// Deletion describes a request to delete the lines that match a query. It stays active until it is
+// withdrawn. While it is active, new lines that match the query are rejected.
 type Deletion struct {
 	Number   uint64
 	Query    string
@@ -64,10 +65,12 @@ type activeDeletions struct {
 	filters   []split.Filter
 }
 
-// activateDeletions makes Check reject new lines that match the manifest's deletions. It also makes
-// poll publish the lines that are already in memory, because publishing removes the lines that
-// match. If a deletion's query cannot be parsed, new lines are accepted and wait in the journal,
-// and the publisher reports the error. The caller must hold mu.
+// activateDeletions makes Check reject new lines that match the manifest's deletions. Matching
+// lines that are already in memory are removed when they are published, so activateDeletions also
+// makes poll publish them early. The caller must hold mu.
+//
+// If a deletion's query cannot be parsed, Check accepts new lines. They then wait in the journal,
+// and the publisher reports the error.
 func (s *Store) activateDeletions() {
 	filters, _ := deletionFilters(s.manifest, 0, math.MinInt64, math.MaxInt64)
 	s.active.Store(&activeDeletions{s.manifest.Deletions, filters})
@@ -123,8 +126,8 @@ func (s *Store) Withdraw(ctx context.Context, number uint64) error {
 	return err
 }
 
-// deletionText returns the query as the manifest stores it. It fails if that text is too long, or
-// would be read back as another query.
+// deletionText returns the query as the text that the manifest stores. It fails if that text is too
+// long, or if parsing the text would produce a different query.
 func deletionText(q *query.Query) (string, error) {
 	text := q.String()
 	if len(text) > maxDeletionQueryBytes {
@@ -201,8 +204,8 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 }
 
 // discardFilters returns the filters for the lines to remove from a split. It also returns the
-// number of retention rules whose age the split's newest line has exceeded. The caller must hold
-// s.cleaning.
+// number of retention rules under which even the split's newest line is too old. The caller must
+// hold s.cleaning.
 func (s *Store) discardFilters(
 	m *catalog.Manifest, info *catalog.Split,
 ) (filters []split.Filter, expiredRules int, err error) {
@@ -216,7 +219,8 @@ func (s *Store) discardFilters(
 	return filters, expiredRules, nil
 }
 
-// splitHasDiscarded reports whether a split has a line that matches one of the filters.
+// splitHasDiscarded reports whether a split has a line that must be discarded, that is, a line that
+// matches one of the filters.
 func (s *Store) splitHasDiscarded(
 	ctx context.Context, info *catalog.Split, filters []split.Filter,
 ) (bool, error) {
@@ -277,7 +281,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 func (s *Store) applyDeletions(
 	ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed,
 ) (rest []*split.Sealed, removed int, err error) {
-	info := newSplit(nil, 0, blocks) // only for the time range of the blocks
+	info := newSplit(nil, 0, blocks) // only its time range is used
 	filters, err := deletionFilters(m, 0, info.Min, info.Max)
 	if err != nil {
 		return nil, 0, err

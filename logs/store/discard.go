@@ -13,9 +13,11 @@ import (
 
 // Deletions and retention describe the lines to discard as filters. The optimized search only finds
 // candidates, and mustDiscard decides. A bug in the search can therefore keep a line too long, but
-// cannot delete a line that should stay. For the same reason, a retention rule that keeps lines is
-// part of the filter, as a negation. If the lines to keep were searched for separately, any that
-// the search missed would be lost.
+// cannot delete a line that should stay.
+//
+// For the same reason, the query of a retention rule that keeps lines is negated and included in
+// the filter. The alternative would be a separate search for the lines to keep, and then any line
+// that this search missed would be lost.
 
 // mustDiscard reports whether a line with the time t (Unix ns) matches one of the filters. It tests
 // the full line with query.MatchRow, and uses no index or other optimization. It fails if the line
@@ -46,8 +48,9 @@ func firstMatch(filters []split.Filter, raw []byte, t int64) (int, error) {
 	return -1, nil
 }
 
-// valuesOf returns the arguments of MatchRow for a line. values are the line's own values. named
-// holds the line's detected level as the field "level", and is empty if the line has no level.
+// valuesOf returns the two arguments that query.MatchRow needs for a line. The first, values, has
+// the values that appear in the line. The second, levelField, has the line's detected log level as
+// a field named "level". It is empty if the line has no level.
 func valuesOf(raw []byte) (values, levelField []query.Cell, err error) {
 	cells, err := line.Scan(raw, nil)
 	if err != nil {
@@ -98,11 +101,11 @@ func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filte
 	return discarded, nil
 }
 
-// eachBlock calls visit for each block of a set, and passes the block's lines that must be
-// discarded. It stops when visit returns false or an error.
+// eachBlock calls visit for each block of a set. Along with the block, it passes those of the
+// block's lines that must be discarded. It stops when visit returns false or an error.
 func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Filter,
 	visit func(*split.BlockView, linesByID) (bool, error)) error {
-	granules := make([][]uint8, set.Len()) // by block, then by filter
+	granules := make([][]uint8, set.Len()) // granules[b][f] is the mask for block b and filter f
 	for _, filter := range filters {
 		candidates, err := split.Candidates(ctx, set, filter.Root)
 		if err != nil {
@@ -163,7 +166,8 @@ func (s *Store) hasOnlyDiscarded(
 	return onlyDiscarded, nil
 }
 
-// discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
+// discardFrom copies the lines of a set to new blocks, and leaves out the lines that match the
+// filters. It returns the new blocks and the number of lines that it left out.
 func (s *Store) discardFrom(
 	ctx context.Context, set split.Set, filters []split.Filter,
 ) ([]*split.Sealed, int, error) {

@@ -37,6 +37,8 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 	return found.Load(), cancelCause(ctx)
 }
 
+// hasField reports whether a line of the target has the field. If the target is an unopened split,
+// hasField opens it and checks its blocks.
 func (run *queryRun) hasField(ctx context.Context, tgt target, path string) bool {
 	if tgt.view == nil {
 		return slices.ContainsFunc(run.expandSplit(ctx, tgt), func(inner target) bool {

@@ -9,13 +9,14 @@ import (
 	"dongne/logs/split"
 )
 
-// maxUnsealedBlocks is the number of blocks that can wait for compression before the writer blocks.
+// maxUnsealedBlocks is the number of blocks that can wait to be compressed (sealed). If the queue
+// is full, the writer goroutine waits.
 const maxUnsealedBlocks = 16
 
 // generation holds the lines that will be published as one split.
 type generation struct {
-	// The generation covers the journal slots in (after, upto], and the line numbers in [first,
-	// next).
+	// The generation covers the journal slots from after+1 up to and including upto. Its line
+	// numbers start at first and end just before next.
 	after, upto uint64
 	first, next uint64
 	blocks      []*memoryBlock
@@ -25,8 +26,8 @@ type generation struct {
 	closed      bool  // it accepts no more lines
 }
 
-// memoryBlock is a block that accepts no more lines. Its data is in the field open until the block
-// has been compressed, and in the field sealed afterwards.
+// memoryBlock is a block that accepts no more lines. Exactly one of the fields open and sealed is
+// set: open before the block is compressed, and sealed afterward.
 type memoryBlock struct {
 	generation *generation
 	open       *split.Open
@@ -43,8 +44,8 @@ func (s *Store) closedGenerations() int {
 	return len(s.generations) - 1
 }
 
-// applySlot records a slot's IDs and keys. If the slot is unpublished, it also adds its lines to
-// memory, which makes them searchable.
+// applySlot adds a slot's IDs and idempotency keys to the dedupSet. If the slot is unpublished,
+// applySlot also adds the slot's lines to memory, which makes them searchable.
 func (s *Store) applySlot(decoded *slot, unpublished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,8 +128,8 @@ func (s *Store) sealLoop() {
 	}
 }
 
-// isOverdue reports whether a generation has waited for PublishAfter. It is also true if the clock
-// was set back, because the age is then unknown.
+// isOverdue reports whether a generation's first line arrived at least PublishAfter ago. It also
+// returns true if the clock was set back, because the line's age is then unknown.
 func (s *Store) isOverdue(g *generation, now int64) bool {
 	return g.lines > 0 && (now-g.startTime >= int64(s.options.PublishAfter) || now < g.startTime)
 }

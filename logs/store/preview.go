@@ -54,8 +54,8 @@ func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int6
 	return preview, err
 }
 
-// addLine counts a line that the deletion q would remove, along with the values that q matches in
-// it.
+// addLine counts a line that a deletion with the query q would remove. It also counts each of the
+// line's values that q matches.
 func (p *Preview) addLine(q *query.Query, raw []byte) {
 	p.Lines++
 	if len(p.Samples) < maxPreviewSamples {
@@ -75,7 +75,7 @@ func (p *Preview) addLine(q *query.Query, raw []byte) {
 	}
 }
 
-// matchesValue reports whether a value matches one of the terms that are not negated.
+// matchesValue reports whether a value matches any term of the query n. It ignores negated terms.
 func matchesValue(n *query.Node, cell query.Cell) bool {
 	if n.Op == query.Term {
 		return n.Leaf.AppliesTo(cell.Path) && n.Leaf.Match(cell.Kind, cell.Plain)

@@ -94,7 +94,8 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	latest := s.catalog.Manifest()
 	slotsForgotten := latest.Published[s.writerName] == 0 && latest.Numbers[s.writerName] < g.first
 	if errors.Is(err, catalog.ErrNotNext) && slotsForgotten {
-		// The manifest was rebuilt, so it lacks this journal's last published slot.
+		// The manifest was rebuilt, so it no longer records this journal's last published slot.
+		// Record that slot again. The caller then retries the generation.
 		return true, s.catalog.Adopt(ctx, s.writerName, g.after)
 	}
 	if err != nil {
@@ -127,15 +128,16 @@ func addBlock(s *catalog.Split, b *split.Block) {
 	s.Min, s.Max = min(s.Min, b.Min), max(s.Max, b.Max)
 }
 
-// currentManifest returns the manifest that installManifest last switched to.
+// currentManifest returns the manifest that queries currently use. installManifest replaces it.
 func (s *Store) currentManifest() *catalog.Manifest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.manifest
 }
 
-// installManifest switches to the newest manifest and its deletions. In the same step, it releases the
-// generations that this manifest has published.
+// installManifest switches to the newest manifest and its deletions. Under the same lock, it
+// removes the generations that this manifest lists as published, so that a query sees each line
+// exactly once.
 func (s *Store) installManifest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,7 +146,7 @@ func (s *Store) installManifest() {
 		return
 	}
 	if m.LastDeletion > s.manifest.LastDeletion {
-		s.lastPublished = nil // it may contain deleted lines
+		s.lastPublished = nil // Tail must not return deleted lines from it
 		wait.Wake(s.pollDue)
 	}
 	s.manifest = m
@@ -157,8 +159,9 @@ func (s *Store) installManifest() {
 	s.notifyChanged()
 }
 
-// trimJournal removes the published slots from the journal, if there are any. It first saves their
-// IDs and keys in a snapshot.
+// trimJournal removes the published slots from the journal, if there are any. It first saves the
+// slots' line IDs and idempotency keys in a snapshot, so that duplicates are still detected after a
+// restart.
 func (s *Store) trimJournal() error {
 	s.mu.RLock()
 	g := s.generations[0]
@@ -221,8 +224,8 @@ func (s *Store) needsFrequentPolls() bool {
 		s.isOverdue(s.currentGeneration(), s.options.Now().Add(idlePollInterval).UnixNano())
 }
 
-// poll loads the changes of other processes. It starts publishing the lines in memory if they have
-// waited long enough, or if a new deletion may cover one of them.
+// poll loads the changes that other processes made to the manifest. It also starts publishing the
+// lines in memory if they have waited long enough, or if one of them might match a new deletion.
 func (s *Store) poll(ctx context.Context) (err error) {
 	if s.options.Remote {
 		_, err = s.catalog.Refresh(ctx)
@@ -277,7 +280,7 @@ func (s *Store) publishAll(ctx context.Context) error {
 }
 
 // mergeOnce merges one group of at least minSplits splits of similar size, and reports whether it
-// found such a group. It is not an error if another process merges them first.
+// found such a group. It is not an error if another process merges those splits first.
 func (s *Store) mergeOnce(ctx context.Context, minSplits int) (bool, error) {
 	return s.rewrite(ctx, split.Merge, func(intact []catalog.Split) []catalog.Split {
 		return chooseMerge(intact, s.options.PublishBytes, s.options.Retention, s.options.Now(), minSplits)
@@ -311,9 +314,10 @@ type rewriteFunc func(
 	ctx context.Context, files [][]byte,
 ) (data []byte, footer int64, blocks []*split.Sealed, err error)
 
-// rewrite passes all undamaged splits to choose, and replaces the chosen ones with the output of
-// write. It returns true if the caller should look for more work, because the splits have changed
-// or one turned out to be damaged.
+// rewrite replaces some splits with a new one. The function choose selects them from all undamaged
+// splits, and the function write builds their replacement. rewrite returns true if the caller
+// should look for more work, because the splits have changed or one of them turned out to be
+// damaged.
 func (s *Store) rewrite(
 	ctx context.Context, write rewriteFunc, choose func(intact []catalog.Split) []catalog.Split,
 ) (bool, error) {
@@ -368,9 +372,9 @@ func (s *Store) rewrite(
 	return true, err
 }
 
-// chooseMerge returns splits to merge, or nil. They are adjacent in time, their sizes are within a
-// factor of 8, and their total is not much more than targetBytes. If minSplits is 2, small splits
-// of any sizes can be merged.
+// chooseMerge returns splits to merge, or nil. The chosen splits are adjacent in time, their sizes
+// are within a factor of 8, and their total size is not much more than targetBytes. Compact passes
+// a minSplits of 2, and in that case the sizes need not be similar.
 //
 // With retention, the newest lines of the splits must also be in the same time window. The window's
 // length is the next retention age that the lines will reach, divided by retentionWindows. This is
@@ -388,7 +392,7 @@ func chooseMerge(
 		}
 		var t tier
 		if minSplits > 2 {
-			// Three bits are a factor of 8.
+			// Each size class spans three bits of the size, which is a factor of 8.
 			t.sizeClass = int64(bits.Len64(uint64(split.RawBytes)) / 3)
 		}
 		t.windowLength = int64(retention.nextAge(split.Max, now.UnixNano()) / retentionWindows)
@@ -447,9 +451,9 @@ func (s *Store) dropSplits(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropExpired removes a split if every line in it has expired. If some have not, the split is left
-// for cleanSplits to rewrite. The lines of a damaged split cannot be checked, so such a split is
-// removed because its time range in the manifest has expired.
+// dropExpired removes a split if every line in it has expired. Otherwise it leaves the split for
+// cleanSplits to rewrite. It also removes a damaged split, whose lines cannot be checked. That is
+// safe because the caller has found that the split's time range has expired.
 func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired split.Filter) error {
 	allExpired, err := s.hasOnlyDiscarded(ctx, info, []split.Filter{expired})
 	if allExpired || isDamage(err) {
@@ -464,7 +468,8 @@ func isDamage(err error) bool {
 		errors.Is(err, bucket.ErrShort)
 }
 
-// removeSplit takes a split out of the manifest, and logs this with the setting that required it.
+// removeSplit takes a split out of the manifest. It logs the removal, along with the name of the
+// setting that required it.
 func (s *Store) removeSplit(ctx context.Context, info *catalog.Split, setting string) error {
 	err := s.catalog.Replace(ctx, []string{info.ID}, nil)
 	s.installManifest()

@@ -32,8 +32,9 @@ func openCatalog(ctx context.Context, o *Options) (*catalog.Catalog, error) {
 }
 
 // rebuildManifest creates a manifest from the split files in the bucket. The bucket may contain
-// both a split and its merged or rewritten replacement, so each line is kept only once, from the
-// newest file that has it. Unreadable splits are listed too, so that searches report them.
+// both a split and its merged or rewritten replacement. A line that is in several files is kept
+// only in the newest of them. Unreadable splits are added to the manifest too, so that searches
+// report them as failed.
 func rebuildManifest(ctx context.Context, o *Options) error {
 	files, err := catalog.Files(ctx, o.Bucket)
 	if err != nil {
@@ -82,8 +83,8 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, redundantIDs, lastLines)
 }
 
-// readFooter reads a split's footer, and fills in info from it. The footer's size is unknown, so it
-// reads a longer suffix of the file until one can be decoded.
+// readFooter reads a split's footer, and fills in info from it. The footer's size is unknown, so
+// readFooter reads longer and longer suffixes of the file until one of them can be decoded.
 func readFooter(
 	ctx context.Context, splitBucket bucket.Bucket, info *catalog.Split,
 ) (footer *split.Split, err error) {
@@ -105,8 +106,7 @@ func readFooter(
 	return footer, nil
 }
 
-// copyUnknownLines returns a new split that has the lines of the given split that are not in the
-// set known.
+// copyUnknownLines returns a copy of a split without the lines that are already in the given set.
 func copyUnknownLines(
 	ctx context.Context, splitBucket bucket.Bucket, info *catalog.Split, known lineSet,
 ) (catalog.New, error) {

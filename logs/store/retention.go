@@ -68,15 +68,16 @@ func ParseRetention(text string) (Retention, error) {
 	return append(rules, defaultRule), nil
 }
 
-// countQuotes returns how many quotation marks of a query's text are not escaped.
+// countQuotes returns the number of unescaped quotation marks in a query's text.
 func countQuotes(text string) int {
 	text = strings.ReplaceAll(text, `\\`, "")
 	return strings.Count(text, `"`) - strings.Count(text, `\"`)
 }
 
-// expiredFilter looks at the rules whose age a line with the time t has exceeded. It returns the
-// number of those rules, and a filter that matches the lines to which one of them applies, up to
-// and including the time t. If n is len(r), every line up to that time has expired.
+// expiredFilter finds the rules under which a line with the time t is too old. It returns the
+// number of those rules, and a filter for the expired lines. The filter matches a line if one of
+// those rules applies to it and its time is t or earlier. If n is len(r), every line with such a
+// time has expired.
 func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
 		return 0, split.Filter{}
@@ -101,8 +102,9 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 // hasExpired reports whether a line with the time t is older than the rule allows.
 func (r Rule) hasExpired(t, now int64) bool { return r.Age > 0 && t < now-int64(r.Age) }
 
-// nextAge returns the shortest Age among the rules that a line with the time t has not exceeded
-// yet, or 0 if there is no such rule.
+// nextAge returns the next age limit that a line with the time t will reach. That is the shortest
+// Age among the rules under which the line has not expired yet. It returns 0 if there is no such
+// rule.
 func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	for _, rule := range r {
 		if rule.Age > 0 && t >= now-int64(rule.Age) && (shortest == 0 || rule.Age < shortest) {
@@ -123,9 +125,10 @@ type timestampCache struct {
 
 const maxCachedShapes = 4096
 
-// get returns the values of a line that may hold its timestamp. cells are the line's values from
-// line.Scan.
+// get returns the values of a line that may hold its timestamp. The argument cells holds all of the
+// line's values, as returned by line.Scan.
 func (s *timestampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
+	// Hash the text between the values. The multiplier is a large odd constant that mixes the bits.
 	hash, start := uint64(len(cells)), uint32(0)
 	for _, cell := range cells {
 		hash = hash*0x9e3779b97f4a7c15 ^ maphash.Bytes(s.seed, raw[start:cell.Start])
@@ -146,8 +149,9 @@ func (s *timestampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
 	return found
 }
 
-// Check returns an error if a new line must be rejected, because it would be deleted as soon as it
-// was stored. The error wraps ErrTooOld or ErrDeleted. cells are the line's scalars from line.Scan.
+// Check returns an error if a new line would be deleted as soon as it was stored. The caller must
+// reject such a line. The error wraps ErrTooOld or ErrDeleted. The argument cells holds the line's
+// values, as returned by line.Scan.
 func (s *Store) Check(raw []byte, cells []line.Cell) error {
 	retention, active := s.options.Retention, s.active.Load()
 	if active.filters == nil && !slices.ContainsFunc(retention, func(rule Rule) bool { return rule.Age > 0 }) {

@@ -68,9 +68,9 @@ func openVerified(
 	return journal, report, nil
 }
 
-// salvage replaces a damaged journal with a copy of its intact slots. The copy has a new writer ID,
-// for which the manifest lists nothing as published. The copy must therefore omit the lines that
-// are already published, or they would be published twice.
+// salvage replaces a damaged journal with a copy of its intact slots. The copy gets a new writer
+// ID, and the manifest lists no published slots for that ID. Every line in the copy will therefore
+// be published, so the copy must omit the lines that are already in a split.
 func salvage(ctx context.Context, o *Options, dir string) error {
 	c, err := openCatalog(ctx, o)
 	if err != nil {
@@ -149,9 +149,9 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	return err
 }
 
-// snapshotToSlot encodes a snapshot's IDs and keys as a slot without lines. It also returns the
-// snapshot's slot number, up to which all lines are published. For a damaged snapshot, it returns 0
-// and an empty slot.
+// snapshotToSlot encodes a snapshot's line IDs and idempotency keys as a slot without lines. It
+// also returns the number of the last slot that the snapshot covers. All lines up to and including
+// that slot are published. For a damaged snapshot, it returns 0 and an empty slot.
 func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 	var ids []dedupEntry
 	startTime := int64(0)
@@ -189,7 +189,8 @@ func copySlot(
 	return append(endSlot(out, nil), decoded.ids...), lines, nil
 }
 
-// lostLines returns a failure for each directory of a damaged journal that lost lines.
+// lostLines returns a Failure for each damaged journal from which lines were lost. It finds them by
+// the "lost" files that salvage wrote.
 func lostLines(dir string) (lost []Failure, err error) {
 	files, err := filepath.Glob(filepath.Join(dir, damagedJournal+"*", lostFile))
 	for _, file := range files {

@@ -25,16 +25,16 @@ type Scan struct {
 	OneIn int
 }
 
-// Scan passes every matching line and its time to a visitor, once and in no particular order. It
-// takes turns with searches, and holds one block per worker in memory.
+// Scan passes every matching line and its time to a visitor function, once and in no particular
+// order. It shares the processors with other queries, and holds one block per worker in memory.
 //
 // Scan calls newVisitor at most once for each of its workers, and never concurrently. Different
 // visitors run concurrently, but none runs after Scan returns. A visitor must not modify or retain
 // raw. It also must not block or call the store's methods.
 //
-// Scan stops at the first error of a visitor and returns it. It also fails if ctx is canceled, and
-// with [ErrTooManyQueries] if too many queries are running. If a split is unreadable or the
-// deadline of ctx passes, lines are missing: the error is nil, and the coverage is incomplete.
+// Scan stops at the first error of a visitor and returns it. It also fails if ctx is canceled. If
+// too many queries are running, it fails with [ErrTooManyQueries]. If a split is unreadable or the
+// deadline of ctx passes, Scan skips lines. It then returns a nil error and an incomplete coverage.
 func (s *Store) Scan(
 	ctx context.Context, q Scan, newVisitor func() func(time int64, raw []byte) error,
 ) (Coverage, error) {
@@ -52,8 +52,8 @@ func (s *Store) Scan(
 }
 
 // ScanValues is like [Store.Scan], but it may pass identical lines to a visitor in a single call,
-// along with the time of each line. Many lines are identical if q.Needed leaves most of their
-// values blank.
+// along with the time of each line. This saves the most when q.Needed selects few values, because
+// the other values are left blank and many lines then look the same.
 func (s *Store) ScanValues(
 	ctx context.Context, q Scan, newVisitor func() func(times []int64, raw []byte) error,
 ) (Coverage, error) {

@@ -34,9 +34,9 @@ func (s semaphore) acquire(ctx context.Context) error {
 
 func (s semaphore) release() { <-s }
 
-// queryScheduler runs queries in small steps, with as many concurrent steps as there are
-// processors. A long query may use a lot of memory, so the number of long queries is limited too:
-// each must hold one of the few longSlots until it finishes.
+// queryScheduler runs queries in small steps, and limits the number of steps that run concurrently.
+// A long query may use a lot of memory, so the number of long queries is limited too. Each long
+// query must acquire a slot from the semaphore longSlots, and holds it until it finishes.
 type queryScheduler struct {
 	steps, longSlots semaphore
 	slotTimeout      time.Duration
@@ -51,9 +51,9 @@ type queryUsage struct {
 	hasLongSlot atomic.Bool
 }
 
-// newSchedulers returns the scheduler for blocks in memory and the scheduler for splits. They are
-// the same unless the bucket is remote. A remote bucket gets its own scheduler, so that queries on
-// lines in memory still run when the bucket is unresponsive.
+// newSchedulers returns the scheduler for blocks in memory and the scheduler for splits. For a
+// local bucket, it returns the same scheduler twice. A remote bucket gets its own scheduler, so
+// that queries on lines in memory still run when the bucket is unresponsive.
 func newSchedulers(remote bool) (memory, splits *queryScheduler) {
 	processors := runtime.GOMAXPROCS(0)
 	memory = &queryScheduler{
@@ -155,8 +155,8 @@ func (run *queryRun) runStep(ctx context.Context, splitID string, step func()) e
 	return err
 }
 
-// cancelCause returns an error if the query was rejected or canceled. It returns nil after a deadline,
-// because the query then returns a partial result.
+// cancelCause returns an error if the query was rejected or canceled. If only the query's deadline
+// has passed, it returns nil, because the query should then return a partial result.
 func cancelCause(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return context.Cause(ctx)

@@ -22,9 +22,10 @@ const (
 	maxPageBytes = 32 << 20 // a page ends early after this many bytes
 
 	maxTargetsPerRound = 64      // splits or blocks that a search reads in one round
-	remoteGapBytes     = 1 << 20 // unneeded bytes that may be read to save a network request
+	remoteGapBytes     = 1 << 20 // a read may span a gap of this size to save a network request
 	remoteConcurrency  = 32      // concurrent network requests for one query
-	// localGapBytes is like remoteGapBytes, but for a bucket on the local disk.
+	// localGapBytes is the largest gap of unneeded bytes that one read from the local disk may
+	// span.
 	localGapBytes = 16 << 10
 )
 
@@ -83,8 +84,8 @@ func (s *Store) inMemory(generations []*generation) *split.Memory {
 	return m
 }
 
-// openSplit opens a published split. The split's ID in the caches has the top bit set, so that it
-// differs from the IDs of blocks in memory.
+// openSplit opens a published split. Splits and blocks in memory share a cache, so the split's
+// cache ID has its top bit set to distinguish it from the ID of any block.
 func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File, error) {
 	source := split.Source{
 		Name:   info.ID,
@@ -112,8 +113,8 @@ func (run *queryRun) recordFailure(id string, err error) {
 	}
 }
 
-// countSplit adds a split to the coverage, as pruned (ruled out without reading its lines) or as
-// searched.
+// countSplit adds a split to the coverage. It counts the split as searched, unless pruned is true,
+// which means that the split was ruled out without reading its lines.
 func (run *queryRun) countSplit(pruned bool) {
 	run.mu.Lock()
 	defer run.mu.Unlock()
@@ -179,7 +180,8 @@ func (run *queryRun) candidateBlocks(
 	return targets, nil
 }
 
-// expandSplit opens a split and returns its blocks.
+// expandSplit opens a split and returns those of its blocks that may contain matches. If the split
+// is unreadable, it records the failure and returns nil.
 func (run *queryRun) expandSplit(ctx context.Context, tgt target) []target {
 	file, err := run.store.openSplit(ctx, tgt.split)
 	if err != nil {
@@ -340,7 +342,8 @@ func runParallel(workers, n int, do func(worker, i int)) {
 	group.Wait()
 }
 
-// mayAffectPage reports whether a target may contain lines for the page.
+// mayAffectPage reports whether a target may contain lines for the page. Once the page is full,
+// that is the case only if the target's time range reaches the time of the last row that was kept.
 func (f *finder) mayAffectPage(tgt *target) bool {
 	if len(f.rows) <= f.limit {
 		return true
@@ -352,7 +355,8 @@ func (f *finder) mayAffectPage(tgt *target) bool {
 	return tgt.max >= last
 }
 
-// add adds rows to the page. It retains one extra row, which shows that there is a next page.
+// add adds rows to the page. It keeps one row more than the limit, because the presence of that row
+// shows that there is a next page.
 func (f *finder) add(rows []split.Row) {
 	for i := range rows {
 		if f.after == nil || f.compare(&rows[i], f.after) > 0 {
@@ -395,6 +399,8 @@ func cursorOf(row *split.Row) string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint64(data, row.Number))
 }
 
+// readCursor decodes the output of cursorOf: a row's time, writer ID and line number, of 8 bytes
+// each.
 func readCursor(text string) (*split.Row, error) {
 	data, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(data) != 24 {

@@ -61,8 +61,8 @@ const (
 	maxFields      = 10_000 // limits the result, because lines may use IDs as field names
 )
 
-// Fields returns up to maxFields fields of the lines in memory and in the newest splits, sorted by
-// their number of values in descending order.
+// Fields lists the fields that occur in the lines in memory and in the newest splits. It returns at
+// most maxFields fields, and those with the most values come first.
 func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 	run, ctx, finish := s.startQuery(ctx, &query.Node{Op: query.All}, 0, 0)
 	defer finish()

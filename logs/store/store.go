@@ -6,16 +6,17 @@
 //
 // The journal is a filelog that belongs to this process. Its lines are also held in memory as
 // blocks of columns, which are searched in the same way as the blocks of a split. When the blocks
-// are large or old enough, they are published: they are written to the bucket as one split, and a
-// single swap adds that split and its last journal slot to the manifest. After a crash, the later
-// slots hold exactly the unpublished lines, so no line is lost or duplicated.
+// are large or old enough, they are published, which means that they are written to the bucket as
+// one split. One atomic update of the manifest then records both the new split and the last journal
+// slot that it covers. After a crash, the slots after that one hold exactly the unpublished lines,
+// so no line is lost or duplicated.
 //
 // Several processes can share a bucket. Each publishes the lines that it received, and can search
 // all published lines.
 //
-// If the same process receives a batch with a known idempotency key, or a line with a known ID, it
-// does not store it again. Keys and IDs are saved in the journal (see dedupSet), so they survive
-// restarts.
+// A process does not store a batch again if it has already seen the batch's idempotency key. The
+// same holds for a line and its ID. Keys and IDs are saved in the journal (see dedupSet), so they
+// survive restarts.
 package store
 
 import (
@@ -95,11 +96,11 @@ type Store struct {
 	lastSlot uint64    // the journal's last slot; used by the writer
 
 	// lastPublishedLine is the number of this journal's last line that is in a split. It is set
-	// only if the manifest was rebuilt, because a rebuilt manifest has line numbers but no slot
-	// numbers. Otherwise it is 0.
+	// only if the manifest was rebuilt, and is 0 otherwise. A normal manifest records the last
+	// published slot, but a rebuilt one knows only line numbers.
 	lastPublishedLine uint64
 
-	untimedLines []uint64 // numbers of the last slot's lines that have no timestamp; used by the writer
+	untimedLines []uint64 // the lines of the last slot that have no timestamp; used by the writer
 
 	mu            sync.RWMutex
 	builder       *split.Builder    // guarded by mu
@@ -121,8 +122,8 @@ type Store struct {
 	recheckUntil int64
 
 	cleaning sync.Mutex
-	// appliedRules maps a split's ID to the number of expired retention rules that have already
-	// been applied to that split. It is guarded by cleaning.
+	// appliedRules maps a split's ID to the number of retention rules whose expired lines have
+	// already been removed from that split. It is guarded by cleaning.
 	appliedRules map[string]int
 
 	// These count splits for Stats.

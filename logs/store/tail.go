@@ -20,19 +20,22 @@ const (
 	maxTailBytes = 1 << 20                // bytes in one call of emit; its last line may exceed this
 )
 
-// Tail calls emit with the matching lines that this process receives, in arrival order, until ctx
-// is canceled, the store is closed or emit fails. It starts after lastPosition, which is a position
-// that emit received earlier. If lastPosition is "", Tail starts with new lines, and first calls
-// emit with only the current position.
+// Tail calls emit with the matching lines that this process receives, in arrival order. It returns
+// when ctx is canceled, the store is closed or emit fails. To resume an earlier call, set
+// lastPosition to the last position that emit received. If lastPosition is "", Tail starts with new
+// lines, and its first call of emit has no hits and only reports the current position.
 //
-// emit receives the position after the hits. The position also advances when no line matches. reset
-// is true if lines were skipped, because lastPosition is too old or belongs to another store.
+// The position that emit receives is the one after the hits. It advances even if no line matches.
+// The argument reset is true if lines were skipped, because lastPosition is too old or belongs to
+// another store.
 func (s *Store) Tail(
 	ctx context.Context, q *query.Query, lastPosition string,
 	emit func(hits []Hit, position string, reset bool) error,
 ) error {
 	next, reset := s.resumeFrom(lastPosition)
 	if lastPosition == "" { // so that a client can resume even if it disconnects before the first line
+		// Report the position, so that a client can resume even if it disconnects before the first
+		// line.
 		if err := emit(nil, s.formatPosition(next), false); err != nil {
 			return err
 		}
@@ -44,8 +47,8 @@ func (s *Store) Tail(
 		if next < end || reset {
 			var hits []Hit
 			var err error
-			// If the scheduler does not run the step, after and skipped keep these initial values,
-			// and the next iteration tries again.
+			// If the scheduler does not run the step, the two variables below keep their initial
+			// values, and the next iteration tries again.
 			resumeAt, skipped := next, false
 			s.memoryScheduler.runStep(ctx, new(queryUsage), func() {
 				hits, resumeAt, skipped, err = s.readTail(ctx, q, next, end)
@@ -115,7 +118,8 @@ func (s *Store) readTail(
 		run.memory = s.inMemory(append([]*generation{s.lastPublished}, s.generations...))
 	}
 	s.mu.RUnlock()
-	// Skip old blocks early, because few blocks have new lines, and many clients may be tailing.
+	// Drop the blocks without requested lines before searching them. This matters because most
+	// blocks have no new lines, and many clients may be tailing.
 	run.memory.Blocks = slices.DeleteFunc(run.memory.Blocks, func(b *split.Sealed) bool {
 		return !b.Has(s.writerID, next, end)
 	})

@@ -37,15 +37,15 @@ type Entry struct {
 	Line []byte // a JSON object that line.Scan accepts; the store copies it
 	ID   string // optional; a line with a duplicate ID is not stored again
 
-	// Rejected is set if Check rejected the line. The line is not stored, but it is part of the
-	// batch's checksum, which identifies a retry.
+	// Rejected is set if Check rejected the line. Such a line is not stored, but it is still
+	// included in the batch's checksum, so that a retry of the batch has the same checksum.
 	Rejected bool
 }
 
 // AppendResult is the result of storing a batch.
 type AppendResult struct {
 	Replayed    bool   // the batch is a retry, so nothing was added
-	IsDuplicate []bool // for each entry, whether its ID is a duplicate; nil if there are no duplicates
+	IsDuplicate []bool // by entry, whether its ID was seen before; nil if no ID was
 	Untimed     int    // the number of added lines that have no timestamp
 }
 
@@ -117,10 +117,10 @@ type Aggregation struct {
 	Query       *query.Query
 	From, To    int64     // as in Search
 	Interval    int64     // the length of a time bucket in ns, or 0 for none
-	Origin      int64     // the start of any time bucket, in Unix ns; it aligns all of them
+	Origin      int64     // one bucket starts at this time (Unix ns), which aligns the others
 	By          []string  // fields to group by
 	Of          string    // a field whose numbers are summarized, or ""
-	Percentiles []float64 // the percentiles of the field Of to compute, from 0 to 100
+	Percentiles []float64 // the percentiles (0 to 100) to compute for that field
 
 	// Limit is the maximum number of groups. The largest groups are kept, or the earliest ones if
 	// Interval is set.

@@ -22,7 +22,7 @@ const (
 	maxQueuedRequests    = 1024     // Appends that wait for the writer
 	maxQueuedBytes       = 64 << 20 // their total size
 	maxSlotBytes         = 8 << 20  // a slot of this size accepts no further Appends
-	maxClosedGenerations = 4        // Append returns ErrBusy if more generations wait to be published
+	maxClosedGenerations = 4        // Append returns ErrBusy if more generations than this are waiting
 )
 
 // request is a queued Append. A request without entries makes the writer publish the lines in
@@ -70,8 +70,9 @@ func (s *Store) submit(r *request) (AppendResult, error) {
 	return r.result, r.err
 }
 
-// enqueue adds a request to the queue without blocking. It returns ErrBusy if too much is waiting.
-// A request to publish is exempt from the limits on bytes and generations.
+// enqueue adds a request to the queue without blocking. It returns ErrBusy if too many requests,
+// bytes or unpublished generations are waiting. For a request to publish, only the number of
+// requests is limited.
 func (s *Store) enqueue(r *request) error {
 	s.closing.RLock()
 	defer s.closing.RUnlock()
@@ -91,8 +92,8 @@ func (s *Store) enqueue(r *request) error {
 	return ErrBusy
 }
 
-// writeLoop is the writer goroutine. It writes all queued requests to one slot, and then completes
-// them.
+// writeLoop is the writer goroutine. In each iteration, it writes the queued requests to one slot,
+// and then wakes their callers.
 func (s *Store) writeLoop() {
 	var data []byte
 	for first := range s.queue {
@@ -192,8 +193,9 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	return data
 }
 
-// lookUpID returns the checksum of an ID or key. It looks in the map of pending entries, and then
-// among those that were stored earlier.
+// lookUpID returns the checksum that was recorded with a line ID or idempotency key, and reports
+// whether it was found. It looks first in pending, which has the entries of the slot being written,
+// and then in the dedupSet.
 func (s *Store) lookUpID(pending map[dedupID]uint32, key dedupID) (sum uint32, ok bool) {
 	if sum, ok := pending[key]; ok {
 		return sum, true

@@ -21,7 +21,8 @@ type groupOffsets struct {
 
 const maxGroupBytes = 100
 
-// commit stores a consumer group's offsets, and responds with the stored ones.
+// commit stores a consumer group's offsets. It responds with the offsets that are stored afterward,
+// which differ from the requested ones if the request tried to lower an offset without AllowRewind.
 func (q *Queue) commit(w http.ResponseWriter, r *http.Request) error {
 	t, err := q.findTopic(r.PathValue("topic"))
 	if err != nil {
@@ -76,8 +77,9 @@ func (t *topicLog) checkOffset(partition string, offset int64) (err error) {
 // this topic.
 func (t *topicLog) groupKey(name string) string { return filepath.Base(t.dir) + "/" + name }
 
-// partitionOffsets has the offsets of a partition's oldest retained message and of the next message
-// to be sent. It also has the offset that a consumer group has committed, if any.
+// partitionOffsets describes one partition. First is the offset of its oldest retained message, and
+// Next is the offset that its next message will get. Committed is the offset that a consumer group
+// has committed, if any.
 type partitionOffsets struct {
 	Partition int    `json:"partition"`
 	First     int64  `json:"first"`

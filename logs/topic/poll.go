@@ -19,12 +19,12 @@ import (
 
 const (
 	defaultPollMessages, maxPollMessages = 100, 10_000 // in one response
-	// maxPollBytes limits the size of a response. It can be exceeded, because messages are read in
-	// entire runs (see targetRunBytes).
+	// maxPollBytes limits the size of a response. A response can be somewhat larger, because
+	// messages are stored in groups, called runs, and a poll always reads entire runs.
 	maxPollBytes            = 4 << 20
 	maxPendingResponseBytes = 128 << 20 // the total for all unwritten responses
 	maxWait                 = 30 * time.Second
-	maxReadAttempts         = 5 // when messages are deleted while they are being read
+	maxReadAttempts         = 5 // a read is retried if its messages are deleted meanwhile
 )
 
 // partitionCursor is a read position in one partition.
@@ -164,9 +164,9 @@ func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byt
 	}
 }
 
-// locateMessages finds a page's messages in the log. It starts with a partition that is chosen by a
-// hash of the offsets. That choice changes from poll to poll, so a busy partition cannot fill every
-// page and starve the others.
+// locateMessages finds the runs in the log that hold a page's messages. A hash of the cursors'
+// offsets chooses the partition to start with. That choice changes from poll to poll, so a busy
+// partition cannot fill every page and starve the others.
 func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found page) {
 	var sum int64
 	for _, cursor := range cursors {
@@ -229,6 +229,7 @@ func appendMessage(b []byte, partition string, m *queue.Stored) []byte {
 func (p *page) write(w http.ResponseWriter) error {
 	// Skip the comma before the first item.
 	b := append([]byte(`{"items":[`), p.items[min(1, len(p.items)):]...)
+	// The partitions are decimal numbers, so a shorter name is a smaller number.
 	slices.SortFunc(p.next, func(a, b partitionCursor) int { // in numeric order
 		return cmp.Or(len(a.partition)-len(b.partition), strings.Compare(a.partition, b.partition))
 	})

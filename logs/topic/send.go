@@ -22,7 +22,7 @@ import (
 
 const (
 	maxSendBytes        = 4 << 20
-	maxPendingSendBytes = 32 << 20 // the total for all unanswered requests
+	maxPendingSendBytes = 32 << 20 // the total for all requests in progress
 	maxSendMessages     = 10_000
 	maxKeyBytes         = 1000
 	// targetRunBytes is the approximate size of a run, which is a group of messages that are stored
@@ -159,8 +159,9 @@ func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue
 	return sends
 }
 
-// keySource determines the messages' keys. If a message has the named field, that field's value is
-// its key. Otherwise it gets the fixed key.
+// keySource determines the messages' keys. It holds a fixed key and the name of a field. If a
+// message has that field, the field's value is the message's key. Otherwise the message gets the
+// fixed key.
 type keySource struct{ fixed, field string }
 
 // fingerprint returns a hash that is the same for requests with the same body and key settings.
@@ -179,7 +180,7 @@ func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 			"the request body is empty; want one message per line")
 	}
 	lines := [][]byte{body}
-	if !json.Valid(body) { // cheap for a body of many lines, because it fails after the first
+	if !json.Valid(body) { // json.Valid is cheap here, because it stops at the second value
 		lines = slices.DeleteFunc(bytes.Split(body, []byte("\n")), func(text []byte) bool {
 			return len(bytes.TrimSpace(text)) == 0
 		})
@@ -199,7 +200,8 @@ func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 	return messages, nil
 }
 
-// parseMessage converts one text to a message. cells is scratch space, which it returns for reuse.
+// parseMessage converts one line, or a body that is a single JSON value, to a message. The argument
+// cells is scratch space, which parseMessage returns for reuse.
 func parseMessage(
 	text []byte, keys keySource, cells []line.Cell,
 ) (m queue.Message, _ []line.Cell, err error) {
@@ -220,7 +222,8 @@ func parseMessage(
 		m.Value = quote(text)
 	case text[0] == '{' || text[0] == '[':
 		// Reject a value that is nested too deeply, because it would make every response that
-		// includes it unreadable.
+		// includes it unreadable. line.Scan checks the depth but accepts only objects, so wrap the
+		// value in one.
 		_, err = line.Scan(slices.Concat([]byte(`{"":`), text, []byte("}")), cells[:0])
 		if err != nil {
 			return m, cells, err

@@ -69,8 +69,8 @@ type Queue struct {
 	stop           context.CancelFunc
 	maintenance    sync.WaitGroup
 
-	// damaged has the error response for each topic that could not be opened. Only Open writes to
-	// it.
+	// damaged maps the name of each topic that could not be opened to the error that its requests
+	// get. It needs no lock, because only Open writes to it.
 	damaged map[string]error
 
 	changing sync.Mutex // held while a topic is created, changed or dropped; lock it before mu
@@ -103,7 +103,8 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	return q, nil
 }
 
-// open opens all logs, and removes what an interrupted creation or deletion of a topic left behind.
+// open opens all logs. It also removes any directories that were left behind when the creation or
+// deletion of a topic was interrupted.
 func (q *Queue) open(ctx context.Context) (err error) {
 	if q.commits, err = openTopicLog(ctx, filepath.Join(q.dir, "commits"), q.options); err != nil {
 		return err
@@ -131,8 +132,9 @@ func (q *Queue) open(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		// If two directories have the same topic name, the older topic was being deleted. Its
-		// directory sorts first, so it is already in q.topics.
+		// If two directories have the same topic name, the older topic was being deleted, and is
+		// stale. The older directory sorts first, so an earlier iteration has put its log in
+		// q.topics.
 		stale := q.topics[name]
 		if t.config().Partitions == 0 {
 			stale = t // it has no settings, so its creation was never acknowledged
@@ -204,8 +206,8 @@ func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error)
 	return t, err
 }
 
-// configureTopic applies change to a topic's settings, and creates the topic if necessary. The
-// error may be a serve.Problem.
+// configureTopic calls the function change to modify a topic's settings, and creates the topic if
+// necessary. The error may be a serve.Problem.
 func (q *Queue) configureTopic(
 	ctx context.Context, name string, change func(*queue.Config) error,
 ) (t *topicLog, created bool, err error) {

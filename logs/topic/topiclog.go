@@ -13,8 +13,8 @@ import (
 const (
 	maxSlotBytes = 8 << 20 // the maximum encoded size of a request's messages
 	// snapshotIntervalBytes is the number of bytes of messages that can be added or deleted before
-	// the next snapshot is taken. A log is trimmed after each snapshot, so this limits the disk
-	// space that it uses in addition to its retained messages.
+	// the next snapshot is taken. A log is trimmed after each snapshot, so this constant limits how
+	// much disk space the log uses beyond the size of its retained messages.
 	snapshotIntervalBytes = 64 << 20
 )
 
@@ -89,7 +89,7 @@ func (t *topicLog) propose(ctx context.Context, request *queue.Request) (queue.R
 func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
 	var due bool
 	t.read(func(s *queue.State) { due = s.Due(now) })
-	if due { // any new slot, even an empty one, expires messages
+	if due { // the state expires messages whenever it applies a slot, even an empty one
 		if _, err := t.propose(ctx, &queue.Request{}); err != nil {
 			return err
 		}
