@@ -65,7 +65,7 @@ func batchChecksum(entries []Entry) uint32 {
 func beginSlot(dst []byte, firstLine uint64, arrival int64) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, firstLine)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(arrival))
-	return append(dst, 0, 0, 0, 0)
+	return append(dst, 0, 0, 0, 0) // room for the length of the lines
 }
 
 // endSlot completes a slot that beginSlot started. It fills in the length of the lines, and appends

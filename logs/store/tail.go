@@ -33,7 +33,7 @@ func (s *Store) Tail(
 	emit func(hits []Hit, position string, reset bool) error,
 ) error {
 	next, reset := s.resumeFrom(lastPosition)
-	if lastPosition == "" { // so that a client can resume even if it disconnects before the first line
+	if lastPosition == "" {
 		// Report the position, so that a client can resume even if it disconnects before the first
 		// line.
 		if err := emit(nil, s.formatPosition(next), false); err != nil {

@@ -90,7 +90,7 @@ func mergePlacements(placed []queue.Placed) (placements []placement) {
 			continue
 		}
 		n, _ := strconv.Atoi(p.Partition) // assignPartitions formatted it, so it is valid
-		placements = append(placements, placement{n, p.Offset, p.Messages})
+		placements = append(placements, placement{Partition: n, Offset: p.Offset, Messages: p.Messages})
 	}
 	return placements
 }
