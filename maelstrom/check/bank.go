@@ -67,7 +67,7 @@ type moneyOp struct {
 	invoked    int // the index of the first invocation that may have taken effect
 	done       int // the index of the first completion with an outcome, or -1
 	rejected   bool
-	okAt       []int // the completions that acknowledged it
+	ackedAt    []int // the completions that acknowledged it
 	rejectedAt []int // the completions that rejected it
 }
 
@@ -193,7 +193,7 @@ func (b *bankRun) addAttempt(req *moneyOp, i int) {
 	switch {
 	case completion == nil:
 	case completion.Type == history.OK:
-		req.okAt = append(req.okAt, done)
+		req.ackedAt = append(req.ackedAt, done)
 		decided = true
 	case completion.Error.Name == bankRejection:
 		req.rejectedAt = append(req.rejectedAt, done)
@@ -294,8 +294,8 @@ func (b *bankRun) checkOverdrafts(violations *rule) {
 // checkSingleOutcome finds requests that were acknowledged in one attempt and rejected in another.
 func (b *bankRun) checkSingleOutcome(violations *rule) {
 	for _, req := range b.moneyOps {
-		if len(req.okAt) > 0 && len(req.rejectedAt) > 0 {
-			ackedAt, rejectedAt := req.okAt[0], req.rejectedAt[0]
+		if len(req.ackedAt) > 0 && len(req.rejectedAt) > 0 {
+			ackedAt, rejectedAt := req.ackedAt[0], req.rejectedAt[0]
 			violations.record("",
 				"%s %s has two outcomes: %s acknowledged it at %s, and %s rejected it at %s",
 				req.kind, req.id, b.node(ackedAt), b.at(ackedAt), b.node(rejectedAt), b.at(rejectedAt))
@@ -375,12 +375,12 @@ func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 	initial := openingBalances()[account]
 	posted, held = intervals{{initial.Posted, initial.Posted}}, intervals{{initial.Held, initial.Held}}
 	for _, req := range b.moneyOps {
-		p, h := req.effectOn(account)
+		postedChange, heldChange := req.effectOn(account)
 		switch {
 		case req.isAcked():
-			posted, held = posted.shifted(p), held.shifted(h)
-		case req.isUnknown() && (p != 0 || h != 0):
-			posted, held = posted.unionShifted(p), held.unionShifted(h)
+			posted, held = posted.shifted(postedChange), held.shifted(heldChange)
+		case req.isUnknown() && (postedChange != 0 || heldChange != 0):
+			posted, held = posted.unionShifted(postedChange), held.unionShifted(heldChange)
 		}
 	}
 	return posted, held
@@ -413,7 +413,7 @@ func (b *bankRun) requireEvidence(j *judge) {
 
 // resultFields returns the fields of Jepsen's bank checker, and some of our own.
 func (b *bankRun) resultFields(badReads int) edn.Map {
-	var acked, rejected, unknown, held int
+	var acked, rejected, unknown, holds int
 	for _, req := range b.moneyOps {
 		switch {
 		case req.isUnknown():
@@ -424,7 +424,7 @@ func (b *bankRun) resultFields(badReads int) edn.Map {
 			acked++
 		}
 		if req.kind == "hold" && req.isAcked() {
-			held++
+			holds++
 		}
 	}
 	return edn.Of(
@@ -434,7 +434,7 @@ func (b *bankRun) resultFields(badReads int) edn.Map {
 		"done-count", acked,
 		"refused-count", rejected,
 		"unknown-count", unknown,
-		"hold-count", held,
+		"hold-count", holds,
 		"repeat-count", b.repeats,
 	)
 }

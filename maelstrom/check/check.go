@@ -149,7 +149,7 @@ func Check(run *history.Run, o Options) Results {
 	if checker == nil {
 		checker = checkUnknownWorkload
 	}
-	workload := checker(ops, j)
+	workloadResult := checker(ops, j)
 	if o.Causal {
 		checkCausalOrder(ops, j)
 	}
@@ -160,13 +160,13 @@ func Check(run *history.Run, o Options) Results {
 		checkProgress(ops, j)
 	}
 	counted.requireAvailability(o.Availability, j)
-	exposure := checkFaultExposure(ops, o.NemesisAsked, j)
+	faultExposure := checkFaultExposure(ops, o.NemesisAsked, j)
 	j.addRunConditions(ops)
 
 	stats, available := counted.stats(), counted.availability(o.Availability)
 	r := Results{
 		Strict:      j.verdict(),
-		Upstream:    min(stats.valid, available.valid, workload.valid),
+		Upstream:    min(stats.valid, available.valid, workloadResult.valid),
 		Vacuous:     j.untestedReason,
 		Reasons:     j.reasons(),
 		Missing:     j.missing,
@@ -192,8 +192,8 @@ func Check(run *history.Run, o Options) Results {
 		"stats", stats.edn(),
 		"availability", available.edn(),
 		"net", counted.network(run.Journal),
-		"workload", workload.edn(),
-		"strict", j.edn(exposure),
+		"workload", workloadResult.edn(),
+		"strict", j.edn(faultExposure),
 		"upstream-valid?", r.Upstream.EDN(),
 	)
 	if aborted != "" {

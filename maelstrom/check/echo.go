@@ -11,7 +11,7 @@ import (
 // checkEcho requires every echo request to get its text back, unless the node was killed or paused
 // in the meantime. The value of a successful operation is the body of the reply.
 func checkEcho(ops *operations, j *judge) upstreamResult {
-	different, missing := j.newRule("replies", "wrong-echo"), j.newRule("requests", "unanswered", "failed")
+	wrongEchoes, missingEchoes := j.newRule("replies", "wrong-echo"), j.newRule("requests", "unanswered", "failed")
 	for i, request := range ops.Invocations() {
 		done := ops.partner[i]
 		switch node := ops.node(i); {
@@ -20,10 +20,10 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0:
 			// The operation ended with an exception, whose cause is already reported as a finding.
 		case ops.gotNoReply(i) || !ops.succeeded(i):
-			missing.record(node, "%s did not echo a request: the request with %s %s",
+			missingEchoes.record(node, "%s did not echo a request: the request with %s %s",
 				node, truncate(request.Value), ops.describeFailure(done))
 		case !echoMatches(ops.Ops[done].Value, request.Value):
-			different.record(node,
+			wrongEchoes.record(node,
 				"%s echoed the wrong value at %s: the request had %s, but the reply had %s",
 				node, ops.at(done), truncate(request.Value), truncate(echoField(ops.Ops[done].Value)))
 		}

@@ -65,19 +65,19 @@ func (c completionCounts) mayFailByChance(f string) bool {
 // already explains the failures. If faults were requested, they may have caused the failures, so a
 // violation makes the verdict unknown and not invalid.
 func (c opCounts) requireSuccess(faultsRequested bool, j *judge) {
-	var attempts []string
+	var failures []string
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
 		if completions := c.byF[f]; !c.succeeded[f] && !completions.mayFailByChance(f) {
-			attempts = append(attempts, fmt.Sprintf("no %s succeeded in %s",
+			failures = append(failures, fmt.Sprintf("no %s succeeded in %s",
 				f, units.Count(completions.total(), "attempt")))
 		}
 	}
 	switch {
-	case len(attempts) == 0 || j.verdict() == False:
+	case len(failures) == 0 || j.verdict() == False:
 	case faultsRequested:
-		j.markUntested("%s", joinAnd(attempts))
+		j.markUntested("%s", joinAnd(failures))
 	default:
-		j.markInvalid("every kind of operation must succeed at least once: " + joinAnd(attempts))
+		j.markInvalid("every kind of operation must succeed at least once: " + joinAnd(failures))
 	}
 	if c.invoked == 0 {
 		j.markUntested("clients made no requests")

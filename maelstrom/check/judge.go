@@ -180,14 +180,14 @@ func describeViolated(rules []*rule) (lines []string) {
 	return lines
 }
 
-func (j *judge) edn(exposure edn.Map) edn.Map {
+func (j *judge) edn(faultExposure edn.Map) edn.Map {
 	m := edn.Of("valid?", j.verdict().EDN(), "reasons", vector(j.reasons(), asString))
 	if j.untestedReason == "" {
 		m = m.With("vacuous", nil)
 	} else {
 		m = m.With("vacuous", j.untestedReason)
 	}
-	return m.With("exposure", exposure).With("notes", vector(j.notes, asString))
+	return m.With("exposure", faultExposure).With("notes", vector(j.notes, asString))
 }
 
 // vector converts each element of a slice. The result is never nil.

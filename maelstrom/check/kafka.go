@@ -173,13 +173,13 @@ func (m *kafkaMessage) addEntry(offset int64, reportedBy int) kafkaEntry {
 
 // addSend records the invocation or the ok completion of a send at index i.
 func (k *kafkaRun) addSend(i int) error {
-	ok := k.Ops[i].Type == history.OK
-	key, stored, err := workload.ReadSend(k.Ops[i].Value, ok)
+	isCompletion := k.Ops[i].Type == history.OK
+	key, stored, err := workload.ReadSend(k.Ops[i].Value, isCompletion)
 	if err != nil {
 		return err
 	}
 	m := k.logFor(key).messageFor(stored.Message)
-	if ok {
+	if isCompletion {
 		m.addEntry(stored.Offset, i)
 		k.lastOK = i
 	} else {

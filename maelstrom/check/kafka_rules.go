@@ -245,21 +245,21 @@ func (entry kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 // the log. If either offset is ambiguous, it records only the anomaly for upstream's results,
 // because another of our rules reports the violation.
 func (k *kafkaRun) recordBadStep(
-	kind string, a, b kafkaEntry, samePoll bool, violations *rule, problem string,
+	kind string, previous, current kafkaEntry, samePoll bool, violations *rule, problem string,
 ) {
-	when := fmt.Sprintf("in the polls at %s and %s", k.at(a.reportedBy), k.at(b.reportedBy))
-	ops := []int{a.reportedBy, b.reportedBy}
+	when := fmt.Sprintf("in the polls at %s and %s", k.at(previous.reportedBy), k.at(current.reportedBy))
+	ops := []int{previous.reportedBy, current.reportedBy}
 	if samePoll {
 		kind = "int-" + kind // Jepsen's prefix for an anomaly within one operation
-		when = "in the poll at " + k.at(b.reportedBy)
+		when = "in the poll at " + k.at(current.reportedBy)
 		ops = ops[1:]
 	}
-	if !a.hasAmbiguousOffset() && !b.hasAmbiguousOffset() {
-		violations.record(k.node(b.reportedBy), "%s %s in key %s: %s, "+
+	if !previous.hasAmbiguousOffset() && !current.hasAmbiguousOffset() {
+		violations.record(k.node(current.reportedBy), "%s %s in key %s: %s, "+
 			"the same client (process %d) received offset %d and then offset %d",
-			k.node(b.reportedBy), problem, a.log.key, when, k.Ops[b.reportedBy].Process, a.offset, b.offset)
+			k.node(current.reportedBy), problem, previous.log.key, when, k.Ops[current.reportedBy].Process, previous.offset, current.offset)
 	}
-	k.addAnomaly(kind, []kafkaEntry{a, b}, ops...)
+	k.addAnomaly(kind, []kafkaEntry{previous, current}, ops...)
 }
 
 // checkSendOrder finds messages of one client whose offsets are not in the order in which it sent
@@ -274,18 +274,18 @@ func (k *kafkaRun) checkSendOrder(violations *rule) {
 		if m == nil || m.index < 0 || op.Type != history.OK && op.Type != history.Info {
 			continue
 		}
-		b := m.entries[len(m.entries)-1]
-		b.reportedBy = i
-		a, ok := lastSent.advance(op.Process, b)
-		if !ok || a.index < b.index {
+		current := m.entries[len(m.entries)-1]
+		current.reportedBy = i
+		previous, ok := lastSent.advance(op.Process, current)
+		if !ok || previous.index < current.index {
 			continue
 		}
-		if !a.hasAmbiguousOffset() && !b.hasAmbiguousOffset() {
+		if !previous.hasAmbiguousOffset() && !current.hasAmbiguousOffset() {
 			violations.record("", "key %s stores a client's messages out of order: process %d sent %s at %s "+
 				"and then %s at %s, but they got offsets %d and %d",
-				a.log.key, op.Process, truncate(a.value), k.at(a.reportedBy), truncate(b.value),
-				k.at(i), a.offset, b.offset)
+				previous.log.key, op.Process, truncate(previous.value), k.at(previous.reportedBy), truncate(current.value),
+				k.at(i), previous.offset, current.offset)
 		}
-		k.addAnomaly("nonmonotonic-send", []kafkaEntry{a, b}, a.reportedBy, i)
+		k.addAnomaly("nonmonotonic-send", []kafkaEntry{previous, current}, previous.reportedBy, i)
 	}
 }

@@ -57,34 +57,34 @@ func (k *kafkaRun) anomalyDetails(kind string) any {
 	if kind == "duplicate" || kind == "inconsistent-offsets" {
 		maxExamples = 32
 	}
-	for _, f := range k.anomalies[kind][:min(len(k.anomalies[kind]), maxExamples)] {
-		errs = append(errs, k.anomalyEDN(kind, f))
+	for _, found := range k.anomalies[kind][:min(len(k.anomalies[kind]), maxExamples)] {
+		errs = append(errs, k.anomalyEDN(kind, found))
 	}
 	return edn.Of("count", len(k.anomalies[kind]), "errs", errs)
 }
 
 // anomalyEDN returns one anomaly with the fields that upstream uses for its type.
-func (k *kafkaRun) anomalyEDN(kind string, f anomaly) edn.Map {
-	a, b := f.entries[0], f.entries[len(f.entries)-1]
-	ops := vector(f.ops, func(i int) any { return k.Ops[i].EDN() })
+func (k *kafkaRun) anomalyEDN(kind string, found anomaly) edn.Map {
+	first, last := found.entries[0], found.entries[len(found.entries)-1]
+	ops := vector(found.ops, func(i int) any { return k.Ops[i].EDN() })
 	value := func(p kafkaEntry) any { return edn.Raw(p.value) }
 	switch kind {
 	case "inconsistent-offsets":
-		index, _ := slices.BinarySearch(a.log.offsets, a.offset)
-		return edn.Of("key", a.log.key, "offset", a.offset, "index", index,
-			"values", vector(f.entries, value))
+		index, _ := slices.BinarySearch(first.log.offsets, first.offset)
+		return edn.Of("key", first.log.key, "offset", first.offset, "index", index,
+			"values", vector(found.entries, value))
 	case "duplicate":
-		return edn.Of("key", a.log.key, "value", value(a), "count", len(f.entries),
-			"offsets", vector(f.entries, func(p kafkaEntry) any { return p.offset }))
+		return edn.Of("key", first.log.key, "value", value(first), "count", len(found.entries),
+			"offsets", vector(found.entries, func(p kafkaEntry) any { return p.offset }))
 	case "G1a", "G1c-realtime":
-		return edn.Of("key", a.log.key, "value", value(a), "writer", ops[0], "reader", ops[1])
+		return edn.Of("key", first.log.key, "value", value(first), "writer", ops[0], "reader", ops[1])
 	case "lost-write":
-		return edn.Of("key", a.log.key, "value", value(a), "index", a.firstIndex(),
-			"max-read-index", b.firstIndex(), "writer", ops[0], "max-read", ops[1])
+		return edn.Of("key", first.log.key, "value", value(first), "index", first.firstIndex(),
+			"max-read-index", last.firstIndex(), "writer", ops[0], "max-read", ops[1])
 	}
 	// Nil if empty, which results.json shows as null.
-	skipped := append(edn.Vector(nil), vector(a.entriesUntil(b), value)...)
-	return edn.Of("key", a.log.key, "values", vector(f.entries, value), "delta", b.index-a.index,
+	skipped := append(edn.Vector(nil), vector(first.entriesUntil(last), value)...)
+	return edn.Of("key", first.log.key, "values", vector(found.entries, value), "delta", last.index-first.index,
 		"skipped", skipped, "ops", ops)
 }
 

@@ -105,9 +105,9 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 	// unknown outcomes were open and just one configuration remained.
 	l := newLinearization()
 	numInvoked := 0
-	var certain config
-	var open uint64 // the open slots when certain was the only configuration
-	var first int   // the index of the first access that was invoked after that point
+	var certainConfig config
+	var openSlots uint64 // the open slots when certain was the only configuration
+	var first int        // the index of the first access that was invoked after that point
 	for _, event := range sortedEvents(accesses) {
 		if event.at >= accesses[len(accesses)-minCount].invoked {
 			break
@@ -117,14 +117,14 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 			numInvoked++
 		}
 		if l.open == l.unknown && len(l.configs) == 1 {
-			certain, open, first = l.configs[0], l.open, numInvoked
+			certainConfig, openSlots, first = l.configs[0], l.open, numInvoked
 		}
 	}
 	// Visit the set bits, from the lowest one up. "rest &= rest - 1" clears the lowest set bit.
-	for rest := open &^ certain.applied; rest != 0; rest &= rest - 1 {
+	for rest := openSlots &^ certainConfig.applied; rest != 0; rest &= rest - 1 {
 		recent = append(recent, l.accesses[bits.TrailingZeros64(rest)])
 	}
-	return certain.value, append(recent, accesses[first:]...)
+	return certainConfig.value, append(recent, accesses[first:]...)
 }
 
 // An accessEvent is the invocation or the completion of an access.

@@ -219,8 +219,8 @@ func (l *linKVRun) valuesPossibleAt(r *register, culprit *access) (values []int)
 	others := r.without(func(a *access) bool { return a == culprit || a.invoked > culprit.done }).accesses
 	for n := range l.values {
 		substitute := &access{from: n, invoked: culprit.invoked, done: culprit.done}
-		first, result := firstNonlinearizable(append(others, substitute))
-		if result == searchValid || result == searchInvalid && first.done > culprit.done {
+		otherCulprit, result := firstNonlinearizable(append(others, substitute))
+		if result == searchValid || result == searchInvalid && otherCulprit.done > culprit.done {
 			values = append(values, n)
 		}
 	}
@@ -290,7 +290,7 @@ func (l *linKVRun) requireEvidence(violations *rule, j *judge) {
 // visualize returns porcupine's HTML page for the accesses to a key with the given initial value.
 // Porcupine runs its own search, which is exponential in the number of operations that never
 // complete. If it runs out of steps, the page shows how far it got.
-func (l *linKVRun) visualize(value int, accesses []*access) []byte {
+func (l *linKVRun) visualize(initialValue int, accesses []*access) []byte {
 	const maxSteps = 1 << 20
 	clients, stepsLeft := interner{}, maxSteps
 	var ops []porcupine.Operation
@@ -304,7 +304,7 @@ func (l *linKVRun) visualize(value int, accesses []*access) []byte {
 			Metadata: l.node(a.invoked),
 		})
 	}
-	model := l.porcupineModel(value)
+	model := l.porcupineModel(initialValue)
 	bounded := model
 	bounded.Step = func(state, input, output any) (bool, any) {
 		stepsLeft--
@@ -322,9 +322,9 @@ func (l *linKVRun) visualize(value int, accesses []*access) []byte {
 }
 
 // porcupineModel returns the model of a register with the given initial value.
-func (l *linKVRun) porcupineModel(value int) porcupine.Model {
+func (l *linKVRun) porcupineModel(initialValue int) porcupine.Model {
 	return porcupine.Model{
-		Init: func() any { return value },
+		Init: func() any { return initialValue },
 		Step: func(state, input, _ any) (bool, any) {
 			a := input.(*access)
 			if after, ok := a.apply(state.(int)); ok {

@@ -20,7 +20,7 @@ func checkProgress(ops *operations, j *judge) {
 	if ops.Simulated {
 		newRule = func(subject string) *rule { return j.newRule(subject) }
 	}
-	unserved, stopped, rejecting := newRule("requests"), newRule("nodes"), newRule("nodes")
+	unservedRequests, stoppedNodes, rejectingNodes := newRule("requests"), newRule("nodes"), newRule("nodes")
 	writes := map[string][]int{} // the invocations, by node
 	for i, op := range ops.Invocations() {
 		if !ops.isUndisturbed(i) {
@@ -28,7 +28,7 @@ func checkProgress(ops *operations, j *judge) {
 		}
 		node := ops.node(i)
 		if ops.gotNoReply(i) || op.Final && !ops.succeeded(i) {
-			ops.recordOpViolation(unserved, i, op.F, "%s, although no fault was active",
+			ops.recordOpViolation(unservedRequests, i, op.F, "%s, although no fault was active",
 				ops.describeFailure(ops.partner[i]))
 		} else if op.F != "read" {
 			writes[node] = append(writes[node], i)
@@ -45,17 +45,17 @@ func checkProgress(ops *operations, j *judge) {
 			// As the example, prefer a write that was not simply rejected by the bank.
 			undecided := func(i int) bool { return !ops.isDecided(i) }
 			example := afterFaults[max(0, slices.IndexFunc(afterFaults, undecided))]
-			stopped.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
+			stoppedNodes.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
 				"after the last fault had ended. One %s",
 				units.Count(len(afterFaults), "write"), node, ops.describeFailure(ops.partner[example]))
 		} else if 2*len(failed) > len(nodeWrites) {
-			rejecting.record(node, "a node rejects most writes: %d of %s on %s failed "+
+			rejectingNodes.record(node, "a node rejects most writes: %d of %s on %s failed "+
 				"while no fault was active. The first %s",
 				len(failed), units.Count(len(nodeWrites), "write"), node,
 				ops.describeFailure(ops.partner[failed[0]]))
 		}
 	}
-	if !ops.Simulated && unserved.count+stopped.count+rejecting.count > 0 {
+	if !ops.Simulated && unservedRequests.count+stoppedNodes.count+rejectingNodes.count > 0 {
 		j.note("a lack of progress is invalid only in a simulation, because a busy machine can cause it")
 	}
 }

@@ -246,31 +246,31 @@ func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
 // apply returns the state after req, or false if the bank must reject it. A hold's status is
 // tracked with its payer's account.
 func (m *bankModel) apply(s bankState, req *moneyOp) (next bankState, ok bool) {
-	var before, after byte // the hold's required status, and its new status
+	var requiredStatus, newStatus byte // the hold's required status, and its new status
 	h := req.hold
 	switch req.kind {
 	case "transfer":
 		ok = m.canPay(&s, req.from, req.amount)
 	case "hold":
-		h, before, after = req, holdUnknown, holdOpen
+		h, requiredStatus, newStatus = req, holdUnknown, holdOpen
 		ok = m.canPay(&s, req.from, req.amount)
 	case "capture":
-		before, after, ok = holdOpen, holdCaptured, true
+		requiredStatus, newStatus, ok = holdOpen, holdCaptured, true
 	case "void":
-		before, after, ok = holdOpen, holdClosed, true
+		requiredStatus, newStatus, ok = holdOpen, holdClosed, true
 	case "refund":
-		before, after = holdCaptured, holdClosed
+		requiredStatus, newStatus = holdCaptured, holdClosed
 		ok = m.canPay(&s, req.to, req.amount)
 	}
 	if !ok {
 		return s, false
 	}
 	if req.kind != "transfer" && m.tracks(req.from) {
-		if h == nil || s.holds[h.holdNumber] != before {
+		if h == nil || s.holds[h.holdNumber] != requiredStatus {
 			return s, false
 		}
 		holds := []byte(s.holds)
-		holds[h.holdNumber] = after
+		holds[h.holdNumber] = newStatus
 		s.holds = string(holds)
 	}
 	for _, i := range [...]int{req.from, req.to} {

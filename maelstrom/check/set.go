@@ -19,7 +19,7 @@ type setRun struct {
 
 	reads, emptyReads int // the number of successful reads, and of those that were empty
 	finals            []finalRead
-	finalStart        int // the invocation of the first final read
+	firstFinalRead    int // the invocation of the first final read
 	lastRead          int // the latest invocation of a successful read
 
 	phantom, duplicate, malformed *rule // rules that a single read can violate
@@ -52,7 +52,7 @@ func checkGSet(ops *operations, j *judge) upstreamResult      { return checkSet(
 // No read may contain a duplicate, or a value that was never sent. addF is the name of the
 // operation that adds a value.
 func checkSet(ops *operations, j *judge, addF string) upstreamResult {
-	s := &setRun{operations: ops, addF: addF, finalStart: math.MaxInt, lastRead: -1}
+	s := &setRun{operations: ops, addF: addF, firstFinalRead: math.MaxInt, lastRead: -1}
 	missing := j.newRule("final reads", "lost", "missing-final")
 	differing := j.newRule("values", "missing-final")
 	lost := j.newRule("values", "lost")
@@ -82,7 +82,7 @@ func (s *setRun) scanHistory() {
 		switch {
 		case op.Type == history.Invoke:
 			if op.Final {
-				s.finalStart = min(s.finalStart, i)
+				s.firstFinalRead = min(s.firstFinalRead, i)
 			}
 			if op.F == s.addF {
 				s.recordAdd(op.Value)
@@ -219,7 +219,7 @@ func (s *setRun) withEvidence(e *element) string {
 // knownBeforeFinalReads reports whether the value was known to be in the set before the first final
 // read was invoked.
 func (s *setRun) knownBeforeFinalReads(e *element) bool {
-	return e.known >= 0 && e.known < s.finalStart
+	return e.known >= 0 && e.known < s.firstFinalRead
 }
 
 // checkFinalReadsComplete finds final reads that lack a value which was already known to be in the
@@ -258,15 +258,15 @@ func (s *setRun) checkFinalReadsAgree(violations *rule, j *judge) {
 			continue
 		}
 		has := func(f finalRead) bool { return slices.Contains(f.seen, n) }
-		with := s.finals[slices.IndexFunc(s.finals, has)].done
+		readWithValue := s.finals[slices.IndexFunc(s.finals, has)].done
 		lacking := slices.DeleteFunc(slices.Clone(s.finals), has)
 		for _, f := range lacking {
 			j.addMissing(Missing{Node: s.node(f.done), Value: e.value, Read: f.done})
 		}
-		without := lacking[0].done
+		readWithoutValue := lacking[0].done
 		violations.record("",
 			"the final reads disagree: %s returned %s at %s, but %s did not return it at %s",
-			s.node(with), truncate(e.value), s.at(with), s.node(without), s.at(without))
+			s.node(readWithValue), truncate(e.value), s.at(readWithValue), s.node(readWithoutValue), s.at(readWithoutValue))
 	}
 }
 

@@ -21,7 +21,7 @@ type txnRun struct {
 	invocations        []int      // the history index of each transaction's invocation
 	badRequests        []string   // reasons for operations that are not transactions (imported histories only)
 	badReplies         []string   // reasons for replies that do not match their request
-	garbled            bool       // a reply is not a transaction, or contains a non-integer value that no client sent
+	hasGarbledReply    bool       // a reply is not a transaction, or contains a non-integer value that no client sent
 	aliases            map[string]*alias
 
 	opsBuf, fieldsBuf, listBuf [][]byte // reused by parseOps
@@ -51,7 +51,7 @@ func newTxnRun(ops *operations, registers bool) *txnRun {
 		t.addTxn(i)
 	}
 	for _, n := range t.aliases {
-		t.garbled = t.garbled || !n.inRequest
+		t.hasGarbledReply = t.hasGarbledReply || !n.inRequest
 	}
 	return t
 }
@@ -79,7 +79,7 @@ func (t *txnRun) addTxn(i int) {
 			txn.Outcome, upstreamTxn.Outcome = elle.Failed, elle.Failed
 		case history.OK:
 			replied, isTxn := t.parseOps(completion.Value, false)
-			t.garbled = t.garbled || !isTxn
+			t.hasGarbledReply = t.hasGarbledReply || !isTxn
 			upstreamTxn.Ops, upstreamTxn.Outcome = replied, elle.OK
 			if isTxn && slices.EqualFunc(requested, replied, sameRequest) {
 				txn = upstreamTxn
@@ -157,13 +157,13 @@ func (t *txnRun) toInt(text []byte, inRequest bool) int {
 	if n, err := strconv.Atoi(string(text)); err == nil {
 		return n
 	}
-	n := t.aliases[string(text)]
-	if n == nil {
-		n = &alias{number: firstAlias + len(t.aliases)}
-		t.aliases[string(text)] = n
+	known := t.aliases[string(text)]
+	if known == nil {
+		known = &alias{number: firstAlias + len(t.aliases)}
+		t.aliases[string(text)] = known
 	}
-	n.inRequest = n.inRequest || inRequest
-	return n.number
+	known.inRequest = known.inRequest || inRequest
+	return known.number
 }
 
 // replaceAliases replaces the aliases in text with the original values. If text is an SVG image, it
@@ -238,7 +238,7 @@ func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 // upstream returns the result that Jepsen's Elle would compute from the replies. Like upstream
 // Maelstrom, it adjusts the verdict if the dependency graph is empty.
 func (t *txnRun) upstream() upstreamResult {
-	if t.garbled || len(t.badRequests) > 0 {
+	if t.hasGarbledReply || len(t.badRequests) > 0 {
 		return upstreamResult{Unknown, edn.Of("error", "a reply is not a transaction")}
 	}
 	r, err := elle.Upstream(t.upstreamTxns, elle.Options{Registers: t.isRegisterWorkload, Models: t.models})

@@ -129,14 +129,14 @@ func unansweredRequests(events []history.Event) []request {
 // replies.
 func (o *operations) noteFewOperations(planned int, j *judge) {
 	invoked, slowest, longest := 0, -1, time.Duration(-1)
-	var waited, end time.Duration
+	var totalWait, end time.Duration
 	for i, op := range o.Invocations() {
 		if op.Final {
 			continue
 		}
 		invoked++
 		took := o.endTime(i) - op.Time
-		waited += took
+		totalWait += took
 		end = max(end, o.endTime(i))
 		// Timeouts differ by a few milliseconds. With rounding they tie, so the first one is
 		// selected.
@@ -153,7 +153,7 @@ func (o *operations) noteFewOperations(planned int, j *judge) {
 	switch {
 	case exit >= 0:
 		j.note("%s. %s exited at %s", summary, o.Findings[exit].Node, seconds(o.Findings[exit].Time))
-	case 2*waited < end || longest == 0:
+	case 2*totalWait < end || longest == 0:
 		j.note("%s, so the run proves little. Try a higher --concurrency", summary)
 	default:
 		outcome := "took " + seconds(o.endTime(slowest)-o.Ops[slowest].Time)

@@ -95,9 +95,9 @@ func (o *operations) upstreamIDs(duplicated [][]int) upstreamResult {
 		const problem = "the IDs have different types, so they cannot be sorted"
 		return upstreamResult{Unknown, edn.Of("error", problem)}
 	}
-	span := edn.Vector{nil, nil}
+	idRange := edn.Vector{nil, nil}
 	if len(ids) > 0 {
-		span = edn.Vector{edn.Raw(ids[0]), edn.Raw(ids[len(ids)-1])}
+		idRange = edn.Vector{edn.Raw(ids[0]), edn.Raw(ids[len(ids)-1])}
 	}
 	slices.SortStableFunc(duplicated, func(a, b []int) int { return cmp.Compare(len(b), len(a)) })
 	mostFrequent, counts := duplicated[:min(len(duplicated), maxListedDuplicates)], edn.Map{}
@@ -110,6 +110,6 @@ func (o *operations) upstreamIDs(duplicated [][]int) upstreamResult {
 		"acknowledged-count", len(ids),
 		"duplicated-count", len(duplicated),
 		"duplicated", counts,
-		"range", span,
+		"range", idRange,
 	)}
 }
