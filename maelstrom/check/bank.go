@@ -13,8 +13,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// bankRejection is the error with which a bank rejects a request. Like an ok reply, it is a final
-// decision.
+// bankRejection is the name of the error with which a bank rejects a request. A rejection is final,
+// just like an ok reply: a retry of the request must get the same outcome.
 const bankRejection = "precondition-failed"
 
 // funds is an account's posted balance, and the part of it that is on hold.
@@ -57,15 +57,16 @@ type bankRun struct {
 type moneyOp struct {
 	kind         string
 	id           string
-	from, to     int // account numbers; a capture, void or refund uses its hold's
+	from, to     int // account numbers; a capture, void or refund copies them from its hold
 	amount       int64
 	hold         *moneyOp // the hold that a capture, void or refund refers to
 	holdNumber   int      // holds are numbered from 0
 	postedAmount int64    // the amount that it moves from the payer to the payee
 	heldDelta    int64    // the change in the payer's held amount
 
-	invoked    int // the index of the first invocation that may have taken effect
-	done       int // the index of the first completion with an outcome, or -1
+	// The following integers are indexes in the history.
+	invoked    int // the first invocation that may have taken effect
+	done       int // the first completion with an outcome, or -1
 	rejected   bool
 	ackedAt    []int // the completions that acknowledged it
 	rejectedAt []int // the completions that rejected it
@@ -100,7 +101,8 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 	b.checkOverdrafts(overdrawn)
 	b.checkSettledOnce(settledTwice)
 	badReads := malformed.count + torn.count + overdrawn.count
-	// Otherwise the rules above already describe the bug, and more clearly.
+	// Apply the remaining rules only if the rules above found nothing. Otherwise they would report
+	// the same bug again, and less clearly.
 	if badReads+settledTwice.count == 0 {
 		twoOutcomes := j.newRule("requests", "refused")
 		finals := j.newRule("final reads", "wrong-effect")
@@ -341,8 +343,8 @@ func (req *moneyOp) effectOn(account int) (posted, held int64) {
 	return 0, 0
 }
 
-// checkFinalReads finds final reads that do not equal the result of applying each acknowledged
-// request once, plus any subset of the requests with an unknown outcome.
+// checkFinalReads finds final reads with wrong balances. Correct balances result from applying each
+// acknowledged request once, and any subset of the requests whose outcome is unknown.
 func (b *bankRun) checkFinalReads(violations *rule) {
 	var posted, held [workload.BankAccounts]intervals
 	for i := range posted {
@@ -386,10 +388,10 @@ func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 	return posted, held
 }
 
-// markBankOpsSucceeded counts every kind of money operation as successful if the bank acknowledged
-// or rejected at least one money operation. This relaxes the rule that each kind must succeed once.
-// Some kinds are so rare, or so often rejected for a good reason, that even a correct bank may
-// never acknowledge one.
+// markBankOpsSucceeded relaxes the rule that each kind of operation must succeed at least once. If
+// the bank acknowledged or rejected any money operation, it marks every kind of money operation as
+// succeeded. Some kinds are so rare, or so often rejected for a good reason, that even a correct
+// bank may never acknowledge one.
 func markBankOpsSucceeded(ops *operations, succeeded map[string]bool) {
 	decided := false
 	for _, op := range ops.ClientOps() {

@@ -14,16 +14,17 @@ import (
 // depend on these guarantees, so the command "maelstrom check" applies the rules to the built-in
 // nodes. No other command applies them.
 
-// checkCausalOrder verifies that a broadcast value never appears without its causes. The causes of
-// a value are the values that its node had returned in a read before the value was broadcast.
+// checkCausalOrder verifies that a read never returns a broadcast value without that value's
+// causes. If a value was broadcast on some node, its causes are the values that earlier reads on
+// that node had returned.
 func checkCausalOrder(ops *operations, j *judge) {
 	type broadcast struct {
 		invoked int      // index in the history
-		causes  *big.Int // a set of indexes into broadcasts
+		causes  *big.Int // bit n is set if broadcasts[n] is a cause
 	}
 	var broadcasts []broadcast
 	indexOf := map[string]int{}       // maps a value to its index in broadcasts
-	lastRead := map[string]*big.Int{} // by node, the set that its last read returned
+	lastRead := map[string]*big.Int{} // by node, the broadcasts that its last read returned
 	for _, node := range ops.Nodes {
 		lastRead[node] = new(big.Int)
 	}
@@ -62,9 +63,10 @@ func checkCausalOrder(ops *operations, j *judge) {
 }
 
 // checkLoggedOnce verifies that no process writes the same command to two slots of the shared log.
-// A process does that if the store's reply is lost, and it then fails to recognize its own write.
-// The counter node ignores a repeated add, so the bug is visible only in the log and not in the
-// reads. checkLoggedOnce also verifies the log's hash chain.
+// A faulty process does that if the store's reply is lost and the process then fails to recognize
+// its own write. The built-in counter node ignores a repeated add, so its reads would not reveal
+// the bug, and the log itself must be checked. checkLoggedOnce also verifies that each slot has the
+// hash of the previous slot.
 func checkLoggedOnce(ops *operations, j *judge) {
 	type write struct {
 		writer  sharedlog.Writer
@@ -99,9 +101,9 @@ type writtenSlot struct {
 	node string
 }
 
-// writtenSlots returns the batches that were written to the shared log. A node writes a batch with
-// a cas request to the store. The batch counts as written once the store has sent cas_ok, whether
-// or not that reply arrived.
+// writtenSlots returns the batches that were written to the shared log. A node writes a batch by
+// sending a compare-and-set (cas) request to the store. The batch counts as written once the store
+// has sent cas_ok, whether or not that reply arrived.
 func writtenSlots(events []history.Event) []writtenSlot {
 	type requestID struct{ node, msgID string }
 	proposed := map[requestID]json.RawMessage{}

@@ -51,14 +51,14 @@ type Options struct {
 	Compat       bool    // use upstream's verdict, which misses some bugs (specification section 9)
 	Availability float64 // the minimum fraction of operations that must succeed, from 0 to 1
 	NemesisAsked bool    // the user requested faults
-	// If Fresh is set, every read of a counter must include each add that was acknowledged at least
-	// Staleness before the read. Otherwise only the final reads must include them, because
-	// upstream's counters are eventually consistent. Stale reads are then counted, but are not
-	// violations.
+	// If Fresh is set, every read of a counter must include each add whose acknowledgment is older
+	// than the duration Staleness. Otherwise only the final reads must include the acknowledged
+	// adds, because upstream's counters are eventually consistent. In that case, stale reads are
+	// counted but are not violations.
 	Fresh     bool
 	Staleness time.Duration
 	Models    []string // the consistency models for transactions; the default is strict-serializable
-	Wanted    int      // the planned number of operations before the final phase, or 0 for any
+	Wanted    int      // how many operations were planned before the final phase; 0 for any
 
 	// Causal and LoggedOnce add rules that only our own nodes have to follow. See builtin.go.
 	Causal     bool `json:",omitempty"`
@@ -99,7 +99,7 @@ func (r Results) Notes() edn.Vector {
 // An upstreamResult is the result of one of upstream's checkers.
 type upstreamResult struct {
 	valid  Verdict
-	fields edn.Map // without :valid?
+	fields edn.Map // all fields except the key :valid?, which the method edn adds
 }
 
 func (p upstreamResult) edn() edn.Map { return append(edn.Of("valid?", p.valid.EDN()), p.fields...) }

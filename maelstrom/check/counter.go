@@ -30,10 +30,12 @@ type counterRun struct {
 	reads []counterRead // the successful reads, in order of completion
 }
 
-// An addition is an entry in counterRun.invoked or counterRun.acked. It has the delta of one add,
-// and the running totals of the list's positive and negative deltas, up to and including this one.
+// An addition is an entry in the list counterRun.invoked or counterRun.acked. It has the delta of
+// one add. It also has two running totals over the list, up to and including this entry: increases
+// is the sum of the positive deltas, and decreases is the sum of the negative ones.
 type addition struct {
-	at                   int // the index of its invocation or completion, depending on the list
+	// The history index of the add's invocation (in invoked) or completion (in acked).
+	at                   int
 	delta                int64
 	increases, decreases int64
 }
@@ -94,6 +96,7 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 		partner := ops.partner[i]
 		switch {
 		case op.F == "add" && op.Type == history.Invoke:
+			// Skip an add that got a definite error, because it cannot have taken effect.
 			if partner < 0 || ops.Ops[partner].Type == history.OK || !ops.Ops[partner].Error.Definite() {
 				c.invoked = appendAddition(c.invoked, i, parseDelta(op.Value))
 			}
@@ -143,12 +146,13 @@ func (c *counterRun) ackedSum() int64 {
 	return totals.increases + totals.decreases
 }
 
-// bounds returns the lowest and the highest sum that r may return if it includes the first numAcked
-// acknowledged adds.
+// bounds returns the lowest and the highest sum that the read r may return, assuming that it must
+// include the first numAcked acknowledged adds.
 func (c *counterRun) bounds(r counterRead, numAcked int) (low, high int64) {
 	possible := runningTotals(c.invoked, countBefore(c.invoked, r.done))
 	certain := runningTotals(c.acked, numAcked)
-	// The lowest sum has every possible decrease but only the certain increases, and vice versa.
+	// The lowest sum has every possible decrease but only the certain increases. The highest sum
+	// has every possible increase but only the certain decreases.
 	return certain.increases + possible.decreases, certain.decreases + possible.increases
 }
 
@@ -179,8 +183,8 @@ func (c *counterRun) checkMonotonic(violations *rule) {
 	}
 }
 
-// checkFinalReads finds final reads that do not equal the sum of the acknowledged adds plus any
-// subset of the adds with an unknown outcome.
+// checkFinalReads finds final reads with a wrong sum. A correct sum includes all acknowledged adds,
+// and any subset of the adds whose outcome is unknown.
 func (c *counterRun) checkFinalReads(violations *rule, j *judge) {
 	expected, withRejected := c.acceptableSums(false), c.acceptableSums(true)
 	for _, r := range c.reads {
@@ -223,9 +227,10 @@ func (c *counterRun) checkFinalReadsAgree(violations *rule) {
 	}
 }
 
-// staleness returns the minimum age of a stale read. That is the time from the acknowledgment of
-// the first add that the read may have missed until the read's invocation. firstMissing is the
-// index of that add in c.acked. stale is false if the read could be fresh.
+// staleness reports whether a read is stale, which means that its sum is possible only if the read
+// missed an acknowledged add. If so, firstMissing is the index in c.acked of the latest add that
+// can be the first one missed. age is the time from that add's acknowledgment until the read's
+// invocation, so the read was at least that much out of date.
 func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing int, stale bool) {
 	acked := countBefore(c.acked, r.invoked)
 	canInclude := func(count int) bool {
@@ -244,9 +249,9 @@ func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing i
 }
 
 // checkStaleness counts the stale reads, and returns the statistics for results.edn. If reads must
-// be fresh, it records a violation for each read that is too stale. Otherwise it only adds a note,
-// and only if the run is valid: in an invalid run, the missing adds could be lost and not just
-// late.
+// be fresh, it records a violation for each read that is too stale. Otherwise it only adds a note.
+// It omits the note if the run is not valid, because the missing adds might then be lost and not
+// just late.
 func (c *counterRun) checkStaleness(j *judge) edn.Map {
 	violations := j.newRule("reads")
 	count := 0
@@ -323,9 +328,9 @@ func (c *counterRun) upstream() upstreamResult {
 	return upstreamResult{verdictOf(errors == nil), fields}
 }
 
-// acceptableSums returns the possible sums of all acknowledged adds plus any subset of the adds
-// whose outcome is unknown. If withRejected is set, an add that got a definite error reply also
-// counts as unknown, as it does in upstream.
+// acceptableSums returns the sums that a final read may return. Each includes all acknowledged
+// adds, and some subset of the adds whose outcome is unknown. If withRejected is set, an add that
+// got a definite error reply is treated as having an unknown outcome too, as upstream does.
 func (c *counterRun) acceptableSums(withRejected bool) intervals {
 	sums := intervals{{c.ackedSum(), c.ackedSum()}}
 	for i, op := range c.Invocations() {

@@ -31,9 +31,9 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 	return ops.upstreamEcho()
 }
 
-// upstreamEcho returns the result of upstream's echo checker. That checker pairs invocations only
-// with ok and fail completions (pair-index in knossos/history.clj), so it overlooks echoes with an
-// unknown outcome.
+// upstreamEcho returns the result of upstream's echo checker. That checker pairs an invocation only
+// with an ok or a fail completion (see the function pair-index in knossos/history.clj). It
+// therefore overlooks echoes with an unknown outcome.
 func (o *operations) upstreamEcho() upstreamResult {
 	errors := edn.Vector{}
 	for i, completion := range o.ClientOps() {

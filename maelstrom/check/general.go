@@ -51,12 +51,13 @@ func countOps(ops *operations) opCounts {
 	return c
 }
 
-// A cas in the lin-kv workload expects a random one of five values, so it usually fails. With fewer
-// than minCASAttempts attempts, all of them might fail by chance.
+// A compare-and-set (cas) in the lin-kv workload expects one of five values, chosen at random, so
+// it usually fails. With fewer than minCASAttempts attempts, all of them might fail by chance.
 const minCASAttempts = 40
 
-// mayFailByChance reports whether there were too few operations of kind f to expect a success. As
-// attempts, it counts the definite failures, or all completions if there is no definite failure.
+// mayFailByChance reports whether there were too few attempts of the operation f to expect a
+// success. That can only be true for a cas. The number of attempts is the number of definite
+// failures. If there are no definite failures, it is the number of all completions.
 func (c completionCounts) mayFailByChance(f string) bool {
 	return f == "cas" && cmp.Or(c[history.Fail], c.total()) < minCASAttempts
 }
@@ -118,9 +119,9 @@ func (o *operations) countOutcomes() Outcomes {
 	return c
 }
 
-// addFindings reports what the harness found while the nodes ran. A finding that violates the
-// protocol makes the run invalid, and a legal finding becomes a note. Findings with the same cause
-// are reported once.
+// addFindings reports the problems that the harness observed while the nodes ran. A finding that
+// violates the protocol makes the run invalid. Any other finding is called legal, and becomes a
+// note. Findings with the same cause are reported once.
 func (j *judge) addFindings(run *history.Run) {
 	rules := map[string]*rule{}
 	var legal []*rule
@@ -147,8 +148,8 @@ func (j *judge) addFindings(run *history.Run) {
 	}
 }
 
-// causeOf returns the text that findings with the same cause share: the part before the first
-// colon, without the node's name and without digits.
+// causeOf returns a key that is equal for findings with the same cause. The key is the finding's
+// text before the first colon, without the node's name and without digits.
 func causeOf(f history.Finding) string {
 	cause, _, _ := strings.Cut(strings.ReplaceAll(f.Text, f.Node, ""), ":")
 	return strings.Map(func(r rune) rune {
@@ -164,7 +165,7 @@ func findingEDN(f history.Finding) any {
 }
 
 // checkFaultExposure counts the operations that overlapped a fault, and returns the counts for
-// results.edn. It also tells the judge if the faults had no effect.
+// results.edn. If the faults had no effect, it adds a note or marks the run as untested.
 func checkFaultExposure(ops *operations, faultsRequested bool, j *judge) edn.Map {
 	during, outside := 0, 0
 	for i, op := range ops.Invocations() {

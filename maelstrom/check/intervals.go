@@ -13,8 +13,8 @@ type intervals []interval
 type interval struct{ low, high int64 }
 
 // maxIntervals limits the number of ranges in a set. Any further ranges are merged into the last
-// one, so the set grows and the check becomes more lenient. The workloads' deltas have a single
-// digit, so their sums stay far below the limit.
+// one. The set then contains extra integers, which only makes a check more lenient. The workloads
+// add numbers of a single digit, so their sets stay far below the limit.
 const maxIntervals = 10_000
 
 // unionShifted returns the union of v and v.shifted(delta). It merges adjacent ranges.

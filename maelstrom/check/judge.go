@@ -35,15 +35,16 @@ func (j *judge) attach(name, title string, content []byte) {
 	j.attachments = append(j.attachments, Attachment{name, title, content})
 }
 
-// A rule collects the violations of one requirement. It reports them as one reason, which describes
-// the first violation and gives the number of violations and the nodes involved.
+// A rule collects the violations of one requirement. It reports all of them as one reason, which is
+// a sentence in Results.Reasons. The reason describes the first violation, and gives the number of
+// violations and the nodes involved.
 //
 // A reason starts with what happened, and gives the evidence after a colon. Package shrink
 // recognizes a failure by the words before the colon, so these words must not vary with the
 // evidence.
 type rule struct {
 	names       []string // the names under which Results.Broken lists the rule
-	subject     string   // a plural noun for the violating items, such as "reads"; empty for events
+	subject     string   // a plural noun for the violating items, such as "reads", or ""
 	firstReason string
 	count       int
 	nodes       []string // the distinct nodes that violated it
@@ -110,8 +111,8 @@ func (j *judge) newDoubtRule(subject string) *rule {
 	return j.doubtRules[len(j.doubtRules)-1]
 }
 
-// markInvalid and markUnknown record the reasons, if there are any, as violations of a new unnamed
-// rule. They make the verdict False and Unknown, respectively.
+// markInvalid makes the verdict False, and markUnknown makes it Unknown. Both record the given
+// reasons as violations of a new unnamed rule, so they have no effect if there are no reasons.
 func (j *judge) markInvalid(reasons ...string) { j.newRule("").recordAll(reasons) }
 func (j *judge) markUnknown(reasons ...string) { j.newDoubtRule("").recordAll(reasons) }
 

@@ -16,8 +16,8 @@ import (
 // A kafkaRun holds the logs that a kafka history reveals.
 //
 // Successful sends and polls report the offset of a message in its key's log. Offsets may have
-// gaps, so the checks use a message's index, which counts only the occupied offsets. Clients never
-// send the same message twice.
+// gaps, so the checks use a message's index instead, which is its position among the occupied
+// offsets. Clients never send the same message twice.
 type kafkaRun struct {
 	*operations
 	logs       map[string]*kafkaLog  // by key
@@ -46,8 +46,8 @@ type kafkaEntry struct {
 	reportedBy int
 }
 
-// A kafkaMessage is a message that was sent or polled. Its int fields other than index are indexes
-// in the history, or -1 if there is no such operation.
+// A kafkaMessage is a message that was sent or polled. The fields sendInvoked, sendDone,
+// prematurePoll and firstPoll are indexes in the history, or -1 if there is no such operation.
 type kafkaMessage struct {
 	log           *kafkaLog
 	value         json.RawMessage
@@ -71,10 +71,12 @@ type kafkaBatch struct {
 	messages []kafkaEntry // in the order of the reply
 }
 
-// checkKafka applies the rules of jepsen/tests/kafka.clj: offsets and messages correspond one to
-// one, and no message is lost, skipped, repeated, or stored after its send was rejected. It also
-// requires every node to return every message in the end, to return no message that was never sent,
-// and to retain committed offsets.
+// checkKafka applies the rules of jepsen/tests/kafka.clj. Offsets and messages must correspond one
+// to one, and no message may be lost, skipped, repeated, or stored after its send was rejected.
+// checkKafka adds three rules of our own:
+//   - Every node returns every message in the end.
+//   - No node returns a message that was never sent.
+//   - Nodes retain committed offsets.
 func checkKafka(ops *operations, j *judge) upstreamResult {
 	k := newKafkaRun(ops, j.newRule("operations"))
 	k.checkConflicts(j.newRule("offsets", "conflict"))
@@ -246,8 +248,8 @@ func (k *kafkaRun) requireEvidence(j *judge) {
 	}
 }
 
-// noteCrashes adds a note to explain that the workload's deliberate client crashes count as unknown
-// outcomes, so that even a correct node has some.
+// noteCrashes adds a note if the workload crashed any of its clients on purpose. Each crash counts
+// as an operation with an unknown outcome, which might otherwise look like a fault of the node.
 func (k *kafkaRun) noteCrashes(j *judge) {
 	crashes := 0
 	for _, op := range k.ClientOps() {

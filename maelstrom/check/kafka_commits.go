@@ -15,7 +15,7 @@ import (
 // correct node is not blamed after a short or unlucky run.
 const (
 	minMissedCommits = 3           // replies that omit a commit
-	minCommitAge     = time.Second // the fault-free time from the commit to the listing, for a note
+	minCommitAge     = time.Second // a note needs this much fault-free time between a commit and a listing
 )
 
 // A commit is a commit_offsets request for one key.
@@ -54,23 +54,24 @@ func (m missedCommit) String() string {
 		m.listing.node, returned, seconds(m.listing.replied))
 }
 
-// commitRun holds the commits and listings of a run. The history does not record them, so they
-// come from the message journal.
+// commitRun holds the commits and listings of a run. The history does not record these requests, so
+// they are read from the journal of all network messages.
 type commitRun struct {
 	*operations
 	commits         map[string][]*commit // by key, in the order in which they were sent
 	listings        []*listing
-	anyOffsetListed bool // a listing returned an offset above 0, the usual default
-	anyOffsetShared bool // such an offset may have come from another node
+	anyOffsetListed bool // some listing returned an offset above the usual default of 0
+	anyOffsetShared bool // some listed offset may have been committed on another node
 }
 
 // checkCommits finds nodes that discard committed offsets, or do not share them.
 //
 // Upstream's workload says that servers should maintain a committed offset for each key
-// (maelstrom/workload/kafka.clj), but it sets no deadline and its checker ignores them. A run is
-// therefore invalid only if no reply ever reflects a commit, even long after the same node
-// acknowledged it. Offsets that stay on one node get a note, because challenge 5a
-// (fly.io/dist-sys/5a) lets a node omit the keys that it does not have.
+// (maelstrom/workload/kafka.clj). However, it sets no deadline, and its checker ignores committed
+// offsets. A run is therefore invalid only if no reply ever reflects a commit, even long after the
+// same node acknowledged that commit. If nodes keep their offsets but do not share them, the run
+// only gets a note, because challenge 5a (fly.io/dist-sys/5a) lets a node omit the keys that it
+// does not have.
 func checkCommits(ops *operations, j *judge) {
 	c := newCommitRun(ops)
 	switch {
@@ -212,9 +213,10 @@ func (c *commitRun) compareWithCommits(l *listing) {
 	}
 }
 
-// findMissed returns, for each listing, the oldest commit that satisfies matches and was
-// acknowledged at least minAge before the listing. Only the time since the last fault counts toward
-// a commit's age.
+// findMissed returns at most one missed commit for each listing. It chooses the oldest commit for
+// which the function matches returns true, and whose age at the time of the listing is at least
+// minAge. A commit's age is counted from its acknowledgment or from the end of the last fault,
+// whichever is later.
 func (c *commitRun) findMissed(
 	minAge time.Duration, matches func(*listing, string, *commit) bool,
 ) []missedCommit {

@@ -10,8 +10,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// The limits and dimensions of the drawing of a log. It shows the anomalous offsets, their
-// neighbors, and the operations that reported them.
+// These are the limits and the dimensions, in pixels, of the drawing of a log. The drawing shows
+// the anomalous offsets, their neighbors, and the operations that reported them.
 const (
 	maxDrawnLogs      = 8
 	maxDrawnAnomalies = 6  // anomalous offsets per log
@@ -25,9 +25,12 @@ const (
 	maxFileNameBytes  = 100
 )
 
-// attachLogDrawings draws each log that has a message at several offsets, several messages at one
-// offset, or an acknowledged message that no poll returned. Like upstream, it puts the files in the
-// directory "orders".
+// attachLogDrawings draws each log that has one of these anomalies:
+//   - A message is at several offsets.
+//   - Several messages are at one offset.
+//   - No poll returned an acknowledged message.
+//
+// Like upstream, it puts the files in the directory "orders".
 func (k *kafkaRun) attachLogDrawings(j *judge) {
 	drawn := 0
 	for _, log := range k.sortedLogs() {

@@ -72,8 +72,9 @@ func (k *kafkaRun) forEachMessage(visit func(*kafkaMessage)) {
 	}
 }
 
-// checkPhantoms finds messages that a poll returned before any client had sent them. Upstream
-// reports this as a real-time cycle, and aborts its analysis if the message was never sent.
+// checkPhantoms finds messages that a poll returned before any client had sent them. If the message
+// was sent later, upstream reports a real-time dependency cycle (G1c-realtime). If it was never
+// sent, upstream aborts its analysis.
 func (k *kafkaRun) checkPhantoms(violations *rule) {
 	k.forEachMessage(func(m *kafkaMessage) {
 		if m.prematurePoll >= 0 {
@@ -162,8 +163,9 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 		}
 		var missing []string
 		k.forEachMessage(func(m *kafkaMessage) {
-			// A final poll must return a message if some poll returned it, and if it was polled or
-			// acknowledged before the final phase.
+			// A final poll must return a message if a poll returned it before the final phase. The
+			// same holds if the message was acknowledged before the final phase and some poll
+			// returned it at any time.
 			required := m.firstPoll >= 0 &&
 				(m.firstPoll < k.finalStart || k.isAcked(m) && m.sendDone < k.finalStart)
 			if required && !polledByNode[node][m] {
@@ -241,9 +243,9 @@ func (entry kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 	return entries
 }
 
-// recordBadStep records that a client received b directly after a, although b does not follow a in
-// the log. If either offset is ambiguous, it records only the anomaly for upstream's results,
-// because another of our rules reports the violation.
+// recordBadStep records that a client received the entry current directly after the entry previous,
+// although they are not consecutive in the log. If either offset is ambiguous, another of our rules
+// reports the violation, so recordBadStep only records the anomaly for upstream's results.
 func (k *kafkaRun) recordBadStep(
 	kind string, previous, current kafkaEntry, samePoll bool, violations *rule, problem string,
 ) {
@@ -268,7 +270,7 @@ func (k *kafkaRun) checkSendOrder(violations *rule) {
 	lastSent := positions{}
 	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
-			lastSent.assign(op) // as upstream does, although assignments do not affect sends
+			lastSent.assign(op) // upstream does this too, although assignments do not affect sends
 		}
 		m := k.bySendDone[i]
 		if m == nil || m.index < 0 || op.Type != history.OK && op.Type != history.Info {

@@ -9,8 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A Lag is how far a poll was behind in one key. It is the time from when the process's next unread
-// message was known to exist until the poll was invoked.
+// A Lag is how far a poll was behind in one key. The lag starts when any operation first shows that
+// the polling process has an unread message, and ends when the poll is invoked.
 type Lag struct {
 	At      time.Duration // the time of the poll's invocation
 	Process int

@@ -23,8 +23,8 @@ func (k *kafkaRun) addAnomaly(kind string, entries []kafkaEntry, ops ...int) {
 }
 
 // upstream returns the result of Jepsen's checker. That checker also looks for dependency cycles.
-// Each of our operations sends only one message, so only one kind of cycle is possible, and
-// checkPhantoms has found it: a poll returns a message before that message is sent.
+// Each of our operations sends only one message, so the only possible cycle is a poll that returns
+// a message before the message is sent. checkPhantoms has already recorded any such cycle.
 func (k *kafkaRun) upstream() upstreamResult {
 	if problem := k.upstreamException(); problem != "" {
 		return upstreamResult{Unknown, edn.Of("error", problem)}
@@ -82,7 +82,7 @@ func (k *kafkaRun) anomalyEDN(kind string, found anomaly) edn.Map {
 		return edn.Of("key", first.log.key, "value", value(first), "index", first.firstIndex(),
 			"max-read-index", last.firstIndex(), "writer", ops[0], "max-read", ops[1])
 	}
-	// Nil if empty, which results.json shows as null.
+	// Appending to nil keeps an empty list nil, so that results.json shows null.
 	skipped := append(edn.Vector(nil), vector(first.entriesUntil(last), value)...)
 	return edn.Of("key", first.log.key, "values", vector(found.entries, value), "delta", last.index-first.index,
 		"skipped", skipped, "ops", ops)

@@ -9,7 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// The latencies are barely affected as long as at most one in lateMessageRatio messages is late.
+// Late messages barely affect the measured latencies, as long as at most one message in every
+// lateMessageRatio is late.
 const lateMessageRatio = 10
 
 // addRunConditions reports problems of the run that are not the nodes' fault: an interruption, or a
@@ -45,8 +46,9 @@ func (j *judge) addRunConditions(ops *operations) {
 	}
 }
 
-// HasChallengeSettings reports whether the latency targets of Gossip Glomers 3d and 3e apply: the
-// run is a broadcast with 25 nodes, 100 ms of latency and at least 100 operations per second.
+// HasChallengeSettings reports whether the latency targets of challenges 3d and 3e of Gossip
+// Glomers (fly.io/dist-sys) apply. They apply to a broadcast run with 25 nodes, 100 ms of latency
+// and at least 100 operations per second.
 func HasChallengeSettings(run *history.Run) bool {
 	number, _, _ := strings.Cut(run.Setting("rate"), " ")
 	rate, _ := strconv.ParseFloat(number, 64)

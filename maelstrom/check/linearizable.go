@@ -8,19 +8,21 @@ import (
 )
 
 // This file checks whether the accesses to a register are linearizable (Herlihy and Wing, 1990).
-// They are if some order of them explains every reply and respects real-time order.
+// That means that some order of the accesses explains every reply and respects real-time order.
 //
-// The search makes one pass over the history, and keeps the set of all possible configurations. It
-// linearizes an access as late as it can: at the access's completion, or earlier if another access
-// completes and depends on the value that the first one writes. This is the just-in-time
-// linearization of Lowe, "Testing for linearizability" (2017). It is exponential only in the number
-// of concurrent accesses, and it identifies the first reply that no order explains.
+// The search makes one pass over the history, and keeps the set of all possible configurations (see
+// config). It lets an access take effect as late as possible. Usually that is at the access's own
+// completion. It is earlier if another access completes first and depends on the written value.
+// This is the just-in-time linearization of Lowe, "Testing for linearizability" (2017). Its cost is
+// exponential only in the number of concurrent accesses, and it identifies the first reply that no
+// order explains.
 
 // neverCompleted is the completion index of an access whose outcome is unknown.
 const neverCompleted = math.MaxInt
 
-// An access is a read, write or cas of a register. Values are represented by numbers, and 0 is
-// null, the initial value.
+// An access is a read, write or compare-and-set (cas) of a register. Values are represented by
+// numbers, and 0 stands for null, the initial value. An access is open from its invocation until
+// its completion.
 type access struct {
 	kind          accessKind
 	from, to      int  // the value that it read or expected, and the value that it wrote
@@ -33,7 +35,7 @@ type accessKind uint8
 
 const (
 	accessRead      accessKind = iota
-	accessFailedCAS            // a cas that found a value other than from
+	accessFailedCAS            // a cas that did not find the value that it expected
 	accessWrite                // the kinds before this one do not change the value
 	accessCAS
 )
@@ -57,8 +59,9 @@ const (
 	maxConfigs      = 1 << 12 // configurations that are examined for one completion
 )
 
-// A config is a possible state of the search. It has the register's value, and a bit for the slot
-// of each open access that has already taken effect.
+// A config is a configuration, that is, a possible state of the search. It has the register's value
+// and a bit mask of slots. A slot's bit is set if the open access in that slot has already taken
+// effect.
 type config struct {
 	value   int
 	applied uint64
@@ -68,16 +71,16 @@ type config struct {
 type linearization struct {
 	open, unknown uint64 // bit masks: the slots in use, and the slots whose access never completes
 	accesses      [maxOpenAccesses]*access
-	// For the slot of an access with an unknown outcome, earlierEqual is the bit mask of the
-	// identical accesses with an unknown outcome that were invoked earlier. They are
-	// interchangeable, so the search applies them only in the order of invocation.
+	// earlierEqual has a bit mask for each slot whose access has an unknown outcome. The mask marks
+	// the identical accesses that were invoked earlier and also have an unknown outcome. Such
+	// accesses are interchangeable, so the search applies them only in the order of invocation.
 	earlierEqual [maxOpenAccesses]uint64
 	configs      []config
 }
 
 // firstNonlinearizable returns the first access whose reply is inconsistent with the earlier
-// replies in every possible order, or nil if there is none. If the search exceeds its limits, it
-// returns the access at which it stopped.
+// replies in every possible order, or nil if there is none. That access is called the culprit. If
+// the search exceeds its limits, firstNonlinearizable returns the access at which it stopped.
 func firstNonlinearizable(accesses []*access) (*access, searchResult) {
 	l := newLinearization()
 	for _, event := range sortedEvents(accesses) {
@@ -101,12 +104,13 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 	if len(accesses) <= minCount {
 		return 0, accesses
 	}
-	// Replay the search up to the last minCount accesses, and remember the latest point at which only
-	// unknown outcomes were open and just one configuration remained.
+	// Replay the search, and stop before the last minCount accesses. Remember the latest point at
+	// which the value was certain: only one configuration remained, and every open access had an
+	// unknown outcome.
 	l := newLinearization()
 	numInvoked := 0
 	var certainConfig config
-	var openSlots uint64 // the open slots when certain was the only configuration
+	var openSlots uint64 // the slots that were in use at that point
 	var first int        // the index of the first access that was invoked after that point
 	for _, event := range sortedEvents(accesses) {
 		if event.at >= accesses[len(accesses)-minCount].invoked {
@@ -164,7 +168,7 @@ func (l *linearization) step(event accessEvent) searchResult {
 	return searchValid
 }
 
-// invoke assigns the lowest free slot to a.
+// invoke assigns the lowest free slot to an access.
 func (l *linearization) invoke(a *access) {
 	a.slot = bits.TrailingZeros64(^l.open)
 	l.accesses[a.slot] = a
@@ -180,13 +184,14 @@ func (l *linearization) invoke(a *access) {
 	l.unknown |= 1 << a.slot
 }
 
-// complete keeps the configurations in which a has taken effect, and frees its slot. It returns
-// false if there are more than maxConfigs to examine.
+// complete processes the completion of an access. It keeps the configurations in which the access
+// has taken effect, and frees the access's slot. It returns false if there are more than maxConfigs
+// configurations to examine.
 func (l *linearization) complete(a *access) bool {
 	bit := uint64(1) << a.slot
 	var after []config
-	// l.configs grows during this loop. A configuration in which a has not taken effect is extended
-	// by each open access that is possible next.
+	// l.configs grows during this loop. If the completed access has not taken effect in a
+	// configuration, the loop adds one successor for each open access that can be applied next.
 	for i := 0; i < len(l.configs); i++ {
 		if i == maxConfigs {
 			return false
@@ -216,8 +221,9 @@ func (l *linearization) complete(a *access) bool {
 	return true
 }
 
-// applyReads applies every open access that is possible in p and does not change the value.
-// Delaying such an access never allows more orders.
+// applyReads applies every open access that is possible in the configuration p and does not change
+// the value. It is safe to apply them immediately, because delaying such an access never allows
+// more orders.
 func (l *linearization) applyReads(p config) config {
 	for rest := l.open &^ p.applied; rest != 0; rest &= rest - 1 {
 		slot := bits.TrailingZeros64(rest)

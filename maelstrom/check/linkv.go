@@ -26,8 +26,8 @@ type linKVRun struct {
 type register struct {
 	key      []byte
 	accesses []*access
-	// The remaining fields are the result of the linearizability check, which ignores rejected
-	// accesses.
+	// The remaining fields are the result of the linearizability check. That check ignores the
+	// accesses that were rejected with an error.
 	result         searchResult
 	culprit        *access // the first reply that no order explains, or nil
 	possibleValues []int   // the values that the key could have had at the culprit
@@ -35,8 +35,10 @@ type register struct {
 
 // checkLinKV requires every key to be linearizable. An operation with an unknown outcome may take
 // effect at any time after its invocation, or never. A failed operation has no effect, and an
-// unwritten key is null. An error reply such as key-does-not-exist also implies something about the
-// value. If that cannot be true, checkLinKV adds a note but no violation.
+// unwritten key is null.
+//
+// An error reply such as key-does-not-exist also makes a claim about the key's value. If that claim
+// cannot be true, checkLinKV adds a note but no violation.
 func checkLinKV(ops *operations, j *judge) upstreamResult {
 	l := newLinKVRun(ops)
 	violations := j.newRule("keys", "not-linearizable")
@@ -114,7 +116,7 @@ func (l *linKVRun) attachVisualization(accepted *register, culprit *access, j *j
 const (
 	maxVisualizedKeys  = 8
 	minVisualizedOps   = 50
-	maxCandidateValues = 16 // with more distinct values, a reason does not list the possible ones
+	maxCandidateValues = 16 // if a run has more distinct values, reasons omit the possible values
 )
 
 func newLinKVRun(ops *operations) *linKVRun {
@@ -176,8 +178,9 @@ func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
 	return pair[0], a
 }
 
-// parseArguments sets the kind and the values of a from the part of an operation's value after the
-// key. It returns false if that is malformed.
+// parseArguments sets the kind and the values of an access. The argument value is the second
+// element of the operation's pair [key, value]. parseArguments returns false if that element is
+// malformed.
 func (l *linKVRun) parseArguments(a *access, f string, value []byte, errorName string) bool {
 	switch {
 	case errorName == "key-does-not-exist": // equivalent to a read of null
@@ -287,9 +290,9 @@ func (l *linKVRun) requireEvidence(violations *rule, j *judge) {
 	}
 }
 
-// visualize returns porcupine's HTML page for the accesses to a key with the given initial value.
-// Porcupine runs its own search, which is exponential in the number of operations that never
-// complete. If it runs out of steps, the page shows how far it got.
+// visualize returns an HTML page, rendered by package porcupine, that shows the accesses to a key.
+// Porcupine runs its own search, whose cost is exponential in the number of operations that never
+// complete. If that search exceeds maxSteps, the page shows how far it got.
 func (l *linKVRun) visualize(initialValue int, accesses []*access) []byte {
 	const maxSteps = 1 << 20
 	clients, stepsLeft := interner{}, maxSteps

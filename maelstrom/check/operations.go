@@ -14,7 +14,7 @@ import (
 // operations holds a run's history, and the derived data and options that all checkers need.
 type operations struct {
 	*history.Run
-	partner      []int           // maps an invocation's index to its completion's and back, or to -1
+	partner      []int           // the index of the matching completion or invocation, or -1
 	faults       []history.Fault // only the faults that affected a node or a link
 	fresh        bool            // Options.Fresh
 	maxStaleness time.Duration   // Options.Staleness
@@ -101,9 +101,11 @@ func (o *operations) describeFailure(done int) string {
 }
 
 // requireFinal reports the nodes on which no final operation of kind f succeeded. The reasons refer
-// to the operation by the given name, such as "final read". In a run without faults, an error reply
-// makes the run invalid. A timeout only makes the verdict unknown, because a busy machine can cause
-// it. A simulation does not depend on the machine, so there a timeout is invalid too.
+// to the operation by the given name, such as "final read".
+//
+// In a run without faults, an error reply makes the run invalid. A timeout only makes the verdict
+// unknown, because a busy machine can cause it. In a simulation, the machine's speed does not
+// matter, so a timeout makes the run invalid too.
 func (o *operations) requireFinal(j *judge, f, name string) {
 	faultFree := len(o.faults) == 0 && o.Journal.Dropped == 0
 	failed := j.newRule(name + "s")
@@ -152,6 +154,7 @@ func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 	return invoked, false
 }
 
+// seconds formats a duration for a reason, as in "1.5 s".
 func seconds(duration time.Duration) string {
 	millis := duration.Round(time.Millisecond).Milliseconds()
 	return strconv.FormatFloat(float64(millis)/1000, 'f', -1, 64) + " s"

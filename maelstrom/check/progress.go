@@ -42,7 +42,8 @@ func checkProgress(ops *operations, j *judge) {
 		})
 		failed := slices.DeleteFunc(slices.Clone(nodeWrites), ops.isDecided)
 		if len(afterFaults) > 0 && !slices.ContainsFunc(afterFaults, ops.succeeded) {
-			// As the example, prefer a write that was not simply rejected by the bank.
+			// Choose a write to show as the example. Prefer one that the bank did not reject for a
+			// normal reason.
 			undecided := func(i int) bool { return !ops.isDecided(i) }
 			example := afterFaults[max(0, slices.IndexFunc(afterFaults, undecided))]
 			stoppedNodes.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+

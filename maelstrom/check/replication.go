@@ -11,8 +11,8 @@ import (
 // run does not get one.
 const (
 	minMissedReads = 20 // reads that could have returned another node's write
-	// At least one of those reads must come this long after the write, not counting time before a
-	// fault ended.
+	// At least one of those reads must come this long after the write. If a fault ended after the
+	// write, the time is counted from the end of the fault.
 	minMissedAge = 500 * time.Millisecond
 )
 
@@ -70,10 +70,11 @@ func (t *txnRun) readAcrossNodes() bool {
 	return false
 }
 
-// missedWrites counts the reads, outside of faults, of a key whose latest write had been
-// acknowledged by another node. It also returns the read that left the most time for replication.
+// missedWrites counts the reads that could have seen another node's write. Such a read starts while
+// no fault is active, and after another node has acknowledged the latest write of the key.
+// missedWrites also returns the read that left the most time for replication.
 func (t *txnRun) missedWrites() (count int, oldest missedWrite) {
-	latest := map[int]int{} // key → the last transaction invoked that writes it
+	latest := map[int]int{} // by key, the last invoked transaction that writes it
 	for i, txn := range t.txns {
 		start := t.Ops[txn.Invoked].Time
 		for _, op := range txn.Ops {

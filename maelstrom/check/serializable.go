@@ -24,7 +24,7 @@ const (
 	maxSearchSteps = 20_000_000
 )
 
-// allAccounts takes the place of an account number to search all accounts together.
+// allAccounts is passed instead of an account number in order to search all accounts together.
 const allAccounts = -1
 
 // A searchResult is the outcome of a search for a valid order of operations.
@@ -61,8 +61,8 @@ func (b *bankRun) checkSerializable(j *judge) {
 	}
 }
 
-// describeCulprit describes the culprit, which is the first reply that no order of the operations
-// up to that reply explains.
+// describeCulprit describes the first reply that cannot be explained by any order of the operations
+// up to that point. It finds that reply with a binary search over the prefixes of the history.
 func (b *bankRun) describeCulprit(account int) string {
 	last := sort.Search(len(b.Ops), func(end int) bool { return b.search(account, end+1) == searchInvalid })
 	last = min(last, len(b.Ops)-1)
@@ -136,8 +136,9 @@ func newPorcupineOp(input any, outcome outcome, invoked int, done int64) porcupi
 }
 
 // concerns reports whether the request is relevant to an account. A rejected request is relevant
-// only to the payer's account, whose state determines the rejection. A rejected refund also depends
-// on the payee's funds, so it is relevant to neither account.
+// only to the payer's account, whose state determines the rejection. A refund is the exception. Its
+// rejection depends on both the payer's hold and the payee's funds, so neither account alone can
+// explain it, and it is relevant to neither.
 func (req *moneyOp) concerns(account int, rejected bool) bool {
 	switch {
 	case account == allAccounts:
@@ -165,8 +166,8 @@ type bankModel struct {
 	statesLeft int // how many more states fit in porcupine's cache
 }
 
-// A bankState is a state of the model. Byte n of holds is the status of hold n. It is a string, so
-// that states are immutable and comparable.
+// A bankState is a state of the model. In the field holds, byte n is the status of hold number n.
+// That field is a string and not a slice, so that states are immutable and comparable.
 type bankState struct {
 	balances
 	holds string
@@ -203,8 +204,8 @@ func (m *bankModel) porcupineModel() porcupine.Model {
 				m.statesLeft--
 			}
 			if !ok || next == before {
-				// The common case. Converting next to an interface allocates, which would double
-				// the work.
+				// This is the common case. Return the existing interface value, because converting
+				// next to an interface would allocate, and would double the search's work.
 				return ok, state
 			}
 			return true, next
@@ -243,10 +244,10 @@ func (m *bankModel) canPay(s *bankState, account int, amount int64) bool {
 	return !m.tracks(account) || s.balances[account].available() >= amount
 }
 
-// apply returns the state after req, or false if the bank must reject it. A hold's status is
-// tracked with its payer's account.
+// apply returns the state after req, or false if the bank must reject the request. It checks and
+// updates a hold's status only if the model tracks the payer's account.
 func (m *bankModel) apply(s bankState, req *moneyOp) (next bankState, ok bool) {
-	var requiredStatus, newStatus byte // the hold's required status, and its new status
+	var requiredStatus, newStatus byte // of the hold
 	h := req.hold
 	switch req.kind {
 	case "transfer":

@@ -15,7 +15,7 @@ type setRun struct {
 	addF       string // the name of the operation that adds an element
 	elementIDs interner
 	elements   []element
-	added      []int // the indexes in elements of the added values, in order
+	added      []int // the added values, in order, as indexes in the slice elements
 
 	reads, emptyReads int // the number of successful reads, and of those that were empty
 	finals            []finalRead
@@ -35,7 +35,7 @@ type element struct {
 	acked          int // the ok completion of its add
 	known          int // the first completion of an add or read that proves its presence
 	lastPresent    int // the latest invocation of a successful read that returned it
-	lastAbsent     int // the latest invocation of a successful read that did not
+	lastAbsent     int // the latest invocation of a successful read that did not return it
 	lastReadNumber int // the value of setRun.reads during the last read that returned it
 }
 
@@ -244,7 +244,8 @@ func (s *setRun) checkFinalReadsComplete(violations *rule, j *judge) {
 	}
 }
 
-// checkFinalReadsAgree finds values that first appear in the final reads, but not in all of them.
+// checkFinalReadsAgree finds values that some final reads returned and others did not. It skips the
+// values that were known before the final reads, because checkFinalReadsComplete covers those.
 func (s *setRun) checkFinalReadsAgree(violations *rule, j *judge) {
 	readCounts := make([]int, len(s.elements))
 	for _, f := range s.finals {
@@ -284,7 +285,7 @@ func (s *setRun) checkLost(violations *rule, j *judge) {
 }
 
 // checkRejectedAdds finds values that were read although their add was rejected. Upstream misses
-// this for g-set, whose clients never record a definite failure.
+// this bug in the g-set workload, because its g-set clients never record a definite failure.
 func (s *setRun) checkRejectedAdds(violations *rule) {
 	for i, op := range s.ClientOps() {
 		if op.F != s.addF || !op.Error.Definite() {
@@ -300,9 +301,9 @@ func (s *setRun) checkRejectedAdds(violations *rule) {
 }
 
 // requireEvidence marks the run as untested if no add or no read succeeded. It makes the verdict
-// unknown if a value was acknowledged after the last read was invoked. These are the only cases in
-// which upstream's verdict can be unknown, because otherwise each value is either in the last read
-// or lost.
+// unknown if a value was acknowledged after the last read was invoked. These cases include all
+// those in which upstream's verdict is unknown for lack of evidence. In any other run, each
+// acknowledged value is either in the last read or lost.
 func (s *setRun) requireEvidence(j *judge) {
 	acked, late := false, []string(nil)
 	for _, n := range s.added {

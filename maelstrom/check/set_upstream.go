@@ -8,8 +8,9 @@ import (
 	"dongne/maelstrom/edn"
 )
 
-// An elementOutcome is the result for one element under the rules of set-full in jepsen.checker,
-// which treats the reads of all nodes as reads of one set. The strings appear in the results.
+// An elementOutcome is the result for one element under the rules of Jepsen's checker "set-full".
+// That checker treats the reads of all nodes as reads of one set. The constants' strings appear in
+// the results.
 type elementOutcome string
 
 const (
@@ -44,8 +45,9 @@ func (s *setRun) latency(e *element) int {
 
 const maxWorstStale = 8
 
-// upstream returns the result of Jepsen's set-full checker. That checker never finds duplicates,
-// because by mistake it looks for values that occur less than once in a read.
+// upstream returns the result of Jepsen's set-full checker. That checker never finds duplicates
+// because of a bug: it looks for values that occur less than once in a read, instead of more than
+// once.
 func (s *setRun) upstream() upstreamResult {
 	added := make([]*element, len(s.added))
 	for i, n := range s.added {

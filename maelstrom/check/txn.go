@@ -16,7 +16,7 @@ import (
 type txnRun struct {
 	*operations
 	isRegisterWorkload bool
-	txns               []elle.Txn // the requested micro-operations, with the results of the reads
+	txns               []elle.Txn // the requests' micro-operations, plus the results of reads
 	upstreamTxns       []elle.Txn // the replies' micro-operations, even if they differ from the requests
 	invocations        []int      // the history index of each transaction's invocation
 	badRequests        []string   // reasons for operations that are not transactions (imported histories only)
@@ -37,9 +37,9 @@ type alias struct {
 const firstAlias = math.MinInt + 1
 
 // checkTxnLists and checkTxnRegisters require the transactions to satisfy the requested consistency
-// models, and each reply to match its request. Upstream does not compare replies with requests,
-// overlooks register values that were never written, and infers less about a register's version
-// order.
+// models. They also require each reply to match its request. Upstream is more lenient: it does not
+// compare replies with requests, it overlooks register values that were never written, and it
+// infers less about a register's version order.
 func checkTxnLists(ops *operations, j *judge) upstreamResult { return newTxnRun(ops, false).check(j) }
 func checkTxnRegisters(ops *operations, j *judge) upstreamResult {
 	return newTxnRun(ops, true).check(j)
@@ -167,7 +167,7 @@ func (t *txnRun) toInt(text []byte, inRequest bool) int {
 }
 
 // replaceAliases replaces the aliases in text with the original values. If text is an SVG image, it
-// escapes them.
+// escapes those values for XML.
 func (t *txnRun) replaceAliases(text string) string {
 	isSVG := strings.HasPrefix(text, "<")
 	var pairs []string
@@ -213,7 +213,8 @@ func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
 	}}
 }
 
-// reportAnomalies records the anomalies of one type, and adds attachments for the first.
+// reportAnomalies records the anomalies of one type, and attaches files that illustrate the first
+// of them.
 func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 	explainer := t.newExplainer(t.txns)
 	var reasons []string

@@ -9,9 +9,10 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A request counts as unanswered only if it has waited longer than both of these limits. The first
-// is how long a busy machine might stall a process. The second is a multiple of the time of the
-// slowest successful request, which allows for a slow network.
+// A request counts as unanswered only if it has waited longer than two limits. One limit is
+// maxProcessStall, the time for which a busy machine might stall a process. The other limit allows
+// for a slow network. It is the duration of the slowest successful request, multiplied by
+// slowestReplyFactor.
 const (
 	maxProcessStall    = 10 * time.Second
 	slowestReplyFactor = 20
@@ -33,6 +34,8 @@ func (o *operations) checkUnanswered(j *judge) {
 		}
 	}
 	deadline, anySucceeded := o.maxReplyTime(), o.countOutcomes().OK > 0
+	// Each request type has its own rule. If no operation succeeded, the type does not matter, and
+	// all requests share the rule under the key "".
 	rules := map[string]*rule{} // by request type; if no operation succeeded, all requests share the key ""
 	for i, op := range o.ClientOps() {
 		node := o.node(i)
@@ -138,8 +141,8 @@ func (o *operations) noteFewOperations(planned int, j *judge) {
 		took := o.endTime(i) - op.Time
 		totalWait += took
 		end = max(end, o.endTime(i))
-		// Timeouts differ by a few milliseconds. With rounding they tie, so the first one is
-		// selected.
+		// The durations of requests that timed out differ by a few milliseconds. Rounding makes
+		// them equal, so that the first of those requests is selected.
 		if rounded := took.Round(100 * time.Millisecond); rounded > longest {
 			slowest, longest = i, rounded
 		}

@@ -48,9 +48,12 @@ func checkUniqueIDs(ops *operations, j *judge) upstreamResult {
 	return ops.upstreamIDs(returnedBy)
 }
 
-// looksRounded reports whether rounding to a float64 can explain the duplicates: there are some,
-// all of them are large, and every large ID of the run is written exactly as a float64 would be.
-// Node.Reply in maelstrom/demo/go rounds, because it decodes the body into a map[string]any.
+// looksRounded reports whether rounding to a float64 can explain the duplicate IDs. That requires
+// at least one duplicate, and all duplicates must be large (see classifyNumber). In addition, every
+// large ID of the run must be written exactly as a float64 would be.
+//
+// This is a common cause, because Node.Reply in upstream's Go library (maelstrom/demo/go) rounds
+// large numbers when it decodes the body into a map[string]any.
 func looksRounded(ops *operations, duplicates [][]int) bool {
 	for _, completions := range duplicates {
 		if large, _ := classifyNumber(ops.Ops[completions[0]].Value); !large {

@@ -47,7 +47,8 @@ func Stats(run *history.Run) edn.Map {
 
 // availability returns the result of upstream's availability checker. That checker counts the
 // deliberate client crashes of the kafka workload as failures, so a kafka run is never totally
-// available. It also rounds the fraction to a float32, so nine out of ten is less than 0.9.
+// available. It also rounds the fraction to a float32, so nine successes out of ten do not meet a
+// minimum of 0.9.
 func (c opCounts) availability(minFraction float64) upstreamResult {
 	fraction := 1.0
 	if c.invoked > 0 {

@@ -121,8 +121,9 @@ func appendElements(dst [][]byte, array []byte) ([][]byte, bool) {
 
 // An interner assigns consecutive numbers, starting at 0, to distinct JSON values.
 type interner struct {
-	// small is a fast path for the integers from 0 to maxSmallInt-1. It is indexed by the integer,
-	// and holds the assigned number plus 1, or 0 if the integer has not been seen.
+	// small is a fast path for the JSON values that are integers from 0 to maxSmallInt-1. small[i]
+	// is 0 if the integer i has not been seen. Otherwise it is one more than the number that was
+	// assigned to i.
 	small  []int
 	others map[string]int
 	count  int
