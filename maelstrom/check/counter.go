@@ -110,7 +110,8 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 					"did not return an integer: it returned %s", truncate(op.Value))
 				continue
 			}
-			c.reads = append(c.reads, counterRead{partner, i, value, op.Final || ops.Ops[partner].Final})
+			final := op.Final || ops.Ops[partner].Final
+			c.reads = append(c.reads, counterRead{invoked: partner, done: i, value: value, final: final})
 		}
 	}
 	return c
@@ -124,7 +125,12 @@ func parseDelta(value json.RawMessage) int64 {
 
 func appendAddition(adds []addition, at int, delta int64) []addition {
 	last := runningTotals(adds, len(adds))
-	return append(adds, addition{at, delta, last.increases + max(delta, 0), last.decreases + min(delta, 0)})
+	return append(adds, addition{
+		at:        at,
+		delta:     delta,
+		increases: last.increases + max(delta, 0),
+		decreases: last.decreases + min(delta, 0),
+	})
 }
 
 // countBefore returns how many of the additions come before the given index in the history.

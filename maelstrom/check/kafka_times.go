@@ -33,7 +33,7 @@ func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 		if !k.isAcked(m) {
 			return
 		}
-		w := Wait{m.log.key, k.Ops[m.sendDone].Time, run.Elapsed}
+		w := Wait{Key: m.log.key, From: k.Ops[m.sendDone].Time, To: run.Elapsed}
 		if m.firstPoll >= 0 {
 			w.To = k.Ops[m.firstPoll].Time
 		}
@@ -71,7 +71,8 @@ func (k *kafkaRun) forEachLag(visit func(Lag)) {
 				knownAt[log] = k.firstKnownTimes(log)
 			}
 			n, _ := slices.BinarySearch(log.offsets, offsets[key])
-			visit(Lag{invokedAt, op.Process, key, max(0, invokedAt-knownAt[log][n])})
+			lag := max(0, invokedAt-knownAt[log][n])
+			visit(Lag{At: invokedAt, Process: op.Process, Key: key, By: lag})
 		}
 	}
 }

@@ -203,7 +203,9 @@ func (l *linearization) complete(a *access) bool {
 		}
 		for rest := l.open &^ p.applied; rest != 0; rest &= rest - 1 {
 			slot := bits.TrailingZeros64(rest)
-			if value, ok := l.accesses[slot].apply(p.value); ok && l.earlierEqual[slot]&^p.applied == 0 {
+			value, ok := l.accesses[slot].apply(p.value)
+			earlierOnesApplied := l.earlierEqual[slot]&^p.applied == 0
+			if ok && earlierOnesApplied {
 				l.addConfig(config{value, p.applied | 1<<slot})
 			}
 		}

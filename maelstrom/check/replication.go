@@ -92,7 +92,7 @@ func (t *txnRun) missedWrites() (count int, oldest missedWrite) {
 				count++
 			}
 			if age > oldest.age {
-				oldest = missedWrite{op.Key, w, i, age}
+				oldest = missedWrite{key: op.Key, writer: w, reader: i, age: age}
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func (o *operations) checkUnanswered(j *judge) {
 	deadline, anySucceeded := o.maxReplyTime(), o.countOutcomes().OK > 0
 	// Each request type has its own rule. If no operation succeeded, the type does not matter, and
 	// all requests share the rule under the key "".
-	rules := map[string]*rule{} // by request type; if no operation succeeded, all requests share the key ""
+	rules := map[string]*rule{}
 	for i, op := range o.ClientOps() {
 		node := o.node(i)
 		switch {
