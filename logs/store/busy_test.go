@@ -71,9 +71,9 @@ func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
 		var group sync.WaitGroup
 		enough := make(chan struct{})
 		signalEnough := sync.OnceFunc(func() { close(enough) })
-		for w := range 3 {
+		for sender := range 3 {
 			group.Go(func() {
-				sendUntilClosed(t, s, sent, fmt.Sprintf("%d.%d", round, w), (round+1)*3000, signalEnough)
+				sendUntilClosed(t, s, sent, fmt.Sprintf("%d.%d", round, sender), (round+1)*3000, signalEnough)
 			})
 		}
 		group.Go(func() { searchUntil(t, s, sent, enough) })

@@ -33,17 +33,17 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	if err != nil || len(splits) != 4 {
 		t.Fatalf("Splits() = %d splits, %v, want 4", len(splits), err)
 	}
-	id := splits[1].ID // the third batch, because the newest split is first
+	damagedID := splits[1].ID // the third batch, because the newest split is first
 	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool {
 		return strings.HasPrefix(line, `{"batch":2,`)
 	})
-	path := filepath.Join(dir, "splits", "splits", id)
+	path := filepath.Join(dir, "splits", "splits", damagedID)
 	intact, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
-	shared, reported := s.options.Bucket, 0
+	sharedBucket, reported := s.options.Bucket, 0
 	checkQueries := func(offset int) {
 		t.Helper()
-		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = shared }) // a new store has an empty cache
+		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = sharedBucket }) // a new store has an empty cache
 		defer s.Close()
 		found, err := s.Search(t.Context(), Search{
 			Query: parse(t, "word3 OR NOT word3"), Limit: 10_000, Ascending: true,
@@ -55,7 +55,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		})
 		testcheck.NoError(t, err)
 		reportsDamage := func(c Coverage) bool {
-			return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == id
+			return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == damagedID
 		}
 		isComplete := func(c Coverage) bool { return c.Complete && len(c.Failed) == 0 }
 		switch {
@@ -86,13 +86,13 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))
 	splits, _ = s.Splits(t.Context())
-	if len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
-		t.Errorf("Splits() after merging = %+v, want %s and one other split", splits, id)
+	if len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == damagedID }) {
+		t.Errorf("Splits() after merging = %+v, want %s and one other split", splits, damagedID)
 	}
 	checkQueries(-1)                                          // the offset appears only in failure messages
 	if err := os.WriteFile(path, intact, 0o600); err != nil { // restore the file
 		t.Fatal(err)
 	}
-	s = open(t, t.TempDir(), func(o *Options) { o.Bucket = shared })
+	s = open(t, t.TempDir(), func(o *Options) { o.Bucket = sharedBucket })
 	wantLines(t, s, "repaired", all...)
 }

@@ -161,9 +161,9 @@ func retentionByQuery(t *testing.T) {
 		}
 	}
 	batch := entries(`{"n":1}`, `{"n":2}`)
-	for _, replayed := range []bool{false, true} { // the second time one of the lines has become too old
-		if a, err := s.Append(t.Context(), "key", batch); a.Replayed != replayed || err != nil {
-			t.Errorf("Append() = %+v, %v, want Replayed = %v", a, err, replayed)
+	for _, wantReplayed := range []bool{false, true} { // the second time one of the lines has become too old
+		if a, err := s.Append(t.Context(), "key", batch); a.Replayed != wantReplayed || err != nil {
+			t.Errorf("Append() = %+v, %v, want Replayed = %v", a, err, wantReplayed)
 		}
 		batch[0].Rejected = true
 	}
@@ -171,13 +171,13 @@ func retentionByQuery(t *testing.T) {
 		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines",
 			s.Stats().Lines, err)
 	}
-	for line, wantTooOld := range map[string]bool{
+	for format, wantTooOld := range map[string]bool{
 		`{"time":"%s"}`:                                 true,
 		`{"time":"%s","service":"pay"}`:                 false,
 		`{"time":"%s","service":"pay","level":"debug"}`: true,
 		`{"n":"%s"}`:                                    false,
 	} {
-		raw := fmt.Appendf(nil, line, now.Add(-11*time.Hour).Format(time.RFC3339))
+		raw := fmt.Appendf(nil, format, now.Add(-11*time.Hour).Format(time.RFC3339))
 		cells, err := logline.Scan(raw, nil)
 		testcheck.NoError(t, err)
 		if err := s.Check(raw, cells); errors.Is(err, ErrTooOld) != wantTooOld {

@@ -19,15 +19,15 @@ import (
 
 // smallDisk mounts a tmpfs of the given size, with a filler file that uses part of it. The returned
 // function removes that file.
-func smallDisk(t *testing.T, bytes, filler int) (dir string, free func()) {
+func smallDisk(t *testing.T, diskBytes, fillerBytes int) (dir string, free func()) {
 	t.Helper()
 	dir = t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", diskBytes)); err != nil {
 		t.Skipf("cannot mount a small tmpfs (%v); as root one can: go test -tags system -run Full -exec sudo ./logs/store", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	path := filepath.Join(dir, "filler")
-	testcheck.NoError(t, os.WriteFile(path, make([]byte, filler), 0o600))
+	testcheck.NoError(t, os.WriteFile(path, make([]byte, fillerBytes), 0o600))
 	return dir, func() {
 		testcheck.NoError(t, os.Remove(path))
 	}

@@ -87,7 +87,7 @@ func quote(text string) string { return `"` + quoteEscape.Replace(text) + `"` }
 // cutTerm returns a random query term that is built from part of a value in one of the rows.
 func (gen generator) cutTerm(rows []row) string {
 	r := &rows[gen.IntN(len(rows))]
-	cells := slices.Concat(r.named, r.cells[:min(len(r.cells), 12)])
+	cells := slices.Concat(r.levelField, r.cells[:min(len(r.cells), 12)])
 	c := cells[gen.IntN(len(cells))]
 	i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" })
 	if i >= 0 && gen.IntN(2) == 0 {
@@ -125,7 +125,7 @@ func (gen generator) cutTerm(rows []row) string {
 }
 
 // forSeeds runs a test for each seed, with random lines generated from that seed and a fake clock.
-func forSeeds(t *testing.T, test func(t *testing.T, l generator, rows []row)) {
+func forSeeds(t *testing.T, test func(t *testing.T, gen generator, rows []row)) {
 	for _, seed := range testsize.Seeds(t, 1, 4) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
 			gen := generator{rand.New(rand.NewPCG(seed, 2))}
@@ -227,7 +227,7 @@ func deletionLikeNaive(t *testing.T, gen generator, rows []row) {
 			_, err = s.Delete(t.Context(), tc.Search.Query, from, to)
 			testcheck.NoError(t, err)
 			dropped := func(r *row) bool {
-				return from <= r.time && r.time < to && tc.Search.Query.MatchRow(r.cells, r.named...)
+				return from <= r.time && r.time < to && tc.Search.Query.MatchRow(r.cells, r.levelField...)
 			}
 			checkRemaining(t, s, description, remaining, dropped)
 			remaining = slices.DeleteFunc(slices.Clone(remaining), func(r row) bool { return dropped(&r) })
@@ -257,7 +257,7 @@ func retentionLikeNaive(t *testing.T, gen generator, rows []row) {
 		testcheck.NoError(t, s.Retain(t.Context()))
 		expired := func(r *row) bool {
 			first := slices.IndexFunc(rules, func(rule Rule) bool {
-				return rule.Query.MatchRow(r.cells, r.named...)
+				return rule.Query.MatchRow(r.cells, r.levelField...)
 			})
 			return rules[first].Age == time.Hour
 		}
@@ -283,7 +283,7 @@ func TestReleasedSplitsLikeNaive(t *testing.T) {
 		for i := range rows {
 			// That release stored the level 0 as fatal.
 			if release == "69627d4" && strings.Contains(rows[i].raw, `"level":0,`) {
-				rows[i].named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte("fatal")}}
+				rows[i].levelField = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte("fatal")}}
 			}
 		}
 		gen := generator{rand.New(rand.NewPCG(1, 4))}

@@ -19,11 +19,11 @@ import (
 
 // row is a fully parsed line, for the naive implementation of queries.
 type row struct {
-	raw   string
-	time  int64
-	cells []query.Cell
-	texts []string     // the cells as JSON
-	named []query.Cell // the detected level, which only terms for the field "level" match
+	raw        string
+	time       int64
+	cells      []query.Cell
+	jsonValues []string     // the cells as JSON
+	levelField []query.Cell // the detected level, which only terms for the field "level" match
 }
 
 // rowOf parses a line. It uses arrival as the time if the line has no usable one.
@@ -43,10 +43,10 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 		} else if c.Kind == line.Empty {
 			text = strings.Join(strings.Fields(text), "")
 		}
-		r.texts = append(r.texts, text)
+		r.jsonValues = append(r.jsonValues, text)
 	}
 	if level := line.LevelOf([]byte(raw)); level != "" { // it takes precedence over a field named level
-		r.named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
+		r.levelField = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
 	ns, ok := line.Clock{Now: arrival}.LineTime([]byte(raw), cells, line.TimeCells(paths))
 	if ok && !line.IsTooFarAhead(ns, arrival) {
@@ -57,11 +57,11 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 
 // firstValue returns the first value of a field as JSON, or "" if the row has none.
 func (r *row) firstValue(path string) string {
-	if path == "level" && len(r.named) > 0 {
-		return `"` + string(r.named[0].Plain) + `"`
+	if path == "level" && len(r.levelField) > 0 {
+		return `"` + string(r.levelField[0].Plain) + `"`
 	}
 	if i := slices.IndexFunc(r.cells, func(c query.Cell) bool { return c.Path == path }); i >= 0 {
-		return r.texts[i]
+		return r.jsonValues[i]
 	}
 	return ""
 }
@@ -130,7 +130,7 @@ func (gen generator) line(i int) string {
 // term returns a random query term, usually for a value in one of the rows.
 func (gen generator) term(rows []row) string {
 	r := &rows[gen.IntN(len(rows))]
-	cells := slices.Concat(r.named, r.cells)
+	cells := slices.Concat(r.levelField, r.cells)
 	if len(cells) == 0 {
 		return "*"
 	}
@@ -222,7 +222,7 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (tc queryCa
 	for i := range rows {
 		r := &rows[i]
 		if (tc.Search.To == 0 || tc.Search.From <= r.time && r.time < tc.Search.To) &&
-			tc.Search.Query.MatchRow(r.cells, r.named...) {
+			tc.Search.Query.MatchRow(r.cells, r.levelField...) {
 			tc.want = append(tc.want, r)
 		}
 	}
@@ -308,7 +308,7 @@ func (tc *queryCase) compareGroup(g *Group, rows []*row) string {
 	for _, r := range rows {
 		for i, c := range r.cells {
 			if c.Path == tc.Of && tc.Of != "" && c.Kind == line.Number {
-				if n, err := strconv.ParseFloat(r.texts[i], 64); err == nil {
+				if n, err := strconv.ParseFloat(r.jsonValues[i], 64); err == nil {
 					numbers = append(numbers, n)
 					break
 				}

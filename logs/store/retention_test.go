@@ -14,9 +14,9 @@ import (
 )
 
 // These tests use a fake clock, so the store does no maintenance in the background.
-func TestRetentionByAgeAndSize(t *testing.T)      { synctest.Test(t, retention) }
-func TestMergedLinesStillExpire(t *testing.T)     { synctest.Test(t, retentionOfMerged) }
-func TestFutureLineIsDatedByArrival(t *testing.T) { synctest.Test(t, wrongClock) }
+func TestRetentionByAgeAndSize(t *testing.T)      { synctest.Test(t, retentionByAgeAndSize) }
+func TestMergedLinesStillExpire(t *testing.T)     { synctest.Test(t, mergedLinesStillExpire) }
+func TestFutureLineIsDatedByArrival(t *testing.T) { synctest.Test(t, futureLineIsDatedByArrival) }
 
 func mustParseRetention(t *testing.T, text string) Retention {
 	t.Helper()
@@ -25,9 +25,9 @@ func mustParseRetention(t *testing.T, text string) Retention {
 	return r
 }
 
-// retention checks that splits are deleted when they are too old or exceed the size limit, oldest
+// retentionByAgeAndSize checks that splits are deleted when they are too old or exceed the size limit, oldest
 // first. No other split is deleted, and none reappears after a restart.
-func retention(t *testing.T) {
+func retentionByAgeAndSize(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	dir := t.TempDir()
 	var logged strings.Builder
@@ -70,8 +70,8 @@ func retention(t *testing.T) {
 	wantLines(t, s, "started again", fresh)
 }
 
-// retentionOfMerged checks that a line expires even if it is repeatedly merged with new lines.
-func retentionOfMerged(t *testing.T) {
+// mergedLinesStillExpire checks that a line expires even if it is repeatedly merged with new lines.
+func mergedLinesStillExpire(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {
 		o.Now = func() time.Time { return now }
@@ -87,36 +87,36 @@ func retentionOfMerged(t *testing.T) {
 	}
 }
 
-// wrongClock checks that a line dated 2099 is sorted and expired by its arrival time.
-func wrongClock(t *testing.T) {
+// futureLineIsDatedByArrival checks that a line dated 2099 is sorted and expired by its arrival time.
+func futureLineIsDatedByArrival(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {
 		o.Now = func() time.Time { return now }
 		o.Retention = mustParseRetention(t, "1h")
 	})
 	const (
-		wrong = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`
-		next  = `{"msg":"came later"}`
-		soon  = `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}` // ahead, but within the limit
+		farFuture  = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`
+		untimed    = `{"msg":"came later"}`
+		nearFuture = `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}` // ahead, but within the limit
 	)
-	appendLines(t, s, wrong)
+	appendLines(t, s, farFuture)
 	now = now.Add(time.Minute)
-	appendLines(t, s, next)
-	appendLines(t, s, soon)
-	wantLines(t, s, "in memory", wrong, next, soon)
+	appendLines(t, s, untimed)
+	appendLines(t, s, nearFuture)
+	wantLines(t, s, "in memory", farFuture, untimed, nearFuture)
 	publish(t, s)
-	wantLines(t, s, "published", wrong, next, soon)
+	wantLines(t, s, "published", farFuture, untimed, nearFuture)
 	now = now.Add(time.Minute)
-	appendLines(t, s, next)
+	appendLines(t, s, untimed)
 	testcheck.NoError(t, s.Compact(t.Context()))
-	wantLines(t, s, "merged", wrong, next, next, soon)
+	wantLines(t, s, "merged", farFuture, untimed, untimed, nearFuture)
 	now = now.Add(90 * time.Minute)
-	publish(t, s, wrong)
+	publish(t, s, farFuture)
 	now = now.Add(time.Minute)
-	appendLines(t, s, next)
+	appendLines(t, s, untimed)
 	testcheck.NoError(t, errors.Join(s.publishAll(t.Context()), s.Retain(t.Context())))
-	wantLines(t, s, "by age", wrong, next)
+	wantLines(t, s, "by age", farFuture, untimed)
 	s.options.RetentionBytes = 1
 	testcheck.NoError(t, s.Retain(t.Context()))
-	wantLines(t, s, "by bytes", next)
+	wantLines(t, s, "by bytes", untimed)
 }

@@ -24,7 +24,7 @@ func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJourna
 func damagedJournalTest(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
-	add := func(key string) (replayed bool) {
+	addIsReplay := func(key string) (replayed bool) {
 		t.Helper()
 		a, err := s.Append(t.Context(), key, entries(`{"key":"`+key+`"}`))
 		testcheck.NoError(t, err)
@@ -63,18 +63,18 @@ func damagedJournalTest(t *testing.T) {
 		time.Sleep(time.Minute) // on the fake clock
 		s = open(t, dir, nil)
 	}
-	add("a")
+	addIsReplay("a")
 	publish(t, s)
 	synctest.Wait() // the journal is trimmed
-	add("b")
-	add("c")
+	addIsReplay("b")
+	addIsReplay("c")
 	restartWithDamage(`{"key":"a"}`)
 	checkKeys("after damage to a published line", 0, "a", "b", "c")
-	add("d")
-	add("e")
+	addIsReplay("d")
+	addIsReplay("e")
 	restartWithDamage(`{"key":"d"}`)
 	checkKeys("after damage to an unpublished line", 1, "a", "b", "c", "e")
-	if !add("a") || !add("c") || !add("e") || add("d") {
+	if !addIsReplay("a") || !addIsReplay("c") || !addIsReplay("e") || addIsReplay("d") {
 		t.Error("Append() of keys a, c, e and d: want replays for all but the lost key d")
 	}
 	checkKeys("sent again", 1, "a", "b", "c", "d", "e")

@@ -114,7 +114,7 @@ func (gen generator) builtCase(rows []row) queryCase {
 	q := &query.Query{Root: gen.builtTerm(rows)}
 	tc := queryCase{Search: Search{Query: q}, text: q.String()}
 	for i := range rows {
-		if q.MatchRow(rows[i].cells, rows[i].named...) {
+		if q.MatchRow(rows[i].cells, rows[i].levelField...) {
 			tc.want = append(tc.want, &rows[i])
 		}
 	}

@@ -64,8 +64,8 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 			t.Errorf("of %d long queries, %d were rejected, want all but %d",
 				longQueries, rejected, longSlots)
 		}
-		if left := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load()); left != 0 {
-			t.Errorf("%d slots are still held after all queries ended, want 0", left)
+		if stillHeld := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load()); stillHeld != 0 {
+			t.Errorf("%d slots are still held after all queries ended, want 0", stillHeld)
 		}
 	})
 }
@@ -84,7 +84,7 @@ func (b *slowBucket) Get(ctx context.Context, name string, offset, length int64)
 // A search that needs many reads must finish while larger aggregations run continuously.
 func TestLongSearchIsNotStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const splits, others = 30, 10
+		const splits, aggregators = 30, 10
 		b := &slowBucket{}
 		s := open(t, t.TempDir(), func(o *Options) {
 			b.Bucket = o.Bucket
@@ -100,7 +100,7 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 		b.readDelay = 10 * time.Millisecond
 		ctx, cancel := context.WithCancel(t.Context())
 		var group sync.WaitGroup
-		for range others {
+		for range aggregators {
 			group.Go(func() {
 				for ctx.Err() == nil {
 					s.Aggregate(ctx, Aggregation{

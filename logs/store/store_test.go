@@ -169,13 +169,13 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	}
 	add("a", `{"n":1}`, "", AppendResult{Untimed: 1})
 	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", AppendResult{})
-	before := t.TempDir()
-	testcheck.NoError(t, os.CopyFS(before, os.DirFS(journal)))
+	untrimmedJournal := t.TempDir()
+	testcheck.NoError(t, os.CopyFS(untrimmedJournal, os.DirFS(journal)))
 	testcheck.NoError(t, errors.Join(
 		s.publishAll(t.Context()),
 		s.Close(),
 		os.RemoveAll(journal),
-		os.CopyFS(journal, os.DirFS(before)),
+		os.CopyFS(journal, os.DirFS(untrimmedJournal)),
 	))
 	s = open(t, dir, nil)
 	add("a", `{"n":1}`, "", AppendResult{Replayed: true})
@@ -196,12 +196,12 @@ func TestTail(t *testing.T) {
 		position string
 		reset    bool
 	}
-	follow := func(last string) (<-chan event, func()) {
+	follow := func(lastPosition string) (<-chan event, func()) {
 		ctx, stop := context.WithCancel(t.Context())
 		events := make(chan event)
-		go s.Tail(ctx, parse(t, "level:error"), last, func(hits []Hit, at string, reset bool) error {
+		go s.Tail(ctx, parse(t, "level:error"), lastPosition, func(hits []Hit, position string, reset bool) error {
 			select {
-			case events <- event{linesOf(hits), at, reset}:
+			case events <- event{linesOf(hits), position, reset}:
 			case <-ctx.Done():
 			}
 			return nil

@@ -42,7 +42,7 @@ func TestRetention(t *testing.T) {
 	srv.Post("/queue/idle", "x") // must not delay freeing the other topic's space
 	line, peakBytes := strings.Repeat("x", 9_999)+"\n", int64(0)
 	rounds := max(10, testsize.Fewer(80))
-	next := int64(20 * rounds) // the next offset after all rounds
+	nextOffset := int64(20 * rounds) // the next offset after all rounds
 	for range rounds {
 		srv.Post("/queue/t", strings.Repeat(line, 20))
 		srv.Post("/queue/t/commit", `{"group":"g","offsets":{"0":10}}`)
@@ -52,10 +52,10 @@ func TestRetention(t *testing.T) {
 	}
 	if peakBytes > 8<<20 { // three logs with files of 1 MiB
 		t.Errorf("%d messages of 10 kB used %d bytes of disk, want at most 8 MiB with a retention of 1 MiB",
-			next, peakBytes)
+			nextOffset, peakBytes)
 	}
 	p := srv.poll("/queue/t?group=g&limit=1")
-	if first := p.Items[0].Offset; first < next-110 || first > next-60 || p.Skipped != first-10 {
+	if first := p.Items[0].Offset; first < nextOffset-110 || first > nextOffset-60 || p.Skipped != first-10 {
 		t.Errorf("poll: first offset %d, skipped %d, want about 1 MiB retained, and all after offset 10 skipped",
 			first, p.Skipped)
 	}
@@ -69,8 +69,8 @@ func TestRetention(t *testing.T) {
 		srv.clock.Add(int64(later))
 		srv.queue.applyRetention(t.Context())
 	}
-	p = srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1))
-	if len(p.Items) != 0 || p.Offsets["0"] != next || p.Skipped != 1 {
+	p = srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", nextOffset-1))
+	if len(p.Items) != 0 || p.Offsets["0"] != nextOffset || p.Skipped != 1 {
 		t.Errorf("after a day: %d messages, next offset %d, %d skipped, want no messages and 1 skipped",
 			len(p.Items), p.Offsets["0"], p.Skipped)
 	}

@@ -142,11 +142,11 @@ func TestPartitions(t *testing.T) {
 			User struct{ ID json.Number }
 		}
 		json.Unmarshal(m.Value, &value)
-		before, seen := partitionOf[m.Key]
-		inOrder := !seen || before == m.Partition && lastN[m.Key] < value.N
+		previousPartition, seen := partitionOf[m.Key]
+		inOrder := !seen || previousPartition == m.Partition && lastN[m.Key] < value.N
 		if m.Key != value.User.ID.String() || !inOrder {
 			t.Errorf("got %+v in partition %d after n=%d in partition %d, want one partition per user, in order",
-				value, m.Partition, lastN[m.Key], before)
+				value, m.Partition, lastN[m.Key], previousPartition)
 		}
 		partitionOf[m.Key] = m.Partition
 		lastN[m.Key] = value.N
