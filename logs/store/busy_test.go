@@ -19,7 +19,8 @@ type sentLines struct {
 	lines map[string]bool // true if acknowledged; guarded by mu
 }
 
-// record stores the state of lines, and returns the total number of lines sent.
+// record stores whether the given lines were acknowledged, and returns the total number of lines
+// sent so far.
 func (l *sentLines) record(lines []string, acknowledged bool) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -40,8 +41,8 @@ func (l *sentLines) acknowledged() (lines []string) {
 	return lines
 }
 
-// checkExactlyOnce returns a description of a wanted line that is missing from got, or of a
-// duplicate in got. It returns "" if every wanted line occurs exactly once.
+// checkExactlyOnce returns "" if got has every wanted line and no duplicates. Otherwise it
+// describes one missing or duplicate line.
 func checkExactlyOnce(want, got []string) string {
 	count := map[string]int{}
 	for _, line := range got {
@@ -79,6 +80,7 @@ func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
 		group.Go(func() { searchUntil(t, s, sent, enough) })
 		group.Go(func() { followUntilClosed(t, s) })
 		group.Go(func() {
+			// Keep compacting until the store is closed.
 			for s.Compact(t.Context()) == nil {
 			}
 		})
@@ -89,7 +91,8 @@ func TestConcurrentUseLosesAndDuplicatesNoLines(t *testing.T) {
 }
 
 // sendUntilClosed appends lines until the store is closed. It calls signalEnough when all senders
-// together have sent wantTotal lines, and when it returns.
+// together have sent wantTotal lines. It also calls it on return, so that the test does not hang
+// after an error.
 func sendUntilClosed(t *testing.T, s *Store, sent *sentLines, name string, wantTotal int, signalEnough func()) {
 	defer signalEnough()
 	for n := 0; ; {

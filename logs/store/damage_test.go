@@ -12,9 +12,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// This test corrupts one byte of one split. A query must either report that split and return the
-// lines of the others, or be complete because it does not read that byte. Merging must skip the
-// damaged split.
+// This test corrupts one byte of one split. If a query reads that byte, it must report the split
+// and return the lines of the other splits. Otherwise it must return all lines. Merging must skip
+// the damaged split.
 func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
@@ -81,7 +81,7 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		testcheck.NoError(t, os.WriteFile(path, damaged, 0o600))
 		checkQueries(offset)
 	}
-	if reported < offsets-2 { // no query reads the first bytes
+	if reported < offsets-2 { // no query reads the first bytes of the file
 		t.Errorf("searches reported %d of %d corruptions, want all but at most 2", reported, offsets)
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))

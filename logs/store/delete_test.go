@@ -23,9 +23,10 @@ import (
 func TestDeleteRemovesLinesEverywhere(t *testing.T) { synctest.Test(t, deleteRemovesLinesEverywhere) }
 func TestRetentionByQuery(t *testing.T)             { synctest.Test(t, retentionByQuery) }
 
-// deleteRemovesLinesEverywhere deletes a user's lines from splits and from the memory of two
-// processes that share a bucket, including lines that arrive again. They must disappear from
-// results and from the files, and all other lines must remain.
+// deleteRemovesLinesEverywhere runs two processes that share a bucket, and deletes one user's
+// lines. Some of those lines are in splits, some are in either process's memory, and one arrives
+// again after the deletion. They must all disappear from results and from the files, and all other
+// lines must remain.
 func deleteRemovesLinesEverywhere(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	shared, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
@@ -103,6 +104,7 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 	publish(t, stores[0])
 	_, err = stores[0].Delete(t.Context(), parse(t, "user:kim"), math.MinInt64, math.MaxInt64)
 	testcheck.NoError(t, err)
+	// Let enough time pass for the files of the replaced splits to be removed.
 	for range 3 {
 		now = now.Add(16 * time.Minute)
 		_, err := stores[0].catalog.Collect(t.Context())
@@ -161,7 +163,7 @@ func retentionByQuery(t *testing.T) {
 		}
 	}
 	batch := entries(`{"n":1}`, `{"n":2}`)
-	for _, wantReplayed := range []bool{false, true} { // the second time one of the lines has become too old
+	for _, wantReplayed := range []bool{false, true} { // the retry has one line marked as rejected
 		if a, err := s.Append(t.Context(), "key", batch); a.Replayed != wantReplayed || err != nil {
 			t.Errorf("Append() = %+v, %v, want Replayed = %v", a, err, wantReplayed)
 		}
@@ -171,6 +173,8 @@ func retentionByQuery(t *testing.T) {
 		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines",
 			s.Stats().Lines, err)
 	}
+	// Check lines whose %s is replaced with the time 11 hours ago. The last line has no time field,
+	// so it counts as new.
 	for format, wantTooOld := range map[string]bool{
 		`{"time":"%s"}`:                                 true,
 		`{"time":"%s","service":"pay"}`:                 false,
@@ -222,8 +226,8 @@ func checkLine(t *testing.T, s *Store, raw string) error {
 	return s.Check([]byte(raw), cells)
 }
 
-// TestCheckDeletions checks that exactly the lines that a deletion would remove are rejected, also
-// after a restart.
+// TestCheckDeletions checks that Check rejects exactly the lines that a deletion would remove. It
+// checks this before and after a restart.
 func TestCheckDeletions(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	dir, setClock := t.TempDir(), func(o *Options) { o.Now = func() time.Time { return now } }
@@ -234,6 +238,8 @@ func TestCheckDeletions(t *testing.T) {
 		testcheck.NoError(t, err)
 	}
 	for range 2 {
+		// Each line maps to a part of the expected error text, or to "<nil>" if it must be
+		// accepted. Both deletions cover the time from 11:00 until just before 12:01.
 		for raw, want := range map[string]string{
 			`{"user":"kim"}`:                               "deletion 1;",
 			`{"severity":"DEBUG"}`:                         "deletion 2;",
@@ -241,7 +247,7 @@ func TestCheckDeletions(t *testing.T) {
 			`{"user":"kim","time":"2026-12-18T11:00:00Z"}`: "deletion 1;",
 			`{"user":"kim","time":"2026-12-18T10:59:59Z"}`: "<nil>",
 			`{"user":"kim","time":"2026-12-18T12:01:00Z"}`: "<nil>",
-			`{"user":"kim","time":"2099-01-01T00:00:00Z"}`: "deletion 1;", // indexed by its arrival
+			`{"user":"kim","time":"2099-01-01T00:00:00Z"}`: "deletion 1;", // dated by its arrival
 		} {
 			if err := checkLine(t, s, raw); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("Check(%s) = %v, want %s", raw, err, want)
@@ -291,6 +297,7 @@ func TestPreviewValues(t *testing.T) {
 		testcheck.NoError(t, err)
 		return p
 	}
+	// Each query maps to the expected number of lines for each matched value.
 	for q, want := range map[string]map[string]int64{
 		"user:kim":   {`user:="kim"`: 2, `user:="kim.lee"`: 1},
 		"kim":        {`user:="kim"`: 2, `user:="kim.lee"`: 1, `by:="Kim-2"`: 1},

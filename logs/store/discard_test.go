@@ -24,7 +24,7 @@ import (
 var faultySearches = []struct {
 	name       string
 	wrongQuery func(*query.Node) *query.Node
-	findsAll   bool // it misses no line that matches
+	findsAll   bool // the faulty search still finds every line that matches
 }{
 	{"every line matches", func(*query.Node) *query.Node { return &query.Node{Op: query.All} }, true},
 	{"the other lines match", query.Negate, false},
@@ -85,6 +85,8 @@ func TestRetentionWithLyingIndex(t *testing.T) { synctest.Test(t, retentionWithL
 func retentionWithLyingIndex(t *testing.T) {
 	rows := sampleRows(t)
 	for _, faulty := range faultySearches {
+		// Each retention setting maps to the lines that expire within 10 hours: true means those of
+		// the service pay, and false means all others.
 		for rules, payExpires := range map[string]bool{"service:pay=1h": true, "1h, service:pay=100h": false} {
 			now := time.Unix(0, arrivedAt)
 			s := openWithRows(t, rows, "splits", func(o *Options) {
@@ -116,7 +118,8 @@ func retentionWithLyingManifest(t *testing.T) {
 	rows := sampleRows(t)
 	s := openWithRows(t, rows, "merged split", nil)
 	last := rows[100].time
-	// Claim that row 100 is the newest line, and choose an age that this row has just exceeded.
+	// Make the manifest claim that row 100 is the split's newest line, and choose a maximum age
+	// that this row has just exceeded.
 	s.catalog.Manifest().Splits[0].Max = last
 	s.options.Retention = Retention{{parse(t, "*"), time.Duration(arrivedAt - last - 1)}}
 	testcheck.NoError(t, s.Retain(t.Context()))
@@ -134,6 +137,7 @@ func damagedSplitsExpire(t *testing.T) {
 	}
 	data, err := os.ReadFile(files[0])
 	testcheck.NoError(t, err)
+	// Corrupt one split, and remove the file of the other.
 	slices.Reverse(data[100:200])
 	testcheck.NoError(t, errors.Join(os.WriteFile(files[0], data, 0o600), os.Remove(files[1])))
 	s.options.Retention = mustParseRetention(t, "1s")

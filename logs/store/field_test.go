@@ -17,12 +17,14 @@ func TestHasField(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
+		// This is 2026-03-01T12:00:00Z in Unix ns.
 		const start = 1772366400_000_000_000
 		for _, c := range []struct {
 			path     string
 			from, to int64 // in seconds after start; both 0 for all time
 			want     bool
 		}{
+			// The field a occurs at second 1, b.c at second 5, and wide at second 7.
 			{"a", 0, 0, true},
 			{"b.c", 0, 0, true},
 			{"b", 0, 0, false},

@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// smallDisk mounts a tmpfs of the given size, with a filler file that uses part of it. The returned
-// function removes that file.
+// smallDisk mounts a tmpfs of diskBytes, and creates a file of fillerBytes on it. The returned
+// function frees space by removing that file.
 func smallDisk(t *testing.T, diskBytes, fillerBytes int) (dir string, free func()) {
 	t.Helper()
 	dir = t.TempDir()
@@ -78,9 +78,9 @@ func (s *sender) fill(store *Store, want error) {
 	s.Fatal("Append() accepted 100 MB on a small disk, want an error")
 }
 
-// TestFullDisk puts the journal and the splits on one small disk. When it is full, batches are
-// rejected, and acknowledged lines are still found, also after a restart. When space is freed,
-// batches are accepted again.
+// TestFullDisk puts the journal and the splits on one small disk. When the disk is full, batches
+// must be rejected, and acknowledged lines must still be found, even after a restart. When space is
+// freed, batches must be accepted again.
 func TestFullDisk(t *testing.T) {
 	dir, free := smallDisk(t, 16<<20, 8<<20)
 	synctest.Test(t, func(t *testing.T) {
@@ -105,8 +105,8 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// TestFullJournal checks that publishing frees space in the journal, so that it can accept far more
-// lines than its disk holds.
+// TestFullJournal checks that publishing frees space in the journal, so that the store can accept
+// far more lines than fit on the journal's disk.
 func TestFullJournal(t *testing.T) {
 	dir, _ := smallDisk(t, 6<<20, 0)
 	shared := openBucket(t, t.TempDir())
@@ -117,7 +117,7 @@ func TestFullJournal(t *testing.T) {
 		for len(s.lines) < 1500 {
 			if err := s.send(logs); errors.Is(err, ErrDiskFull) && rejected < 100 {
 				rejected++
-				time.Sleep(time.Second) // as a client does
+				time.Sleep(time.Second) // wait before retrying, as a client does
 			} else if err != nil {
 				t.Fatalf("Append() after %d lines and %d rejections = %v, want success",
 					len(s.lines), rejected, err)
@@ -130,8 +130,8 @@ func TestFullJournal(t *testing.T) {
 	})
 }
 
-// TestFullBucket fills the disk of the splits, but not the journal's. Lines are accepted until the
-// limit on unpublished generations is reached.
+// TestFullBucket fills the disk that holds the splits, while the journal's disk still has space.
+// Lines must be accepted until the limit on unpublished generations is reached.
 func TestFullBucket(t *testing.T) {
 	dir, free := smallDisk(t, 2<<20, 2<<20-64<<10)
 	shared := openBucket(t, dir)

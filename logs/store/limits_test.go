@@ -10,12 +10,13 @@ import (
 	"dongne/logs/split"
 )
 
-// An open-ended time range has only the time buckets that contain lines, so it does not exceed the
-// limit on buckets.
+// An open-ended time range must not be rejected for having too many time buckets. Its result has
+// only the buckets that contain lines.
 func TestAggregateOverOpenEndedRange(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	appendLines(t, s, `{"time":1766000000}`, `{"time":1766000030}`, `{"time":1766000070}`)
 	const middle = 1766000020e9
+	// The first range has the last two lines, and the second range has the first two.
 	for _, q := range []Aggregation{{From: middle, To: math.MaxInt64}, {From: math.MinInt64, To: middle + 40e9}} {
 		q.Query, q.Interval, q.Limit = parse(t, ""), 1e9, 10
 		if got, err := s.Aggregate(t.Context(), q); err != nil || got.Total != 2 || len(got.Groups) != 2 {
@@ -34,8 +35,9 @@ func TestFieldsAreBounded(t *testing.T) {
 			fmt.Fprintf(&line, `,"u%d":1`, i+j)
 		}
 		batch = append(batch, entries("{"+line.String()[1:]+"}")...)
-		// A block has enough columns for only five such lines, so fill the rest of it with empty
-		// lines.
+		// A block has enough columns for only five lines with 200 different fields. After the first
+		// line, and then after every fifth, add empty lines until only four rows of the block are
+		// left.
 		for i%1000 == 0 && len(batch)%split.BlockRows != split.BlockRows-4 {
 			batch = append(batch, entries("{}")...)
 		}
@@ -54,6 +56,8 @@ func TestLinesAreOverdueWhenClockIsSetBack(t *testing.T) {
 	arrival := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC).UnixNano()
 	g := &generation{lines: 1, startTime: arrival}
 	hour := int64(time.Hour)
+	// Each current time maps to the expected result. The function open sets PublishAfter to one
+	// hour.
 	for now, want := range map[int64]bool{
 		arrival: false, arrival + hour - 1: false, arrival + hour: true, arrival - hour: true,
 	} {

@@ -23,10 +23,13 @@ import (
 )
 
 // The tests in this file compare search, deletion and retention with a naive scan. The lines look
-// like the output of programs, so that splits store them by templates, and the queries are cut
-// from these lines. DONGNE_SEED sets the first seed, and DONGNE_SEEDS raises the number of seeds.
+// like the output of programs, so that splits store their messages as templates with variables. The
+// query terms are built from pieces of these lines. DONGNE_SEED sets the first seed, and
+// DONGNE_SEEDS raises the number of seeds.
 
-// messageForms have a % for each variable.
+// messageForms are the patterns of the generated messages. Each % is replaced with a random
+// variable. The patterns include unusual text: Korean in composed and decomposed form, letters with
+// special case folding, terminal escape codes and a NUL byte.
 var messageForms = []string{
 	"job % ended with exit code %", "job % ended with exit code % after % ms", "worker % listens on %:%",
 	"GET /users/%/profile?page=% HTTP/1.1", "ERROR retry %/% failed: timeout (% ms)", "%", "% %", "[%] %=%",
@@ -171,7 +174,8 @@ func rawLines(rows []row) (lines []string) {
 	return lines
 }
 
-// checkRemaining fails unless the store has exactly the lines that are not dropped.
+// checkRemaining fails the test unless the store has exactly the rows for which dropped returns
+// false.
 func checkRemaining(t *testing.T, s *Store, description string, rows []row, dropped func(*row) bool) {
 	t.Helper()
 	want := rawLines(slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return dropped(&r) }))
@@ -239,6 +243,8 @@ func TestRetentionLikeNaive(t *testing.T) { forSeeds(t, retentionLikeNaive) }
 
 func retentionLikeNaive(t *testing.T, gen generator, rows []row) {
 	const elapsed = 10 * time.Hour
+	// Only the age of one hour expires within the elapsed time. It is listed twice, so that it is
+	// chosen half of the time.
 	ages := []time.Duration{time.Hour, time.Hour, 100 * time.Hour, 0}
 	for _, layout := range slices.Repeat(layouts, testsize.Fewer(32)) {
 		var rules Retention
@@ -266,7 +272,8 @@ func retentionLikeNaive(t *testing.T, gen generator, rows []row) {
 }
 
 // TestReleasedSplitsLikeNaive searches splits that released versions wrote, without rewriting them.
-// Each has 400 lines from programLine.
+// Each split has 400 lines from programLine, and is in a directory named after the release's
+// commit.
 func TestReleasedSplitsLikeNaive(t *testing.T) {
 	for _, release := range []string{"aa7bca6", "69627d4"} {
 		dir := t.TempDir()
@@ -281,7 +288,7 @@ func TestReleasedSplitsLikeNaive(t *testing.T) {
 		}
 		checkScannedLevels(t, s, rows)
 		for i := range rows {
-			// That release stored the level 0 as fatal.
+			// That release detected "level":0 as the level fatal, and stored that in its split.
 			if release == "69627d4" && strings.Contains(rows[i].raw, `"level":0,`) {
 				rows[i].levelField = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte("fatal")}}
 			}

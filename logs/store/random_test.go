@@ -22,7 +22,7 @@ type row struct {
 	raw        string
 	time       int64
 	cells      []query.Cell
-	jsonValues []string     // the cells as JSON
+	jsonValues []string     // the value of each cell as JSON
 	levelField []query.Cell // the detected level, which only terms for the field "level" match
 }
 
@@ -120,6 +120,8 @@ func (gen generator) line(i int) string {
 		return gen.pick(`{}`, fmt.Sprintf(`{%s}`, commonFields), fmt.Sprintf(`{"":%s,"level":null}`, gen.value()))
 	case 4:
 		return fmt.Sprintf(`{%s,%s,"many":[%s%d]}`,
+			// One in eight of these lines has an array of 291 elements, which is too wide for
+			// columns.
 			timeField, commonFields, strings.Repeat("7,", 290*(gen.IntN(8)/7)), i)
 	case 5:
 		return fmt.Sprintf(`{%s,"ok":%s,"ok":%s,%s}`, timeField, gen.value(), gen.value(), commonFields)
@@ -171,6 +173,8 @@ func (gen generator) term(rows []row) string {
 	return field + strconv.Quote(word)
 }
 
+// queryText returns a random query that combines the results of term with NOT, AND and OR, nested
+// up to the given depth.
 func (gen generator) queryText(rows []row, term func([]row) string, depth int) string {
 	if depth == 0 || gen.IntN(3) == 0 {
 		return gen.pick("", "", "", "NOT ") + term(rows)
@@ -188,7 +192,7 @@ type queryCase struct {
 	want []*row
 }
 
-// randomCase returns a random valid query with its naive result.
+// randomCase returns a random valid query, along with the rows that a naive scan finds for it.
 func (gen generator) randomCase(rows []row, term func([]row) string) (tc queryCase) {
 	for {
 		tc.text = gen.queryText(rows, term, gen.IntN(3))

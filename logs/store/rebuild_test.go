@@ -14,10 +14,10 @@ import (
 
 func TestLostManifestIsRebuilt(t *testing.T) { synctest.Test(t, lostManifest) }
 
-// lostManifest damages or removes the manifest while the bucket has both merged splits and their
-// sources, and the journals are partly published. After the rebuild, every line must exist exactly
-// once, including the lines of a process that was not restarted. Searches must report a damaged
-// split.
+// lostManifest damages or removes the manifest. At that point, the bucket has both a merged split
+// and the splits that it replaced, and the journals are partly published. After the rebuild, every
+// line must exist exactly once, including the lines of a process that was not restarted. Finally,
+// searches must report a split that was damaged before a rebuild.
 func lostManifest(t *testing.T) {
 	shared, dirs := t.TempDir(), []string{t.TempDir(), t.TempDir()}
 	start := func(i int) *Store {
@@ -44,7 +44,7 @@ func lostManifest(t *testing.T) {
 		publish(t, b)
 	}
 	testcheck.NoError(t, b.poll(t.Context()))
-	testcheck.NoError(t, b.Compact(t.Context())) // the merged splits' files remain
+	testcheck.NoError(t, b.Compact(t.Context())) // the files of the replaced splits remain
 	manifest := filepath.Join(shared, "splits", "manifest.json.gz")
 	splits := filepath.Join(shared, "splits", "splits")
 	for round, damage := range []func() error{
@@ -58,7 +58,7 @@ func lostManifest(t *testing.T) {
 		a = start(0)
 		checkAllLines(fmt.Sprint("after restarting a, round ", round), a)
 		add(b, 2)
-		publish(t, b) // b's last publication was in the lost manifest
+		publish(t, b) // only the lost manifest recorded b's last published slot
 		testcheck.NoError(t, errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
 		checkAllLines("on a, after b published without a restart", a)
 		checkAllLines("on b, after it published without a restart", b)

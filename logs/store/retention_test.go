@@ -95,9 +95,10 @@ func futureLineIsDatedByArrival(t *testing.T) {
 		o.Retention = mustParseRetention(t, "1h")
 	})
 	const (
-		farFuture  = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`
-		untimed    = `{"msg":"came later"}`
-		nearFuture = `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}` // ahead, but within the limit
+		farFuture = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`
+		untimed   = `{"msg":"came later"}`
+		// Close enough to keep its time.
+		nearFuture = `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}`
 	)
 	appendLines(t, s, farFuture)
 	now = now.Add(time.Minute)

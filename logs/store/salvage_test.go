@@ -19,8 +19,8 @@ import (
 func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJournalTest) }
 
 // damagedJournalTest damages a slot in the middle of the journal. All other lines must be found
-// exactly once, and their keys must still be known. If lines were lost, searches report that until
-// the damaged directory is removed.
+// exactly once, and their idempotency keys must still be known. If lines were lost, searches must
+// report the loss until the damaged journal's directory is removed.
 func damagedJournalTest(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
@@ -36,6 +36,7 @@ func damagedJournalTest(t *testing.T) {
 		testcheck.NoError(t, err)
 		var got []string
 		for _, hit := range found.Hits {
+			// A line is {"key":"a"}, so its key is the text after the third quotation mark.
 			got = append(got, strings.Split(string(hit.Line), `"`)[3])
 		}
 		slices.Sort(got)

@@ -121,10 +121,12 @@ func (gen generator) builtCase(rows []row) queryCase {
 	return tc
 }
 
-// checkScannedLevels runs a scan that reads only levels. It checks that the scan finds the lines of
-// each level by the current rules, whichever version stored them.
+// checkScannedLevels runs a scan that needs only the level of each line. For each level, the scan
+// must find the lines that have this level under the current detection rules, even if an older
+// version with other rules stored them.
 func checkScannedLevels(t *testing.T, s *Store, rows []row) {
 	t.Helper()
+	// onlyLevel requests none of a line's values, and requests its level.
 	onlyLevel := func(blank []byte) ([]bool, bool) {
 		cells, _ := line.Scan(blank, nil)
 		return make([]bool, len(cells)), true
@@ -148,6 +150,7 @@ func checkScannedLevels(t *testing.T, s *Store, rows []row) {
 	}
 }
 
+// batchLines returns count numbered lines. Their time increases with the number of the batch.
 func batchLines(batch, count int) (lines []string) {
 	for i := range count {
 		lines = append(lines, fmt.Sprintf(`{"batch":%d,"n":%d,"time":%d}`, batch, i, 1766000000+batch))
@@ -166,7 +169,7 @@ func TestScanReportsDamagedSplit(t *testing.T) {
 	path := filepath.Join(dir, "splits", "splits", id)
 	intact, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
-	for _, offset := range []int{len(intact) / 10, len(intact) - 20} { // a block, and the footer
+	for _, offset := range []int{len(intact) / 10, len(intact) - 20} { // in a block, and in the footer
 		damaged := bytes.Clone(intact)
 		damaged[offset] ^= 1
 		testcheck.NoError(t, os.WriteFile(path, damaged, 0o600))
@@ -233,6 +236,7 @@ func TestSearchPagesCountAcceptedLines(t *testing.T) {
 	published, recent := batchLines(0, 2*split.BlockRows), batchLines(1, 200)
 	publish(t, s, published...)
 	appendLines(t, s, recent...)
+	// Accept the lines whose number ends in 77.
 	accept := func(_ int64, raw []byte) bool { return bytes.Contains(raw, []byte(`77,"time"`)) }
 	want := slices.DeleteFunc(slices.Concat(published, recent), func(line string) bool {
 		return !accept(0, []byte(line))

@@ -42,11 +42,14 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 		}
 		time.Sleep(time.Second) // now they all count as long queries
 		for range 20 {
-			// A short query waits only for the steps of the long queries that have a slot.
+			// A short query waits only for the steps of the long queries that have a slot. Two
+			// steps run at a time, so each of its 3 steps waits for at most longSlots/2+1 step
+			// times.
 			if elapsed, err := runQuery(3, stepTime/10); err != nil || elapsed > 3*(longSlots/2+1)*stepTime {
 				t.Errorf("a short query returned %v after %v, want a quick success", err, elapsed)
 			}
 		}
+		// This query takes the last free place, so the next one must be rejected.
 		_, lastAdmitted := scheduler.beginQuery(t.Context())
 		if _, err := runQuery(1, stepTime); !errors.Is(err, ErrTooManyQueries) {
 			t.Errorf("a query above maxRunningQueries returned %v, want ErrTooManyQueries", err)
@@ -152,7 +155,7 @@ func TestHangingBucketDoesNotBlockMemoryQueries(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		go s.Search(ctx, Search{Query: parse(t, ""), Limit: 100})
-		synctest.Wait() // all its requests are in flight
+		synctest.Wait() // wait until all of the search's reads are blocked
 
 		tailed := make(chan string, 1)
 		go s.Tail(t.Context(), parse(t, ""), "", func(hits []Hit, _ string, _ bool) error {

@@ -17,8 +17,8 @@ import (
 	"dongne/logs/query"
 )
 
-// open opens a store in dir, and closes it when the test ends. change, if not nil, modifies the
-// options.
+// open opens a store in dir, and closes it when the test ends. If the function change is not nil,
+// open first calls it to modify the options.
 func open(t testing.TB, dir string, change func(*Options)) *Store {
 	t.Helper()
 	b, err := bucket.Open("dir", dir+"/splits", nil)
@@ -142,8 +142,8 @@ func TestDuplicateKeysAndIDsAreStoredOnce(t *testing.T) {
 	checkRetries()
 }
 
-// A retry must be recognized if it differs only in the whitespace that marks the parts of a record.
-// Earlier versions did not write those markers.
+// A retry must be recognized if it differs from the first attempt only in the whitespace that marks
+// the parts of a record (see package record). Earlier versions did not write those markers.
 func TestRetryOfUnmarkedBatch(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	_, err := s.Append(t.Context(), "k", entries(`{"msg":"a"}`, `{"msg":"n=1","n":1}`))
@@ -181,7 +181,7 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	add("a", `{"n":1}`, "", AppendResult{Replayed: true})
 	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", AppendResult{IsDuplicate: []bool{true}})
 	add("c", `{"n":3}`, "d", AppendResult{Untimed: 1})
-	for range 2 { // from a split and memory, and from splits
+	for range 2 { // first with one line in memory, and then with all lines in splits
 		if got := searchAllPages(t, s, Search{Query: parse(t, "n:*"), Limit: 10}); len(got) != 3 {
 			t.Errorf("Search() = %q, want three lines", got)
 		}

@@ -21,8 +21,8 @@ func TestMain(m *testing.M) {
 	servetest.Main(m, serve.Program{About: "a queue", Vars: serve.Common("logs", 8086), Run: serveQueue}.Main)
 }
 
-// serveQueue uses small files and applies retention continuously, so that some kills happen during
-// a trim.
+// serveQueue runs a queue with small log files, and applies retention continuously, so that some
+// kills happen while a log is being trimmed.
 func serveQueue(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	q, err := Open(ctx, getenv("DATA_DIR"), Options{segmentBytes: 1 << 14, retentionInterval: time.Millisecond})
 	if err != nil {
@@ -31,7 +31,7 @@ func serveQueue(ctx context.Context, getenv func(string) string, stdout io.Write
 	return serve.Run(ctx, getenv, stdout, serve.Service{Name: "logs", Routes: q.Routes()})
 }
 
-// sender sends consecutive numbers, each until it is acknowledged.
+// sender sends consecutive numbers, two per request. It repeats a request until it is acknowledged.
 type sender struct {
 	name string
 	next int
@@ -47,9 +47,9 @@ func (s *sender) send(c servetest.Client) bool {
 	return true
 }
 
-// TestKilled kills the process at random moments while eight senders send messages. They retry what
-// was not acknowledged. In the end, every message must be stored once, in the order in which its
-// sender sent it.
+// TestKilled kills the process at random moments while eight senders send messages. The senders
+// retry every request that was not acknowledged. In the end, every message must be stored once, in
+// the order in which its sender sent it.
 func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}}

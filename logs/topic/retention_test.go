@@ -42,7 +42,7 @@ func TestRetention(t *testing.T) {
 	srv.Post("/queue/idle", "x") // must not delay freeing the other topic's space
 	line, peakBytes := strings.Repeat("x", 9_999)+"\n", int64(0)
 	rounds := max(10, testsize.Fewer(80))
-	nextOffset := int64(20 * rounds) // the next offset after all rounds
+	nextOffset := int64(20 * rounds) // after all rounds
 	for range rounds {
 		srv.Post("/queue/t", strings.Repeat(line, 20))
 		srv.Post("/queue/t/commit", `{"group":"g","offsets":{"0":10}}`)
@@ -50,11 +50,13 @@ func TestRetention(t *testing.T) {
 		srv.queue.applyRetention(t.Context())
 		peakBytes = max(peakBytes, diskBytes(t, srv.dir))
 	}
-	if peakBytes > 8<<20 { // three logs with files of 1 MiB
+	if peakBytes > 8<<20 { // there are three logs, each with files of 1 MiB
 		t.Errorf("%d messages of 10 kB used %d bytes of disk, want at most 8 MiB with a retention of 1 MiB",
 			nextOffset, peakBytes)
 	}
 	p := srv.poll("/queue/t?group=g&limit=1")
+	// 1 MiB holds about 100 messages. The group has committed offset 10, so its poll skips
+	// everything from there to the first retained message.
 	if first := p.Items[0].Offset; first < nextOffset-110 || first > nextOffset-60 || p.Skipped != first-10 {
 		t.Errorf("poll: first offset %d, skipped %d, want about 1 MiB retained, and all after offset 10 skipped",
 			first, p.Skipped)
@@ -64,7 +66,8 @@ func TestRetention(t *testing.T) {
 		t.Errorf("after a restart, the first offset is %d, want %d and nothing skipped",
 			again.Items[0].Offset, p.Items[0].Offset)
 	}
-	// The queue waits for a while before it trusts a clock jump.
+	// The queue does not trust a large jump of the clock immediately, so advance the clock a second
+	// time.
 	for _, later := range []time.Duration{25 * time.Hour, 11 * time.Minute} {
 		srv.clock.Add(int64(later))
 		srv.queue.applyRetention(t.Context())
@@ -91,6 +94,7 @@ func TestOpenRemovesInterruptedTopics(t *testing.T) {
 		}
 		testcheck.NoError(t, errors.Join(err, log.close()))
 	}
+	// Create a second, newer directory for the topic "t".
 	srv.clock.Add(1)
 	srv.Post("/queue/t", "x")
 	srv.stop()

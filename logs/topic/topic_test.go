@@ -198,7 +198,9 @@ func TestGroupsCommitOffsets(t *testing.T) {
 	srv.wantValues("/queue/t?group=g", "3")
 	srv.Get("/queue/t/offsets?group=g").WantBody(`{"items":[{"partition":0,"first":0,"next":4,"committed":3}]}`)
 	srv.Get("/queue/t/offsets").WantBody(`{"items":[{"partition":0,"first":0,"next":4}]}`)
+	// "back" allows a commit to lower the offset.
 	commit(`{"group":"g","offsets":{"0":2},"back":true}`).WantBody(`{"group":"g","offsets":{"0":2}}`)
+	// A new topic with the same name must not inherit the committed offsets.
 	srv.clock.Add(int64(time.Second))
 	srv.Delete("/queue/t").Want(204)
 	srv.Post("/queue/t", "again")
@@ -212,6 +214,7 @@ func TestIdempotencyKey(t *testing.T) {
 	srv.restart()
 	srv.Post("/queue/t", "a\nb", "Idempotency-Key", "k").WantBody(placed).WantHeader("Idempotency-Replayed", "true")
 	srv.Post("/queue/t", "a\nc", "Idempotency-Key", "k").WantProblem(422, "idempotency-key-reused")
+	// Another user's request with the same key is not a retry.
 	srv.Post("/queue/t", "a\nb", "Idempotency-Key", "k", "X-User", "bo").
 		WantBody(`{"items":[{"partition":0,"offset":2,"messages":2}]}`)
 }
@@ -232,6 +235,8 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		{"POST", "/queue/t", strings.Repeat("x", 1<<20+1), 400, "message-invalid"},
 		{"POST", "/queue/t", strings.Repeat("1\n", maxSendMessages+1), 413, "too-many-messages"},
 		{"POST", "/queue/t", strings.Repeat("x\n", maxSendBytes/2+1), 413, "body-too-large"},
+		// These messages fit in a request, but not in a slot of the log once their bytes are
+		// escaped.
 		{"POST", "/queue/t", strings.Repeat(strings.Repeat("\x01", 1<<19)+"\n", 7), 413, "too-large"},
 		{"POST", "/queue/t?key=" + strings.Repeat("k", maxKeyBytes+1), "x", 400, "message-invalid"},
 		{"POST", "/queue/.x", "x", 400, "topic-invalid"},
