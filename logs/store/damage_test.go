@@ -89,10 +89,8 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 	if len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == damagedID }) {
 		t.Errorf("Splits() after merging = %+v, want %s and one other split", splits, damagedID)
 	}
-	checkQueries(-1)                                          // the offset appears only in failure messages
-	if err := os.WriteFile(path, intact, 0o600); err != nil { // restore the file
-		t.Fatal(err)
-	}
+	checkQueries(-1)                                        // the offset appears only in failure messages
+	testcheck.NoError(t, os.WriteFile(path, intact, 0o600)) // restore the file
 	s = open(t, t.TempDir(), func(o *Options) { o.Bucket = sharedBucket })
 	wantLines(t, s, "repaired", all...)
 }

@@ -15,7 +15,12 @@ const benchLine = `{"time":"2026-01-02T03:04:05.678Z","level":"info","service":"
 //
 //	go test -run '^$' -bench . -benchtime 2s ./logs/topic
 func BenchmarkSend(b *testing.B) {
-	for _, c := range []struct{ clients, messages int }{{1, 1}, {64, 1}, {8, 1000}} {
+	cases := []struct{ clients, messages int }{
+		{clients: 1, messages: 1},
+		{clients: 64, messages: 1},
+		{clients: 8, messages: 1000},
+	}
+	for _, c := range cases {
 		b.Run(fmt.Sprintf("clients=%d/messages=%d", c.clients, c.messages), func(b *testing.B) {
 			srv := startServer(b)
 			srv.Post("/queue/t", "x")
