@@ -33,16 +33,16 @@ func newHarness(t *testing.T) *servetest.Process {
 }
 
 // run runs a command line, and checks its exit code and that its output contains each wanted text.
-func run(t *testing.T, p *servetest.Process, code int, line string, wantTexts ...string) {
+func run(t *testing.T, p *servetest.Process, wantCode int, line string, wantTexts ...string) {
 	t.Helper()
-	checkResult(t, p.Run(t, strings.Fields(line)...), code, wantTexts)
+	checkResult(t, p.Run(t, strings.Fields(line)...), wantCode, wantTexts)
 }
 
-func checkResult(t *testing.T, r servetest.Result, code int, wantTexts []string) {
+func checkResult(t *testing.T, r servetest.Result, wantCode int, wantTexts []string) {
 	t.Helper()
 	output := r.Stdout + r.Stderr
-	if r.Code != code {
-		t.Fatalf("exit code %d, want %d\n%s", r.Code, code, output)
+	if r.Code != wantCode {
+		t.Fatalf("exit code %d, want %d\n%s", r.Code, wantCode, output)
 	}
 	for _, word := range wantTexts {
 		if !strings.Contains(output, word) {
@@ -69,7 +69,7 @@ func TestRunsWithRealProcesses(t *testing.T) {
 	semaphore := make(chan bool, maxConcurrentRuns)
 	for _, c := range []struct {
 		args       string
-		code       int
+		wantCode   int
 		wantTexts  []string
 		checkFiles func(*testing.T, *servetest.Process)
 	}{
@@ -109,7 +109,7 @@ func TestRunsWithRealProcesses(t *testing.T) {
 			t.Run(c.args, func(t *testing.T) {
 				p := newHarness(t)
 				args := strings.ReplaceAll(c.args, "SELF", p.Binary)
-				run(t, p, c.code, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.wantTexts...)
+				run(t, p, c.wantCode, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.wantTexts...)
 				if c.checkFiles != nil {
 					c.checkFiles(t, p)
 				}
@@ -169,7 +169,7 @@ func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 // immediately, even if a node has not replied.
 func TestInterruptStopsRun(t *testing.T) {
 	t.Parallel()
-	interrupt := func(args string, code int, wantText string, interruptAfter ...string) {
+	interrupt := func(args string, wantCode int, wantText string, interruptAfter ...string) {
 		p := newHarness(t)
 		p.Args = strings.Fields("test --log-net-recv " + args)
 		p.Launch(t)
@@ -177,7 +177,7 @@ func TestInterruptStopsRun(t *testing.T) {
 			p.AwaitLine(t, line)
 			p.Signal(t, os.Interrupt)
 		}
-		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code,
+		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, wantCode,
 			[]string{wantText})
 	}
 	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)

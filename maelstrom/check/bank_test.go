@@ -326,14 +326,14 @@ func TestMalformedBankReadsAreInvalid(t *testing.T) {
 // If the search over all accounts exceeds its limits, each account is searched separately, and a
 // violation in one account is still found.
 func TestBankSearchIsBounded(t *testing.T) {
-	var unknown strings.Builder // transfers that time out; the search must try every subset
+	var timeouts strings.Builder // transfers that time out; the search must try every subset
 	for i := range 60 {
 		from, to, amount := 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9 // two different accounts other than 0
-		fmt.Fprintf(&unknown, "n1/%d lose transfer %d %d %d %d\n", i, i, from, to, amount)
+		fmt.Fprintf(&timeouts, "n1/%d lose transfer %d %d %d %d\n", i, i, from, to, amount)
 	}
-	unknown.WriteString("n1/60 lose transfer 60 0 1 5\n")
+	timeouts.WriteString("n1/60 lose transfer 60 0 1 5\n")
 	// Transfer 60 appears in one read of account 0, and disappears in the next.
-	run := bankScript(unknown.String() +
+	run := bankScript(timeouts.String() +
 		"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\n" +
 		"final\nn1 read 0-1 2+1\nn2 read 0-1 2+1")
 	r := wantVerdict(t, run, Options{}, False, "account 0 is not linearizable: at ")
@@ -387,10 +387,10 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 		outcomes[v.ID] = o.ok
 	}
 	// Each step randomly invokes an operation, applies one, or completes one.
-	for i := 0; i < operations || len(inFlight) > 0; s.now += time.Millisecond {
-		switch kind := rng.IntN(3); {
-		case kind == 0 && i < operations && len(inFlight) < clients:
-			o := &openOp{actor: fmt.Sprintf("n%d/%d", rng.IntN(3), i), inv: load.Next(rng, workload.Worker{})}
+	for invoked := 0; invoked < operations || len(inFlight) > 0; s.now += time.Millisecond {
+		switch step := rng.IntN(3); {
+		case step == 0 && invoked < operations && len(inFlight) < clients:
+			o := &openOp{actor: fmt.Sprintf("n%d/%d", rng.IntN(3), invoked), inv: load.Next(rng, workload.Worker{})}
 			if o.inv.F != "read" {
 				var v workload.BankValue
 				json.Unmarshal(o.inv.Value, &v)
@@ -400,9 +400,9 @@ func correctBankRun(rng *rand.Rand, operations, clients int) *history.Run {
 			}
 			inFlight = append(inFlight, o)
 			s.addOp(o.actor, history.Invoke, o.inv.F, string(o.inv.Value), "")
-			i++
+			invoked++
 		case len(inFlight) == 0:
-		case kind == 1:
+		case step == 1:
 			if o := inFlight[rng.IntN(len(inFlight))]; !o.decided {
 				decide(o)
 			}

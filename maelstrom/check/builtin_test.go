@@ -55,10 +55,10 @@ func TestLoggedOnceRule(t *testing.T) {
 		}
 		return run
 	}
-	once := Options{LoggedOnce: true}
-	wantVerdict(t, runWith(write{1, "cas_ok"}, write{1, "cas_ok"}), once, False, "n1 wrote add to slots 1 and 2")
-	wantVerdict(t, runWith(write{1, "cas_ok"}, write{2, "cas_ok"}), once, True, "")
-	wantVerdict(t, runWith(write{1, "error"}, write{1, "cas_ok"}), once, True, "")
-	wantVerdict(t, runWith(write{1, "cas_ok"}, write{unchained, "cas_ok"}), once, False, "slot 2 lacks the hash")
-	wantVerdict(t, runWith(), once, Unknown, "command was written")
+	options := Options{LoggedOnce: true}
+	wantVerdict(t, runWith(write{1, "cas_ok"}, write{1, "cas_ok"}), options, False, "n1 wrote add to slots 1 and 2")
+	wantVerdict(t, runWith(write{1, "cas_ok"}, write{2, "cas_ok"}), options, True, "")
+	wantVerdict(t, runWith(write{1, "error"}, write{1, "cas_ok"}), options, True, "")
+	wantVerdict(t, runWith(write{1, "cas_ok"}, write{unchained, "cas_ok"}), options, False, "slot 2 lacks the hash")
+	wantVerdict(t, runWith(), options, Unknown, "command was written")
 }

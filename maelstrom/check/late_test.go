@@ -56,9 +56,9 @@ func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 func TestLagNoteWithStalenessLimit(t *testing.T) {
 	const stale, fresh = "n1 add 1\nn1 add 2\nn2 read 0\nfinal\nn1 read 3", "n1 add 1\nfinal\nn1 read 1"
 	for _, c := range []struct {
-		ops          string
-		limit, worst time.Duration
-		noted        bool
+		ops             string
+		limit, worstLag time.Duration
+		noted           bool
 	}{
 		{stale, time.Microsecond, time.Microsecond, true},
 		{stale, time.Microsecond, time.Nanosecond, false},
@@ -66,7 +66,7 @@ func TestLagNoteWithStalenessLimit(t *testing.T) {
 		{fresh, time.Microsecond, time.Second, false},
 	} {
 		run := parseScript("g-counter", c.ops)
-		run.Lag.Worst = c.worst
+		run.Lag.Worst = c.worstLag
 		got := notes(Check(run, Options{Fresh: true, Staleness: c.limit}))
 		if strings.Contains(got, "too slow") != c.noted {
 			t.Errorf("%+v: notes = %s, want a note about lag: %v", c, got, c.noted)

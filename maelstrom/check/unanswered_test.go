@@ -91,16 +91,16 @@ func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 		event(1, "n1", "c1", `{"type":"send_ok","offset":0,"in_reply_to":1}`),
 		event(10, "c1", "n1", `{"type":"list_committed_offsets","keys":["9"],"msg_id":2}`),
 	}
-	for wanted, note := range map[int]string{
+	for plannedOps, wantNotes := range map[int]string{
 		20: "[]", // 2 operations are a tenth of 20, which is enough
 		21: `["clients made only 2 of the 21 operations that --rate and --time-limit call for, ` +
 			`because a client waits for each reply before it sends its next request. ` +
 			`For example, the list_committed_offsets request sent to n1 at 0.01 s timed out at 5.01 s."]`,
 	} {
-		r := wantVerdict(t, run, Options{Wanted: wanted}, False,
+		r := wantVerdict(t, run, Options{Wanted: plannedOps}, False,
 			"n1 never replied to the list_committed_offsets request sent at 0.01 s")
-		if got := ednText(strictFields(r).Get("notes")); got != note {
-			t.Errorf("%d operations wanted: notes %s, want %s", wanted, got, note)
+		if got := ednText(strictFields(r).Get("notes")); got != wantNotes {
+			t.Errorf("%d operations wanted: notes %s, want %s", plannedOps, got, wantNotes)
 		}
 	}
 }

@@ -319,15 +319,15 @@ func TestDuplicatesAreBounded(t *testing.T) {
 	}
 	duplicated := Check(parseScript("unique-ids", lines.String()), Options{}).
 		Fields.Get("workload").(edn.Map).Get("duplicated").(edn.Map)
-	threes := 0
+	triplicates := 0
 	for _, p := range duplicated {
 		if p.Value == 3 {
-			threes++
+			triplicates++
 		}
 	}
-	if len(duplicated) != maxListedDuplicates || threes != 30 {
+	if len(duplicated) != maxListedDuplicates || triplicates != 30 {
 		t.Errorf("%d duplicated ids, %d of them three times, want %d and 30",
-			len(duplicated), threes, maxListedDuplicates)
+			len(duplicated), triplicates, maxListedDuplicates)
 	}
 }
 
