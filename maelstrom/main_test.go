@@ -18,8 +18,8 @@ import (
 // These are the exit codes that the package comment documents.
 const valid, invalid, unknown, failed = 0, 1, 2, 255
 
-// newHarness returns a process for the built program. It runs in a new directory, and must leave no
-// temporary files.
+// newHarness returns a process for the built program. The process runs in a new directory, and the
+// test fails if it leaves temporary files.
 func newHarness(t *testing.T) *servetest.Process {
 	t.Helper()
 	temporary := t.TempDir()
@@ -32,7 +32,8 @@ func newHarness(t *testing.T) *servetest.Process {
 	return &servetest.Process{Binary: binary, Dir: t.TempDir(), Env: []string{"TMPDIR=" + temporary}}
 }
 
-// run runs a command line, and checks its exit code and that its output contains each wanted text.
+// run runs a command line. It checks the exit code, and checks that the output contains each of the
+// wanted texts.
 func run(t *testing.T, p *servetest.Process, wantCode int, line string, wantTexts ...string) {
 	t.Helper()
 	checkResult(t, p.Run(t, strings.Fields(line)...), wantCode, wantTexts)
@@ -67,6 +68,8 @@ func TestRunsWithRealProcesses(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	semaphore := make(chan bool, maxConcurrentRuns)
+	// In the arguments, SELF stands for the path of the harness, which also contains the built-in
+	// nodes.
 	for _, c := range []struct {
 		args       string
 		wantCode   int
@@ -169,6 +172,8 @@ func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 // immediately, even if a node has not replied.
 func TestInterruptStopsRun(t *testing.T) {
 	t.Parallel()
+	// interrupt starts a run, and sends it one interrupt after each of the output lines that match
+	// interruptAfter.
 	interrupt := func(args string, wantCode int, wantText string, interruptAfter ...string) {
 		p := newHarness(t)
 		p.Args = strings.Fields("test --log-net-recv " + args)
@@ -181,12 +186,13 @@ func TestInterruptStopsRun(t *testing.T) {
 			[]string{wantText})
 	}
 	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)
-	// The node sends a request to a store, whose reply would take two minutes.
+	// The node sends a request to a key-value store, and the reply would take two minutes.
 	interrupt("-w lin-kv --node-count 1 --latency 60000", failed,
 		"maelstrom: interrupted twice\n", `"key":0,`, "^Interrupted: ")
 }
 
-// Installing the harness does not build the services' framework or the gateway.
+// The harness must not import the services' framework or the gateway, so that installing it does
+// not build them.
 func TestHarnessDoesNotImportServerPackages(t *testing.T) {
 	t.Parallel()
 	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")

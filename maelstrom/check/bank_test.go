@@ -75,6 +75,7 @@ func bankValue(words []string) string {
 	switch words[0] {
 	case "read":
 		b := openingBalances()
+		// A change is an account's digit, then "+", "-" or "h" (held), and then an amount.
 		for _, change := range words[1:] {
 			n, _ := strconv.ParseInt(strings.Trim(change[1:], "+h"), 10, 64)
 			if account := &b[change[0]-'0']; change[1] == 'h' {
@@ -103,9 +104,13 @@ func balancesJSON(b balances) string {
 	return string(text)
 }
 
-// Each case has a history that violates a rule, and a valid history that differs as little as
-// possible. See bankScript for the notation. Accounts 0, 1, 2 and so on open with 10, 20, 30 and so
-// on.
+// Each case has a history that violates a rule (bad), a part of the reason expected for it, and a
+// valid history that differs as little as possible (good). Accounts 0, 1, 2 and so on open with 10,
+// 20, 30 and so on. The histories use the notation of bankScript. In short:
+//   - "transfer ID FROM TO AMOUNT" and "hold ID FROM TO AMOUNT" are requests.
+//   - "capture ID HOLD", "void ID HOLD" and "refund ID HOLD" settle an earlier hold.
+//   - "read 0-5 3+5 1h7" returns the opening balances, except that account 0 has 5 less, account 3
+//     has 5 more, and account 1 has 7 on hold.
 func TestBankRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string
@@ -326,13 +331,13 @@ func TestMalformedBankReadsAreInvalid(t *testing.T) {
 // If the search over all accounts exceeds its limits, each account is searched separately, and a
 // violation in one account is still found.
 func TestBankSearchIsBounded(t *testing.T) {
-	var timeouts strings.Builder // transfers that time out; the search must try every subset
+	var timeouts strings.Builder // the search must try every subset of these transfers
 	for i := range 60 {
 		from, to, amount := 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9 // two different accounts other than 0
 		fmt.Fprintf(&timeouts, "n1/%d lose transfer %d %d %d %d\n", i, i, from, to, amount)
 	}
 	timeouts.WriteString("n1/60 lose transfer 60 0 1 5\n")
-	// Transfer 60 appears in one read of account 0, and disappears in the next.
+	// The effect of transfer 60 on account 0 appears in one read, and disappears in the next.
 	run := bankScript(timeouts.String() +
 		"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\n" +
 		"final\nn1 read 0-1 2+1\nn2 read 0-1 2+1")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestCausalOrderRule(t *testing.T) {
+	// In these runs, 1 is a cause of 2 if n2 has read 1 before it broadcasts 2.
 	broadcasts := func(readOfN2, readOfN3 string) *history.Run {
 		return parseScript("broadcast", fmt.Sprintf(`
 			n1 broadcast 1
@@ -25,11 +26,13 @@ func TestCausalOrderRule(t *testing.T) {
 	wantVerdict(t, broadcasts("[1]", "[2]"), causal, False, "n3 returned 2 without 1")
 	wantVerdict(t, broadcasts("[1]", "[2]"), Options{}, True, "")
 	wantVerdict(t, broadcasts("[1]", "[2,1]"), causal, True, "")
-	wantVerdict(t, broadcasts("[]", "[2]"), causal, True, "") // the values are concurrent
+	wantVerdict(t, broadcasts("[]", "[2]"), causal, True, "") // 1 is not a cause of 2
 }
 
 func TestLoggedOnceRule(t *testing.T) {
 	const unchained = 9 // the ID of a writer that omits the hash of the previous slot
+	// A write is an attempt to write the same command to the next slot. It has the ID of the
+	// writer, and the type of the store's reply.
 	type write struct {
 		writer byte
 		reply  string

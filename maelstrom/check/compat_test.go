@@ -6,10 +6,12 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// These are the histories that upstream misjudges, in the notation of parseScript. With Compat, the
-// verdict is upstream's, and without it, ours. Two more differences are not in the checkers, so
-// packages cluster and interpreter test them: upstream ignores a node's output after a bad line or
-// a late reply, and its partitions may cut no link.
+// These histories show where our verdict and upstream's can differ. See parseScript for the
+// notation. With Compat, Check must return upstream's verdict, and without it, ours.
+//
+// Two more differences lie outside the checkers, so packages cluster and interpreter test them.
+// Upstream ignores a node's output after a bad line or a late reply, and upstream can choose a
+// partition that cuts no link.
 func TestCompatSelectsUpstreamVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name, workload, text string

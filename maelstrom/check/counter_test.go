@@ -16,8 +16,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The results match upstream's counter checker. The first cases come from its own tests
-// (test/maelstrom/workload/pn_counter_test.clj).
+// The results match those of upstream's counter checker. The first cases come from upstream's own
+// tests (test/maelstrom/workload/pn_counter_test.clj). See parseScript for the notation. The field
+// "acceptable" lists the allowed sums as inclusive ranges, each written as [low high].
 func TestUpstreamCounter(t *testing.T) {
 	const errorsFormat = `[{:index 7, :time 41000000, :type :ok, :process 0, :f :read, :value %d, :final? true, :node "n1"}]`
 	for _, c := range []struct {
@@ -255,12 +256,14 @@ func TestCounterRules(t *testing.T) {
 			wantVerdict(t, parseScript(c.workload, c.good), c.options, True, "")
 		})
 	}
+	// Without Options.Fresh, a stale read only gets a note.
 	run := parseScript("g-counter", "n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1")
 	stale := wantVerdict(t, run, Options{}, True, "")
 	wantNote(t, stale, "The stalest was n2's read at 0.121 s, which was at least 0.119 s out of date")
 	wantFields(t, stale.Fields.Get("workload"), map[string]string{
 		"read-count": "4", "stale-count": "1", "worst-stale-ms": "119",
 	})
+	// Unlike a g-counter, a pn-counter may appear to decrease.
 	run = parseScript("pn-counter", "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3")
 	backwards := wantVerdict(t, run, Options{}, True, "")
 	wantNote(t, backwards, "1 of 4 reads returned a stale value")
@@ -275,6 +278,7 @@ func TestLostAddIsNotStale(t *testing.T) {
 
 func TestStaleByLessThanAMillisecond(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn2 read 0\nfinal\nn1 read 1\nn2 read 1")
+	// Invoke n2's read one nanosecond after the add was acknowledged.
 	run.Ops[2].Time = run.Ops[1].Time + 1
 	got := notes(Check(run, Options{}))
 	if !strings.Contains(got, "1 of 3 reads") || strings.Contains(got, " 0 s") {
@@ -282,8 +286,8 @@ func TestStaleByLessThanAMillisecond(t *testing.T) {
 	}
 }
 
-// The summary follows upstream's rules with Compat, and ours without it. Only upstream counts a
-// rejected add as unknown.
+// The summary follows upstream's rules with Compat, and our rules without it. Only upstream treats
+// the outcome of a rejected add as unknown.
 func TestCounterSummary(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn1 info add abort 2\nn1 info add net-timeout 10\nfinal\nn1 read 3")
 	for _, c := range []struct {
@@ -323,6 +327,7 @@ func TestIntervalsHoldSubsetSums(t *testing.T) {
 			}
 		}
 	})
+	// The subset sums of these powers of 4 would need far more than maxIntervals ranges.
 	sparse := intervals{{0, 0}}
 	for i := range 20 {
 		sparse = sparse.unionShifted(1 << (2 * i))
@@ -373,6 +378,7 @@ func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 		step int // 0 if idle, 1 once invoked, 2 once applied
 	}
 	clients := []*client{{}, {}, {}}
+	// advance moves client i one step further. It invokes, applies or completes an operation.
 	advance := func(i int, final bool) {
 		c := clients[i]
 		c.step++

@@ -40,9 +40,13 @@ func commitScript(text string) *history.Run {
 	return run
 }
 
+// See commitScript for the notation. Most cases start with n1 acknowledging a commit of offset 5 at
+// 1 s, and differ in what the nodes list afterward. A case that has a rule and the verdict True
+// expects only a note.
 func TestCommittedOffsets(t *testing.T) {
 	const commit, lost, notShared = "1 n1 commit 5\n", "commits-lost", "commits-not-shared"
-	// lists returns enough identical listings to count as evidence.
+	// lists returns enough identical listings to count as evidence. In each, the node returns the
+	// given offsets at the given second.
 	lists := func(at int, node, offsets string) string {
 		return strings.Repeat(fmt.Sprintf("%d %s list %s\n", at, node, offsets), minMissedCommits)
 	}

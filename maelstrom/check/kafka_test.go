@@ -85,9 +85,10 @@ func pollValue(words []string) string {
 	return fmt.Sprintf(`[["poll",%s]]`, text)
 }
 
-// Each case has a history that violates a rule, and a valid history that differs as little as
-// possible. See kafkaScript for the notation. The field upstream lists the error types that
-// upstream reports for the invalid history.
+// Each case has a history that violates a rule (bad), and a valid history that differs as little as
+// possible (good). The field upstream lists the error types that upstream reports for the bad
+// history. The histories use the notation of kafkaScript. In short, "send KEY MESSAGE OFFSET" is a
+// successful send, and "poll KEY OFFSET=MESSAGE ..." is a successful poll.
 func TestKafkaRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string
@@ -362,7 +363,7 @@ func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 func correctKafkaRun(rng *rand.Rand, operations, clients int) *history.Run {
 	s := &runBuilder{run: &history.Run{Workload: "kafka"}, processes: map[string]int{}}
 	logs := map[string][]int{} // by key, the message at each offset, or -1 for a gap
-	next := map[string]int{}   // offset to poll from, by client and key
+	next := map[string]int{}   // the offset to poll from, by the client's name followed by the key
 	type openOp struct {
 		client                 int
 		actor, f, key, request string

@@ -9,8 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// The harness's own lag is noted only if it can explain a timeout, or distort the latencies for
-// which a Gossip Glomers challenge sets a target.
+// Check adds a note about the harness's own lag in only two cases: the lag can explain a timeout,
+// or it can distort the latencies for which a Gossip Glomers challenge sets a target.
 func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 	const ms = time.Millisecond
 	const good = "n1 broadcast 1\nfinal\nn1 read [1]"
@@ -51,8 +51,8 @@ func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 	}
 }
 
-// The harness's lag can make a counter exceed the limit of --staleness, but cannot make it pass.
-// The lag is therefore noted only if the run failed.
+// The harness's lag can make a counter's reads exceed the limit of --staleness, but it cannot make
+// stale reads look fresh. The lag therefore gets a note only if the run failed.
 func TestLagNoteWithStalenessLimit(t *testing.T) {
 	const stale, fresh = "n1 add 1\nn1 add 2\nn2 read 0\nfinal\nn1 read 3", "n1 add 1\nfinal\nn1 read 1"
 	for _, c := range []struct {

@@ -8,7 +8,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// These histories are typical of nodes that learners write. Some look wrong but are valid.
+// These histories are typical of the nodes that people write while they learn. Some of the
+// histories look wrong but are valid. See kafkaScript and parseScript for the notation.
 func TestTypicalLearnerNodes(t *testing.T) {
 	const silent = "n1 begin assign 9\nn2 lose send 9 17"
 	for _, c := range []struct {

@@ -85,8 +85,8 @@ func TestLinKVRules(t *testing.T) {
 		"the operation at 0.02 s is not a lin-kv operation: read 7")
 }
 
-// An error reply can imply a key's value. An impossible one adds a note, but affects neither our
-// verdict nor upstream's.
+// An error reply can imply a key's value. If that value is impossible, Check adds a note, but
+// neither our verdict nor upstream's changes.
 func TestImpossibleErrorReplyIsNoted(t *testing.T) {
 	for bad, note := range map[string]string{
 		"n2 fail cas precondition-failed [0,[1,3]]": "n2's cas from 1 to 3 at 0.011 s was rejected with precondition-failed, but after the earlier replies the value could only be 1",
@@ -144,9 +144,9 @@ func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": ":unknown", "failures": "[0]"})
 }
 
-// randomAccesses returns the given number of accesses of concurrent clients to a linearizable
-// register. Each takes effect atomically or not at all. It then applies numMutations random
-// mutations, which may make the history invalid.
+// randomAccesses simulates concurrent clients of a linearizable register, and returns count
+// accesses. Each access takes effect atomically or not at all. At the end, randomAccesses applies
+// numMutations random changes, which may make the history invalid.
 func randomAccesses(rng *rand.Rand, count, clients, numMutations int) []*access {
 	var accesses []*access
 	var open [8]*access
@@ -177,6 +177,7 @@ func randomAccesses(rng *rand.Rand, count, clients, numMutations int) []*access 
 			} else if after, ok := a.apply(value); ok {
 				value = after
 			} else {
+				// The access is impossible with this value, so turn it into a read.
 				a.kind, a.from = accessRead, value
 			}
 		default:
@@ -244,6 +245,8 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		if culprit == nil {
 			continue
 		}
+		// upTo returns the history up to and including the index end. An access that completes
+		// later gets an unknown outcome.
 		upTo := func(end int) (before []*access) { // later completions become unknown outcomes
 			for _, a := range accesses {
 				if b := *a; b.invoked <= end {
@@ -305,8 +308,8 @@ func TestLinearAgreesWithPorcupine(t *testing.T) {
 	}
 }
 
-// A few cas operations may all fail by chance. The limit applies to the rejected ones, or to all
-// attempts if none was rejected.
+// A few cas operations may all fail by chance. The limit minCASAttempts applies to the number of
+// rejected attempts, or to the number of all attempts if none was rejected.
 func TestFewCASAttemptsMayAllFail(t *testing.T) {
 	for _, c := range []struct {
 		f                 string

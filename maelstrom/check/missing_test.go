@@ -7,7 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A Missing has the node, the missing value, and the index in the history of the read's completion.
+// Results.Missing lists each missing value with the node and the read that lacked it. Each
+// operation in a script takes two indexes in the history, one for its invocation and one for its
+// completion. For a counter, the value is the amount by which the read was too low.
 func TestResultsListMissingValues(t *testing.T) {
 	value := func(text string) json.RawMessage { return json.RawMessage(text) }
 	for _, c := range []struct {

@@ -8,8 +8,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// addsAfterPartition returns a run with a partition from 0 s to 1 s. At the given start time, n1
-// then gets one add for each of the space-separated outcomes. An outcome is "ok", "rejected" or
+// addsAfterPartition returns a run with a partition from 0 s to 1 s. At the given start time, node
+// n1 receives a series of adds. The string outcomes has one word for each add: "ok", "rejected" or
 // "timeout".
 func addsAfterPartition(outcomes string, start time.Duration) *history.Run {
 	run := &history.Run{Workload: "g-counter", Nodes: []string{"n1"}, Simulated: true}
@@ -42,6 +42,8 @@ func addsAfterPartition(outcomes string, start time.Duration) *history.Run {
 	return run
 }
 
+// A case without a reason must be valid. Any other case must be invalid in a simulation, and
+// unknown with real processes.
 func TestProgress(t *testing.T) {
 	const settled = time.Second + settleTime
 	for _, c := range []struct {

@@ -39,9 +39,9 @@ func (a *atomicSet) record(op history.Op) {
 	a.run.Elapsed = a.now
 }
 
-// step advances the client by invoking, applying or completing an operation. If it invokes one, the
-// operation is a broadcast if write is set, and in the final phase if final is set. If it completes
-// one and lost is set, the operation times out.
+// step advances the client by one step: it invokes, applies or completes an operation. When it
+// invokes one, write selects a broadcast instead of a read, and final puts the operation in the
+// final phase. When it completes one, lost makes the operation time out.
 func (a *atomicSet) step(c *client, write, final, lost bool) {
 	switch {
 	case !c.open:
@@ -73,6 +73,7 @@ func (a *atomicSet) step(c *client, write, final, lost bool) {
 	}
 }
 
+// finish completes the open operation of each client successfully.
 func (a *atomicSet) finish(clients []*client) {
 	for _, c := range clients {
 		for c.open {
@@ -129,8 +130,8 @@ func TestLinearizableBroadcastIsValid(t *testing.T) {
 	})
 }
 
-// Corrupting one final read of a valid run makes our verdict false. Upstream overlooks a phantom or
-// a duplicate.
+// Corrupting one final read of a valid run makes our verdict false. Upstream overlooks two of the
+// corruptions: a duplicate, and a phantom (a value that no client sent).
 func TestOneCorruptReadIsInvalid(t *testing.T) {
 	for name, corrupt := range map[string]func(*rapid.T, *history.Op){
 		"drop an acknowledged value": func(t *rapid.T, op *history.Op) {

@@ -12,12 +12,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// These are lines for parseScript. The value of a partition maps each node to the nodes that it is
+// cut off from, so emptyPartition cuts no link.
 const (
 	partition      = `nemesis start-partition ["isolated",{"n1":["n2"],"n2":["n1"]}]`
 	emptyPartition = `nemesis start-partition ["isolated",{"n1":[]}]`
 	heal           = `nemesis stop-partition "network-healed"`
 )
 
+// killed returns a line for parseScript in which the nemesis kills a node.
 func killed(node string) string { return fmt.Sprintf(`nemesis kill ["killed",[%q]]`, node) }
 
 // Each case has a history that violates a rule, and a valid history that differs as little as
@@ -599,6 +602,8 @@ func TestJoinAnd(t *testing.T) {
 // Duplicate IDs get a note about float64 only if rounding explains all of them.
 func TestRoundedIDs(t *testing.T) {
 	const rounded, exact = "7542452851780358000", "7542452851780358001"
+	// Each key lists the IDs that a node generates, separated by spaces. The value is whether the
+	// run must get the note. 9007199254740992 is 2^53.
 	for ids, want := range map[string]bool{
 		rounded + " " + rounded:               true,
 		rounded + " 1 " + rounded:             true,
@@ -618,7 +623,8 @@ func TestRoundedIDs(t *testing.T) {
 	}
 }
 
-// Upstream rounds the fraction to a float32, so nine out of ten is 0.89999998.
+// Nine successes out of ten meet a minimum of 0.9 under our rules. They do not under upstream's,
+// because upstream rounds the fraction to a float32, which gives 0.89999998.
 func TestNineOfTenAreAvailable(t *testing.T) {
 	c := opCounts{invoked: 10, all: completionCounts{history.OK: 9, history.Info: 1}}
 	for minFraction, upstream := range map[float64]Verdict{0.9: False, 0.8999: True} {

@@ -26,6 +26,9 @@ func txnScript(workloadName string, lines ...string) *history.Run {
 	return parseScript(workloadName, text.String())
 }
 
+// See txnScript for the notation. A transaction is a list of micro-operations, each of the form
+// [kind, key, value]. The kind is "r" (read), "w" (write) or "append". A read has the value null in
+// the request, and its result in the reply.
 func TestTxnVerdicts(t *testing.T) {
 	const lists, registers = "txn-list-append", "txn-rw-register"
 	appendOne, read := `n1 [["append",1,1]] [["append",1,1]]`, `n2 [["r",1,null]] [["r",1,[1]]]`
@@ -197,13 +200,15 @@ func TestTxnVerdicts(t *testing.T) {
 	}
 }
 
-// Nodes that never read each other's writes get a note, unless the run gave them too little chance.
+// Nodes that never read each other's writes get a note, unless the run had too few reads or too
+// little fault-free time to show replication.
 func TestMissingReplicationIsNoted(t *testing.T) {
 	const write = "n1 begin txn [[\"w\",1,1]]\nn1 end txn [[\"w\",1,1]]\n"
 	read := func(node, value string) string {
 		return fmt.Sprintf("%s begin txn [[\"r\",1,null]]\n%[1]s end txn [[\"r\",1,%s]]\n", node, value)
 	}
 	start, misses := write+read("n1", "1"), strings.Repeat(read("n2", "null"), minMissedReads)
+	// Each case has a script, and whether the run must get the note.
 	for name, c := range map[string]struct {
 		text string
 		want bool

@@ -85,6 +85,7 @@ func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 		return history.Event{Time: at * time.Millisecond, Src: src, Dest: dest, Body: json.RawMessage(body)}
 	}
 	run := kafkaScript("n1 send 9 17 0\nn1 lose assign 9\nfinal\nn1/2 poll 9 0=17")
+	// Make the assign time out after 5 s, and let the run continue long enough to rule out a stall.
 	run.Ops[3].Time, run.Elapsed = 5010*time.Millisecond, 20*time.Second
 	run.Journal.Events = []history.Event{
 		event(0, "c1", "n1", `{"type":"send","key":"9","msg":17,"msg_id":1}`),

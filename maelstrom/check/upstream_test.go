@@ -30,8 +30,9 @@ func wantFields(t *testing.T, result any, want map[string]string) {
 	}
 }
 
-// The results match upstream's set-full checker, including the bugs that it overlooks. See
-// parseScript for the notation.
+// The results match those of upstream's set-full checker, even where that checker overlooks a
+// node's bug. See parseScript for the notation. The latency fields map each quantile (0, 0.5, 0.95,
+// 0.99 and 1) to milliseconds.
 func TestUpstreamSetFull(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
@@ -83,7 +84,8 @@ func TestUpstreamSetFull(t *testing.T) {
 			want:   False,
 			fields: map[string]string{"lost": "[1]"},
 		},
-		// The second read is invoked before the first one, and completed after it.
+		// In the next two cases, n1's read is invoked before n2's read and completes after it. The
+		// read that was invoked last decides.
 		{
 			name:   "last by invocation",
 			text:   "n1 broadcast 1\nn1 begin read\nn2 read [1]\nn1 end read []",
@@ -170,7 +172,8 @@ func TestUpstreamSetFull(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := Check(parseScript("broadcast", c.text), Options{Compat: true})
-			// The overall verdict also depends on stats, so look only at the workload's result.
+			// The overall verdict also depends on the stats checker, so look only at the workload's
+			// result.
 			workload := r.Fields.Get("workload").(edn.Map)
 			if got := ednText(workload.Get("valid?")); got != ednText(c.want.EDN()) {
 				t.Errorf("valid? %s, want %v", got, c.want)
@@ -191,6 +194,7 @@ func TestWorstStale(t *testing.T) {
 	for _, w := range worst {
 		got = append(got, ednText(w.(edn.Map).Get("element"))+" "+ednText(w.(edn.Map).Get("stable-latency")))
 	}
+	// Each string has an element and its latency in milliseconds.
 	if diff := cmp.Diff([]string{"0 99", "1 89", "2 79", "3 69", "4 59", "5 49", "6 39", "7 29"}, got); diff != "" {
 		t.Errorf("worst-stale mismatch (-want +got):\n%s", diff)
 	}
@@ -202,6 +206,8 @@ func TestWorstStale(t *testing.T) {
 // An element becomes stable one nanosecond after the invocation of the last read that lacks it.
 func TestStableLatencyRounding(t *testing.T) {
 	run := parseScript("broadcast", "n1 broadcast 1\nn2 read []\nn2 read [1]")
+	// The add is acknowledged at 1 ms. Each key shifts the invocation of the empty read from 10 ms
+	// by that many nanoseconds, and each value is the expected latency in whole milliseconds.
 	for ns, want := range map[int]string{0: "9", -1: "9", -2: "8"} {
 		run.Ops[2].Time = 10*time.Millisecond + time.Duration(ns)
 		latencies := Check(run, Options{}).Fields.Get("workload").(edn.Map).Get("stable-latencies").(edn.Map)
@@ -312,6 +318,7 @@ func TestUpstreamUniqueIDs(t *testing.T) {
 
 func TestDuplicatesAreBounded(t *testing.T) {
 	var lines strings.Builder
+	// Generate each even ID twice, and each odd ID three times.
 	for i := range 60 {
 		for range 2 + i%2 {
 			fmt.Fprintf(&lines, "n1 generate %d\n", i)
@@ -390,9 +397,10 @@ func TestUpstreamComposition(t *testing.T) {
 	}{
 		{"n1 broadcast 1\nn1 read [1]", Options{Availability: 1}, True},
 		{"n1 broadcast 1\nn1 begin read", Options{Availability: 0.5}, Unknown},
-		{"n1 broadcast 1\nn1 read [1]\nn1 fail read crash", Options{Availability: 0.7}, False}, // availability
-		{"n1 broadcast 1\nn1 fail read crash", Options{}, False},                               // stats
-		{"n1 broadcast 1\nn1 read []", Options{}, False},                                       // workload
+		// Too little availability.
+		{"n1 broadcast 1\nn1 read [1]\nn1 fail read crash", Options{Availability: 0.7}, False},
+		{"n1 broadcast 1\nn1 fail read crash", Options{}, False}, // no read succeeded
+		{"n1 broadcast 1\nn1 read []", Options{}, False},         // a value was lost
 	} {
 		c.options.Compat = true
 		if r := Check(parseScript("broadcast", c.text), c.options); r.Upstream != c.want || r.Valid != c.want {
