@@ -296,8 +296,8 @@ func TestCounterSummary(t *testing.T) {
 		expected string
 		outcomes Outcomes
 	}{
-		{false, False, "1 or 11", Outcomes{OK: 2, Failed: 1, Unknown: 1}},
-		{true, True, "1, 3, 11 or 13", Outcomes{OK: 2, Unknown: 2}},
+		{compat: false, valid: False, expected: "1 or 11", outcomes: Outcomes{OK: 2, Failed: 1, Unknown: 1}},
+		{compat: true, valid: True, expected: "1, 3, 11 or 13", outcomes: Outcomes{OK: 2, Unknown: 2}},
 	} {
 		r := Check(run, Options{Compat: c.compat})
 		if r.Valid != c.valid || r.Outcomes != c.outcomes || r.Counter.Expected != c.expected ||
@@ -398,7 +398,7 @@ func linearizableCounterRun(rng *rand.Rand, growOnly bool) *history.Run {
 				c.op.Value = fmt.Append(nil, sum)
 				return
 			}
-			if lost := rng.IntN(10); lost == 0 && !final {
+			if lost := rng.IntN(10) == 0; lost && !final {
 				record(c.op, history.Info)
 				c.step = 0
 				return

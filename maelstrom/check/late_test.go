@@ -60,10 +60,10 @@ func TestLagNoteWithStalenessLimit(t *testing.T) {
 		limit, worstLag time.Duration
 		noted           bool
 	}{
-		{stale, time.Microsecond, time.Microsecond, true},
-		{stale, time.Microsecond, time.Nanosecond, false},
-		{stale, 0, time.Second, false},
-		{fresh, time.Microsecond, time.Second, false},
+		{ops: stale, limit: time.Microsecond, worstLag: time.Microsecond, noted: true},
+		{ops: stale, limit: time.Microsecond, worstLag: time.Nanosecond, noted: false},
+		{ops: stale, limit: 0, worstLag: time.Second, noted: false},
+		{ops: fresh, limit: time.Microsecond, worstLag: time.Second, noted: false},
 	} {
 		run := parseScript("g-counter", c.ops)
 		run.Lag.Worst = c.worstLag

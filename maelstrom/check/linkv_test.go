@@ -247,7 +247,7 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		}
 		// upTo returns the history up to and including the index end. An access that completes
 		// later gets an unknown outcome.
-		upTo := func(end int) (before []*access) { // later completions become unknown outcomes
+		upTo := func(end int) (before []*access) {
 			for _, a := range accesses {
 				if b := *a; b.invoked <= end {
 					if b.done > end {

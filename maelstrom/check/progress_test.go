@@ -51,11 +51,11 @@ func TestProgress(t *testing.T) {
 		start    time.Duration
 		reason   string
 	}{
-		{"ok rejected", settled, ""},
-		{"rejected rejected", settled, "none of 2 writes on n1 succeeded"},
-		{"rejected ok rejected", settled, "2 of 3 writes on n1 failed"},
-		{"ok timeout", settled, "timed out at 3 s, although no fault was active"},
-		{"rejected timeout", settled - 1, ""},
+		{outcomes: "ok rejected", start: settled},
+		{outcomes: "rejected rejected", start: settled, reason: "none of 2 writes on n1 succeeded"},
+		{outcomes: "rejected ok rejected", start: settled, reason: "2 of 3 writes on n1 failed"},
+		{outcomes: "ok timeout", start: settled, reason: "timed out at 3 s, although no fault was active"},
+		{outcomes: "rejected timeout", start: settled - 1}, // too soon after the partition
 	} {
 		for simulated, want := range map[bool]Verdict{true: False, false: Unknown} {
 			run := addsAfterPartition(c.outcomes, c.start)

@@ -77,7 +77,8 @@ func (a *atomicSet) step(c *client, write, final, lost bool) {
 func (a *atomicSet) finish(clients []*client) {
 	for _, c := range clients {
 		for c.open {
-			a.step(c, false, false, false)
+			const write, final, lost = false, false, false
+			a.step(c, write, final, lost)
 		}
 	}
 }
@@ -103,7 +104,9 @@ func drawLinearizableRun(t *rapid.T) *history.Run {
 	a.finish(clients)
 	for range rapid.IntRange(0, 60).Draw(t, "steps") {
 		c := rapid.SampledFrom(clients).Draw(t, "client")
-		a.step(c, rapid.Bool().Draw(t, "write"), false, rapid.IntRange(0, 9).Draw(t, "lost") == 0)
+		write := rapid.Bool().Draw(t, "write")
+		lost := rapid.IntRange(0, 9).Draw(t, "lost") == 0
+		a.step(c, write, final, lost)
 	}
 	a.finish(clients)
 	// Run one final read on each client. A read takes three steps, which are interleaved randomly.
@@ -111,7 +114,8 @@ func drawLinearizableRun(t *rapid.T) *history.Run {
 		for _, c := range rapid.Permutation(clients).Draw(t, "order") {
 			isOwnFinalOp := func(op history.Op) bool { return op.Final && op.Process == c.process }
 			if c.open || !slices.ContainsFunc(a.run.Ops, isOwnFinalOp) {
-				a.step(c, false, true, false)
+				const write, final = false, true
+				a.step(c, write, final, lost)
 			}
 		}
 	}
@@ -199,8 +203,9 @@ func BenchmarkBroadcast(b *testing.B) {
 			a := &atomicSet{run: &history.Run{Workload: "broadcast", Nodes: []string{"n1"}}}
 			worker := &client{}
 			for i := range 2000 {
+				write, final, lost := i < 1000, i == 1999, false
 				for range 3 {
-					a.step(worker, i < 1000, i == 1999, false)
+					a.step(worker, write, final, lost)
 				}
 				if i == 1000 {
 					a.set = a.set[c.missing:]

@@ -271,8 +271,8 @@ func TestSerialTransactionsAreValid(t *testing.T) {
 		if r := wantVerdict(t, run, Options{}, True, ""); r.Upstream != True {
 			t.Errorf("%s: upstream %v, want true: %v", workloadName, r.Upstream, r.Fields.Get("workload"))
 		}
-		swap := run.Ops[2001:2004:2004] // the first and the last of these are completions
-		swap[0].Value, swap[2].Value = swap[2].Value, swap[0].Value
+		first, second := &run.Ops[2001], &run.Ops[2003] // two consecutive completions
+		first.Value, second.Value = second.Value, first.Value
 		wantVerdict(t, run, Options{}, False, "does not match")
 	}
 }
