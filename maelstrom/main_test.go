@@ -76,35 +76,97 @@ func TestRunsWithRealProcesses(t *testing.T) {
 		wantTexts  []string
 		checkFiles func(*testing.T, *servetest.Process)
 	}{
-		{"-w broadcast --nemesis partition --recovery 5", valid,
-			[]string{"Waiting for recovery...", "stable-latencies", "start-partition: "}, checkStore},
-		{"-w broadcast --topology line --recovery 5 --record" + kills, valid,
-			[]string{"× kill", "kill: n"}, replayRecordings},
-		{"-w g-counter --staleness 1 --record" + pauses, valid,
-			[]string{"final reads [", " reads lacked an add"}, replayRecordings},
-		{"-w pn-counter" + kills + " -- --store lin-kv", valid, []string{"kill: n"}, nil},
-		{"-w bank --nemesis partition,store-partition --nemesis-interval 0.3 --nemesis-seed 1", valid,
-			[]string{"store-partition", " loses re"}, nil},
-		{"-w bank" + pauses, valid, []string{"bank  ", " committed, ", "× pause"}, nil},
-		{"-w broadcast --bin SELF -- node broadcast --profile balanced", valid, nil, nil},
-		{"--workload unique-ids --availability total --nemesis partition", valid,
-			[]string{"Note: the partitions dropped no message"}, nil},
-		{"-w echo --test-count 2", valid, []string{"run 1 of 2", "run 2 of 2", "Everything looks good!"}, nil},
-		{"-w echo --node-count 1 --log-net-send --log-net-recv", valid,
-			[]string{
+		{
+			args:       "-w broadcast --nemesis partition --recovery 5",
+			wantCode:   valid,
+			wantTexts:  []string{"Waiting for recovery...", "stable-latencies", "start-partition: "},
+			checkFiles: checkStore,
+		},
+		{
+			args:       "-w broadcast --topology line --recovery 5 --record" + kills,
+			wantCode:   valid,
+			wantTexts:  []string{"× kill", "kill: n"},
+			checkFiles: replayRecordings,
+		},
+		{
+			args:       "-w g-counter --staleness 1 --record" + pauses,
+			wantCode:   valid,
+			wantTexts:  []string{"final reads [", " reads lacked an add"},
+			checkFiles: replayRecordings,
+		},
+		{
+			args:      "-w pn-counter" + kills + " -- --store lin-kv",
+			wantCode:  valid,
+			wantTexts: []string{"kill: n"},
+		},
+		{
+			args:      "-w bank --nemesis partition,store-partition --nemesis-interval 0.3 --nemesis-seed 1",
+			wantCode:  valid,
+			wantTexts: []string{"store-partition", " loses re"},
+		},
+		{
+			args:      "-w bank" + pauses,
+			wantCode:  valid,
+			wantTexts: []string{"bank  ", " committed, ", "× pause"},
+		},
+		{
+			args:     "-w broadcast --bin SELF -- node broadcast --profile balanced",
+			wantCode: valid,
+		},
+		{
+			args:      "--workload unique-ids --availability total --nemesis partition",
+			wantCode:  valid,
+			wantTexts: []string{"Note: the partitions dropped no message"},
+		},
+		{
+			args:      "-w echo --test-count 2",
+			wantCode:  valid,
+			wantTexts: []string{"run 1 of 2", "run 2 of 2", "Everything looks good!"},
+		},
+		{
+			args:     "-w echo --node-count 1 --log-net-send --log-net-recv",
+			wantCode: valid,
+			wantTexts: []string{
 				`send {"id":0,"src":"c0","dest":"n0","body":{"msg_id":1,"node_id":"n0"`,
 				`send {"id":1,"src":"n0","dest":"c0"`, `recv {"id":`,
-			}, nil},
-		{"-w echo --rate 0", unknown, []string{"VACUOUS: clients made no requests"}, nil},
-		{"-w unique-ids --node-count 1 --nemesis partition", unknown, []string{"VACUOUS: --nemesis was set"}, nil},
-		{"-w echo --bin SELF -- nonsense", failed, []string{"failed to start", "the process exited"}, nil},
-		{"-w broadcast" + mutant + "broadcast-babbler", invalid,
-			[]string{"printed a line on stdout that is not a valid message: byte ", "\n    | "}, nil},
-		{"-w broadcast" + mutant + "broadcast-quitter", invalid, []string{"exited unexpectedly: exit status"}, nil},
-		{"-w broadcast --compat" + mutant + "broadcast-quitter", failed,
-			[]string{"exited unexpectedly: exit status"}, nil},
+			},
+		},
+		{
+			args:      "-w echo --rate 0",
+			wantCode:  unknown,
+			wantTexts: []string{"VACUOUS: clients made no requests"},
+		},
+		{
+			args:      "-w unique-ids --node-count 1 --nemesis partition",
+			wantCode:  unknown,
+			wantTexts: []string{"VACUOUS: --nemesis was set"},
+		},
+		{
+			args:      "-w echo --bin SELF -- nonsense",
+			wantCode:  failed,
+			wantTexts: []string{"failed to start", "the process exited"},
+		},
+		{
+			args:      "-w broadcast" + mutant + "broadcast-babbler",
+			wantCode:  invalid,
+			wantTexts: []string{"printed a line on stdout that is not a valid message: byte ", "\n    | "},
+		},
+		{
+			args:      "-w broadcast" + mutant + "broadcast-quitter",
+			wantCode:  invalid,
+			wantTexts: []string{"exited unexpectedly: exit status"},
+		},
+		{
+			args:      "-w broadcast --compat" + mutant + "broadcast-quitter",
+			wantCode:  failed,
+			wantTexts: []string{"exited unexpectedly: exit status"},
+		},
 		// The run tests nothing, but a protocol violation still makes it invalid.
-		{"-w unique-ids --rate 2 --bin SELF -- node mutant echo-other", invalid, []string{"\n  INVALID"}, nil},
+		{
+			args:      "-w unique-ids --rate 2 --bin SELF -- node mutant echo-other",
+			wantCode:  invalid,
+			wantTexts: []string{"\n  INVALID"},
+		},
 	} {
 		semaphore <- true
 		running.Go(func() {

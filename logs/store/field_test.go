@@ -25,18 +25,18 @@ func TestHasField(t *testing.T) {
 			want     bool
 		}{
 			// The field a occurs at second 1, b.c at second 5, and wide at second 7.
-			{"a", 0, 0, true},
-			{"b.c", 0, 0, true},
-			{"b", 0, 0, false},
-			{"A", 0, 0, false},
-			{"127.0.0.1", 0, 0, false},
-			{"wide", 0, 0, true},
-			{"a", 1, 2, true},
-			{"a", 2, 9, false},
-			{"b.c", 1, 5, false},
-			{"b.c", 5, 6, true},
-			{"wide", 1, 7, false},
-			{"wide", 7, 8, true},
+			{path: "a", want: true},
+			{path: "b.c", want: true},
+			{path: "b", want: false},
+			{path: "A", want: false},
+			{path: "127.0.0.1", want: false},
+			{path: "wide", want: true},
+			{path: "a", from: 1, to: 2, want: true},
+			{path: "a", from: 2, to: 9, want: false},
+			{path: "b.c", from: 1, to: 5, want: false},
+			{path: "b.c", from: 5, to: 6, want: true},
+			{path: "wide", from: 1, to: 7, want: false},
+			{path: "wide", from: 7, to: 8, want: true},
 		} {
 			from, to := start+c.from*1e9, start+c.to*1e9
 			if c.to == 0 {
