@@ -48,7 +48,7 @@ func verdictOf(valid bool) Verdict {
 
 // Options configures Check. Reports store it as JSON under these field names.
 type Options struct {
-	Compat       bool    // use upstream's verdict, which misses some bugs (specification section 9)
+	Compat       bool    // use upstream's verdict, which misses some bugs (see compat_test.go)
 	Availability float64 // the minimum fraction of operations that must succeed, from 0 to 1
 	NemesisAsked bool    // the user requested faults
 	// If Fresh is set, every read of a counter must include each add whose acknowledgment is older
