@@ -174,7 +174,8 @@ func TestRunsWithRealProcesses(t *testing.T) {
 			t.Run(c.args, func(t *testing.T) {
 				p := newHarness(t)
 				args := strings.ReplaceAll(c.args, "SELF", p.Binary)
-				run(t, p, c.wantCode, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.wantTexts...)
+				const command = "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "
+				run(t, p, c.wantCode, command+args, c.wantTexts...)
 				if c.checkFiles != nil {
 					c.checkFiles(t, p)
 				}

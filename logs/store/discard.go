@@ -80,7 +80,7 @@ func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filte
 		if granules[i] == 0 || view.Max < filter.From || view.Min >= filter.To {
 			continue
 		}
-		candidates, err := s.options.findCandidates(view, ctx, filter, granules[i], false)
+		candidates, err := s.options.findCandidates(view, ctx, filter, granules[i], false /* prefetch */)
 		if err != nil {
 			return nil, err
 		}

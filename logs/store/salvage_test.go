@@ -24,7 +24,8 @@ func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJourna
 func damagedJournalTest(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, nil)
-	addIsReplay := func(key string) (replayed bool) {
+	// add appends a batch with the given key, and reports whether the store treated it as a retry.
+	add := func(key string) (replayed bool) {
 		t.Helper()
 		a, err := s.Append(t.Context(), key, entries(`{"key":"`+key+`"}`))
 		testcheck.NoError(t, err)
@@ -64,18 +65,18 @@ func damagedJournalTest(t *testing.T) {
 		time.Sleep(time.Minute) // on the fake clock
 		s = open(t, dir, nil)
 	}
-	addIsReplay("a")
+	add("a")
 	publish(t, s)
 	synctest.Wait() // the journal is trimmed
-	addIsReplay("b")
-	addIsReplay("c")
+	add("b")
+	add("c")
 	restartWithDamage(`{"key":"a"}`)
 	checkKeys("after damage to a published line", 0, "a", "b", "c")
-	addIsReplay("d")
-	addIsReplay("e")
+	add("d")
+	add("e")
 	restartWithDamage(`{"key":"d"}`)
 	checkKeys("after damage to an unpublished line", 1, "a", "b", "c", "e")
-	if !addIsReplay("a") || !addIsReplay("c") || !addIsReplay("e") || addIsReplay("d") {
+	if !add("a") || !add("c") || !add("e") || add("d") {
 		t.Error("Append() of keys a, c, e and d: want replays for all but the lost key d")
 	}
 	checkKeys("sent again", 1, "a", "b", "c", "d", "e")

@@ -67,7 +67,8 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 			t.Errorf("of %d long queries, %d were rejected, want all but %d",
 				longQueries, rejected, longSlots)
 		}
-		if stillHeld := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load()); stillHeld != 0 {
+		stillHeld := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load())
+		if stillHeld != 0 {
 			t.Errorf("%d slots are still held after all queries ended, want 0", stillHeld)
 		}
 	})

@@ -293,7 +293,7 @@ func (f *finder) readRound(ctx context.Context) bool {
 			splitBlocks[i] = f.expandSplit(ctx, batch[i])
 			return
 		}
-		rows, err := batch[i].view.Find(ctx, &f.filter, batch[i].granules, true)
+		rows, err := batch[i].view.Find(ctx, &f.filter, batch[i].granules, true /* prefetch */)
 		if err == nil && f.accept != nil {
 			rows, err = split.FilterRows(ctx, rows, f.accept)
 		}

@@ -135,7 +135,7 @@ func (s *Store) readTail(
 		if !tgt.view.Has(s.writerID, next, end) {
 			continue
 		}
-		rows, err := tgt.view.Find(ctx, &run.filter, tgt.granules, true)
+		rows, err := tgt.view.Find(ctx, &run.filter, tgt.granules, true /* prefetch */)
 		if err != nil {
 			return nil, 0, reset, err
 		}

@@ -111,7 +111,7 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 				continue
 			}
 			final := op.Final || ops.Ops[partner].Final
-			c.reads = append(c.reads, counterRead{invoked: partner, done: i, value: value, final: final})
+			c.reads = append(c.reads, counterRead{partner, i, value, final})
 		}
 	}
 	return c

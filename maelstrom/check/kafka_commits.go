@@ -228,7 +228,7 @@ func (c *commitRun) findMissed(
 			for _, req := range c.commits[key] {
 				age := l.sent - max(req.ackedAt, healedAt)
 				if req.acked && age >= minAge && age > oldest.age && matches(l, key, req) {
-					oldest = missedCommit{key: key, commit: req, listing: l, age: age}
+					oldest = missedCommit{key, req, l, age}
 				}
 			}
 		}

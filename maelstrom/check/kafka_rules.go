@@ -259,7 +259,8 @@ func (k *kafkaRun) recordBadStep(
 	if !previous.hasAmbiguousOffset() && !current.hasAmbiguousOffset() {
 		violations.record(k.node(current.reportedBy), "%s %s in key %s: %s, "+
 			"the same client (process %d) received offset %d and then offset %d",
-			k.node(current.reportedBy), problem, previous.log.key, when, k.Ops[current.reportedBy].Process, previous.offset, current.offset)
+			k.node(current.reportedBy), problem, previous.log.key, when,
+			k.Ops[current.reportedBy].Process, previous.offset, current.offset)
 	}
 	k.addAnomaly(kind, []kafkaEntry{previous, current}, ops...)
 }
@@ -285,8 +286,8 @@ func (k *kafkaRun) checkSendOrder(violations *rule) {
 		if !previous.hasAmbiguousOffset() && !current.hasAmbiguousOffset() {
 			violations.record("", "key %s stores a client's messages out of order: process %d sent %s at %s "+
 				"and then %s at %s, but they got offsets %d and %d",
-				previous.log.key, op.Process, truncate(previous.value), k.at(previous.reportedBy), truncate(current.value),
-				k.at(i), previous.offset, current.offset)
+				previous.log.key, op.Process, truncate(previous.value), k.at(previous.reportedBy),
+				truncate(current.value), k.at(i), previous.offset, current.offset)
 		}
 		k.addAnomaly("nonmonotonic-send", []kafkaEntry{previous, current}, previous.reportedBy, i)
 	}

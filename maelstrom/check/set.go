@@ -267,7 +267,8 @@ func (s *setRun) checkFinalReadsAgree(violations *rule, j *judge) {
 		readWithoutValue := lacking[0].done
 		violations.record("",
 			"the final reads disagree: %s returned %s at %s, but %s did not return it at %s",
-			s.node(readWithValue), truncate(e.value), s.at(readWithValue), s.node(readWithoutValue), s.at(readWithoutValue))
+			s.node(readWithValue), truncate(e.value), s.at(readWithValue),
+			s.node(readWithoutValue), s.at(readWithoutValue))
 	}
 }
 
