@@ -45,9 +45,9 @@ func checkResult(t *testing.T, r servetest.Result, wantCode int, wantTexts []str
 	if r.Code != wantCode {
 		t.Fatalf("exit code %d, want %d\n%s", r.Code, wantCode, output)
 	}
-	for _, word := range wantTexts {
-		if !strings.Contains(output, word) {
-			t.Errorf("the output lacks %q:\n%s", word, output)
+	for _, text := range wantTexts {
+		if !strings.Contains(output, text) {
+			t.Errorf("the output lacks %q:\n%s", text, output)
 		}
 	}
 }

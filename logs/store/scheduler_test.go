@@ -67,9 +67,9 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 			t.Errorf("of %d long queries, %d were rejected, want all but %d",
 				longQueries, rejected, longSlots)
 		}
-		stillHeld := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load())
-		if stillHeld != 0 {
-			t.Errorf("%d slots are still held after all queries ended, want 0", stillHeld)
+		heldSlots := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load())
+		if heldSlots != 0 {
+			t.Errorf("%d slots are still held after all queries ended, want 0", heldSlots)
 		}
 	})
 }
