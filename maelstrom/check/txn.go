@@ -21,7 +21,7 @@ type txnRun struct {
 	invocations        []int      // the history index of each transaction's invocation
 	badRequests        []string   // reasons for operations that are not transactions (imported histories only)
 	badReplies         []string   // reasons for replies that do not match their request
-	hasGarbledReply    bool       // a reply is not a transaction, or contains a non-integer value that no client sent
+	hasGarbledReply    bool       // a reply is not a transaction, or has a non-integer that no client sent
 	aliases            map[string]*alias
 
 	opsBuf, fieldsBuf, listBuf [][]byte // reused by parseOps
