@@ -11,7 +11,8 @@ import (
 // checkEcho requires every echo request to get its text back, unless the node was killed or paused
 // in the meantime. The value of a successful operation is the body of the reply.
 func checkEcho(ops *operations, j *judge) upstreamResult {
-	wrongEchoes, missingEchoes := j.newRule("replies", "wrong-echo"), j.newRule("requests", "unanswered", "failed")
+	wrongEchoes := j.newRule("replies", "wrong-echo")
+	missingEchoes := j.newRule("requests", "unanswered", "failed")
 	for i, request := range ops.Invocations() {
 		done := ops.partner[i]
 		switch node := ops.node(i); {
