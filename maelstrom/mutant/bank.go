@@ -199,9 +199,9 @@ const (
 // splitTransfer splits a transfer in two: the debit moves the money into the suspense account, and
 // the credit moves it from there to the payee.
 func (m *debitFirstBank) splitTransfer(q node.BankRequest) (debit, credit ledger.Request) {
-	in, out := q, q
-	in.To, out.From = suspenseAccount, suspenseAccount
-	debit, credit = m.Calls(in)[0], m.Calls(out)[0]
+	toSuspense, fromSuspense := q, q
+	toSuspense.To, fromSuspense.From = suspenseAccount, suspenseAccount
+	debit, credit = m.Calls(toSuspense)[0], m.Calls(fromSuspense)[0]
 	credit.Key = ledger.NewKey("credit", q.ID)
 	return debit, credit
 }

@@ -122,7 +122,7 @@ func withoutRepair(node.Start) gossip.Profile {
 // gossipWhenBusy lets its Program gossip only within gossipWindow of the last broadcast request.
 type gossipWhenBusy struct {
 	node.Program
-	until time.Duration
+	gossipUntil time.Duration
 }
 
 const gossipWindow = 300 * time.Millisecond
@@ -130,7 +130,7 @@ const gossipWindow = 300 * time.Millisecond
 // Receive implements Program.
 func (p *gossipWhenBusy) Receive(now time.Duration, src string, data json.RawMessage) {
 	if r, errBody := node.ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
-		p.until = now + gossipWindow
+		p.gossipUntil = now + gossipWindow
 	}
 	p.Program.Receive(now, src, data)
 }
@@ -138,7 +138,7 @@ func (p *gossipWhenBusy) Receive(now time.Duration, src string, data json.RawMes
 // Ready implements Program.
 func (p *gossipWhenBusy) Ready(now time.Duration) node.Output {
 	out := p.Program.Ready(now)
-	if now >= p.until {
+	if now >= p.gossipUntil {
 		out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {
 			_, isReply := m.Body.(node.Body)
 			return !isReply

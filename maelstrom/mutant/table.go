@@ -150,12 +150,12 @@ const maxSnapshotAge = int64(300 * time.Millisecond)
 // another write. If sameKey is set, one of the earlier writes must be to the same key. Otherwise,
 // all earlier writes must be to other keys, and only every second transaction is affected.
 func delayLastWrite(sameKey bool) func() txnRunner {
-	type part struct {
+	type delayedWrite struct {
 		due int64
 		q   node.Transaction
 	}
 	return func() txnRunner {
-		var delayed []part
+		var delayed []delayedWrite
 		return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
 			if q.ReadsOnly() {
 				return runAtomically(t, now, q)
@@ -171,7 +171,7 @@ func delayLastWrite(sameKey bool) func() txnRunner {
 			if !hasTwoWrites || writesKey(first.Steps, last.Steps[0].Key) != sameKey || isSkipped {
 				return runAtomically(t, now, q)
 			}
-			delayed = append(delayed, part{now + maxSnapshotAge, last})
+			delayed = append(delayed, delayedWrite{now + maxSnapshotAge, last})
 			return runAtomically(t, now, first)
 		}
 	}
