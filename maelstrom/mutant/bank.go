@@ -12,11 +12,11 @@ import (
 	"dongne/pay/ledger"
 )
 
-// bankMutants returns the mutants of the bank. Most have a flawed state machine, and one writes to
-// its store incorrectly.
+// bankMutants returns the mutants of the bank workload. Most have a flawed state machine, and one
+// writes to its store incorrectly.
 func bankMutants() []Mutant {
-	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
-	// that the bug shows without faults.
+	// The arguments set the Mutant's fields Name, Wrong, Nemesis, Rule and Spec, in that order. An
+	// empty nemesis means that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "bank", description, nemesis, rule, spec, correct("bank")}
 	}
@@ -25,7 +25,8 @@ func bankMutants() []Mutant {
 			return &wrongCallsBank{node.NewBank(1), calls}
 		})
 	}
-	// Without peers, no node forwards its requests, so all nodes compete for the same slots.
+	// A node normally forwards its requests to another node. With its peers hidden it cannot, so
+	// all nodes compete for the same slots of the shared log.
 	competing := withStart(correct("bank"), hidePeers)
 	competing.Name += ", without forwarding"
 	return []Mutant{
@@ -95,7 +96,8 @@ func (m *wrongCallsBank) Prepare(at sharedlog.Position, requests []node.BankRequ
 	})
 }
 
-// ledgerCall returns the correct ledger requests for q, and whether q's idempotency key is unused.
+// ledgerCall returns the correct ledger requests for the client request q. Together they are one
+// call to the ledger. isNew reports whether the call's idempotency key is still unused.
 func ledgerCall(m *node.Bank, q node.BankRequest) (call []ledger.Request, isNew bool) {
 	call = m.Calls(q)
 	_, known := m.State.Replay(&call[0])
@@ -112,8 +114,8 @@ func lookUpHold(m *node.Bank, hold string) (t ledger.Transfer, from, to string) 
 	return t, t.Legs[0].Account, t.Legs[1].Account
 }
 
-// spendHolds opens all accounts with overdraft, and checks the funds itself. Its check ignores the
-// money that is on hold.
+// spendHolds opens all accounts with overdraft allowed, so that the ledger does not check their
+// funds. It then checks the funds itself, but ignores that some of the money is on hold.
 func spendHolds(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := ledgerCall(m, q)
 	if q.Kind == "open" {
@@ -132,6 +134,7 @@ func spendHolds(m *node.Bank, q node.BankRequest) []ledger.Request {
 			amount = node.Amount(t.Amount)
 		}
 	}
+	// A balance is a pair, whose first element is the account's total.
 	if funds, ok := m.Balances()[payer]; isNew && ok && funds[0] < amount {
 		call[0].Action = &ledger.Void{} // the ledger rejects this, because it names no transfer
 	}
@@ -181,8 +184,8 @@ func withFreshKeys(s node.Start) func(*node.Bank, node.BankRequest) []ledger.Req
 }
 
 // A debitFirstBank logs only the debit of a transfer. It keeps the credit in memory until several
-// credits have accumulated, and meanwhile adds them to the balances that it returns. If the node is
-// killed before it logs the credits, the money is lost.
+// credits have accumulated. Meanwhile, it adds these credits to the balances that it returns. If
+// the node is killed before it logs the credits, the money is lost.
 type debitFirstBank struct {
 	*node.Bank
 	owedCredits     []ledger.Request // credits that are not in the log yet
@@ -235,7 +238,7 @@ func (m *debitFirstBank) Prepare(at sharedlog.Position, requests []node.BankRequ
 	return prepared
 }
 
-// addOwedCredits changes balances to look as if the owed credits had been paid.
+// addOwedCredits changes the given balances to look as if the owed credits had been paid.
 func (m *debitFirstBank) addOwedCredits(balances map[string][2]int64) {
 	delete(balances, suspenseAccount)
 	for _, credit := range m.owedCredits {
@@ -301,8 +304,9 @@ func (m *staleBank) Apply(b *sharedlog.Batch) []node.BankResult {
 	return results
 }
 
-// readThenWrite replaces each cas of its Program with a read, followed by a write if the key does
-// not exist. Two nodes can then both create the same slot.
+// readThenWrite replaces each cas (compare-and-set) request of the wrapped Program with a read,
+// followed by a write if the key does not exist. Two nodes can then both create the same slot of
+// the shared log.
 type readThenWrite struct {
 	node.Program
 	pending map[int64]*pendingCAS // by msg_id

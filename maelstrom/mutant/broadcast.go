@@ -11,8 +11,8 @@ import (
 )
 
 func broadcastMutants() []Mutant {
-	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
-	// that the bug shows without faults.
+	// The arguments set the Mutant's fields Name, Wrong, Nemesis, Rule and Spec, in that order. An
+	// empty nemesis means that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "broadcast", description, nemesis, rule, spec, correct("broadcast")}
 	}
@@ -66,7 +66,8 @@ func broadcastMutants() []Mutant {
 	}
 }
 
-// protocolMutants returns programs that violate the protocol, not their workload's guarantee.
+// protocolMutants returns programs that keep their workload's guarantee, but violate the Maelstrom
+// protocol.
 func protocolMutants() []Mutant {
 	const repliesBeforeViolation = 20
 	mutant := func(name, description, rule string, violate func(s node.Start, out *node.Output)) Mutant {
@@ -104,7 +105,8 @@ func protocolMutants() []Mutant {
 	}
 }
 
-// onRead returns a broadcast program that passes the values of each read through change.
+// onRead returns a broadcast program that calls the given function to alter the values in each
+// reply to a read.
 func onRead(change func([]json.RawMessage) []json.RawMessage) node.Spec {
 	return onReply(correct("broadcast"), "read_ok", func(_ int, reply node.Body) bool {
 		reply["messages"] = change(slices.Clone(reply["messages"].([]json.RawMessage)))
@@ -119,7 +121,8 @@ func withoutRepair(node.Start) gossip.Profile {
 	return profile
 }
 
-// gossipWhenBusy lets its Program gossip only within gossipWindow of the last broadcast request.
+// gossipWhenBusy drops the gossip messages of the wrapped Program, unless a broadcast request has
+// arrived within the last gossipWindow.
 type gossipWhenBusy struct {
 	node.Program
 	gossipUntil time.Duration

@@ -80,11 +80,11 @@ func counterMutants() []Mutant {
 	}
 }
 
-// casCounter is the usual first attempt at a counter on a key-value store, in which the sum is one
-// key. An add reads the sum and sets the new one with cas, and retries if another node changed the
-// sum first. If a cas gets no response, its outcome is unknown, so the client's add is abandoned. A
-// read first writes to another key (the write barrier), because only then is seq-kv sure to show
-// the other nodes' writes.
+// casCounter is the usual first attempt at a counter on a key-value store. It keeps the sum under
+// one key. An add reads the sum and sets the new sum with cas (compare-and-set). It retries if
+// another node changed the sum first. If a cas gets no response, its outcome is unknown, so the
+// client's add is abandoned. A read first writes to another key, because only then is seq-kv sure
+// to show the other nodes' writes. This write is called the write barrier.
 //
 // The program is correct unless one of its casMistakes is set. If isSet is true, the key holds a
 // grow-only set instead of a sum.
@@ -93,7 +93,7 @@ type casCounter struct {
 	casMistakes
 	id        string
 	isSet     bool
-	last      json.RawMessage // the value that it last read or wrote
+	last      json.RawMessage // the value that this node last read or wrote
 	ids       *node.IDs
 	tasks     []*casTask // run one at a time, in order
 	pendingID int64      // msg_id of the first task's current request to the store
@@ -109,14 +109,14 @@ type casMistakes struct {
 	overflows           bool // keeps only the low narrowBits bits of the sum
 }
 
-// narrowBits is the width of a sum that overflows. It is small, because the sum of a run would
-// never overflow a realistic 32 bits.
+// narrowBits is the width of the sum in the mutant that overflows. The width is small, because the
+// sum in a test run would never overflow a realistic 32 bits.
 const narrowBits = 6
 
 // casTimeout is how long a casCounter waits for the store.
 const casTimeout = time.Second
 
-// A casTask is a client's request, and how far it has progressed.
+// A casTask holds a client's request and the step that the request has reached.
 type casTask struct {
 	request node.Request
 	delta   int64
@@ -127,10 +127,10 @@ type casTask struct {
 type casStep uint8
 
 const (
-	stepWriteBarrier  casStep = iota // a client's read first writes a new value
-	stepReadForReply                 // and then reads the key
-	stepReadForUpdate                // a client's add first reads the key
-	stepUpdate                       // and then updates it
+	stepWriteBarrier  casStep = iota // first step of a client's read: write to another key
+	stepReadForReply                 // second step of a client's read: read the sum
+	stepReadForUpdate                // first step of a client's add: read the sum
+	stepUpdate                       // second step of a client's add: store the new sum
 )
 
 func casCounterSpec(m casMistakes) node.Spec { return casSpec(m, false) }

@@ -112,8 +112,9 @@ func (p *deltaCounter) Wake() time.Duration {
 	return wake
 }
 
-// pollingCounter counts only its own adds, and requests the other nodes' totals for each read. For
-// a node that does not reply, it uses the highest total that it has seen, or 0 if forgets is set.
+// pollingCounter counts only its own adds, and requests the other nodes' totals for each read. If a
+// node does not reply, the counter uses the highest total that this node has ever reported. If the
+// field forgets is set, the counter uses 0 instead.
 type pollingCounter struct {
 	node.Outbox
 	forgets bool

@@ -48,9 +48,11 @@ func gSetMutants() []Mutant {
 type mergingSet struct {
 	node.Outbox
 	mergingMistakes
-	peers      []string
-	elements   []json.RawMessage
-	sentCount  int // how many elements have been sent; stays 0 unless once is set
+	peers    []string
+	elements []json.RawMessage
+	// sentCount is the number of elements that are not sent again. It stays 0 unless the mistake
+	// "once" is set.
+	sentCount  int
 	nextSendAt time.Duration
 }
 

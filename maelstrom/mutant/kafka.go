@@ -13,8 +13,9 @@ import (
 )
 
 func kafkaMutants() []Mutant {
-	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
-	// that the bug shows without faults. A node.KafkaMessage is the pair [offset, message].
+	// The arguments set the Mutant's fields Name, Wrong, Nemesis, Rule and Spec, in that order. An
+	// empty nemesis means that the bug shows without faults. A node.KafkaMessage is the pair
+	// [offset, message].
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "kafka", description, nemesis, rule, spec, correct("kafka")}
 	}
@@ -92,13 +93,14 @@ func kafkaMutants() []Mutant {
 	}
 }
 
-// parseInt returns a JSON integer, or 0 if text is not one.
+// parseInt parses text as a JSON integer. It returns 0 if text is anything else.
 func parseInt(text json.RawMessage) int64 {
 	n, _ := rawjson.Integer(text)
 	return n
 }
 
-// onPoll returns a kafka program that passes each key's messages in a poll reply through change.
+// onPoll returns a kafka program that alters each reply to a poll. It calls the given function once
+// per key, and replaces that key's messages with the result.
 func onPoll(change func(node.Start, []node.KafkaMessage) []node.KafkaMessage) node.Spec {
 	return wrap(correct("kafka"), func(p node.Program, s node.Start) node.Program {
 		return outputFilter{p, func(out *node.Output) {
@@ -131,7 +133,7 @@ type requestAlteringKafka struct {
 	alter func(slot uint64, q *node.KafkaRequest)
 }
 
-// onRequest returns a kafka program that passes each request through alter.
+// onRequest returns a kafka program that calls the given function to alter each request.
 func onRequest(alter func(slot uint64, q *node.KafkaRequest)) node.Spec {
 	return withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine {
 		return requestAlteringKafka{node.NewKafka(), alter}

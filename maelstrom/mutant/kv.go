@@ -149,8 +149,9 @@ func rwRegisterMutants() []Mutant {
 	}
 }
 
-// onTxnRead returns a program that alters the reply to every seventh transaction. It passes each
-// non-null value that the transaction has read through the given function.
+// onTxnRead returns a program that alters the reply to every seventh transaction. The given
+// function replaces each non-null value that the transaction has read. A step in a reply is the
+// triple [operation, key, value].
 func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) node.Spec {
 	return onReply(spec, "txn_ok", func(count int, reply node.Body) bool {
 		for i, step := range reply["txn"].([][3]any) {
@@ -163,8 +164,8 @@ func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) nod
 	})
 }
 
-// proxy forwards every request to a service and returns its response. It is the usual first
-// attempt, and is exactly as consistent as that service.
+// proxy forwards every request to a key-value service, and returns the service's response. This is
+// the usual first attempt at a store. The proxy is exactly as consistent as the service.
 type proxy struct {
 	node.Outbox
 	store   string

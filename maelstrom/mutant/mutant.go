@@ -1,5 +1,6 @@
-// Package mutant has node programs that are wrong on purpose. Each rule of package check has a
-// mutant that it must catch. Do not learn from these programs: the correct ones are in package node.
+// Package mutant has node programs that are wrong on purpose. For each rule of package check, there
+// is a mutant that the rule must catch. Do not learn from these programs: the correct ones are in
+// package node.
 //
 // Most mutants wrap a correct program, or run it with a different state machine. A few are simple
 // standalone programs with a beginner's mistake.
@@ -17,8 +18,8 @@ type Mutant struct {
 	Name     string
 	Workload string
 	Wrong    string // what it does wrong, in a few words
-	// Nemesis is the fault that exposes the bug, if one is needed: "partition", "kill", or, in a
-	// simulation only, "loss" or "lost-reply".
+	// Nemesis is the fault that exposes the bug, or "" if no fault is needed. It is "partition",
+	// "kill", "loss" or "lost-reply". The last two exist only in a simulation.
 	Nemesis string
 	// Rule names the checker rule that must catch the bug:
 	//	wrong-echo          an echo reply differs from the request

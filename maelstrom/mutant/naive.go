@@ -23,8 +23,10 @@ type naiveBroadcast struct {
 }
 
 type naiveOptions struct {
-	tries             int  // how often a value is sent to a neighbor at most
-	dropsAfterSilence bool // acknowledges but discards a node's first value after naiveSilence
+	tries int // the maximum number of times that a value is sent to a neighbor
+	// If dropsAfterSilence is set, a value from a node that has sent nothing for naiveSilence is
+	// acknowledged but discarded.
+	dropsAfterSilence bool
 	noForward         bool // sends only the values that it gets from clients
 	skipsWhileBusy    bool // does not send a client's value while it is sending an earlier one
 }

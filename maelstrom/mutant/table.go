@@ -15,7 +15,7 @@ import (
 // A flawedTable is like node.Table, but runs each transaction with a txnRunner, which may have a
 // bug.
 type flawedTable struct {
-	node.Table // only encodes commands
+	node.Table // used only to encode commands; the data is in values
 	values     map[string]json.RawMessage
 	applied    node.Recent[node.CallID, node.Outcome]
 	run        txnRunner
@@ -147,8 +147,9 @@ func fromSnapshot(detectConflicts bool) func() txnRunner {
 const maxSnapshotAge = int64(300 * time.Millisecond)
 
 // delayLastWrite delays the last step of some transactions, if that step is a write and follows
-// another write. If sameKey is set, one of the earlier writes must be to the same key. Otherwise,
-// all earlier writes must be to other keys, and only every second transaction is affected.
+// another write. If sameKey is set, one of the earlier writes must be to the same key as the last
+// one. Otherwise, all earlier writes must be to other keys, and only every second transaction is
+// affected.
 func delayLastWrite(sameKey bool) func() txnRunner {
 	type delayedWrite struct {
 		due int64
@@ -180,6 +181,7 @@ func delayLastWrite(sameKey bool) func() txnRunner {
 // hideOwnWrites makes a transaction's reads see the state before the transaction.
 func hideOwnWrites() txnRunner {
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
+		// Run only the reads first, and return their results.
 		o := runAtomically(t, now, filterSteps(q, true))
 		runAtomically(t, now, q)
 		return o
@@ -189,6 +191,7 @@ func hideOwnWrites() txnRunner {
 // writesFirst runs all of a transaction's writes before its reads.
 func writesFirst() txnRunner {
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
+		// Run only the writes, and then only the reads.
 		runAtomically(t, now, filterSteps(q, false))
 		return runAtomically(t, now, filterSteps(q, true))
 	}
@@ -237,8 +240,8 @@ func (m nonDeduplicatingTable) Apply(b *sharedlog.Batch) []node.Outcome {
 }
 
 // A peekingTable lets a transaction read the register writes of other transactions in the same
-// slot. If onWrittenKeys is set, this affects only the registers that the transaction writes later.
-// Otherwise, it affects only those that it never writes.
+// slot. If onWrittenKeys is set, this affects only the registers that the reading transaction
+// writes later. Otherwise, it affects only the registers that the reading transaction never writes.
 type peekingTable struct {
 	*node.Table
 	onWrittenKeys bool

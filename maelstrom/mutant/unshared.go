@@ -7,9 +7,9 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// unsharedMutants returns programs that do not share their data with other nodes, or discard it, in
-// ways that upstream's checkers accept. For the two kafka mutants, our checker may report only a
-// note instead of a failure.
+// unsharedMutants returns programs that discard data or do not share it with other nodes. The
+// checkers of upstream Maelstrom accept these programs. For the two kafka mutants, our checker
+// might report only a note instead of a failure.
 func unsharedMutants() []Mutant {
 	kafka, registers := correct("kafka"), correct("txn-rw-register")
 	return []Mutant{

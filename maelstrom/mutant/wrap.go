@@ -24,7 +24,8 @@ func withMachine[M any](workload string, start func(node.Start, M) (node.Program
 	return spec
 }
 
-// withStart returns spec with change applied to the Start of each process.
+// withStart returns a copy of spec that calls the given function to alter the node.Start of each
+// process.
 func withStart(spec node.Spec, change func(*node.Start)) node.Spec {
 	original := spec.New
 	spec.New = func(s node.Start) (node.Program, error) {
@@ -34,7 +35,8 @@ func withStart(spec node.Spec, change func(*node.Start)) node.Spec {
 	return spec
 }
 
-// withArgs returns spec with args inserted before its command-line arguments.
+// withArgs returns a copy of spec whose programs get the given arguments before their own
+// command-line arguments.
 func withArgs(spec node.Spec, args ...string) node.Spec {
 	return withStart(spec, func(s *node.Start) { s.Args = slices.Concat(args, s.Args) })
 }
@@ -52,7 +54,7 @@ func repeatFirst(values []json.RawMessage) []json.RawMessage {
 	return append(values, values[:min(1, len(values))]...)
 }
 
-// wrap returns spec with each of its programs passed through wrapper.
+// wrap returns a copy of spec that calls the given function to wrap each program that it creates.
 func wrap(spec node.Spec, wrapper func(node.Program, node.Start) node.Program) node.Spec {
 	original := spec.New
 	spec.New = func(s node.Start) (node.Program, error) {
@@ -65,7 +67,7 @@ func wrap(spec node.Spec, wrapper func(node.Program, node.Start) node.Program) n
 	return spec
 }
 
-// An outputFilter passes each Output of its Program to alter.
+// An outputFilter calls its alter function on each Output of the wrapped Program.
 type outputFilter struct {
 	node.Program
 	alter func(*node.Output)
@@ -78,8 +80,8 @@ func (a outputFilter) Ready(now time.Duration) node.Output {
 	return out
 }
 
-// replies yields the body of each outgoing message, which may also be a request to a service. It
-// skips gossip messages, whose bodies are not a node.Body.
+// replies yields the body of each outgoing message. Despite the name, this includes requests to
+// services. It skips gossip messages, whose bodies are not a node.Body.
 func replies(out node.Output) iter.Seq[node.Body] {
 	return func(yield func(node.Body) bool) {
 		for _, m := range out.Send {
@@ -90,8 +92,9 @@ func replies(out node.Output) iter.Seq[node.Body] {
 	}
 }
 
-// onReply returns a program that passes each reply of the given type to the change function,
-// together with a count that starts at 1. The reply is dropped if the function returns false.
+// onReply returns a program that calls the change function on each reply of the given type. The
+// function also gets the number of the reply, counting from 1. The reply is dropped if the function
+// returns false.
 func onReply(spec node.Spec, kind string, change func(count int, reply node.Body) bool) node.Spec {
 	return wrap(spec, func(p node.Program, _ node.Start) node.Program {
 		count := 0
@@ -108,9 +111,10 @@ func onReply(spec node.Spec, kind string, change func(count int, reply node.Body
 	})
 }
 
-// delayedApply holds each broadcast or add for applyDelay before its Program receives it. In the
-// meantime it pretends that the request was applied: it acknowledges the request, or shows the
-// value in reads, depending on which field is set.
+// delayedApply holds each broadcast or add request for applyDelay before the wrapped Program
+// receives the request. In the meantime, it pretends that the request was applied. If the field
+// acknowledges is set, it acknowledges the request. If showsInReads is set, it includes the value
+// in reads.
 type delayedApply struct {
 	node.Program
 	acknowledges, showsInReads bool
@@ -134,6 +138,8 @@ func acknowledgeEarly(p node.Program, _ node.Start) node.Program {
 // Receive implements Program.
 func (p *delayedApply) Receive(now time.Duration, src string, data json.RawMessage) {
 	r, errBody := node.ParseRequest(src, data)
+	// Only a broadcast or an add has a message, an element or a delta. Everything else is passed on
+	// immediately.
 	if errBody != nil || r.Message == nil && r.Element == nil && r.Delta == nil {
 		p.Program.Receive(now, src, data)
 		return
@@ -180,8 +186,8 @@ func (p *delayedApply) Wake() time.Duration {
 	return wake
 }
 
-// withFalseErrors replaces every seventh reply of a kind with an error that claims the request had no
-// effect.
+// withFalseErrors replaces every seventh reply of the given type with an error. The error falsely
+// claims that the request had no effect.
 func withFalseErrors(spec node.Spec, kind string, code int) node.Spec {
 	return onReply(spec, kind, func(count int, reply node.Body) bool {
 		if count%7 == 0 {
