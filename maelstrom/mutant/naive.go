@@ -97,7 +97,9 @@ func (p *naiveBroadcast) learn(now time.Duration, src string, value json.RawMess
 	p.known[string(value)] = true
 	p.messages = append(p.messages, value)
 	_, fromNode := p.lastReceivedAt[src]
-	if fromNode && p.noForward || !fromNode && p.skipsWhileBusy && len(p.pending) > 0 {
+	notForwarded := fromNode && p.noForward
+	skipped := !fromNode && p.skipsWhileBusy && len(p.pending) > 0
+	if notForwarded || skipped {
 		return
 	}
 	for _, to := range p.neighbors {
