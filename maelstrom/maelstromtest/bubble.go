@@ -36,8 +36,8 @@ func runInBubble(t *testing.T, w *world) error {
 			return <-result
 		case <-time.After(w.stallTimeout / maxIdleChecks):
 		}
-		if now := w.progress.Load(); now != lastProgress {
-			idleChecks, lastProgress = 0, now
+		if progress := w.progress.Load(); progress != lastProgress {
+			idleChecks, lastProgress = 0, progress
 		} else {
 			idleChecks++
 		}

@@ -61,12 +61,12 @@ func (w *world) checkAllStarted() error {
 		case h.failure != "":
 			return fmt.Errorf("%s failed to start: %s", h.name, h.failure)
 		default:
-			why := ""
+			detail := ""
 			unterminated := network.CheckUnterminated("the node", h.proc.unterminated())
 			if unterminated != nil {
-				why = ": " + unterminated.Text
+				detail = ": " + unterminated.Text
 			}
-			return fmt.Errorf("%s failed to start: no reply to init within %v%s", h.name, initTimeout, why)
+			return fmt.Errorf("%s failed to start: no reply to init within %v%s", h.name, initTimeout, detail)
 		}
 	}
 	return nil

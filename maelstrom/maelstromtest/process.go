@@ -28,7 +28,7 @@ type process struct {
 	paused  bool
 	killed  bool
 	exited  bool // the node exited without being killed
-	err     error
+	exitErr error
 }
 
 func newProcess(log *nodeLog, activity chan<- struct{}) *process {
@@ -54,7 +54,7 @@ func (p *process) run(node func(*maelstrom.Node)) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.exited, p.err = true, err
+	p.exited, p.exitErr = true, err
 	wait.Wake(p.activity)
 }
 
@@ -116,7 +116,7 @@ func (p *process) takeLines() (lines [][]byte, exited bool, err error) {
 		lines = bytes.Split(p.stdout[:end], []byte("\n"))
 		p.stdout = bytes.Clone(p.stdout[end+1:]) // the returned lines still use the old buffer
 	}
-	return lines, p.exited, p.err
+	return lines, p.exited, p.exitErr
 }
 
 // unterminated returns the output after the last newline.
