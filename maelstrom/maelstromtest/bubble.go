@@ -20,9 +20,9 @@ func runInBubble(t *testing.T, w *world) error {
 	go func() {
 		defer close(done)
 		defer func() {
-			// Nodes do not stop their goroutines, so some stay blocked forever, and synctest
-			// panics. That is expected once the run has a result. These goroutines leak, but they
-			// never run again, because their clock has stopped.
+			// Nodes do not stop their goroutines, so some goroutines stay blocked forever, which
+			// makes synctest panic. That panic is expected once the run has a result. The blocked
+			// goroutines leak, but they never run again, because their clock has stopped.
 			if recovered := recover(); recovered != nil && len(result) == 0 {
 				panic(recovered)
 			}

@@ -12,16 +12,18 @@ import (
 
 const (
 	initTimeout = 10 * time.Second // in virtual time
-	// Nodes start at random times within this period, so their timers differ.
+	// Nodes start at random times within this period, so that their timers do not all fire at the
+	// same instant.
 	startSpread = 10 * time.Millisecond
 )
 
 // A host is a node across all its restarts.
 type host struct {
-	name       string
+	name string
+	// initClient is the name of the client that sends the init request to the node.
 	initClient string
-	proc       *process // nil while it is down
-	failure    string   // why it failed to start or exited, if it did
+	proc       *process // nil while the node is down
+	failure    string   // why the node failed to start or exited, or "" if it did neither
 	log        *nodeLog
 }
 

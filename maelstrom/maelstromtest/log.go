@@ -45,7 +45,7 @@ func (l *nodeLog) bytes() []byte {
 	return bytes.Clone(l.text)
 }
 
-// tail returns the last lines.
+// tail returns the last lines of the log.
 func (l *nodeLog) tail() []string {
 	var tail nodelog.Tail
 	for line := range bytes.SplitSeq(l.bytes(), []byte("\n")) {
@@ -69,9 +69,10 @@ func (p *process) launch(main func()) (unregister func()) {
 	return func() { processesByLabel.Delete(id) }
 }
 
-// interceptLog installs a logRouter as the output of the standard logger. It is never removed,
-// because tests may run in parallel. The router reads a goroutine's labels from its stack trace,
-// which includes them in Go 1.26 if GODEBUG has tracebacklabels=1.
+// interceptLog installs a logRouter as the output of the standard logger. The router is never
+// removed, because tests may run in parallel. The router reads a goroutine's labels from the
+// goroutine's stack trace. In Go 1.26, a stack trace includes the labels if GODEBUG has
+// tracebacklabels=1.
 var interceptLog = sync.OnceFunc(func() {
 	os.Setenv("GODEBUG", strings.TrimPrefix(os.Getenv("GODEBUG")+",tracebacklabels=1", ","))
 	log.SetOutput(logRouter{log.Writer()})
@@ -80,8 +81,8 @@ var interceptLog = sync.OnceFunc(func() {
 type logRouter struct{ next io.Writer }
 
 // Write sends a line to the log of the node that wrote it, and to the original output. It drops the
-// lines that the library logs for every message and every start. They would flood the output, and
-// the report already shows the messages.
+// lines that the official Maelstrom library logs for every message and every start. Those lines
+// would flood the output, and the report already shows the messages.
 func (r logRouter) Write(line []byte) (int, error) {
 	if nodelog.IsRoutine(line) {
 		return len(line), nil

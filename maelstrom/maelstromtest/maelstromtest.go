@@ -28,9 +28,9 @@
 //		maelstromtest.Run(t, maelstromtest.Echo, node, maelstromtest.Faults("partition"))
 //	}
 //
-// The function is called once for each node, and again when a killed node restarts. If it does not
-// call n.Run itself, the harness calls n.Run after it returns. It may start goroutines, sleep, and
-// use timers and contexts.
+// The node's function is called once for each node, and again when a killed node restarts. If the
+// function does not call n.Run itself, the harness calls n.Run after the function returns. The
+// function is free to start goroutines, sleep, and use timers and contexts.
 //
 // # Requirements for a node
 //
@@ -108,8 +108,8 @@ type Figures struct {
 	// Operations is the number of operations that clients started.
 	Operations int
 
-	// MessagesPerOperation is the number of messages between nodes, and between nodes and
-	// services, divided by the number of operations.
+	// MessagesPerOperation is the number of messages divided by the number of operations. Only
+	// messages between two nodes, or between a node and a service, are counted.
 	MessagesPerOperation float64
 
 	// StableMedian and StableMax are the median and maximum time from the acknowledgement of a
@@ -117,9 +117,9 @@ type Figures struct {
 	StableMedian, StableMax time.Duration
 }
 
-// Run tests a node with a workload, and returns the run's measurements. If the run is invalid or
-// its verdict is unknown, for example because it tested nothing, Run fails the test with the
-// reasons and the path of a report.
+// Run tests a node with a workload, and returns the run's measurements. It fails the test if the
+// run is invalid, or if the verdict is unknown, for example because the run tested nothing. The
+// failure message has the reasons and the path of a report.
 func Run(t *testing.T, load Workload, node func(*maelstrom.Node), options ...Option) Figures {
 	t.Helper()
 	figures, err := Check(t, load, node, options...)

@@ -69,8 +69,8 @@ func Latency(d time.Duration) Option {
 // Faults selects the faults to inject repeatedly: any of "partition", "kill" and "pause".
 func Faults(kinds ...string) Option { return func(c *config) { c.faults = kinds } }
 
-// FaultInterval sets the mean duration of a fault, and of the gap before the next fault of the same
-// kind. The default is 2 seconds.
+// FaultInterval sets the mean duration of a fault. The gap before the next fault of the same kind
+// has the same mean duration. The default is 2 seconds.
 func FaultInterval(d time.Duration) Option { return func(c *config) { c.interval = d } }
 
 // Recovery sets the time between the end of all faults and the final reads. The default is 10
@@ -96,7 +96,8 @@ func Consistency(models ...string) Option { return func(c *config) { c.models = 
 func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
 
 // Store writes the report of every run to dir, where "maelstrom serve --store" can show it. By
-// default, only failed runs get a report, in the directory maelstrom under [os.TempDir].
+// default, only failed runs get a report, which is written to the subdirectory "maelstrom" of
+// [os.TempDir].
 func Store(dir string) Option { return func(c *config) { c.reportDir = dir } }
 
 // configure applies the options to the defaults. Its error lists every invalid option.

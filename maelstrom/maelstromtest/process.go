@@ -13,9 +13,10 @@ import (
 )
 
 // A process is one run of a node, from its start until it exits or is killed. It serves as the
-// Stdin and Stdout of the library's Node.
+// Stdin and Stdout of a maelstrom.Node.
 //
-// Read blocks on a sync.Cond, which lets virtual time advance. Reading a real stdin would not.
+// Read blocks on a sync.Cond, which lets virtual time advance. Blocking on a real stdin would stop
+// the virtual clock.
 type process struct {
 	log      *nodeLog
 	activity chan<- struct{} // signaled when the node writes, exits or first reads

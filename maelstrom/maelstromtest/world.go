@@ -21,9 +21,9 @@ import (
 // raceBatchInterval is how long messages are held under the race detector, to be delivered together.
 const raceBatchInterval = 10 * time.Millisecond
 
-// A world is one run. A single goroutine drives it in a loop: it waits until all other goroutines
-// are blocked, collects the nodes' output, delivers the messages that are due, and sleeps until the
-// next event.
+// A world holds the nodes, services and network of one run. A single goroutine drives it in a loop:
+// it waits until all other goroutines are blocked, collects the nodes' output, delivers the
+// messages that are due, and sleeps until the next event.
 type world struct {
 	config
 	interpConfig interpreter.Config
@@ -146,7 +146,7 @@ func (w *world) runUntilIdle() {
 	for busy := true; busy; {
 		synctest.Wait()
 		select {
-		case <-w.activity: // discard the signal, because collectOutput handles its cause
+		case <-w.activity: // collectOutput reads the output that this signal announces
 		default:
 		}
 		collected := w.collectOutput()
@@ -223,7 +223,9 @@ func (w *world) collectOutput() (collected bool) {
 		if h.proc == nil {
 			continue
 		}
-		if h.proc.isReading() { // init is already on its stdin, so other messages may follow
+		// Once the node reads its stdin, the network can deliver messages to it. They cannot
+		// overtake init, which is already waiting on stdin.
+		if h.proc.isReading() {
 			w.net.Listen(h.name)
 		}
 		lines, exited, err := h.proc.takeLines()
@@ -233,6 +235,8 @@ func (w *world) collectOutput() (collected bool) {
 			if finding != nil {
 				w.addFinding(*finding)
 			}
+			// A client's request that the node has forwarded (m.By is set) gets a finding too. That
+			// finding is only a note, so the request is still sent.
 			if finding == nil || m.By != "" {
 				w.send(m)
 			}
