@@ -231,7 +231,8 @@ func (w *world) collectOutput() (collected bool) {
 		lines, exited, err := h.proc.takeLines()
 		for _, line := range lines {
 			collected = true
-			m, finding := network.Inspect(h.name, line, false, w.net)
+			const compat = false // a node must not send under another endpoint's name
+			m, finding := network.Inspect(h.name, line, compat, w.net)
 			if finding != nil {
 				w.addFinding(*finding)
 			}
