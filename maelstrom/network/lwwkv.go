@@ -27,8 +27,8 @@ type replica struct {
 }
 
 type stampedValue struct {
-	ts    int
-	value string
+	timestamp int
+	value     string
 }
 
 func newLWWKV(rng *rand.Rand, neverMerge bool) *lwwKV {
@@ -65,7 +65,7 @@ func (s *lwwKV) merge(sourceReplica, targetReplica *replica) {
 	s.dirtyKeys = slices.DeleteFunc(s.dirtyKeys, func(key string) bool {
 		source, inSource := sourceReplica.values[key]
 		target, inTarget := targetReplica.values[key]
-		if !inSource || inTarget && target.ts > source.ts {
+		if !inSource || inTarget && target.timestamp > source.timestamp {
 			return false
 		}
 		targetReplica.values[key] = source

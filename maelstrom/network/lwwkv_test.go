@@ -35,7 +35,7 @@ func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 func naiveMerge(from, to map[string]stampedValue) map[string]stampedValue {
 	after := maps.Clone(to)
 	for key, theirs := range from {
-		if ours, ok := to[key]; !ok || theirs.ts >= ours.ts {
+		if ours, ok := to[key]; !ok || theirs.timestamp >= ours.timestamp {
 			after[key] = theirs
 		}
 	}
@@ -101,8 +101,8 @@ func TestLastWriteWins(t *testing.T) {
 		{stampedValue{2, "from"}, stampedValue{1, "to"}, stampedValue{2, "from"}},
 		{stampedValue{1, "from"}, stampedValue{1, "to"}, stampedValue{1, "from"}},
 	} {
-		put(a, c.from.ts, c.from.value)
-		put(b, c.to.ts, c.to.value)
+		put(a, c.from.timestamp, c.from.value)
+		put(b, c.to.timestamp, c.to.value)
 		s.merge(a, b)
 		if got := b.values["x"]; got != c.want || a.values["x"] != c.from {
 			t.Errorf("case %d: merging %v into %v gave %v, want %v; the source is now %v",
