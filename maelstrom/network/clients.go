@@ -17,7 +17,7 @@ type client struct {
 }
 
 // maxRememberedRequests limits the requests that are remembered for each client. A client waits for
-// one request at a time, so no node should still be holding an older one.
+// one request at a time, so no node should still be holding a request that is older than these.
 const maxRememberedRequests = 64
 
 // Open adds a client, or reopens it.

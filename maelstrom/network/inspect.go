@@ -27,10 +27,13 @@ type Directory interface {
 
 const maxShownBytes = 500 // a finding shows at most this much of the offending line
 
-// Inspect parses and validates a line that a node printed. If the line cannot be sent, it returns a
-// finding with the reason. If the node has forwarded a client's request, the message can be sent:
-// Inspect sets Message.By and returns a finding that is only a note. If compat is set, a node may
-// use any endpoint as the sender, as upstream allows.
+// Inspect parses and validates a line that a node printed. If the line cannot be sent, Inspect
+// returns a finding with the reason.
+//
+// A node is allowed to forward a client's request with the client as the sender. In that case,
+// Inspect sets Message.By and returns a finding that is only a note. The message can still be sent.
+//
+// If compat is set, a node is allowed to use any endpoint as the sender, as in upstream Maelstrom.
 func Inspect(node string, line []byte, compat bool, directory Directory) (Message, *history.Finding) {
 	finding := func(kind history.Kind, format string, args ...any) *history.Finding {
 		shown := string(bytes.ToValidUTF8(line[:min(len(line), maxShownBytes)], []byte("\uFFFD")))

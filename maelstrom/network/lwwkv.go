@@ -7,10 +7,10 @@ import (
 )
 
 // An lwwKV is a last-write-wins store with two replicas that converge by chance. Before each
-// request, it picks a source and a target replica at random, and merges them unless they are the
-// same. A third random pick selects the replica that handles the request. Timestamps come from a
-// Lamport clock, so a write can be lost to an earlier write with a higher timestamp. It ignores
-// create_if_not_exists.
+// request, the store picks a source and a target replica at random. If they differ, it merges the
+// source into the target. A third random pick selects the replica that handles the request.
+// Timestamps come from a Lamport clock, so a write can be lost to an earlier write with a higher
+// timestamp. The store ignores the create_if_not_exists field of a cas request.
 //
 // Upstream computes the merge but then discards the result, so its replicas never converge. Setting
 // neverMerge imitates that bug.

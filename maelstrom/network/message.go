@@ -144,9 +144,9 @@ func syntaxHint(line []byte, offset int) string {
 	return ""
 }
 
-// A Head holds the fields that are common to all message bodies. Nodes may use any integer as an
-// ID. One outside the range of int64 is clamped, so it never matches an ID that the harness has
-// assigned.
+// A Head holds the fields that are common to all message bodies. Nodes are allowed to use any
+// integer as a message ID. An ID outside the range of int64 is clamped to that range, so it never
+// matches an ID that the harness has assigned.
 type Head struct {
 	Type      string
 	MsgID     *int64

@@ -1,12 +1,14 @@
-// Package network is the simulated network between real processes: queues, latencies, partitions, a
-// journal of sent and received messages, and the built-in services (service.go). It is pure: its
-// driver passes in the time and collects the messages that are due.
+// Package network is the simulated network between real processes. It has queues, latencies,
+// partitions, a journal of sent and received messages, and the built-in services (service.go). It
+// does no I/O and has no clock. Its caller, the driver, passes in the time and collects the
+// messages that are due.
 //
-// It delays and drops messages as Jepsen's Maelstrom does (src/maelstrom/net.clj). Each receiver
-// handles one message at a time: it picks the message with the earliest deadline, and waits until
-// that deadline. The network checks for a partition when this wait starts. As a result, the wait
-// for one message can delay the next, and a message that was sent during a partition is delivered
-// if it is still queued when the partition heals.
+// It delays and drops messages as Jepsen's Maelstrom does (src/maelstrom/net.clj). Comments in this
+// package call that program "upstream". Each receiver handles one message at a time: it picks the
+// message with the earliest deadline, and waits until that deadline. The network checks for a
+// partition when this wait starts. This has two consequences. The wait for one message can delay
+// the next message. And a message that was sent during a partition is delivered if it is still
+// queued when the partition heals.
 package network
 
 import (
@@ -28,8 +30,8 @@ const Never = time.Duration(math.MaxInt64)
 // A Distribution describes how latencies vary around their mean.
 type Distribution string
 
-// These are the distributions. A Constant latency is always the mean, a Uniform one is in [0,
-// 2·mean), and an Exponential one has no upper limit.
+// These are the distributions. A Constant latency is always the mean. A Uniform latency is at least
+// 0 and less than twice the mean. An Exponential latency has no upper limit.
 const (
 	Constant    Distribution = "constant"
 	Uniform     Distribution = "uniform"
@@ -65,7 +67,8 @@ type Network struct {
 type endpoint struct {
 	queue   queue
 	current *queuedMessage // the message that the endpoint is waiting for, if any
-	// When current could first be taken: its due time, or the start of the wait if later.
+	// readyAt is the earliest time at which the current message could be taken. That is its due
+	// time or the start of the wait, whichever is later.
 	readyAt time.Duration
 
 	state        initState
@@ -77,8 +80,8 @@ type queuedMessage struct {
 	due time.Duration
 }
 
-// timerLag is the lateness that is normal on any machine, because Go rounds timers to milliseconds
-// (netpoll in runtime/netpoll_epoll.go).
+// timerLag is how late a timer can fire even on an idle machine, because Go rounds timers to
+// milliseconds (netpoll in runtime/netpoll_epoll.go).
 const timerLag = 2 * time.Millisecond
 
 // New returns a network without endpoints.
@@ -199,8 +202,8 @@ func (n *Network) selectNext(now time.Duration, name string, e *endpoint) {
 	}
 }
 
-// Due returns when an endpoint's next message is due, or Never if it has none. It starts the
-// endpoint's wait for that message.
+// Due returns the time at which an endpoint's next message is due, or Never if there is no message.
+// As a side effect, the endpoint starts to wait for that message.
 func (n *Network) Due(now time.Duration, name string) time.Duration {
 	if e := n.endpoints[name]; e != nil && e.state < stateStarting {
 		n.selectNext(now, name, e)
@@ -227,14 +230,15 @@ func (n *Network) Block(cuts ...map[string][]string) {
 	}
 }
 
-// RecordLag records that the driver was late by lag, for example because a timer fired late.
+// RecordLag records that the driver was late by the given duration, for example because a timer
+// fired late.
 func (n *Network) RecordLag(lag time.Duration) {
 	n.recentLag = max(n.recentLag, lag)
 	n.lagStats.Worst = max(n.lagStats.Worst, lag)
 }
 
-// Lag returns the worst lag since the previous call of Lag. A lag is a value passed to RecordLag,
-// or the time by which a message was taken later than it could have been.
+// Lag returns the worst lag since the previous call of Lag. A lag is either a value passed to
+// RecordLag, or the time that a deliverable message had to wait for the driver to call Take.
 func (n *Network) Lag() time.Duration {
 	lag := n.recentLag
 	n.recentLag = 0
@@ -247,8 +251,8 @@ func (n *Network) LagStats() history.Lag { return n.lagStats }
 // Journal returns the record of all messages so far.
 func (n *Network) Journal() history.Journal { return n.journal }
 
-// Record adds the sending or the receipt of a message to a journal. It always counts the message.
-// It stores an event too, unless the journal is full or the message is init or init_ok.
+// Record notes in a journal that a message was sent or received. It always counts the message. It
+// also stores an event, unless the journal is full or the message is init or init_ok.
 func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 	counts := &j.Servers
 	if m.involvesClient() {
@@ -281,8 +285,10 @@ func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 
 // isInit reports whether a body has the type init or init_ok.
 func isInit(body []byte) bool {
+	// This check avoids parsing most messages. A body with a backslash must be parsed, because an
+	// escape sequence could spell "init".
 	if !bytes.Contains(body, []byte("init")) && bytes.IndexByte(body, '\\') < 0 {
-		return false // avoids parsing most messages; a backslash could hide "init" in an escape
+		return false
 	}
 	head, _ := ParseHead(body)
 	return head.Type == "init" || head.Type == "init_ok"

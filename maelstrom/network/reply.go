@@ -15,8 +15,8 @@ func Serve(s Service, m Message) (Message, bool) {
 	return Message{Src: m.Dest, Dest: m.Src, Body: inReplyTo(m.Body, reply)}, true
 }
 
-// inReplyTo adds in_reply_to to a service's reply if the request has a msg_id. The node chooses its
-// msg_id, and any JSON value is echoed, as in upstream's services (src/maelstrom/service.clj).
+// inReplyTo adds in_reply_to to a service's reply if the request has a msg_id. The msg_id is copied
+// whatever its JSON type is, as in upstream's services (src/maelstrom/service.clj).
 func inReplyTo(request, reply json.RawMessage) json.RawMessage {
 	id := rawjson.Get(request, "msg_id")
 	if id == nil || string(id) == "null" {

@@ -8,10 +8,10 @@ import (
 
 const maxStates = 32 // how many past states a seqKV remembers
 
-// A seqKV is a sequentially consistent store. A request that changes nothing runs on a random
-// remembered state that is at least as new as the last one its client saw. All other requests run
-// on the newest state. Each client therefore sees a growing, but possibly stale, prefix of the same
-// sequence of writes.
+// A seqKV is a sequentially consistent store. It remembers its recent states. A request that
+// changes nothing runs on a random one of them, but never on a state older than the last one that
+// its client saw. All other requests run on the newest state. Each client therefore sees a growing,
+// but possibly stale, prefix of the same sequence of writes.
 //
 // Upstream keeps the states in a ring buffer. If it picks an index that is too old for the buffer,
 // the index wraps around to a newer state, but the old index is recorded for the client. The
@@ -21,8 +21,8 @@ type seqKV struct {
 	wrapAround bool
 	newest     int            // index of the newest state; state 0 is empty
 	clients    map[string]int // for each client, the index of the last state that it saw
-	// versions has the values of each key, oldest first. A write drops those that no remembered
-	// state needs.
+	// versions has the values of each key, oldest first. A write drops the values that belong to no
+	// remembered state.
 	versions map[string][]version
 }
 
@@ -40,7 +40,7 @@ func (s *seqKV) execute(src string, q request) json.RawMessage {
 	index, state := s.pickState(s.clients[src])
 	current := s.valueAt(state, q.key)
 	next, _, reply := q.apply(current)
-	// A request that would change the old state runs again on the newest one.
+	// A request that would change the picked state runs again on the newest state.
 	if next != current {
 		next, _, reply = q.apply(s.valueAt(s.newest, q.key))
 		s.addState(q.key, next)

@@ -13,9 +13,10 @@ import (
 // is linearizable, seq-kv is sequentially consistent, and lww-kv is eventually consistent. The
 // fourth, lin-tso, returns increasing timestamps.
 //
-// The stores accept the requests below. Keys and values can be any JSON, including null, and are
-// compared by value. The order of an object's members does not matter, and 1.0 equals 1.00 but not
-// 1.
+// The stores accept the requests below, each of which is shown with its possible replies. Error 20
+// means that the key does not exist, and error 22 that its value is not the expected one. Keys and
+// values can be any JSON, including null, and are compared by value. The order of an object's
+// members does not matter. The number 1.0 equals 1.00, but it does not equal the integer 1.
 //
 //	{"type":"read","key":k}                                             read_ok with a value, error 20
 //	{"type":"write","key":k,"value":v}                                  write_ok
@@ -31,9 +32,12 @@ type Service interface {
 	Handle(src string, body json.RawMessage) (reply json.RawMessage, ok bool)
 }
 
-// Services returns new services by endpoint name. If compat is set, they behave like upstream's: a
-// request of an unknown type gets no reply, a missing member counts as null, a seq-kv client may go
-// back in time (see seqKV), and lww-kv's replicas never converge (see lwwKV).
+// Services returns new services by endpoint name. If compat is set, they behave like upstream's
+// services in these ways:
+//   - A request of an unknown type gets no reply.
+//   - A missing member of a request counts as null.
+//   - A seq-kv client can read an older state than it read before (see seqKV).
+//   - The replicas of lww-kv never converge (see lwwKV).
 func Services(rng *rand.Rand, compat bool) map[string]Service {
 	return map[string]Service{
 		"lin-kv":  &server{"lin-kv", compat, storeRequests, linKV{}.execute},
@@ -119,8 +123,8 @@ func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMess
 	return q, nil
 }
 
-// truthy reports whether a value counts as true in Clojure, upstream's language, where only nil and
-// false do not.
+// truthy reports whether a value counts as true in Clojure, the language of upstream Maelstrom. In
+// Clojure, everything except nil and false counts as true.
 func truthy(value json.RawMessage) bool {
 	return value != nil && string(value) != "null" && string(value) != "false"
 }

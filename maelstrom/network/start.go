@@ -13,10 +13,10 @@ import (
 // states, so the order of the constants matters.
 //
 // A starting node first receives only init. Once it is listening, it also receives messages from
-// services and other nodes, so it can send requests before it replies to init. Programs may rely on
-// that: upstream starts the services first (src/maelstrom/db.clj), and the official Go library
-// sends init_ok only after the node's own init handler has returned. After init_ok, the node also
-// receives client requests.
+// services and other nodes, so it can send requests before it replies to init. Programs are allowed
+// to rely on that, because it works in upstream too. Upstream starts the services first
+// (src/maelstrom/db.clj), and the official Go library sends init_ok only after the node's own init
+// handler has returned. After init_ok, the node also receives client requests.
 type initState uint8
 
 const (
@@ -47,8 +47,8 @@ func (n *Network) Started(name string) {
 	e.state, e.heldRequests = stateReady, nil
 }
 
-// Stop records that a node's process has exited. Messages to it are queued but never delivered,
-// because Start discards them.
+// Stop records that a node's process has exited. Later messages to the node are queued but never
+// delivered, because Start discards them when the node restarts.
 func (n *Network) Stop(name string) { n.endpoints[name].state = stateStopped }
 
 // Ready reports whether a node has replied to init and is still running.
