@@ -51,8 +51,8 @@ func Execute(steps []Step, get func(key string) json.RawMessage) (Outcome, map[s
 	written := map[string]json.RawMessage{}
 	for _, s := range steps {
 		key := string(s.Key)
-		value, own := written[key]
-		if !own {
+		value, writtenHere := written[key]
+		if !writtenHere {
 			value = get(key)
 		}
 		switch {
