@@ -14,11 +14,11 @@ import (
 // broadcasts all writes of a transaction as one value.
 //
 // It provides read committed isolation and eventual consistency. Each writing transaction gets a
-// Lamport timestamp that is higher than any that the node has seen ("Time, Clocks, and the Ordering
-// of Events in a Distributed System", 1978), and the write with the highest timestamp wins. A
-// transaction that reads or overwrites a value is therefore ordered after the transaction that
-// wrote the value, so there are no dependency cycles. Two nodes may still update the same value
-// concurrently, and then one update is lost.
+// Lamport timestamp that is higher than any timestamp that the node has seen (Lamport, "Time,
+// Clocks, and the Ordering of Events in a Distributed System", 1978). The write with the highest
+// timestamp wins. A transaction that reads or overwrites a value is therefore ordered after the
+// transaction that wrote the value. As a result, there are no dependency cycles. Two nodes can
+// still update the same value concurrently, and then one update is lost.
 type available struct {
 	*broadcast
 	writer  string // the node's name and incarnation
@@ -27,6 +27,7 @@ type available struct {
 	values  map[string]stamped
 }
 
+// A stamp is a Lamport timestamp. The writer's name breaks ties between equal clocks.
 type stamp struct {
 	Clock  int64  `json:"t"`
 	Writer string `json:"n"`

@@ -3,12 +3,12 @@
 // runs on seq-kv, so that the harness can test it under partitions.
 //
 // The idea is the same as in counter.go, which you should read first: every node applies the same
-// log to the same state machine. The state machine is now a ledger, which rejects overdrafts, and
-// uses each request's ID as an idempotency key, so that a retry cannot move money twice.
+// log to the same state machine. Here the state machine is a ledger, which rejects overdrafts. The
+// ledger uses each request's ID as an idempotency key, so that a retry cannot move money twice.
 //
-// Calls translates the workload's requests into the ledger's, and Prepare and Apply pass them on.
-// Read pay/ledger/ledger.go next. bank_request.go parses and validates the clients' messages, and
-// bank_shards.go moves money between shards.
+// Bank.Calls translates the workload's requests into ledger requests. Bank.Prepare and Bank.Apply
+// pass those to the ledger. Read pay/ledger/ledger.go next. bank_request.go parses and validates
+// the clients' messages, and bank_shards.go moves money between shards.
 
 package node
 
@@ -63,14 +63,15 @@ type BankPrepared = sharedlog.Prepared[BankResult]
 // StartBank returns a bank node. It fails if an argument is invalid.
 func StartBank(s Start, m BankMachine) (Program, error) { return startLogged(s, m, translateBank) }
 
-// Bank is the state machine of the bank workload. It is pay's ledger, with the same commands. It
-// adds a map from the names of holds to their ledger IDs, because a client refers to a hold by the
-// ID of the request that created it, while the ledger assigns its own IDs.
+// Bank is the state machine of the bank workload. It is pay's ledger, with the same commands, plus
+// a map from the names of holds to their ledger IDs. The map is needed because a client refers to a
+// hold by the ID of the request that created it, while the ledger assigns its own IDs.
 type Bank struct {
 	ledger.Machine // the machine of shard 0
 	shards         []*ledger.State
 	holds          Recent[string, ledger.ID]
-	conflicts      Recent[ledger.Key, bool] // see isConflict
+	// conflicts has the idempotency keys of the rejected requests for which isConflict was true.
+	conflicts Recent[ledger.Key, bool]
 }
 
 // NewBank returns a bank without accounts. A bank with several shards must be started with
@@ -98,8 +99,8 @@ func (m *Bank) Calls(q BankRequest) []ledger.Request {
 	var reference string
 	var fee []ledger.Leg
 	if len(m.shards) > 1 {
-		// A ledger.Prepare step carries the reference, from which applyRequest derives the
-		// request's idempotency key.
+		// A ledger.Prepare step has no idempotency key, but it carries the transfer's reference.
+		// With the request's ID as the reference, applyRequest can derive the key from the step.
 		reference = q.ID
 		// The fee adds two accounts, so that up to four shards take part in a transfer.
 		fee = newMove(bankFees, bankCash, 2).Legs
@@ -112,8 +113,9 @@ func (m *Bank) Calls(q BankRequest) []ledger.Request {
 		move.Reference, move.Memo = reference, reference
 		move.Legs = append(move.Legs, fee...)
 		if fee != nil && q.Amount%2 == 1 {
-			// For odd amounts, the fee's shard coordinates the transfer as its home shard, and
-			// the payer's shard is only a participant.
+			// The first leg determines the home shard, which coordinates the transfer. For odd
+			// amounts, put the fee's legs first, so that the payer's shard can be a mere
+			// participant.
 			slices.Reverse(move.Legs)
 		}
 		request.Action = move
@@ -161,8 +163,8 @@ func (m *Bank) openRequests(accounts map[string]int64) []ledger.Request {
 	return all
 }
 
-// Prepare implements sharedlog.StateMachine. A read sees the state before the slot, which includes
-// everything that was acknowledged when the read arrived.
+// Prepare implements sharedlog.StateMachine. A read sees the state before the slot that is being
+// prepared. That state includes everything that had been acknowledged when the read arrived.
 func (m *Bank) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
 	prepared := make([]BankPrepared, len(requests))
 	holds := map[string]bool{} // the holds that this batch creates
@@ -215,7 +217,7 @@ func (m *Bank) Apply(b *sharedlog.Batch) []BankResult {
 		}
 		results[i] = m.resultOf(requests, applied)
 	}
-	// An audit reads the entire history, so it runs less and less often.
+	// An audit reads the entire history, so it runs only at slots 1, 2, 4, 8 and so on.
 	slotIsPowerOfTwo := b.Slot&(b.Slot-1) == 0
 	if len(m.shards) > 1 && slotIsPowerOfTwo {
 		m.audit()
@@ -223,8 +225,9 @@ func (m *Bank) Apply(b *sharedlog.Batch) []BankResult {
 	return results
 }
 
-// applyRequest applies a request or a step on its shard. If the request's idempotency key belongs
-// to another shard, it first reserves the key there.
+// applyRequest applies a client's request, or a step of a transfer between shards, on the shard
+// that is responsible for it. If the request's idempotency key belongs to another shard,
+// applyRequest first reserves the key there.
 func (m *Bank) applyRequest(at sharedlog.Position, q ledger.Request) ledger.Result {
 	s := m.shardFor(&q)
 	keyShard := m.shards[ledger.KeyShard(&q, len(m.shards))]
@@ -254,7 +257,8 @@ func transferID(s *ledger.State, record uint32) ledger.ID {
 	return id
 }
 
-// resultOf returns the last rejection among the results, and the steps that must follow.
+// resultOf combines the ledger's results into one BankResult. It has the last rejection among them,
+// and the steps between shards that must run next.
 func (m *Bank) resultOf(requests []ledger.Request, results []ledger.Result) (out BankResult) {
 	var steps []ledger.Request
 	for i, result := range results {
@@ -307,5 +311,6 @@ func (m *Bank) Balances() map[string][2]int64 {
 // its log from the start.
 func (m *Bank) Snapshot() ([]byte, bool) { return nil, false }
 
-// Amount returns an amount of the bank's currency, which has no fractions, as a number.
+// Amount converts a ledger.Money to a number. The bank's currency has no fractional unit, so the
+// number is an integer.
 func Amount(m ledger.Money) int64 { return rawjson.Unmarshal[int64]([]byte(m.Amount)) }

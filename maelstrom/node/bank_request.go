@@ -36,7 +36,8 @@ type BankRequest struct {
 type BankResult struct {
 	Refused  string              `json:"x,omitempty"`
 	Balances map[string][2]int64 `json:"b,omitempty"`
-	Conflict bool                `json:"c,omitempty"` // see isConflict
+	// Conflict is set if the rejection might be due to a cancellation or to a transfer in transit.
+	Conflict bool `json:"c,omitempty"`
 	// Steps is a ledger command with the next steps of a transfer between shards. The node must run
 	// it, and then repeat the request.
 	Steps []byte `json:"s,omitempty"`
@@ -110,7 +111,8 @@ func parseBankRequest(kind string, data json.RawMessage) (q BankRequest, problem
 	return q, problem
 }
 
-// checkAccounts describes the problem with the accounts of an open request, or returns "".
+// checkAccounts validates the accounts in a request of type "open". It returns a description of the
+// first problem, or "" if there is none.
 func checkAccounts(accounts map[string]int64) string {
 	if len(accounts) == 0 || len(accounts) > maxBankAccounts {
 		return fmt.Sprintf(`"accounts" must list 1 to %d accounts`, maxBankAccounts)

@@ -1,7 +1,7 @@
-// With --shards, the bank runs the two-phase commit of pay/ledger/shards.go in the same order as
-// pay/node/shards.go. All shards share one log, so that a read is a consistent snapshot. Each step
-// is a separate log entry, whose result contains the next step. Steps can therefore be late,
-// repeated by several nodes, or lost with their node.
+// With --shards, the bank runs the two-phase commit of pay/ledger/shards.go. It runs the steps in
+// the same order as pay/node/shards.go does. All shards share one log, so that a read is a
+// consistent snapshot. Each step is a separate log entry, whose result contains the next step. A
+// step can therefore be late, be repeated by several nodes, or be lost when its node is killed.
 
 package node
 
@@ -40,7 +40,7 @@ func (n *shardedNode) handleRequest(_ time.Duration, r Request) Body {
 			case result.Steps != nil:
 				run(BankRequest{Steps: result.Steps})
 			case q.Steps != nil:
-				run(request) // the ledger now has the final result under its idempotency key
+				run(request) // all steps are done, so repeating the request returns its final result
 			default:
 				n.Reply(r, reply(result))
 			}
@@ -134,13 +134,14 @@ func (m *Bank) resume(id ledger.ID) []ledger.Request {
 	return nil
 }
 
-// A transitPart is one shard's part in a transfer, between its two phases.
+// A transitPart identifies one shard's part in a transfer that is between the two phases of its
+// commit.
 type transitPart struct {
 	shard    int
 	transfer ledger.ID
 }
 
-// inTransit returns the parts that started before the given log time.
+// inTransit returns the parts of unfinished transfers that started before the given log time.
 func (m *Bank) inTransit(before int64) (parts []transitPart) {
 	for number, s := range m.shards {
 		for _, record := range s.Settling(before) {
@@ -153,9 +154,10 @@ func (m *Bank) inTransit(before int64) (parts []transitPart) {
 	return parts
 }
 
-// addTransit adds the money that is in transit between shards to the balances. The money counts for
-// the payee if the transfer has committed, and otherwise for the payer. To clients, a transfer thus
-// takes effect at its decision.
+// addTransit adds the money that is in transit between shards to the balances, which are pairs of
+// posted balance and held amount. The money counts for the payee if the transfer has committed, and
+// otherwise for the payer. To clients, a transfer thus takes effect at the moment when it is
+// decided.
 func (m *Bank) addTransit(balances map[string][2]int64) {
 	for _, part := range m.inTransit(math.MaxInt64) {
 		home := m.shards[part.transfer.Shard]
@@ -177,9 +179,9 @@ func (m *Bank) addTransit(balances map[string][2]int64) {
 	}
 }
 
-// isConflict reports whether a cancellation or a transfer in transit may have caused a rejection.
-// No serial order of the clients' requests explains such a rejection, so the client gets
-// CodeTxnConflict instead of CodePreconditionFailed.
+// isConflict reports whether a rejection might have been caused by a cancellation, or by a transfer
+// in transit. No serial order of the clients' requests explains such a rejection, so the client
+// gets CodeTxnConflict instead of CodePreconditionFailed.
 func (m *Bank) isConflict(q *ledger.Request, result ledger.Result) bool {
 	subject := q.Subject()
 	switch result.Rejection {
@@ -197,12 +199,14 @@ func (m *Bank) isConflict(q *ledger.Request, result ledger.Result) bool {
 		payer := subject.Legs[result.Leg].Account
 		transit := map[string][2]int64{payer: {}}
 		m.addTransit(transit)
-		return transit[payer][0] > transit[payer][1] // some of it would be available, not on hold
+		// It is a conflict if some of the payer's money in transit is not on hold, and so could
+		// have been spent.
+		return transit[payer][0] > transit[payer][1]
 	}
 	return false
 }
 
-// audit panics if the shards violate one of the invariants that pay verify checks.
+// audit panics if the shards violate one of the invariants that the command "pay verify" checks.
 func (m *Bank) audit() {
 	err := ledger.CheckShards(m.shards)
 	for _, s := range m.shards {
@@ -219,13 +223,14 @@ func (m *Bank) audit() {
 //
 // The ledger reveals the amount only through rejections, so the audit tries two transfers. A
 // transfer of exactly the remaining limit must pass the limit check, and then be rejected because
-// it overflows the balance. A transfer of one more must fail the limit check.
+// it overflows the balance. A transfer that is one unit larger must fail the limit check.
 func auditDailyTotal(s *ledger.State) {
 	fees, found := s.Account(bankFees)
 	if !found || fees.Posted.Amount == "0" || s.Position().Time >= int64(24*time.Hour) {
 		return
 	}
 	for excess, want := range []ledger.Code{ledger.BalanceOverflow, ledger.LimitExceeded} {
+		// The balance of bankFees is negative, so adding it to the limit gives the remaining limit.
 		move := newMove(bankFees, bankCash, bankDailyLimit+Amount(fees.Posted)+int64(excess))
 		if s.Apply(s.Position(), []ledger.Request{{By: "bank", Action: move}})[0].Rejection != want {
 			panic("node: the daily total of bank:fees differs from the amount that it has paid")

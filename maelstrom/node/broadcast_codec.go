@@ -25,8 +25,8 @@ func messageFlags(m *gossip.Message) ([4]string, [4]*bool) {
 	return [...]string{"ask", "answer", "relay", "hub"}, [...]*bool{&m.Ask, &m.Answer, &m.Relay, &m.Hub}
 }
 
-// MarshalJSON implements json.Marshaler. The entries' Data are already JSON, and nothing else needs
-// escaping.
+// MarshalJSON implements json.Marshaler. It escapes nothing, because the Data of each entry is
+// already JSON, and the other fields have no special characters.
 func (m gossipBody) MarshalJSON() ([]byte, error) { return m.AppendJSON(nil), nil }
 
 // AppendJSON implements rawjson.Appender.

@@ -13,7 +13,7 @@ import (
 type writeQueue struct {
 	hasDisk bool
 	pending []pendingWrite // oldest first
-	started int            // how many of them the driver is already writing
+	started int            // how many of the pending entries the driver is already writing
 }
 
 // A pendingWrite is an entry, and the reply to send once it is on disk.
@@ -33,7 +33,8 @@ func (b *broadcast) persist(now time.Duration, r Request, reply Body, entries ..
 	}
 }
 
-// WriteFailed implements DiskWriter. Like chat, the node rejects the requests and continues.
+// WriteFailed implements DiskWriter. As in the chat service, the node rejects the requests whose
+// entries were not written, and keeps running.
 func (b *broadcast) WriteFailed() {
 	for _, w := range b.writes.pending {
 		b.Reply(w.request, ErrorBody(CodeUnavailable, "the disk is full"))

@@ -21,7 +21,8 @@ func checkValue(r Request, field string, given json.RawMessage) (value json.RawM
 	if given == nil {
 		return nil, r.missing(field)
 	}
-	// Marshal escapes the value as every later encoding will, so its length cannot grow.
+	// Marshal escapes the value in the same way as every later encoding, so the value cannot grow
+	// after this check.
 	value = rawjson.Marshal(given)
 	if len(value) > maxValueBytes {
 		return nil, ErrorBody(CodeMalformedRequest, "the %s is %d bytes long, but the limit is %d",
@@ -30,7 +31,8 @@ func checkValue(r Request, field string, given json.RawMessage) (value json.RawM
 	return value, nil
 }
 
-// mustBeSendable panics on a message that Maelstrom's network would deliver, but chat's would not.
+// mustBeSendable panics if a message is addressed to this node or is too large. Maelstrom's network
+// would deliver such a message and so hide a bug in gossip, but the chat service could not send it.
 func (b *broadcast) mustBeSendable(e gossip.Envelope) {
 	if e.To == b.id {
 		panic("node: gossip sent a message to its own node")
@@ -40,9 +42,9 @@ func (b *broadcast) mustBeSendable(e gossip.Envelope) {
 	}
 }
 
-// gossipPayloadBytes returns the gossip.Profile.MessageBytes that keeps a message within
-// maxEntriesBytes. Gossip assumes a fixed size for an entry's origin and sequence number. Long node
-// names can make their encoding larger than that size, and the limit then shrinks in proportion.
+// gossipPayloadBytes returns the value of gossip.Profile.MessageBytes that keeps a message within
+// maxEntriesBytes. Gossip assumes that an entry's origin and sequence number take
+// assumedHeaderBytes. With long node names they take more, so the result shrinks in proportion.
 func gossipPayloadBytes(names []string) int {
 	const bytesBesidesName = 26
 	actualBytes := assumedHeaderBytes

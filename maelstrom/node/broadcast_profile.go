@@ -9,15 +9,17 @@ import (
 const (
 	// maxFlatNodes is the largest cluster in which the auto profile pushes to all nodes directly.
 	maxFlatNodes = 8
-	// autoHubInterval is the auto profile's HubInterval in larger clusters. With 100 ms of latency,
-	// a value then arrives within 400 ms, at 2 messages per operation. Challenge 3d of Gossip
-	// Glomers allows 600 ms, which leaves 200 ms for a busy machine.
+	// autoHubInterval is the auto profile's HubInterval in larger clusters, where one node (the
+	// hub) relays values in batches. With 100 ms of latency, a value then arrives within 400 ms,
+	// and an operation costs 2 messages. Challenge 3d of Gossip Glomers allows 600 ms, which leaves
+	// 200 ms for a busy machine.
 	autoHubInterval = 200 * time.Millisecond
-	// maxTick limits the tick, so that 25 nodes converge within 5 s after a partition heals.
+	// maxTick limits the tick, which is the interval of anti-entropy, so that 25 nodes converge
+	// within 5 s after a partition heals.
 	maxTick = 800 * time.Millisecond
-	// hubTickMargin is how much longer than the hub interval the tick may be, even if it then
-	// exceeds maxTick. With a tick longer than that interval, the hub's batches replace all other
-	// digests.
+	// A tick is allowed to exceed maxTick if it is at most hubTickMargin longer than the hub
+	// interval. This saves messages: when the tick is longer than the hub interval, the hub's
+	// batches make separate anti-entropy messages unnecessary.
 	hubTickMargin = 150 * time.Millisecond
 )
 

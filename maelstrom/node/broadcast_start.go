@@ -68,9 +68,13 @@ func newBroadcast(s Start, profile gossip.Profile) (*broadcast, error) {
 	return b, nil
 }
 
-// Audit implements Auditor. It checks three things that chat depends on: the peers have confirmed
-// this node's log, the node knows their current vectors, and it has not started an extra log. Chat
-// waits for the first two after a start, and each extra log makes every vector larger.
+// Audit implements Auditor. It checks three things that chat depends on:
+//   - The peers have confirmed this node's log.
+//   - The node knows the current version vectors of its peers.
+//   - The node has not started an extra log.
+//
+// After a start, chat waits until the first two are true. The third matters because each extra log
+// makes every version vector larger.
 func (b *broadcast) Audit() error {
 	if b.gossip.AwaitingConfirmation() {
 		return errors.New("it is still waiting for its peers to confirm its log")

@@ -31,8 +31,8 @@ type CounterRequest struct {
 	Delta  int64  `json:"d,omitempty"`
 	Read   bool   `json:"r,omitempty"`
 
-	// Retries counts the node's retries of the request. It lets a checker tell a retry from a
-	// batch that was written twice.
+	// Retries counts how often the node has retried the request. It lets a checker distinguish a
+	// retry from a batch that was written twice.
 	Retries int `json:"t,omitempty"`
 }
 
@@ -49,7 +49,8 @@ type counterProgram struct {
 	onLog[CounterRequest, CounterResult]
 	maxStaleness time.Duration
 	latest       CounterResult // the result with the highest slot so far
-	freshAt      time.Duration // latest includes every add that was acknowledged before this time
+	// The sum in the field latest includes every add that was acknowledged before freshAt.
+	freshAt time.Duration
 
 	process    string // the node's name and incarnation
 	unnumbered int64  // how many requests had no msg_id
@@ -78,7 +79,8 @@ func (c *counterProgram) handleRequest(now time.Duration, r Request) Body {
 	return nil
 }
 
-// submit commits q and replies to r. It retries if the outcome is unknown because a slot was trimmed.
+// submit commits the log request q, and then replies to the client's request r. It retries if the
+// outcome is unknown because a slot was trimmed, that is, replaced with a snapshot.
 func (c *counterProgram) submit(now time.Duration, r Request, q CounterRequest) {
 	c.log.submit(now, q, func(result CounterResult, err error) {
 		if errors.Is(err, sharedlog.ErrTrimmed) && sharedlog.OutcomeOf(err) == sharedlog.Unknown {
@@ -207,8 +209,9 @@ func (m *Counter) Restore(state []byte) error {
 	return err
 }
 
-// add applies an add once, even if a retry after a timeout has put it into the log twice. It returns
-// false if the sum would overflow, or if a grow-only counter would decrease.
+// add applies an add request only once, even if a retry after a timeout has put the request into
+// the log twice. It returns false if the sum would overflow, or if a grow-only counter would
+// decrease.
 func (m *Counter) add(q CounterRequest) bool {
 	id := CallID{q.Client, q.Number}
 	if _, known := m.applied.Get(id); known {

@@ -53,8 +53,9 @@ func StartCounter(s Start, m CounterMachine) (Program, error) {
 	}
 	c.log = newReplicated(s, store, delay, m, batchBytes)
 	c.log.trimEvery = trimEvery
-	// Pay reads through the log in two ways: with EnqueueFresh for plain reads, and with Prepare
-	// for retried requests. To test both, the counter uses EnqueueFresh for reads with odd numbers.
+	// Pay reads through the log in two ways. It uses Replica.EnqueueFresh for plain reads, and the
+	// state machine's Prepare for retried requests. To test both ways, the counter uses
+	// EnqueueFresh for the reads whose request number is odd.
 	c.log.isFresh = func(q CounterRequest) bool { return q.Read && q.Number%2 == 1 }
 	c.handle = c.handleRequest
 	return c, nil

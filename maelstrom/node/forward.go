@@ -8,8 +8,9 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// This file forwards requests to one node, the proposer. Any node may write to the log, but nodes
-// that all do so compete for the same slots. Forwarding is only an optimization:
+// This file forwards requests to one node, the proposer. Any node is allowed to write to the log,
+// but if all nodes do so, they compete for the same slots. Forwarding is only an optimization. It
+// uses these two messages, in which Q is a request and R is a result:
 //
 //	{"type":"forward", "msg_id":1, "requests":[Q …]}
 //	{"type":"forward_ok", "in_reply_to":1, "results":[R …]}
@@ -77,8 +78,8 @@ func (p *replicated[Q, R]) forward(now time.Duration) {
 	p.send = append(p.send, Message{to, body})
 }
 
-// handleForward proposes another node's requests, and replies when all have finished. It never
-// forwards them again, because the sender's choice of a proposer is as good as ours.
+// handleForward proposes another node's requests, and replies when all of them have finished. It
+// never forwards them again, even if this node would have chosen a different proposer.
 func (p *replicated[Q, R]) handleForward(now time.Duration, src string, r Request) {
 	var requests []Q
 	if err := json.Unmarshal(r.Requests, &requests); err != nil || r.MsgID == nil {
@@ -136,7 +137,8 @@ func (p *replicated[Q, R]) handleForwardReply(now time.Duration, r Request) {
 	}
 }
 
-// abandonForward suspects the proposer, and proposes the forwarded requests on this node.
+// abandonForward marks the proposer as suspected of being unreachable, and proposes the forwarded
+// requests on this node.
 func (p *replicated[Q, R]) abandonForward(now time.Duration) {
 	f := p.forwarded
 	p.forwarded = nil

@@ -1,12 +1,12 @@
 package node
 
-// IDs generates msg_ids that are unique across all starts of a node, so that a reply to a killed
-// process is never mistaken for a reply to its successor. They stay below 2^53, which every JSON
-// library can represent.
+// IDs generates msg_ids that are unique across all starts of a node. A reply to a killed process is
+// therefore never mistaken for a reply to its successor. The IDs stay below 2^53, so that every
+// JSON library can represent them exactly.
 type IDs struct{ last int64 }
 
-// NewIDs returns the generator for one start of a node. The high bits of an ID are the low 32 bits
-// of the incarnation, and its low 20 bits are a counter.
+// NewIDs returns the generator for one start of a node. The low 20 bits of an ID are a counter. The
+// 32 bits above them are the low 32 bits of the incarnation.
 func NewIDs(incarnation uint64) *IDs { return &IDs{int64(incarnation%(1<<32)) << 20} }
 
 // Next returns a new msg_id.

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// maxKafkaPollBytes limits the messages in one poll. The next poll returns the rest.
+// maxKafkaPollBytes limits the total size of the messages that one poll returns. The next poll
+// returns the rest.
 const maxKafkaPollBytes = 256 << 10
 
 func kafkaSpec() Spec {
@@ -41,7 +42,8 @@ type KafkaRequest struct {
 	Keys    []string         `json:"s,omitempty"` // the keys whose committed offsets to list
 }
 
-// A KafkaResult is the reason for a rejection, or the result of a request.
+// A KafkaResult is the result of a KafkaRequest. If the request was rejected, Refused has the
+// reason.
 type KafkaResult struct {
 	Refused  string                    `json:"x,omitempty"`
 	Offset   int64                     `json:"o,omitempty"`
@@ -105,9 +107,9 @@ func kafkaReply(kind string, result KafkaResult) Body {
 	return reply
 }
 
-// Kafka is the state machine of the kafka workload. It is the logs service's queue, with the same
-// commands, one partition per key, and a single consumer group named "". The committed offset is
-// the offset of the last message read.
+// Kafka is the state machine of the kafka workload. It is the logs service's queue, and has the
+// same commands. It uses one partition per key, and a single consumer group whose name is "". A
+// committed offset is the offset of the last message that was read, not of the next one.
 type Kafka struct{ queue.Machine }
 
 // NewKafka returns a machine without messages.
@@ -115,8 +117,8 @@ func NewKafka() *Kafka {
 	return &Kafka{queue.Machine{State: queue.NewState(), Memory: queue.Memory{}}}
 }
 
-// Prepare implements sharedlog.StateMachine. A poll sees the state before the slot, which includes
-// everything that was acknowledged when the poll arrived.
+// Prepare implements sharedlog.StateMachine. A poll sees the state before the slot that is being
+// prepared. That state includes everything that had been acknowledged when the poll arrived.
 func (m *Kafka) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
 	prepared := make([]KafkaPrepared, len(requests))
 	for i, q := range requests {

@@ -45,8 +45,9 @@ func (p *onLog[Q, R]) Ready(now time.Duration) Output {
 // Wake implements Program.
 func (p *onLog[Q, R]) Wake() time.Duration { return p.log.wake() }
 
-// logErrorBody returns the error reply for a request that the log did not confirm. The code is a
-// definite failure only if the request is certainly not in the log.
+// logErrorBody returns the error reply for a request that the log did not confirm. If the request
+// is certainly not in the log, the code is CodeUnavailable, which tells the client that the request
+// had no effect. Otherwise it is CodeCrash, which means that the outcome is unknown.
 func logErrorBody(err error) Body {
 	if sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
 		return ErrorBody(CodeUnavailable, "%v", errors.Unwrap(err))
@@ -54,16 +55,17 @@ func logErrorBody(err error) Body {
 	return ErrorBody(CodeCrash, "%v", err)
 }
 
-// logDelay is the default time that a request waits for other requests to share its slot. It is
-// short, because requests that arrive during a write share the next slot anyway. A client may also
-// have to wait for both the delay and that write.
+// logDelay is the default time that a request waits for other requests to share its slot. The delay
+// is short for two reasons. Requests that arrive during a write share the next slot anyway. And a
+// client might have to wait for that write in addition to the delay.
 const logDelay = time.Millisecond
 
 // logHelp ends the help line of the programs that use startLogged.
 const logHelp = "pay's log on seq-kv (--store seq-kv|lin-kv, --delay 1ms)"
 
-// A translator turns a client's request into a request for the log, and a function that builds the
-// reply from its result. It returns an error reply instead if the client's request is invalid.
+// A translator turns a client's request into a request for the log. It also returns a function that
+// builds the client's reply from the log's result. If the client's request is invalid, it returns
+// an error reply instead.
 type translator[Q, R any] = func(id CallID, r Request) (q Q, reply func(R) Body, errBody Body)
 
 // startLogged returns a program that sends every request through the log, so its reads are never

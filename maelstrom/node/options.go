@@ -17,8 +17,8 @@ type option struct {
 	set  func(value string) error
 }
 
-// parseOptions sets the options that args contains, and leaves the rest at their defaults. It fails
-// if an argument is unknown or its value is invalid.
+// parseOptions sets each option that appears in args, and leaves the other options at their
+// defaults. It fails if an argument is unknown or its value is invalid.
 func parseOptions(args []string, options ...option) error {
 	for len(args) > 0 {
 		name, value, rest := nextOption(args)
@@ -34,8 +34,8 @@ func parseOptions(args []string, options ...option) error {
 	return nil
 }
 
-// cutOption sets o from its first occurrence in args, and returns the other arguments. It is for an
-// option that determines which other options are valid.
+// cutOption sets the option o from its first occurrence in args, and returns the other arguments.
+// Use it for an option that determines which other options are valid.
 func cutOption(args []string, o option) (others []string, err error) {
 	for i := 0; i < len(args); {
 		name, value, rest := nextOption(args[i:])
@@ -86,7 +86,8 @@ func durationOption(name string, target *time.Duration) option {
 	}}
 }
 
-// countOption returns an option that stores a number from low to high in target.
+// countOption returns an option that stores an integer in target. The integer must be between low
+// and high, inclusive.
 func countOption(name string, target *int, low, high int) option {
 	return option{name, func(value string) error {
 		n, err := strconv.Atoi(value)
@@ -109,7 +110,8 @@ func choiceOption(name string, target *string, choices ...string) option {
 	}}
 }
 
-// storeOption returns --store, which selects the service that holds a shared log.
+// storeOption returns the option --store, which selects the key-value service that holds the shared
+// log.
 func storeOption(target *string) option {
 	return choiceOption("--store", target, "seq-kv", "lin-kv")
 }

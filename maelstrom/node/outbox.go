@@ -48,8 +48,8 @@ type responder struct {
 	handle Handler
 }
 
-// StartResponder returns a program that replies to each request with the handler's result. It fails
-// if s has arguments.
+// StartResponder returns a program that replies to each request with the handler's result. The
+// program has no options, so StartResponder fails if s.Args is not empty.
 func StartResponder(s Start, handle Handler) (Program, error) {
 	if err := parseOptions(s.Args); err != nil {
 		return nil, err

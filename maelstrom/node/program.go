@@ -25,7 +25,8 @@ import (
 type Program interface {
 	// Receive handles a message's body, which is an object with a "type".
 	Receive(now time.Duration, src string, body json.RawMessage)
-	// Persisted reports that the next count records that Ready returned are durable.
+	// Persisted reports that more of the records from Ready are now durable. They become durable in
+	// order, and count is the number of newly durable records.
 	Persisted(now time.Duration, count int)
 	// Ready returns the output that is due. It returns each record and message once.
 	Ready(now time.Duration) Output
@@ -35,13 +36,14 @@ type Program interface {
 
 // A DiskWriter is a Program that survives a full disk.
 type DiskWriter interface {
-	// WriteFailed reports that the records that are not yet persisted never will be.
+	// WriteFailed reports that all records that are not yet persisted have been lost.
 	WriteFailed()
 }
 
-// An Auditor is a Program with state that no client can observe.
+// An Auditor is a Program that can check internal state that no client can observe.
 type Auditor interface {
-	// Audit returns an error if that state is wrong for a node that has had time to recover.
+	// Audit returns an error if the internal state is wrong. Call it only after the node has had
+	// time to recover from all faults.
 	Audit() error
 }
 
@@ -67,8 +69,8 @@ type Message struct {
 type Start struct {
 	ID          string
 	Nodes       []string // all nodes, including ID
-	Args        []string // after the program's name on the command line
-	Incarnation uint64   // positive, greater at every start of the node
+	Args        []string // the command-line arguments after the program's name
+	Incarnation uint64   // positive, and greater at every start of the node
 	Disk        [][]byte // the records that were written before, in order
 	Durable     bool     // there is a disk, so records survive a restart
 	Rand        *rand.Rand

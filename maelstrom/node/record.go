@@ -28,8 +28,8 @@ type recordedCall struct {
 	Output  json.RawMessage `json:",omitempty"` // the result of Ready
 }
 
-// Recorded wraps a program so that each process writes its inputs and outputs to the writer that
-// open returns, as one JSON object per line. Replay reads such a recording.
+// Recorded wraps a program so that each process records its inputs and outputs, as one JSON object
+// per line. The function open returns the writer for the recording. Replay reads such a recording.
 func Recorded(spec Spec, open func(Start) (io.Writer, error)) Spec {
 	original := spec.New
 	spec.New = func(s Start) (Program, error) {
@@ -81,9 +81,10 @@ func (r *recorder) Ready(now time.Duration) Output {
 	return out
 }
 
-// Replay passes the recorded inputs to the program that find returns, and compares its outputs with
-// the recorded ones. It returns the number of calls, and an error with the line of the first
-// difference. It ignores an incomplete last line, which a killed process may leave.
+// Replay looks up the recorded program with the function find, passes the recorded inputs to it,
+// and compares its outputs with the recorded ones. It returns the number of calls. If an output
+// differs, it returns an error with the line number. It ignores an incomplete last line, which a
+// killed process can leave behind.
 func Replay(recording io.Reader, find func(name string) (Spec, bool)) (calls int, err error) {
 	lines := bufio.NewReader(recording)
 	var p Program

@@ -15,8 +15,9 @@ const (
 	// maxUnfinished limits the requests that a node is working on.
 	maxUnfinished = 10_000
 	// When several nodes propose, every node has to read every slot, so fewer and larger batches
-	// are cheaper. If a node has read another node's slot within contentionPeriod, it therefore
-	// waits contentionFactor times as long to fill a batch. The first node never does.
+	// are cheaper. A node that has read another node's slot within the last contentionPeriod
+	// therefore waits contentionFactor times as long to fill a batch. The first node is the
+	// preferred proposer, and never waits longer.
 	contentionFactor = 4
 	contentionPeriod = 2 * time.Second
 	// maxClockLead is how far the log's time may be ahead of a node's clock before the node
@@ -25,8 +26,9 @@ const (
 )
 
 // replicated commits requests of type Q to the shared log, and passes the state machine's results
-// of type R to callbacks. It is the driver of a sharedlog.Replica: it collects requests into
-// batches, and performs the replica's operations with slots. See logged.go for an overview.
+// of type R to callbacks. It is the driver of a sharedlog.Replica. It collects requests into
+// batches, and passes the replica's operations to the type slots, which performs them on the store.
+// See logged.go for an overview.
 type replicated[Q, R any] struct {
 	id      string
 	nodes   []string // in order of preference as the proposer
@@ -59,8 +61,8 @@ type replicated[Q, R any] struct {
 type pending[Q, R any] struct {
 	q             Q
 	done          func(R, error)
-	fresh         bool // it uses EnqueueFresh
-	maybeProposed bool // another node may have proposed it
+	fresh         bool // the request uses Replica.EnqueueFresh
+	maybeProposed bool // another node might have proposed the request
 }
 
 // newReplicated returns one node's replica of the log in the given store. slotBytes limits the
@@ -110,7 +112,8 @@ func (p *replicated[Q, R]) submit(now time.Duration, q Q, done func(R, error)) {
 	}
 }
 
-// admit counts a new request. If there are too many, it fails the request and returns nil.
+// admit counts a new request as unfinished, and returns it as a pending request. If there are
+// already too many, it fails the request and returns nil.
 func (p *replicated[Q, R]) admit(q Q, done func(R, error)) *pending[Q, R] {
 	if p.unfinished >= maxUnfinished {
 		var none R
@@ -121,8 +124,9 @@ func (p *replicated[Q, R]) admit(q Q, done func(R, error)) *pending[Q, R] {
 	return &pending[Q, R]{q: q, done: done}
 }
 
-// finish calls a request's callback. If another node may have proposed the request, finish changes
-// an error's outcome to Unknown, because that node may have committed it.
+// finish calls a request's callback. If the request has failed here, but another node might have
+// proposed it too, finish changes the error's outcome to Unknown. The other node might have
+// committed the request.
 func (p *replicated[Q, R]) finish(r *pending[Q, R], result R, err error) {
 	p.unfinished--
 	if err != nil && r.maybeProposed {
@@ -143,7 +147,8 @@ func (p *replicated[Q, R]) addToBatch(now time.Duration, r *pending[Q, R]) {
 	p.batch = append(p.batch, r)
 }
 
-// receive handles a reply or a forward message. It returns false for any other message.
+// receive handles a message that is a reply or has the type "forward". It returns false for any
+// other message.
 func (p *replicated[Q, R]) receive(now time.Duration, src string, data json.RawMessage) bool {
 	r, errBody := ParseRequest(src, data)
 	switch {
@@ -192,8 +197,8 @@ func (p *replicated[Q, R]) proposeBatch() {
 }
 
 // runReplica performs the replica's operations until one has to wait for the store. It panics if it
-// detects a bug in the replica, because clients would mistake the effect of such a bug for a
-// network fault.
+// detects a bug in the replica. Without the panic, such a bug would look like a network fault to
+// clients, and would go unnoticed.
 func (p *replicated[Q, R]) runReplica(now time.Duration) {
 	for p.proposed > 0 || p.slots.isBusy() {
 		if !p.slots.isBusy() {
@@ -221,7 +226,7 @@ func (p *replicated[Q, R]) runReplica(now time.Duration) {
 
 // nextOp returns the replica's next operation. On seq-kv, it skips a read that will probably find
 // nothing, and tells the replica that the slot is absent. That is safe, because on seq-kv the
-// replica already assumes that such a result may be stale.
+// replica already assumes that "absent" might be a stale result.
 func (p *replicated[Q, R]) nextOp(now time.Duration) sharedlog.Op {
 	if p.replica.Lead(int64(now)) > maxClockLead {
 		p.replica.CorrectClock()
@@ -281,9 +286,9 @@ func (p *replicated[Q, R]) applySlot(data []byte) {
 	p.replica.Install(snapshot)
 }
 
-// trimIfDue replaces an old slot with a snapshot, if the last slot is a multiple of trimEvery. The
-// replaced slot is the previous such multiple. A lagging node that reads it installs the snapshot,
-// and so skips the slots in between.
+// trimIfDue replaces an old slot with a snapshot, if the number of the last slot is a multiple of
+// trimEvery. The replaced slot is the one that is trimEvery slots earlier. A lagging node that
+// reads that slot installs the snapshot, and so skips the slots in between.
 func (p *replicated[Q, R]) trimIfDue() {
 	every, last := uint64(p.trimEvery), p.replica.Last().Slot
 	if every == 0 || last%every != 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // A Request is a received message: a client's request, or a reply from a service or another node.
-// Its raw values are slices of Data.
+// Its json.RawMessage fields share their memory with Data.
 type Request struct {
 	network.Head
 	Src  string
@@ -74,8 +74,8 @@ func (r *Request) setMember(m rawjson.Member) error {
 	return r.Head.SetMember(m)
 }
 
-// decode unmarshals the whole body into v, with raw values in compact form. It returns the error to
-// reply with if the body does not fit v.
+// decode unmarshals the whole body into v. Any json.RawMessage in v gets compact JSON. If the body
+// does not match the type of v, decode returns the error to reply with.
 func (r Request) decode(v any) (errBody Body) {
 	if err := json.Unmarshal(rawjson.Marshal(r.Data), v); err != nil {
 		return ErrorBody(CodeMalformedRequest, "the %s request is malformed: %v", r.Type, err)

@@ -1,5 +1,6 @@
-// This file stores pay's log in seq-kv or lin-kv. In pay itself, files or a database have this
-// role. Slot 17 is the key "log/17", and its value is a batch of commands in base64.
+// This file stores pay's log in seq-kv or lin-kv. In pay itself, the log is stored in files or a
+// database. Each slot is one key, such as "log/17" for slot 17. Its value is a batch of commands in
+// base64.
 //
 // The log needs two operations: create a slot unless it exists, and read a slot. A slot never
 // changes, so three of the four possible replies can be trusted even though seq-kv may be stale:
@@ -28,7 +29,8 @@ import (
 )
 
 const (
-	// The timeout of an operation doubles after each inconclusive one, between these limits.
+	// The timeout doubles after each operation that has no conclusive result. It stays between
+	// these two limits.
 	minStoreTimeout, maxStoreTimeout = 250 * time.Millisecond, time.Second
 	// maxReadAhead limits how many slots a lagging node reads concurrently.
 	maxReadAhead = 128
@@ -67,9 +69,9 @@ type storeRequest struct {
 // A slotResult is the result of an operation.
 type slotResult struct {
 	kind         sharedlog.OpKind
-	outcome      sharedlog.Outcome // of a create
-	data         []byte            // of a read: the batch, or nil if the slot was not found
-	inconclusive bool              // it timed out, or the reply proves nothing
+	outcome      sharedlog.Outcome // the outcome, if the operation is a create
+	data         []byte            // the batch that a read found, or nil if it found nothing
+	inconclusive bool              // the operation timed out, or its reply proves nothing
 }
 
 func newSlots(store string, ids *IDs) *slots {
@@ -82,8 +84,9 @@ func newSlots(store string, ids *IDs) *slots {
 	}
 }
 
-// sendCreate tries to create the current slot. The cas sets a missing key, and always fails on an
-// existing one, because it expects null and every value is a string.
+// sendCreate tries to create the current slot with a cas (compare-and-set). The cas creates the key
+// if it is missing. It always fails if the key exists, because it expects the value null, and every
+// stored value is a string.
 func (s *slots) sendCreate() {
 	s.sendRequest(storeRequest{slot: s.op.Slot, isCreate: true}, Body{
 		"type":                 "cas",
@@ -105,7 +108,8 @@ func (s *slots) sendRequest(request storeRequest, b Body) {
 	s.send = append(s.send, Message{s.store, b})
 }
 
-// trim replaces a slot with a snapshot that includes it. It does not matter if the write is lost.
+// trim replaces a slot with a snapshot that includes the slot's commands. It does not matter if the
+// write is lost.
 func (s *slots) trim(slot uint64, snapshot *sharedlog.Snapshot) {
 	value := base64.StdEncoding.EncodeToString(snapshot.Encode())
 	s.sendRequest(storeRequest{slot: slot}, Body{"type": "write", "value": value})
@@ -186,9 +190,10 @@ func (s *slots) start(now time.Duration, op sharedlog.Op, readCount int) {
 	}
 }
 
-// sendReads reads count slots, except for those that are in memory or were requested since the
-// latest timeout. It repeats all older requests together, because otherwise each read that a
-// partition dropped would need a timeout of its own.
+// sendReads requests count consecutive slots, starting at the slot first. It skips the slots that
+// are in memory or have been requested since the latest timeout. Slots that were requested before
+// that timeout are all requested again now. Otherwise, each read that a partition dropped would
+// have to wait for a timeout of its own.
 func (s *slots) sendReads(first uint64, count int) {
 	requested := map[uint64]bool{}
 	for id, request := range s.inFlight {

@@ -104,8 +104,9 @@ func (t *Table) run(q Transaction) Outcome {
 	return o
 }
 
-// Prepare implements sharedlog.StateMachine. A read-only transaction sees the state before the slot,
-// which has everything that was acknowledged when the transaction arrived.
+// Prepare implements sharedlog.StateMachine. A read-only transaction sees the state before the slot
+// that is being prepared. That state includes everything that had been acknowledged when the
+// transaction arrived.
 func (t *Table) Prepare(_ sharedlog.Position, requests []Transaction) []TablePrepared {
 	prepared := make([]TablePrepared, len(requests))
 	for i, q := range requests {

@@ -16,8 +16,8 @@ func uniqueSpec() Spec {
 	}
 }
 
-// CountIDs returns a handler that generates ids from a prefix and a counter. They are unique if the
-// prefix is.
+// CountIDs returns a handler that generates IDs from a prefix and a counter. The IDs are unique as
+// long as no other handler has the same prefix.
 func CountIDs(prefix string) Handler {
 	last := 0
 	return func(_ time.Duration, r Request) Body {

@@ -19,8 +19,8 @@ const (
 )
 
 // IsRoutine reports whether the line is one that Maelstrom's official Go library logs in normal
-// operation. The library logs every message that it sends or receives, and that the node is
-// initialized (demo/go/node.go).
+// operation. The library logs one line for every message that it sends or receives, and one when
+// the node is initialized (demo/go/node.go).
 func IsRoutine(line []byte) bool {
 	head := line[:min(len(line), maxPrefixBytes)]
 	if bytes.Contains(head, []byte(`Sent {"src":`)) {
@@ -51,9 +51,9 @@ type tailLine struct {
 	repeats int
 }
 
-// Add appends a line, unless it is blank or routine. A line that repeats the previous one, apart
-// from its numbers, replaces it. When a Go program crashes, Tail keeps the first lines of the crash,
-// because the cause comes before the stacks.
+// Add appends a line, unless the line is blank or IsRoutine reports true for it. A line that
+// differs from the previous line only in its digits replaces the previous line. When a Go program
+// crashes, Tail keeps the first lines of the crash, because Go prints the cause before the stacks.
 func (t *Tail) Add(line []byte) {
 	if IsRoutine(line) || len(bytes.TrimSpace(line)) == 0 {
 		return

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// The formats of stack traces. testdata has examples from the real runtimes.
+// These patterns recognize stack traces. The directory testdata has examples from the real
+// runtimes.
 const pythonHeader = "Traceback (most recent call last):"
 
 var (
@@ -24,7 +25,7 @@ var (
 const maxFrameLines = 9 // per exception
 
 // traces collects the first and the latest stack trace of Python, Node.js, Ruby or Java. The first
-// often causes the later ones, and the latest may have ended the process.
+// exception is often the cause of the later ones, and the latest might have ended the process.
 type traces struct {
 	first, latest []string
 	open          bool // more lines of the latest trace may follow
@@ -69,7 +70,8 @@ func (t *traces) start() {
 	t.latest, t.open = nil, true
 }
 
-// addFrameLine keeps the innermost frames, which Python prints last and the others print first.
+// addFrameLine adds a line of a stack frame to the latest trace. If there are too many lines, it
+// keeps the innermost frames. Python prints those last, and the other runtimes print them first.
 func (t *traces) addFrameLine(line string) {
 	t.open = true
 	if t.frameLines < maxFrameLines {
@@ -81,7 +83,8 @@ func (t *traces) addFrameLine(line string) {
 	}
 }
 
-// lines returns both traces, or only the latest if they differ only in their numbers.
+// lines returns the lines of the first and the latest trace. If the two traces differ only in their
+// digits, it returns only the latest.
 func (t *traces) lines() []string {
 	if withoutDigits(strings.Join(t.first, "")) == withoutDigits(strings.Join(t.latest, "")) {
 		return t.latest

@@ -1,5 +1,5 @@
-// Package rawjson reads and writes the JSON bodies of messages quickly, because a simulation spends
-// most of its time on them.
+// Package rawjson reads and writes the JSON bodies of messages quickly. Speed matters, because a
+// simulation spends most of its time on these bodies.
 //
 // The read functions do not copy or validate their input. For invalid JSON, they return an
 // unspecified result and no error. The write functions produce the same output as encoding/json.

@@ -11,9 +11,9 @@ import (
 // An Appender is a value that can append its own JSON encoding.
 type Appender interface{ AppendJSON(b []byte) []byte }
 
-// Append appends the same encoding of value as json.Marshal. It has fast paths for the types that
-// are common in messages. It panics if json.Marshal would fail, except that a json.RawMessage is
-// assumed to be valid.
+// Append appends the JSON encoding of value to b. The encoding is the same as json.Marshal returns,
+// but Append has fast paths for the types that are common in messages. It panics if json.Marshal
+// would fail. As an exception, it does not always detect an invalid json.RawMessage.
 func Append(b []byte, value any) []byte {
 	switch v := value.(type) {
 	case nil:
@@ -44,8 +44,9 @@ func Append(b []byte, value any) []byte {
 	return append(b, Marshal(value)...)
 }
 
-// Marshal is json.Marshal for values that always encode: it panics instead of returning an error.
-// It returns a json.RawMessage that is already compact without copying it.
+// Marshal is like json.Marshal, but panics instead of returning an error. Use it for values that
+// can always be encoded. If the value is a json.RawMessage that is already compact, Marshal returns
+// it without copying.
 func Marshal[T any](value T) json.RawMessage {
 	if text, ok := any(value).(json.RawMessage); ok && text != nil && IsCompact(text) {
 		return text
@@ -57,8 +58,8 @@ func Marshal[T any](value T) json.RawMessage {
 	return text
 }
 
-// Unmarshal is json.Unmarshal for text that the caller wrote or validated: it panics instead of
-// returning an error.
+// Unmarshal is like json.Unmarshal, but panics instead of returning an error. Use it for text that
+// the caller has written or validated.
 func Unmarshal[T any](text []byte) (value T) {
 	if err := json.Unmarshal(text, &value); err != nil {
 		panic("raw: " + err.Error())

@@ -37,8 +37,9 @@ func openLog(dir string) (engine, error) {
 	return log, nil
 }
 
-// startIncarnation returns the stored records, and writes the incarnation of this start. It raises the given
-// incarnation if necessary, so that it exceeds all earlier ones.
+// startIncarnation returns the stored records, and writes the incarnation number of this start to
+// the disk. That number is the given one, unless a higher number is needed to exceed all earlier
+// incarnations.
 func (d *disk) startIncarnation(incarnation uint64) ([][]byte, error) {
 	records, last, err := d.load()
 	if err != nil {

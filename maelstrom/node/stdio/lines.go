@@ -12,8 +12,8 @@ import (
 )
 
 // An inputFilter is the stdin of Maelstrom's Go library. It diverts two kinds of messages directly
-// to the program: unknown types, which would stop the library, and replies, which the library would
-// drop because it did not send the request.
+// to the program. One is a message of an unknown type, which would stop the library. The other is a
+// reply, which the library would drop because the request was not sent with its RPC methods.
 type inputFilter struct {
 	in      *bufio.Reader
 	known   []string // the types for which the library has a handler

@@ -31,8 +31,8 @@ type Env struct {
 	Getenv         func(string) string
 	Now            func() time.Time
 	Rand           *rand.Rand
-	// OwnsLog lets Run redirect the standard logger, to which the library logs every message. The
-	// log goes to Stderr with --verbose, and is discarded otherwise.
+	// OwnsLog lets Run redirect the standard logger, to which the library logs every message. If
+	// the arguments include --verbose, the log goes to Stderr. Otherwise it is discarded.
 	OwnsLog bool
 }
 
@@ -134,7 +134,8 @@ func (d *driver) init(m maelstrom.Message) error {
 	if d.wake != nil {
 		return errors.New("the node is already initialized")
 	}
-	// The timer only has to call step, which also replaces this initial duration.
+	// The timer has no input to deliver, so it passes an empty function, and d.input only calls
+	// step. The hour is a placeholder, which step replaces with the program's wake-up time.
 	d.wake = time.AfterFunc(time.Hour, func() { d.input(func(time.Duration) {}) })
 	err := d.start(node.Start{ID: body.NodeID, Nodes: body.NodeIDs, Args: d.args, Rand: d.Rand,
 		Incarnation: uint64(max(1, d.Now().UnixMicro()))})
@@ -172,7 +173,8 @@ func (d *driver) receive(src string, body json.RawMessage) {
 	d.input(func(now time.Duration) { d.program.Receive(now, src, body) })
 }
 
-// input calls deliver and then step, unless the program is not running.
+// input calls the given function to pass an input to the program, and then calls step. It does
+// nothing if the program is not running.
 func (d *driver) input(deliver func(now time.Duration)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -224,7 +226,7 @@ func (d *driver) writeRecords() {
 		d.mu.Lock()
 		if err != nil {
 			d.fail(fmt.Errorf("stdio: cannot write to disk: %w", err))
-			return // writing stays true, which prevents further writes
+			return // d.writing stays true, which prevents further writes
 		}
 		if d.program != nil {
 			d.program.Persisted(d.now(), len(batch))
