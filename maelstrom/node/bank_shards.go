@@ -167,7 +167,8 @@ func (m *Bank) addTransit(balances map[string][2]int64) {
 			funds, isClient := balances[leg.Account]
 			amount := Amount(leg.Amount)
 			isLocal := ledger.ShardOf(leg.Account, len(m.shards)) == part.shard
-			if !isClient || !isLocal || commit != (amount > 0) {
+			isPayee := amount > 0
+			if !isClient || !isLocal || commit != isPayee {
 				continue
 			}
 			funds[0] += max(amount, -amount)
