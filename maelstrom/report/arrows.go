@@ -79,12 +79,12 @@ func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage)
 // placeLabel puts a label next to the column at x, on the arrow's side, between the time axis and
 // the right edge. No two labels share a row, so they cannot overlap. placeLabel in messages.js must
 // use the same rules.
-func (d *diagram) placeLabel(x float64, left bool, width int) (labelX float64, anchor string) {
+func (d *diagram) placeLabel(x float64, pointsLeft bool, width int) (labelX float64, anchor string) {
 	const gap = 6
 	switch {
-	case left && x-gap-float64(width) > timeGutter:
+	case pointsLeft && x-gap-float64(width) > timeGutter:
 		return x - gap, "end"
-	case left:
+	case pointsLeft:
 		return timeGutter, "start"
 	case x+gap+float64(width) < d.width:
 		return x + gap, "start"

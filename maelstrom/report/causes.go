@@ -79,12 +79,12 @@ func causeDiagramWidth(events []history.Event) int {
 // drawCause draws only the messages of a cause, with the faults that were active at their times.
 func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
 	events := causeEvents(run, c)
-	during := func(f history.Fault) bool {
+	activeAtAnEvent := func(f history.Fault) bool {
 		return slices.ContainsFunc(events, func(e history.Event) bool {
 			return f.From <= e.Time && e.Time <= f.To
 		})
 	}
-	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !during(f) })
+	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !activeAtAnEvent(f) })
 	const partial = false // the diagram is not cut off at an event limit
 	d := newDiagram(w, events, faults, nil, partial)
 	d.width = float64(causeDiagramWidth(events))

@@ -38,20 +38,20 @@ func computeOperationStats(run *history.Run, compat bool) []operationStats {
 	all := completedSeries(run)
 	var list []operationStats
 	for _, f := range slices.Sorted(maps.Keys(invoked)) {
-		fn := operationStats{Name: f, Invoked: invoked[f], Latencies: []string{"–", "–", "–"}}
+		stats := operationStats{Name: f, Invoked: invoked[f], Latencies: []string{"–", "–", "–"}}
 		for _, s := range all {
 			switch {
 			case s.operation != f:
 			case s.outcome == history.Fail:
-				fn.Fail = len(s.points)
+				stats.Fail = len(s.points)
 			case s.outcome == history.OK:
-				fn.OK = len(s.points)
-				fn.Latencies = formatQuantiles(s.points, 0.5, 0.95, 1)
+				stats.OK = len(s.points)
+				stats.Latencies = formatQuantiles(s.points, 0.5, 0.95, 1)
 			}
 		}
-		fn.Fail += rejected[f]
-		fn.Info = fn.Invoked - fn.OK - fn.Fail // includes operations that never completed
-		list = append(list, fn)
+		stats.Fail += rejected[f]
+		stats.Info = stats.Invoked - stats.OK - stats.Fail // includes operations that never completed
+		list = append(list, stats)
 	}
 	return list
 }
@@ -83,16 +83,16 @@ func (l *figureList) add(name, format string, args ...any) {
 
 // countOperations returns how many operations the clients started, and the latencies of those that
 // succeeded.
-func countOperations(run *history.Run) (invoked int, ok []point) {
+func countOperations(run *history.Run) (invoked int, succeeded []point) {
 	for range run.Invocations() {
 		invoked++
 	}
 	for _, s := range completedSeries(run) {
 		if s.outcome == history.OK {
-			ok = append(ok, s.points...)
+			succeeded = append(succeeded, s.points...)
 		}
 	}
-	return invoked, ok
+	return invoked, succeeded
 }
 
 // Propagation returns the quantiles of the time that values took to reach every node, or nil if
@@ -117,7 +117,7 @@ func (l *figureList) addMessagesPerOperation(run *history.Run, invoked int) {
 // in order of importance, and keeps the first three.
 func Headline(run *history.Run, results check.Results) []history.Setting {
 	workload := results.Fields.In("workload")
-	invoked, ok := countOperations(run)
+	invoked, succeeded := countOperations(run)
 	var list figureList
 	addMessageFigure := func() {
 		if invoked > 0 && run.Journal.Servers.Sent > 0 {
@@ -143,23 +143,23 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 		addMessageFigure()
 	}
 	// These apply to every workload.
-	list.add("successful operations", "%s of %s", units.Grouped(len(ok)), units.Grouped(invoked))
-	if len(ok) > 0 {
-		list.add("median latency", "%s", formatQuantiles(ok, 0.5)[0])
+	list.add("successful operations", "%s of %s", units.Grouped(len(succeeded)), units.Grouped(invoked))
+	if len(succeeded) > 0 {
+		list.add("median latency", "%s", formatQuantiles(succeeded, 0.5)[0])
 	}
 	addMessageFigure()
-	if len(ok) > 0 {
-		list.add("maximum latency", "%s", formatQuantiles(ok, 1)[0])
+	if len(succeeded) > 0 {
+		list.add("maximum latency", "%s", formatQuantiles(succeeded, 1)[0])
 	}
 	return list[:min(len(list), headlineFigures)]
 }
 
 // allFigures returns the figures for the report's statistics section.
 func allFigures(run *history.Run, results check.Results) (list figureList) {
-	invoked, ok := countOperations(run)
+	invoked, succeeded := countOperations(run)
 	list.add("operations", "%s", units.Grouped(invoked))
 	if invoked > 0 {
-		list.add("availability", "%.2f %%", 100*float64(len(ok))/float64(invoked))
+		list.add("availability", "%.2f %%", 100*float64(len(succeeded))/float64(invoked))
 	}
 	if run.Journal.All.Sent > 0 {
 		list.add("messages", "%s", units.Grouped(run.Journal.All.Sent))
