@@ -113,9 +113,9 @@ func (m *Bank) Calls(q BankRequest) []ledger.Request {
 		move.Reference, move.Memo = reference, reference
 		move.Legs = append(move.Legs, fee...)
 		if fee != nil && q.Amount%2 == 1 {
-			// The first leg determines the home shard, which coordinates the transfer. For odd
-			// amounts, put the fee's legs first, so that the payer's shard can be a mere
-			// participant.
+			// A transfer is coordinated by the shard of its first paying leg, which is called the
+			// home shard. For odd amounts, put the fee's legs first, so that the shard of the
+			// client's account is only a participant.
 			slices.Reverse(move.Legs)
 		}
 		request.Action = move

@@ -11,7 +11,7 @@ import (
 )
 
 // drawArrow draws a message from the row in which it was sent to the row in which it was received.
-// An arrow that was never received stops short of its destination.
+// If the message was never received, its arrow stops short of the destination.
 func (d *diagram) drawArrow(row int, e history.Event) {
 	kind, members := parseBody(e)
 	class, label := arrowClass(kind, e), arrowLabel(kind, members)
@@ -61,9 +61,10 @@ func (d *diagram) drawArrow(row int, e history.Event) {
 		class, e.ID, x, y1-4, anchor, escape(label))
 }
 
-// findCause returns the ID of the message that probably caused e. That is the request to which e
-// replies, or otherwise the last message that its sender received. A client's request has no cause.
-// findCause also records e if it is a request, so call it in the order of the events.
+// findCause returns the ID of the message that probably caused the message e. If e is a reply, the
+// cause is its request. Otherwise, the cause is the last message that e's sender received. A
+// client's request has no cause. If e is a request, findCause also remembers it for later calls, so
+// call findCause in the order of the events.
 func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage) (id int64, known bool) {
 	if msgID := members["msg_id"]; msgID != nil {
 		d.requests[request{e.Src, e.Dest, string(msgID)}] = e.ID
@@ -76,9 +77,10 @@ func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage)
 	return id, known
 }
 
-// placeLabel puts a label next to the column at x, on the arrow's side, between the time axis and
-// the right edge. No two labels share a row, so they cannot overlap. placeLabel in messages.js must
-// use the same rules.
+// placeLabel returns the position and the SVG text-anchor of an arrow's label. The label goes next
+// to the column at x, on the side to which the arrow points. It is moved if it would cover the time
+// axis or cross the right edge. No two labels share a row, so labels cannot overlap. placeLabel in
+// messages.js must use the same rules.
 func (d *diagram) placeLabel(x float64, pointsLeft bool, width int) (labelX float64, anchor string) {
 	const gap = 6
 	switch {
@@ -116,8 +118,8 @@ func arrowClass(kind string, e history.Event) string {
 // omittedMembers are the members of a body that an arrow's label does not list.
 var omittedMembers = []string{"type", "msg_id", "in_reply_to", "create_if_not_exists"}
 
-// arrowLabel returns a short form of a body: its type, followed by its other members or the text of
-// an error.
+// arrowLabel returns a short form of a body, which starts with the body's type. For an error, the
+// error's text follows. For any other type, the body's other members follow.
 func arrowLabel(kind string, members map[string]json.RawMessage) string {
 	var text string
 	if kind == "error" && json.Unmarshal(members["text"], &text) == nil {

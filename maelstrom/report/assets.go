@@ -32,8 +32,9 @@ func style(names ...string) (css template.CSS) {
 
 func script(name string) template.JS { return template.JS(asset(name)) }
 
-// scriptHash returns the hash of a script, in the format of the CSP directive script-src. Each page
-// and the server's policy allow only scripts with these hashes.
+// scriptHash returns the hash of a script, in the format of the Content-Security-Policy directive
+// script-src. Both the policy in each page and the policy that the server sends allow scripts only
+// by their hashes.
 func scriptHash(name string) string {
 	sum := sha256.Sum256([]byte(asset(name)))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"

@@ -34,14 +34,16 @@ const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' "
 	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
 
 // pagePolicy is the Content-Security-Policy of our own pages. It lets a page load the images next
-// to it and run our scripts, and nothing else. A report from an unreleased version may have scripts
-// with other hashes. They do not run until "maelstrom analyze" rewrites the report.
+// to it and run our scripts, and nothing else. A report that an unreleased version wrote might have
+// scripts with other hashes. Those scripts do not run until "maelstrom analyze" rewrites the
+// report.
 var pagePolicy = "default-src 'none'; script-src " + scriptHash("page.js") + " " + scriptHash("messages.js") +
 	" " + releasedScripts + "; style-src 'unsafe-inline'; img-src 'self' data:; frame-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
 // attachmentPolicy is the Content-Security-Policy of pages that another program generated, such as
-// Porcupine. Their scripts run in a sandbox without network access.
+// the linearizability checker Porcupine. The scripts of these pages run in a sandbox without
+// network access.
 const attachmentPolicy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; sandbox allow-scripts"
 
 // contentTypes maps file extensions to media types. All other files are served as plain text.
@@ -157,7 +159,7 @@ type listedRun struct {
 	Options    string
 	Verdict    verdict
 	Reason     string // the first reason for the verdict
-	Comparable bool   // it has the test.json and the index.html that a comparison needs
+	Comparable bool   // the run has the test.json and the index.html that a comparison needs
 }
 
 func buildListing(store fs.FS, name string) listing {
@@ -199,7 +201,7 @@ func listRuns(store fs.FS, workloads []string) (runs []listedRun) {
 	return runs
 }
 
-// listDirs returns the names of the subdirectories of name. It skips symbolic links.
+// listDirs returns the names of the subdirectories of the given directory. It skips symbolic links.
 func listDirs(store fs.FS, name string) []string {
 	entries, _ := fs.ReadDir(store, name) // an unreadable directory is shown as empty
 	var names []string
@@ -245,8 +247,9 @@ func (l *listedRun) loadDetails(store fs.FS) {
 	}
 }
 
-// readResults returns the verdict and the first reason in a results.json. It is the fallback for
-// directories that have no test.json, such as a summary of "maelstrom check".
+// readResults returns the verdict, and the first reason for it, from a results.json file. It is the
+// fallback for directories that have no test.json, such as the summary that "maelstrom check"
+// writes.
 func readResults(store fs.FS, name string) (v verdict, reason string) {
 	var results struct {
 		Valid  any `json:"valid?"`
@@ -259,8 +262,8 @@ func readResults(store fs.FS, name string) (v verdict, reason string) {
 	return parseVerdict(fmt.Sprint(results.Valid)), results.Strict.FirstReason()
 }
 
-// unlistedSettings are left out of the options in the list of runs, because they have a column of
-// their own or differ in every run.
+// unlistedSettings are the settings that the list of runs omits from its options column. Each of
+// them either has a column of its own or differs in every run.
 var unlistedSettings = []string{"workload", "program", "history", "seed"}
 
 // describeOptions returns a run's settings on one line.

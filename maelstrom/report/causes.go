@@ -76,7 +76,8 @@ func causeDiagramWidth(events []history.Event) int {
 	return max(minCauseWidth, timeGutter+causeColumnWidth*len(endpoints))
 }
 
-// drawCause draws only the messages of a cause, with the faults that were active at their times.
+// drawCause draws a diagram with only the messages that belong to a cause. It also shows the faults
+// that were active when one of these messages was sent or received.
 func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
 	events := causeEvents(run, c)
 	activeAtAnEvent := func(f history.Fault) bool {

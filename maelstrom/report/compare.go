@@ -68,7 +68,7 @@ func serveComparison(w http.ResponseWriter, r *http.Request, store fs.FS) {
 const maxSettingsInName = 3
 
 // runNames returns a short name for each of two runs. A name lists the settings that both runs
-// have, but with different values. It includes the seed only if nothing else differs.
+// have, but with different values. A name includes the seed only if no other setting differs.
 func runNames(settings []comparedRow) (first, second string) {
 	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool {
 		return row.First == "" || row.Second == ""
@@ -170,7 +170,8 @@ func differingRows(rows []comparedRow) (result []comparedRow) {
 }
 
 // describeChange returns the relative change between two figures, such as "+50 %" or "× 12". It
-// returns "" if they are equal, have different units, or the first is not a positive number.
+// returns "" if the figures are equal, if their units differ, or if the first figure is not a
+// positive number.
 func describeChange(first, second string) string {
 	a, unitA := parseFigure(first)
 	b, unitB := parseFigure(second)

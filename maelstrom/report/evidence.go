@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxExcerpts     = 3   // in the terminal; the report shows the rest
-	maxExcerptChars = 240 // of a line
+	maxExcerpts     = 3   // how many excerpts the terminal shows; the report shows all
+	maxExcerptChars = 240 // the maximum length of a line in an excerpt
 )
 
 // An excerpt is the part of a node's output that helps to explain a failure.
@@ -23,9 +23,9 @@ type excerpt struct {
 	Lines       []string
 }
 
-// Evidence returns the terminal lines that show what nodes printed before they exited, stopped
-// responding or violated the protocol, with the paths of their logs under dir. Call it for a run
-// that is not valid.
+// Evidence returns lines to print in the terminal. They show what nodes printed before they exited,
+// stopped responding or violated the protocol. They also give the paths of these nodes' logs, which
+// are under dir. Call Evidence for a run whose verdict is not "valid".
 func Evidence(dir string, run *history.Run) (lines []string) {
 	excerpts := slices.Concat(findingExcerpts(run), timeoutExcerpts(dir, run))
 	for _, e := range excerpts[:min(len(excerpts), maxExcerpts)] {
@@ -43,9 +43,9 @@ func Evidence(dir string, run *history.Run) (lines []string) {
 
 func logPath(dir, node string) string { return filepath.Join(dir, "node-logs", node+".log") }
 
-// findingExcerpts returns an excerpt for each protocol violation that comes with the node's last
-// output. A finding that has only an offending line is included only if it is the first of its
-// kind.
+// findingExcerpts returns an excerpt for each protocol violation whose finding includes the node's
+// last output. Other findings have only the offending line. Such a finding gets an excerpt only if
+// it is the first of its kind.
 func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 	quoted := map[history.Kind]bool{}
 	for _, f := range run.Findings {
@@ -58,7 +58,7 @@ func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 			e.Lines = []string{f.Line}
 		}
 		if f.Kind == history.Stuck {
-			e.Lines = append(e.Lines, f.Tail...) // already short, and it ends with the stacks
+			e.Lines = append(e.Lines, f.Tail...) // this tail is already short, and ends with the stacks
 		} else {
 			e.Lines = append(e.Lines, nodelog.Excerpt(preferStderr(f.Tail))...)
 		}
@@ -67,12 +67,14 @@ func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 	return excerpts
 }
 
-// timeoutExcerpts returns excerpts from the logs of nodes that let requests time out, unless a
-// finding already has their output. The log may show that an exception ended the request's handler.
+// timeoutExcerpts returns excerpts from the logs of nodes that let requests time out. Such a log
+// might show that an exception ended the request's handler. A node is skipped if a finding already
+// has its output.
 func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
 	_, nodes := findTimeouts(run)
 	for _, node := range nodes {
-		// The name becomes a file path, and an imported history can have any name.
+		// The node's name becomes part of a file path, and the nodes of an imported history can
+		// have arbitrary names.
 		if network.ValidName(node) != nil {
 			continue
 		}
@@ -81,7 +83,7 @@ func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
 			continue
 		}
 		var tail nodelog.Tail
-		scanLog(logPath(dir, node), tail.Add) // a simulated node has no log
+		scanLog(logPath(dir, node), tail.Add) // ignore the error, because a simulated node has no log file
 		if lines := tail.Lines(); len(lines) > 0 {
 			title := node + " did not reply to every request. Its log shows"
 			excerpts = append(excerpts, excerpt{node, title, nodelog.Excerpt(lines)})

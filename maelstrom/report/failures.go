@@ -19,13 +19,14 @@ const (
 	maxNodesNamed     = 5
 )
 
-// numberPattern matches a number, a word with a digit in it (n1, a hash), or a list of them.
+// numberPattern matches a number, a word that contains a digit (such as "n1" or a hash), or a list
+// of such numbers and words.
 var numberPattern = regexp.MustCompile(`-?\w*\d\w*(?:[-.,: ]+\w*\d\w*)*`)
 
-// An errorGroup counts the error replies that have the same code and, apart from numbers, the same
-// text.
+// An errorGroup counts the error replies that have the same code, and whose texts differ at most in
+// their numbers.
 type errorGroup struct {
-	code, text string // of the first reply
+	code, text string // taken from the first reply in the group
 	count      int
 	varies     bool // the texts differ
 }
@@ -84,7 +85,8 @@ func groupErrors(run *history.Run) (groups []*errorGroup) {
 	return groups
 }
 
-// describeCode returns "error 11 (temporarily-unavailable)", or the part of it that is known.
+// describeCode returns a text such as "error 11 (temporarily-unavailable)". If only the code or
+// only its name is known, it omits the other.
 func describeCode(op *history.Op) string {
 	if op.CustomCode != 0 {
 		return fmt.Sprintf("error %d", op.CustomCode)

@@ -11,15 +11,15 @@ import (
 
 const maxFaultChars = 160 // in the description of a fault
 
-// Describe returns a description of the nodes that a fault affected, given the fault's name and the
-// value of the nemesis operation.
+// Describe returns a description of the nodes that a fault affected. The arguments are the fault's
+// name, the value of the history entry that injected it, and all nodes of the run.
 func Describe(name string, value json.RawMessage, nodes []string) string {
 	return describeFault(history.Fault{Name: name, Value: value}, nodes)
 }
 
-// describeFault returns a description of the nodes that a fault affected. That is "n1, n2" for a
-// fault of individual nodes, "all nodes" for a fault of the entire network, and the result of
-// describeCut for a partition.
+// describeFault returns a description of the nodes that a fault affected. For a fault of individual
+// nodes, that is a list such as "n1, n2". For a fault of the entire network, it is "all nodes". For
+// a partition, it is the separated groups, such as "n1, n2 | n3", or a list of the blocked links.
 func describeFault(f history.Fault, nodes []string) string {
 	text := string(f.Value)
 	switch t := f.Targets(); {
@@ -38,7 +38,7 @@ func describeFault(f history.Fault, nodes []string) string {
 }
 
 // describeStoreCut describes a partition between the nodes and the key-value stores. For each node,
-// it says whether its requests, the replies to it, or both are lost.
+// it states what is lost: the node's requests, the stores' replies to them, or both.
 func describeStoreCut(blocked map[string][]string, nodes []string) string {
 	var parts []string
 	for _, node := range nodes {
@@ -55,9 +55,9 @@ func describeStoreCut(blocked map[string][]string, nodes []string) string {
 	return strings.Join(parts, "; ")
 }
 
-// describeCut describes a partition, in which blocked lists the senders that each node cannot
-// receive from. It returns "n1, n2 | n3" if the nodes are split into separate groups, and otherwise
-// lists the blocked links.
+// describeCut describes a partition. For each node, the map blocked lists the senders that the node
+// cannot receive from. If the nodes are split into separate groups, describeCut returns a text such
+// as "n1, n2 | n3". Otherwise it lists the blocked links.
 func describeCut(blocked map[string][]string, nodes []string) string {
 	nodes = slices.Clone(nodes)
 	senders := slices.Concat(slices.Collect(maps.Values(blocked))...)
@@ -103,8 +103,8 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 	return strings.Join(blockedLinks, "; ")
 }
 
-// components returns the connected components of the graph that linked defines, each sorted by
-// name.
+// components returns the connected components of a graph, each sorted by name. The function linked
+// reports whether two nodes have an edge between them.
 func components(nodes []string, linked func(a, b string) bool) [][]string {
 	var groups [][]string
 	rest := slices.Clone(nodes)

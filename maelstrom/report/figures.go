@@ -21,9 +21,10 @@ type operationStats struct {
 	Latencies               []string // the median, 95th percentile and maximum of the successful operations
 }
 
-// computeOperationStats counts the clients' operations by kind. Like check.Results.Outcomes, it
-// counts a definite error reply as a failure. If compat is set, it follows upstream's rules
-// instead, under which some of these replies count as an unknown outcome.
+// computeOperationStats counts the clients' operations by kind. An error reply is definite if it
+// guarantees that the operation had no effect. Such a reply counts as a failure, as it does in
+// check.Results.Outcomes. If compat is set, upstream Maelstrom's rules apply instead, under which
+// some definite replies count as an unknown outcome.
 func computeOperationStats(run *history.Run, compat bool) []operationStats {
 	invoked := map[string]int{}
 	for _, op := range run.Invocations() {
@@ -95,9 +96,10 @@ func countOperations(run *history.Run) (invoked int, succeeded []point) {
 	return invoked, succeeded
 }
 
-// Propagation returns the quantiles of the time that values took to reach every node, or nil if
-// the workload does not measure it. If some values never arrived, complete is false and there are
-// no quantiles, because they would describe only a part of the values or the length of the run.
+// Propagation returns the quantiles of the time that values took to reach every node, or nil if the
+// workload does not measure that time. If some values never arrived, complete is false and there
+// are no quantiles. They would be misleading: they would either leave out the missing values, or
+// merely reflect the length of the run.
 func Propagation(results check.Results) (latencies edn.Map, complete bool) {
 	workload := results.Fields.In("workload")
 	measured := workload.Get("stable-count") != nil || workload.Get("stable-latencies") != nil
@@ -107,8 +109,9 @@ func Propagation(results check.Results) (latencies edn.Map, complete bool) {
 	return workload.In("stable-latencies"), true
 }
 
-// addMessagesPerOperation adds the number of messages between servers per operation, for which the
-// Gossip Glomers challenges 3d and 3e set a target. It does not count messages to or from clients.
+// addMessagesPerOperation adds the number of messages between servers, divided by the number of
+// operations. Messages to or from clients do not count. The Gossip Glomers challenges 3d and 3e set
+// a target for this figure.
 func (l *figureList) addMessagesPerOperation(run *history.Run, invoked int) {
 	l.add("messages per operation", "%.2f", float64(run.Journal.Servers.Sent)/float64(invoked))
 }
@@ -204,10 +207,11 @@ var releasedFigures = map[string]string{
 	"deeds, repeat":           "payments sent again",
 }
 
-// renameReleasedFigures updates figures that a released version stored, so that a comparison puts
-// the same quantity in one row.
+// renameReleasedFigures gives the current names to figures that a released version stored. A
+// comparison of an old and a new run then shows the same quantity in one row.
 func renameReleasedFigures(list []history.Setting) {
-	// Only those versions stored this figure, so it identifies their lists.
+	// Only the released versions stored a figure with this name, so its presence identifies a list
+	// that needs renaming.
 	isOldFigure := func(s history.Setting) bool { return s.Name == "of them between servers" }
 	if !slices.ContainsFunc(list, isOldFigure) {
 		return

@@ -53,8 +53,8 @@ var pages = template.Must(template.New("").Funcs(template.FuncMap{
 // the number.
 var timePattern = regexp.MustCompile(`\b(?:at|from) ((\d+(?:\.\d+)?) s)\b`)
 
-// linkTimes escapes a reason, and turns each time in it into a link to that time in the message
-// diagram.
+// linkTimes escapes the text of a reason for the verdict. It turns each time in that text, such as
+// "at 3.2 s", into a link to that time in the message diagram.
 func linkTimes(reason string) template.HTML {
 	var b strings.Builder
 	end := 0
@@ -93,11 +93,13 @@ var verdicts = map[check.Verdict]verdict{
 
 // An indexPage is the data for index.html.
 type indexPage struct {
-	Run           *history.Run
-	Results       check.Results
-	Verdict       verdict
-	When          string
-	OtherVerdict  string   // a sentence with the verdict under the other set of rules, or ""
+	Run     *history.Run
+	Results check.Results
+	Verdict verdict
+	When    string
+	// OtherVerdict is the sentence that the function OtherVerdict returns. It is empty unless
+	// upstream Maelstrom's verdict differs from ours.
+	OtherVerdict  string
 	Errors        []string // groups of error replies
 	Timeouts      string
 	Excerpts      []excerpt // from nodes that let requests time out
@@ -220,8 +222,9 @@ func describeStart(run *history.Run) string {
 	return "simulated"
 }
 
-// OtherVerdict returns a sentence about the verdict that did not decide the run: upstream's, or
-// ours if --compat was set. It returns "" if the two agree, or if upstream Maelstrom would not have
+// OtherVerdict returns a sentence about the verdict that did not decide the run. Each run is
+// checked under both our rules and upstream Maelstrom's rules. Ours decide, unless --compat is set.
+// OtherVerdict returns "" if the two verdicts agree, or if upstream Maelstrom would not have
 // produced this history.
 func OtherVerdict(run *history.Run, r check.Results) string {
 	words := map[check.Verdict]string{check.True: "valid", check.Unknown: "unknown", check.False: "invalid"}

@@ -16,7 +16,7 @@ import (
 
 const (
 	lineBuckets = 200 // the number of values in each line of a plot
-	maxLines    = 12  // in one plot; the lines with the highest peaks are shown
+	maxLines    = 12  // per plot; the lines with the highest peaks are chosen
 )
 
 // lineColors are the colors of lines that represent a key or a client.
@@ -24,9 +24,10 @@ var lineColors = []string{
 	"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F",
 }
 
-// kafkaPlots returns upstream's plots for the kafka workload (jepsen/tests/kafka.clj). For each lag
-// plot, upstream also writes a directory with a separate image for each key or client. We omit
-// those directories, and each plot shows only the lines with the highest peaks.
+// kafkaPlots returns the plots that upstream Maelstrom draws for the kafka workload
+// (jepsen/tests/kafka.clj). For each lag plot, upstream also writes a directory with a separate
+// image for each key or client. We omit those directories. Each of our plots shows only the lines
+// with the highest peaks.
 func kafkaPlots(run *history.Run) []file {
 	lags, waits := check.KafkaTimes(run)
 	workers := len(run.Nodes)

@@ -14,7 +14,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const maxKeys = 500 // keys that get their own files
+const maxKeys = 500 // at most this many keys get their own files
 
 // A keyReport is the part of a lin-kv run that concerns one key.
 type keyReport struct {
@@ -25,8 +25,9 @@ type keyReport struct {
 	results edn.Map
 }
 
-// splitByKey splits a lin-kv run by key, as upstream's checker does. The keys that failed come
-// first, and the order is otherwise that of the results. It returns nil for other workloads.
+// splitByKey splits a lin-kv run by key, as upstream Maelstrom's checker does. The keys whose check
+// failed come first. Apart from that, the keys have the same order as in the results. It returns
+// nil for other workloads.
 func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 	keyResults := results.Fields.In("workload", "results")
 	if run.Workload != "lin-kv" {

@@ -62,8 +62,9 @@ func readLog(name string) (nodeLog, error) {
 	return log, err
 }
 
-// scanLog calls visit with each line of a log, cut off after 64 KiB. It fails only if the file
-// cannot be opened, so that a partly unreadable log does not prevent the report.
+// scanLog calls visit with each line of a log. A line longer than 64 KiB is truncated. scanLog
+// fails only if the file cannot be opened, so that a partly unreadable log does not prevent the
+// report.
 func scanLog(name string, visit func(line []byte)) error {
 	f, err := os.Open(name)
 	if err != nil {

@@ -37,20 +37,23 @@ const (
 // serviceNames are the built-in services, whose columns come last in the diagram.
 var serviceNames = network.ServiceNames()
 
-// A diagram is a Lamport diagram. It has a column for each endpoint, and a row for each event and
-// for the start of each fault. Clients that are not active at the same time share a column, labeled
-// like "c1…", because a run with many failed operations has thousands of clients.
+// A diagram is a Lamport diagram. It has a column for each endpoint. It has a row for each event,
+// and a row for the start of each fault. A run with many failed operations has thousands of
+// clients, so clients that are not active at the same time share a column. The label of a shared
+// column ends in an ellipsis, as in "c1…".
 type diagram struct {
 	canvas
-	rows         []row
-	eventCount   int            // the number of rows that are events
-	names        []string       // the headings of the columns
-	column       map[string]int // the index in names, by endpoint
-	width        float64
-	receivedRow  map[int64]int     // by message ID
-	maxLatency   time.Duration     // the highest latency of any received message
-	partial      bool              // the run had more events than the diagram shows
-	lastReceived map[string]int64  // by node, the ID of the last message that it has received so far
+	rows        []row
+	eventCount  int            // the number of rows that are events
+	names       []string       // the headings of the columns
+	column      map[string]int // the index in names, by endpoint
+	width       float64
+	receivedRow map[int64]int // by message ID
+	maxLatency  time.Duration // the highest latency of any received message
+	partial     bool          // the run had more events than the diagram shows
+	// lastReceived has, for each node, the ID of the last message that the node received in the
+	// rows that have been drawn so far.
+	lastReceived map[string]int64
 	requests     map[request]int64 // the message IDs of the requests so far
 	labels       strings.Builder   // drawn last, so that no line crosses them
 
@@ -119,7 +122,9 @@ func (d *diagram) x(column int) float64 {
 // assignColumns gives each endpoint a column. A client reuses the column of another client whose
 // last row is before its own first row.
 func (d *diagram) assignColumns(firstRow, lastRow map[string]int) {
-	var usedUntil []int // for each column, its client's last row, or MaxInt if it cannot be shared
+	// usedUntil has, for each column, the last row of the client that occupies it. The value is
+	// MaxInt for the column of a node or a service, which cannot be shared.
+	var usedUntil []int
 	for _, name := range slices.SortedFunc(maps.Keys(lastRow), compareNames) {
 		column, until := -1, math.MaxInt
 		if history.IsClient(name) {

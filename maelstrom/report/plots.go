@@ -16,15 +16,16 @@ import (
 const (
 	maxDrawnPoints  = 20_000 // in latency-raw.svg
 	rateBuckets     = 40     // the approximate number of time buckets in rate.svg
-	quantileWindows = 20     // the same for latency-quantiles.svg
+	quantileWindows = 20     // the approximate number of time windows in latency-quantiles.svg
 	// A logarithmic axis cannot show 0, which occurs in a simulation, so any latency below
 	// minLatency is drawn as minLatency.
 	minLatency = 10 * time.Microsecond
-	minDecades = 2 // powers of ten on the latency axis
+	minDecades = 2 // the latency axis spans at least this many powers of ten
 )
 
-// shapes distinguish the kinds of operations in a scatter plot. Each is the SVG path data that
-// follows the move to a point: a dot, a plus, a square, a triangle, a cross and a diamond.
+// shapes distinguish the kinds of operations in a scatter plot. They are a dot, a plus, a square, a
+// triangle, a cross and a diamond. Each is SVG path data that draws the shape around the current
+// point.
 var shapes = []string{
 	"h0", "m-3 0h6m-3-3v6", "m-2.5-2.5h5v5h-5z", "m-3 2.5h6l-3-5.5z", "m-2.5-2.5l5 5m0-5l-5 5",
 	"m0-3.5l3 3.5l-3 3.5l-3-3.5z",
@@ -94,7 +95,8 @@ func newLatencyPlot(
 			low, high = min(low, pt.latency), max(high, pt.latency)
 		}
 	}
-	// bottom and top are the ends of the axis, as powers of ten of milliseconds.
+	// bottom and top are the ends of the axis. Each is the base-10 logarithm of a latency in
+	// milliseconds.
 	bottom := math.Floor(math.Log10(max(min(low, high), minLatency).Seconds() * 1000))
 	top := max(math.Ceil(math.Log10(high.Seconds()*1000)), bottom+minDecades)
 	p = newPlot(w, run, title, "latency in ms (logarithmic)")
@@ -156,6 +158,7 @@ func downsample(points []point, maxPoints int) []point {
 	if len(points) <= maxPoints {
 		return points
 	}
+	// Each chunk contributes three points. The division rounds up.
 	chunkSize := (3*len(points) + maxPoints - 1) / max(1, maxPoints)
 	var kept []point
 	for chunk := range slices.Chunk(points, chunkSize) {

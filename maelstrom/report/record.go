@@ -30,7 +30,7 @@ type record struct {
 
 // A storedSummary has the results that the list of runs and the comparison of two runs show.
 type storedSummary struct {
-	Verdict   string // true, false, unknown
+	Verdict   string // "true", "false" or "unknown"
 	Reasons   []string
 	Figures   []history.Setting
 	Functions []operationStats
@@ -51,7 +51,7 @@ func newRecord(run *history.Run, results check.Results, o Options) record {
 // message is one line of messages.jsonl.
 type message struct {
 	Time time.Duration   `json:"time"` // nanoseconds
-	Type string          `json:"type"` // send, recv
+	Type string          `json:"type"` // "send" or "recv"
 	ID   int64           `json:"id"`
 	Src  string          `json:"src"`
 	Dest string          `json:"dest"`

@@ -192,10 +192,10 @@ func errorText(op *history.Op) string {
 	return text
 }
 
-const abortReasonFile = "error.txt" // only in a run without results
+const abortReasonFile = "error.txt" // exists only in a run that reached no verdict
 
-// WriteAborted writes the history of a run that reached no verdict, and the reason. It returns the
-// reason joined with any write error.
+// WriteAborted writes the history of a run that reached no verdict, and the error that caused the
+// abort. It returns that error, joined with any write error.
 func WriteAborted(dir string, run *history.Run, cause error) error {
 	settings := file{"test.json", func(w *bufio.Writer, _ *history.Run) error {
 		return writeJSON(w, record{Run: history.Run{Workload: run.Workload, Settings: run.Settings}})

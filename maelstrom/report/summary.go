@@ -41,7 +41,8 @@ func (s Summary) Status() any { return verdicts[s.Verdict] }
 // Status returns the CSS class and the word for the section's verdict.
 func (s Section) Status() any { return verdicts[s.Verdict] }
 
-// WriteSummary writes index.html into dir, and results.json for the list of runs.
+// WriteSummary writes index.html into dir. It also writes results.json, from which the list of runs
+// reads the verdict.
 func WriteSummary(dir string, s Summary) error {
 	reasons := edn.Vector{}
 	if s.Verdict != check.True {

@@ -66,8 +66,8 @@ func escape(s string) string {
 	return b.String()
 }
 
-// truncate shortens text to at most maxChars characters. If it removes any, the last character is
-// an ellipsis.
+// truncate shortens text to at most maxChars characters. If the text was too long, the result ends
+// in an ellipsis.
 func truncate[T ~string | ~[]byte](text T, maxChars int) string {
 	// Convert only a prefix of a long text. A character has at most 4 bytes.
 	s := string(text[:min(len(text), 4*maxChars+4)])

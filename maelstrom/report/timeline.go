@@ -117,8 +117,8 @@ func processLabels(run *history.Run) map[int]string {
 func entryTop(row int) int { return timelineTop + entryHeight*row }
 
 // writeOperation writes the box of an operation, from the row of its invocation to the row of its
-// completion. If the outcome is unknown, the box extends to the last row. completion is negative if
-// there is none.
+// completion. If the outcome is unknown, the box extends to the last row. The arguments invocation
+// and completion are indexes into ops. The latter is negative if the operation never completed.
 func writeOperation(w *bufio.Writer, ops []history.Op, invocation, completion, rows, left int) {
 	invoked, done := &ops[invocation], &ops[invocation]
 	outcome, endRow := history.Info, rows
