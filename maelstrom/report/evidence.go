@@ -49,7 +49,8 @@ func logPath(dir, node string) string { return filepath.Join(dir, "node-logs", n
 func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 	quoted := map[history.Kind]bool{}
 	for _, f := range run.Findings {
-		if f.Kind.Legal() || len(f.Tail) == 0 && (f.Line == "" || quoted[f.Kind]) {
+		addsNothing := len(f.Tail) == 0 && (f.Line == "" || quoted[f.Kind])
+		if f.Kind.Legal() || addsNothing {
 			continue
 		}
 		quoted[f.Kind] = true
