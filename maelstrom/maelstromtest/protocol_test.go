@@ -272,7 +272,7 @@ func TestRestartedIDCounterIsCaught(t *testing.T) {
 func TestStaleReadByCASIsCaught(t *testing.T) {
 	cas := func(n *maelstrom.Node) {
 		kv := maelstrom.NewSeqKV(n)
-		change := func(by int) int {
+		addToSum := func(by int) int {
 			for {
 				sum, err := kv.ReadInt(context.Background(), "sum")
 				if err != nil {
@@ -288,11 +288,11 @@ func TestStaleReadByCASIsCaught(t *testing.T) {
 			if err := json.Unmarshal(m.Body, &body); err != nil {
 				return err
 			}
-			change(body.Delta)
+			addToSum(body.Delta)
 			return n.Reply(m, map[string]any{"type": "add_ok"})
 		})
 		n.Handle("read", func(m maelstrom.Message) error {
-			return n.Reply(m, map[string]any{"type": "read_ok", "value": change(0)})
+			return n.Reply(m, map[string]any{"type": "read_ok", "value": addToSum(0)})
 		})
 	}
 	for seed := range uint64(9) { // one seed may happen to return the newest sum

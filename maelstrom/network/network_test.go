@@ -16,17 +16,17 @@ import (
 
 const ms = time.Millisecond
 
-func newNetwork(mean time.Duration, spread Distribution) *Network {
-	n := New(mean, spread, rand.New(rand.NewPCG(1, 1)))
+func newNetwork(mean time.Duration, distribution Distribution) *Network {
+	n := New(mean, distribution, rand.New(rand.NewPCG(1, 1)))
 	for _, name := range []string{"n1", "n2", "n3", "c1", "seq-kv"} {
 		n.Open(name)
 	}
 	return n
 }
 
-func send(t *testing.T, n *Network, now time.Duration, src, dest, text string) {
+func send(t *testing.T, n *Network, now time.Duration, src, dest, kind string) {
 	t.Helper()
-	body := json.RawMessage(`{"type":"` + text + `"}`)
+	body := json.RawMessage(`{"type":"` + kind + `"}`)
 	if _, err := n.Send(now, Message{Src: src, Dest: dest, Body: body}); err != nil {
 		t.Fatal(err)
 	}
@@ -178,22 +178,22 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 func TestDrawHasExpectedMeanAndRange(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, c := range []struct {
-		spread    Distribution
-		low, high time.Duration
+		distribution Distribution
+		low, high    time.Duration
 	}{{Constant, 50 * ms, 50 * ms}, {Uniform, 0, 99 * ms}, {Exponential, 0, 2 * time.Second}} {
 		var sum, lowest, highest time.Duration = 0, time.Hour, 0
 		for range 20_000 {
-			d := c.spread.Draw(50*ms, rng)
+			d := c.distribution.Draw(50*ms, rng)
 			if d%ms != 0 {
-				t.Fatalf("%s drew %v, want whole milliseconds", c.spread, d)
+				t.Fatalf("%s drew %v, want whole milliseconds", c.distribution, d)
 			}
 			sum, lowest, highest = sum+d, min(lowest, d), max(highest, d)
 		}
 		if mean := sum / 20_000; mean < 48*ms || mean > 52*ms || lowest < c.low || highest > c.high {
-			t.Errorf("%s: Draw(50ms) has the mean %v and ranges from %v to %v, want about 50ms and a range within %v to %v", c.spread, mean, lowest, highest, c.low, c.high)
+			t.Errorf("%s: Draw(50ms) has the mean %v and ranges from %v to %v, want about 50ms and a range within %v to %v", c.distribution, mean, lowest, highest, c.low, c.high)
 		}
-		if d := c.spread.Draw(0, rng); d != 0 {
-			t.Errorf("%s: Draw(0) = %v, want 0", c.spread, d)
+		if d := c.distribution.Draw(0, rng); d != 0 {
+			t.Errorf("%s: Draw(0) = %v, want 0", c.distribution, d)
 		}
 	}
 }

@@ -282,8 +282,8 @@ func TestRecentIsBounded(t *testing.T) {
 	for i := range maxRecent + 10 {
 		m.Add(i, true)
 	}
-	_, oldest := m.Get(10)
-	if !oldest || len(m.values) != maxRecent || len(m.order) != maxRecent {
+	_, hasOldestKept := m.Get(10)
+	if !hasOldestKept || len(m.values) != maxRecent || len(m.order) != maxRecent {
 		t.Errorf("Recent has %d entries, want the last %d that were added", len(m.values), maxRecent)
 	}
 }

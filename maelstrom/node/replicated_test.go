@@ -147,7 +147,7 @@ func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 // lost. If it holds another node's batch, that node's add counts too, and this node's add goes into
 // the next slot.
 func TestTakenSlotIsReadAndApplied(t *testing.T) {
-	for _, ours := range []bool{true, false} {
+	for _, isOwnBatch := range []bool{true, false} {
 		b := newCounterHarness(t, Start{})
 		b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
 		b.advance(counterDelay)
@@ -164,11 +164,11 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 		read = b.expectMessage("seq-kv", "read")
 		data, text := otherNodesBatch(1, sharedlog.Hash{}, 10)
 		sum := int64(14)
-		if ours {
+		if isOwnBatch {
 			text, sum = cas["to"].(string), 4
 		}
 		b.receive("seq-kv", `{"type":"read_ok","value":%q,"in_reply_to":%d}`, text, read["msg_id"])
-		if !ours {
+		if !isOwnBatch {
 			b.expectNoClientReply()
 			next := b.expectMessage("seq-kv", "cas")
 			nextData, err := base64.StdEncoding.DecodeString(next["to"].(string))
@@ -183,7 +183,7 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 		b.expectMessage("c1", "add_ok")
 		b.receive("c1", `{"type":"read","msg_id":2}`)
 		if read := b.expectMessage("c1", "read_ok"); read["value"] != sum {
-			t.Errorf("own batch %v: the read returned %v, want %d", ours, read["value"], sum)
+			t.Errorf("own batch %v: the read returned %v, want %d", isOwnBatch, read["value"], sum)
 		}
 	}
 }

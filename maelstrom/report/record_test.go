@@ -43,12 +43,12 @@ func TestReadReturnsWrittenRun(t *testing.T) {
 }
 
 func TestFailedWriteKeepsOldFile(t *testing.T) {
-	name, full := filepath.Join(t.TempDir(), "history.edn"), errors.New("the disk is full")
+	name, errDiskFull := filepath.Join(t.TempDir(), "history.edn"), errors.New("the disk is full")
 	for _, c := range []struct {
 		text string
 		err  error
 		want string
-	}{{"old", nil, "old"}, {"new", full, "old"}, {"new", nil, "new"}} {
+	}{{"old", nil, "old"}, {"new", errDiskFull, "old"}, {"new", nil, "new"}} {
 		err := writeFiles(filepath.Dir(name), nil,
 			file{filepath.Base(name), func(w *bufio.Writer, _ *history.Run) error {
 				w.WriteString(c.text)
