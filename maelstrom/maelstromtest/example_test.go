@@ -35,7 +35,8 @@ func gossipNode(retry bool) func(*maelstrom.Node) {
 	return func(n *maelstrom.Node) {
 		var mu sync.Mutex
 		seen := map[int]bool{}
-		unconfirmed := map[string]map[int]bool{} // by neighbor
+		// For each neighbor, the values that it has not acknowledged.
+		unconfirmed := map[string]map[int]bool{}
 		send := func(to string, values []int) error {
 			return n.RPC(to, map[string]any{"type": "gossip", "messages": values}, func(maelstrom.Message) error {
 				mu.Lock()
@@ -83,6 +84,7 @@ func gossipNode(retry bool) func(*maelstrom.Node) {
 			if err != nil {
 				return err
 			}
+			// The value comes from a client, so there is no neighbor to skip.
 			if err := learn("", []int{b.Message}); err != nil {
 				return err
 			}
@@ -236,6 +238,7 @@ func unreplicatedNode(n *maelstrom.Node) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
+		// Each step of a transaction is [operation, key, value].
 		for i, op := range request.Txn {
 			if key := fmt.Sprint(op[1]); op[0] == "r" {
 				request.Txn[i][2] = values[key]

@@ -35,7 +35,8 @@ func echo(n *maelstrom.Node) {
 // chattyEcho is an echo node that periodically sends its request count to the other nodes, and
 // writes it to lin-kv.
 func chattyEcho(n *maelstrom.Node) {
-	// The channel holds the count, and also serves as its lock.
+	// The channel holds the count. It also serves as a lock, because only one goroutine at a time
+	// can take the count out.
 	requests := make(chan int, 1)
 	requests <- 0
 	n.Handle("echo", func(m maelstrom.Message) error {
@@ -129,7 +130,8 @@ func TestCheckFailsIfNodeDoesNotStart(t *testing.T) {
 	}
 }
 
-// A failure shows the error replies, and the log of a node that left requests without a reply.
+// The error of a failed run shows the error replies. It also shows the log of a node that left
+// requests without a reply.
 func TestFailureShowsErrorsAndLog(t *testing.T) {
 	store := t.TempDir()
 	_, err := Check(t, Echo, func(n *maelstrom.Node) {
@@ -266,8 +268,8 @@ func TestMessageToStartingNodeDoesNotStallRun(t *testing.T) {
 	}
 }
 
-// At every start, a node may send requests to services and other nodes before it replies to init.
-// Clients wait for that reply.
+// Whenever a node starts, it is allowed to send requests to services and other nodes before it
+// replies to init. Client requests are held until it has replied.
 func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 	node := func(n *maelstrom.Node) {
 		var ready atomic.Bool

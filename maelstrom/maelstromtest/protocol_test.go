@@ -87,13 +87,15 @@ func (n *rawNode) echo(m message, overrides map[string]any) {
 	n.reply(m, body)
 }
 
-// previousNode returns the node before this one.
+// previousNode returns the node before this one in the list of nodes. For the first node, it
+// returns the last.
 func (n *rawNode) previousNode() string {
 	return n.nodes[(slices.Index(n.nodes, n.id)+len(n.nodes)-1)%len(n.nodes)]
 }
 
-// requestBeforeReply returns a handler that first sends the given request to the target, with id as
-// its msg_id. It replies to the client once the target has replied.
+// requestBeforeReply returns a handler for echo requests. The handler first sends the given request
+// to the target, with id as the msg_id. It replies to the client once the target has replied. It
+// also replies to the pings of other nodes.
 func requestBeforeReply(target func(n *rawNode) string, id any, request map[string]any) func(*rawNode, message) {
 	return func(n *rawNode, m message) {
 		switch {
@@ -119,7 +121,7 @@ func TestProtocolVariantsAndViolations(t *testing.T) {
 	store := func(*rawNode) string { return "seq-kv" }
 	write := map[string]any{"type": "write", "key": "k", "value": 1}
 	ping := map[string]any{"type": "ping"}
-	huge := json.Number("18446744073709551615") // 2^64 - 1, which int64 does not hold
+	huge := json.Number("18446744073709551615") // 2^64 - 1, which does not fit in an int64
 	echo := func(overrides map[string]any) func(*rawNode, message) {
 		return func(n *rawNode, m message) { n.echo(m, overrides) }
 	}
@@ -295,7 +297,7 @@ func TestStaleReadByCASIsCaught(t *testing.T) {
 			return n.Reply(m, map[string]any{"type": "read_ok", "value": addToSum(0)})
 		})
 	}
-	for seed := range uint64(9) { // one seed may happen to return the newest sum
+	for seed := range uint64(9) { // with some seeds, the read happens to return the newest sum
 		_, err := Check(t, GCounter, cas, Nodes(3), TimeLimit(3*time.Second), Seed(seed), Store(t.TempDir()))
 		if err != nil && strings.Contains(err.Error(), "'s final read at") {
 			return

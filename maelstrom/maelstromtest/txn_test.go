@@ -14,7 +14,8 @@ import (
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
-// A database runs transactions on registers or lists, and sleeps before each step.
+// A database runs transactions on registers or lists, and sleeps after each step. A step is
+// [operation, key, value].
 type database struct {
 	isolates  bool // runs one transaction at a time instead of interleaving them
 	rejects   bool // rejects every third transaction with a conflict

@@ -11,8 +11,9 @@ import (
 )
 
 // A client's read misses its own write if the other replica handles the read (probability 1/2) and
-// has not just merged the write (probability 3/4). If the replicas never merge, as in upstream,
-// half of the reads miss. In a measurement of upstream, 486 of 1,000 reads missed.
+// has not just merged the write (probability 3/4). So 3/8 of the reads miss. If the replicas never
+// merge, as in upstream, half of the reads miss. In a measurement of upstream, 486 of 1,000 reads
+// missed.
 func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 	const trials, tolerance = 2000, 80
 	for neverMerge, want := range map[bool]int{false: trials * 3 / 8, true: trials / 2} {
@@ -96,6 +97,8 @@ func TestLastWriteWins(t *testing.T) {
 		target.values["x"] = stampedValue{ts, value}
 		s.dirtyKeys = append(s.dirtyKeys, "x")
 	}
+	// Each value is {timestamp, text}. The higher timestamp wins, and the source of the merge wins
+	// a tie.
 	for i, c := range []struct{ from, to, want stampedValue }{
 		{stampedValue{1, "from"}, stampedValue{2, "to"}, stampedValue{2, "to"}},
 		{stampedValue{2, "from"}, stampedValue{1, "to"}, stampedValue{2, "from"}},
@@ -112,7 +115,7 @@ func TestLastWriteWins(t *testing.T) {
 }
 
 // If the replicas are merged before every request, the store behaves like a map that ignores
-// create_if_not_exists. The clock counts the stored values.
+// create_if_not_exists. The clock then equals the number of successful write and cas requests.
 func TestLWWKVIsAMapOnceMerged(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, state, stored := newLWWKV(newRand(rapid.Uint64().Draw(t, "seed")), false), model{}, 0

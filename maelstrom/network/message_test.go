@@ -126,6 +126,8 @@ func TestInspect(t *testing.T) {
 		}
 	}
 	net.Close("c0")
+	// In each case, n1 prints the line. The fields kind and text describe the expected finding, and
+	// are empty if no finding is expected.
 	for _, c := range []struct {
 		line, text string
 		kind       history.Kind

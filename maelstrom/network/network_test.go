@@ -64,6 +64,8 @@ func TestLatencyAndLag(t *testing.T) {
 	n.Due(200*ms, "n2")
 	takeAll(n, 315*ms, "n2")
 	n.RecordLag(12 * ms)
+	// The message "c" was due at 300 ms and was taken 15 ms late. No other message exceeded the
+	// allowed lag, which is a tenth of the mean latency.
 	if got, want := n.LagStats(), (history.Lag{Worst: 15 * ms, Messages: 1, Allowed: 10 * ms}); got != want {
 		t.Errorf("LagStats() = %+v, want %+v", got, want)
 	}
@@ -100,6 +102,7 @@ func TestHeadOfLineBlocking(t *testing.T) {
 // The network checks for a partition when the receiver starts to wait for a message.
 func TestPartitionAppliesWhenWaitStarts(t *testing.T) {
 	n := newNetwork(100*ms, Constant)
+	// n2 receives nothing from n1. The other direction still works.
 	cut := map[string][]string{"n2": {"n1"}}
 	send(t, n, 0, "n1", "n2", "waited for")
 	n.Due(0, "n2")
@@ -214,8 +217,9 @@ func BenchmarkNetwork(b *testing.B) {
 	}
 }
 
-// A starting node first receives only init, then messages from services and nodes, and client
-// requests only after its init_ok.
+// A starting node receives messages in three stages. At first it receives only init. Once it is
+// listening, it also receives messages from services and nodes. After its init_ok, it also receives
+// client requests.
 func TestStartingNodeReceivesInStages(t *testing.T) {
 	n := newNetwork(0, Constant)
 	n.Start("n1")

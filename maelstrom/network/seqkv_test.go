@@ -11,8 +11,8 @@ import (
 )
 
 // checkSequential runs the operations, and returns an error unless the store's sequence of states
-// explains them. Every reply must match the model in its state, and no client may go back to an
-// older state.
+// explains them. Every reply must be the one that the model gives in the state that the store
+// chose. No client is allowed to go back to an older state.
 func checkSequential(s *seqKV, operations []operation) error {
 	states := []model{{}}
 	for i, o := range operations {
@@ -51,7 +51,8 @@ func TestSeqKVIsSequential(t *testing.T) {
 	})
 }
 
-// Upstream's wraparound serves as the mutant that checkSequential must catch.
+// Upstream's wraparound bug (see seqKV) lets a client read an older state than it read before.
+// checkSequential must catch that.
 func TestCheckSequentialCatchesWraparound(t *testing.T) {
 	var operations []operation
 	for i := range 300 {
@@ -66,7 +67,8 @@ func TestCheckSequentialCatchesWraparound(t *testing.T) {
 	}
 }
 
-// storeAfterWrites returns a store in which n0 has written 1, 2, …, writes to the key x.
+// storeAfterWrites returns a store in which n0 has written to the key x the given number of times.
+// The values are 1, 2, 3 and so on.
 func storeAfterWrites(rng *rand.Rand, wraps bool, writes int) *seqKV {
 	s := newSeqKV(rng, wraps)
 	for i := range writes {
@@ -88,8 +90,9 @@ func readX(t *testing.T, s *seqKV) int {
 	return v
 }
 
-// With wraparound, about as many clients go back in time as in upstream, whose counts were measured
-// with 1,000 trials each. Without wraparound, none do.
+// With wraparound, some clients read an older value than they read before. About as many clients do
+// so as in upstream, where the counts were measured with 1,000 trials each. Without wraparound, no
+// client does.
 func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 	const trials, reads, tolerance = 1000, 20, 60 // 60 is almost 4 standard deviations of the difference
 	rng := newRand(1)
@@ -150,8 +153,8 @@ func TestReadsToCatchUp(t *testing.T) {
 	}
 }
 
-// A client whose last state is no longer remembered continues from the oldest remembered one. A
-// write brings it up to date.
+// If the store no longer remembers the last state that a client saw, the client continues from the
+// oldest remembered state. A write by the client brings the client up to date.
 func TestLaggingClientSkipsForgottenStates(t *testing.T) {
 	const writes = 100
 	oldest := writes

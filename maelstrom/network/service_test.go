@@ -61,7 +61,8 @@ func asService(execute func(string, request) json.RawMessage) Service {
 
 func TestStoresHandleReadWriteAndCAS(t *testing.T) {
 	services := Services(newRand(1), false)
-	// A single client that wrote last cannot tell seq-kv from lin-kv.
+	// There is only one client, which always sees its own writes, so seq-kv must behave exactly
+	// like lin-kv.
 	for _, c := range []struct{ request, want string }{
 		{read(`"x"`), keyMissing},
 		{cas(`"x"`, `1`, `2`), keyMissing},
@@ -121,6 +122,7 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 	unsupported := func(name, kind string) string {
 		return errorJSON(10, fmt.Sprintf("%s does not support requests of type %q", name, kind))
 	}
+	// An empty wantWithCompat means that the service does not reply in compat mode.
 	for _, c := range []struct{ name, request, want, wantWithCompat string }{
 		{"lin-kv", `{"type":"ts"}`, unsupported("lin-kv", "ts"), ""},
 		{"seq-kv", `{"type":"delete","key":1}`, unsupported("seq-kv", "delete"), ""},
@@ -232,14 +234,15 @@ var genOperation = rapid.Custom(func(t *rapid.T) operation {
 	}
 })
 
-// genOperations generates sequences that can be longer than seq-kv's memory. A plain SliceOf would
-// average five elements.
+// genOperations generates sequences of operations, some of which are longer than the maxStates
+// states that seq-kv remembers. A plain rapid.SliceOf would generate only five elements on average.
 var genOperations = rapid.Custom(func(t *rapid.T) []operation {
 	count := rapid.SampledFrom([]int{1, 5, 20, 100, 300}).Draw(t, "count")
 	return rapid.SliceOfN(genOperation, count, count).Draw(t, "operations")
 })
 
-// body encodes the operation with the last spelling of each value, while replies use the first.
+// body encodes the operation as a request. It uses the last spelling of each value, while the
+// expected replies use the first, canonical spelling.
 func (o operation) body() string {
 	last := func(row int) string { return spellings[row][len(spellings[row])-1] }
 	return fmt.Sprintf(`{"type":%q,"key":%s,"value":%s,"from":%s,"to":%s,"create_if_not_exists":%t}`,
@@ -262,6 +265,7 @@ func (o operation) apply(before model) (after model, reply string) {
 	case o.kind == "read":
 		return after, readOK(spellings[current][0])
 	}
+	// The error text shows values in Clojure's notation, in which null is nil.
 	clojure := strings.NewReplacer("null", "nil")
 	return after, casMismatch(clojure.Replace(spellings[current][0] + " is not " + spellings[o.from][0]))
 }

@@ -27,7 +27,10 @@ func TestShardedBankRequests(t *testing.T) {
 		toMissing = `{"type":"transfer","id":"9","from":"a","to":"y","amount":1}`
 		spendAll  = `{"type":"transfer","id":"10","from":"b","to":"a","amount":28}`
 	)
-	// See runScript for the notation of lines, and summarizeReply for that of want.
+	// Each line is "node request", and a line that ends in "&" runs concurrently with the next. The
+	// accounts start as a:10 and b:20. In want, "a:10-8" means that account a has 10, of which 8
+	// are on hold. "refused" is error 22, and error 30 is a conflict. The requests are defined in
+	// bank_test.go.
 	for _, c := range []struct {
 		name        string
 		lines, want []string
@@ -80,8 +83,8 @@ func (d *directBank) do(q BankRequest) BankResult {
 	return d.Apply(&sharedlog.Batch{Slot: d.at.Slot, Time: d.at.Time, Commands: commands})[0]
 }
 
-// run applies q, and then the steps that follow from it, up to the given limit. It reports whether
-// no step is left.
+// run applies the request q, and then up to limit of the steps that follow from it. It reports
+// whether all steps are done.
 func (d *directBank) run(q BankRequest, limit int) bool {
 	result := d.do(q)
 	for ; result.Steps != nil && limit > 0; limit-- {
@@ -90,7 +93,8 @@ func (d *directBank) run(q BankRequest, limit int) bool {
 	return result.Steps == nil
 }
 
-// Wherever a transfer is abandoned, reads show all or none of it, and a later read completes it.
+// A transfer is abandoned after each possible number of steps. Reads must show all of the transfer
+// or none of it, and a later read must complete it. Each balance is the pair {posted, held}.
 func TestShardedBankRecovers(t *testing.T) {
 	read := BankRequest{Kind: "read"}
 	transfer := BankRequest{Kind: "transfer", ID: "1", From: "a", To: "b", Amount: 6}

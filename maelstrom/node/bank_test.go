@@ -104,9 +104,11 @@ func (b *testCluster) deliver(from string, m Message) {
 	}
 }
 
-// summarizeReply returns a short form of a reply. That is "refused" for error 22, "error N" for
-// other errors, the returned data if there is any, and otherwise "ok". A balance has the form
-// "account:posted" or "account:posted-held".
+// summarizeReply returns a short form of a reply:
+//   - Error 22 (precondition failed) is "refused", and any other error is "error N".
+//   - A reply with data is summarized as that data. A balance has the form "account:posted", or
+//     "account:posted-held" if some money is on hold.
+//   - Any other reply is "ok".
 func summarizeReply(reply map[string]json.RawMessage) string {
 	var balances map[string]struct{ Posted, Held int64 }
 	switch kind := strings.Trim(string(reply["type"]), `"`); {
@@ -170,7 +172,10 @@ const (
 )
 
 func TestBankRequests(t *testing.T) {
-	// See runScript for the notation of lines, and summarizeReply for that of want.
+	// Each line is "node request", and a line that ends in "&" runs concurrently with the next.
+	// want has a summary of each reply. In it, "a:10-8" means that account a has 10, of which 8 are
+	// on hold. "refused" is error 22. Error 12 means a malformed request, and error 10 an
+	// unsupported one.
 	for _, c := range []struct {
 		name  string
 		lines []string

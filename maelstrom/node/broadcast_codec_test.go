@@ -75,6 +75,7 @@ func TestGossipIsReadable(t *testing.T) {
 				Origin: gossip.Origin{Node: "n0", Incarnation: 36}, Seq: 5,
 				Deps: gossip.Vector{{Node: "n1", Incarnation: 1}: 2}, Data: []byte("17"),
 			}}}
+	// Incarnations are in base 36, so 35 is "z" and 36 is "10".
 	want := `{"type":"gossip","sender":"z","flags":["ask"],"vector":"n0.10:5","entries":[["n0.10:5","n1.1:2",17]]}`
 	if got := string(rawjson.Marshal(gossipBody{m})); got != want {
 		t.Errorf("gossipBody is %s, want %s", got, want)

@@ -33,8 +33,8 @@ func TestProgramsListsEveryWorkload(t *testing.T) {
 	}
 }
 
-// startProgram starts a built-in program as the first of s.Nodes. The incarnation is at least 36,
-// which is "10" in the base 36 of generated IDs.
+// startProgram starts a built-in program as the node s.Nodes[0]. It raises the incarnation to at
+// least 36. Generated IDs contain the incarnation in base 36, where 36 is written as "10".
 func startProgram(t *testing.T, name string, s Start) Program {
 	t.Helper()
 	spec, found := Find(name)
@@ -52,8 +52,9 @@ func startProgram(t *testing.T, name string, s Start) Program {
 	return p
 }
 
-// sendRequest sends a body from client c1. It returns the program's output, and its messages in the
-// form "receiver JSON".
+// sendRequest passes a message body from client c1 to the program. It returns the program's output.
+// It also returns each message that the program sent, as the receiver's name, a space and the JSON
+// body.
 func sendRequest(p Program, data string) (out Output, sent []string) {
 	p.Receive(0, "c1", json.RawMessage(data))
 	out = p.Ready(0)
@@ -64,6 +65,8 @@ func sendRequest(p Program, data string) (out Output, sent []string) {
 }
 
 func TestImmediateReplies(t *testing.T) {
+	// In each case, the program receives data from c1. want is the receiver and the body of the
+	// reply, or empty if there is no reply.
 	for _, c := range []struct{ program, data, want string }{
 		{"echo", `{"type":"echo","msg_id":1,"echo":{"a":[1]}}`,
 			`c1 {"echo":{"a":[1]},"in_reply_to":1,"type":"echo_ok"}`},

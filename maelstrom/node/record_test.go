@@ -35,6 +35,7 @@ func TestReplayDetectsDifferences(t *testing.T) {
 	}
 	recording := file.String()
 	calls, err := Replay(strings.NewReader(recording+`{"torn`), Find)
+	// The 70 calls are 50 of Ready, 10 of Receive and 10 of Persisted.
 	if err != nil || calls != 70 {
 		t.Errorf("Replay = %d, %v; want 70 calls", calls, err)
 	}
@@ -70,7 +71,8 @@ func TestReplayIgnoresErrorTexts(t *testing.T) {
 	}
 }
 
-// The wording of a forwarded rejection is ignored too, but a rejection differs from a success.
+// Replay also ignores the wording of a rejection in a forward_ok message. It still distinguishes a
+// rejection from a success.
 func TestReplayIgnoresRejectionTexts(t *testing.T) {
 	normalize := func(reason string) string {
 		reply := forwardReply(1, []BankResult{{Refused: reason}}, false)

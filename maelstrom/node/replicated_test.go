@@ -14,8 +14,9 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A counterHarness drives one counter node. The test plays the clients, the store and the other
-// nodes.
+// A counterHarness drives one counter node. The test acts as the clients, the store and the other
+// nodes. The store's replies use these error codes: 20 if the key does not exist, and 22 if a cas
+// failed because the slot is taken.
 type counterHarness struct {
 	t    *testing.T
 	p    Program
@@ -118,8 +119,8 @@ func TestAddIsAcknowledgedAfterSlotIsCreated(t *testing.T) {
 	}
 }
 
-// A reply to any attempt completes the create. A reply to another incarnation of the node is
-// ignored.
+// After a timeout, the node tries again to create its slot. A reply to either attempt completes the
+// operation. A reply that was meant for another incarnation of the node is ignored.
 func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 	b := newCounterHarness(t, Start{})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
@@ -154,7 +155,8 @@ func TestTakenSlotIsReadAndApplied(t *testing.T) {
 		cas := b.expectMessage("seq-kv", "cas")
 		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, cas["msg_id"])
 		read := b.expectMessage("seq-kv", "read")
-		// A stale read proves nothing.
+		// The store replies that the slot does not exist. That read might be stale, so the node
+		// must try to create the slot again.
 		b.receive("seq-kv", `{"type":"error","code":20,"text":"","in_reply_to":%d}`, read["msg_id"])
 		again := b.expectMessage("seq-kv", "cas")
 		if again["to"] != cas["to"] || again["key"] != cas["key"] {
@@ -195,8 +197,8 @@ func (b *counterHarness) expectNoClientReply() {
 	}
 }
 
-// A slot that is not a valid batch stops the log. The pending add gets an indefinite error, and
-// later adds get a definite one.
+// A slot that is not a valid batch stops the log. The pending add gets CodeCrash, because its
+// outcome is unknown. Later adds get CodeUnavailable, because they certainly had no effect.
 func TestDamagedSlotStopsLog(t *testing.T) {
 	for _, value := range []string{`"AAAA"`, `"%"`, `17`, `null`} {
 		b := newCounterHarness(t, Start{})
@@ -222,7 +224,8 @@ func TestDamagedSlotStopsLog(t *testing.T) {
 // A node forwards adds to the first node, and batches those that arrive while it waits for the
 // reply. If the first node does not reply, the node proposes them itself.
 func TestAddsAreForwardedToFirstNode(t *testing.T) {
-	// startProgram gives the node the first name, n1.
+	// startProgram names the node after the first entry of Nodes, which is n1. The order is then
+	// reversed, so that n0 is the first node.
 	b := newCounterHarness(t, Start{Nodes: []string{"n1", "n0"}})
 	p := b.p.(*counterProgram)
 	p.log.nodes = []string{"n0", "n1"}
@@ -231,6 +234,7 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 	b.receive("c2", `{"type":"add","msg_id":1,"delta":2}`)
 	b.receive("c3", `{"type":"add","msg_id":1,"delta":3}`)
 	b.expectNoMessage()
+	// In a result, "s" is the slot and "v" is the sum.
 	b.receive("n0", `{"type":"forward_ok","in_reply_to":%d,"results":[{"s":5,"v":10}]}`, first["msg_id"])
 	second := b.expectMessage("n0", "forward")
 	if n := len(second["requests"].([]json.RawMessage)); n != 2 {
@@ -359,8 +363,9 @@ func (b *counterHarness) rejectRequest(store, kind string, code int) {
 	b.receive(store, `{"type":"error","code":%d,"in_reply_to":%d}`, code, b.expectMessage(store, kind)["msg_id"])
 }
 
-// On lin-kv, a read only has to find the next slot empty. Odd and even msg_ids test the two ways to
-// read; see StartCounter.
+// On lin-kv, a read writes nothing, because finding the next slot empty proves that the node is up
+// to date. The counter reads with EnqueueFresh if the msg_id is odd, and with Prepare if it is
+// even, so the test uses both kinds of msg_id.
 func TestReadOnLinKVWritesNothing(t *testing.T) {
 	args := []string{"--store", "lin-kv", "--staleness", "0s", "--delay", "0s"}
 	b := newCounterHarness(t, Start{Nodes: []string{"n0", "n1"}, Args: args})
@@ -372,7 +377,8 @@ func TestReadOnLinKVWritesNothing(t *testing.T) {
 	}
 }
 
-// A rejected write fails its add, unless an earlier attempt has timed out and may still succeed.
+// If the store rejects a write, the add fails. But if an earlier attempt has timed out and might
+// still succeed, the node tries again instead.
 func TestRejectedWriteFailsAdd(t *testing.T) {
 	b := newCounterHarness(t, Start{Args: []string{"--delay", "0s"}})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)
@@ -389,8 +395,9 @@ func TestRejectedWriteFailsAdd(t *testing.T) {
 	b.expectNoMessage()
 }
 
-// If an add's slot was trimmed, the add is retried. The first attempt may be included in the
-// snapshot, so a rejection of the retry is not a definite failure.
+// If a node finds a snapshot in the slot that it tried to create, it retries the add. The snapshot
+// might already include the first attempt. So if the store rejects the retry, the client must be
+// told that the outcome is unknown.
 func TestAddIsRetriedAfterTrimmedSlot(t *testing.T) {
 	b := newCounterHarness(t, Start{Args: []string{"--delay", "0s"}})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// After a timeout, the reads of later slots are sent again without waiting for their own timeouts.
+// When a read times out, the reads of the following slots that were sent with it are probably lost
+// too. They are sent again without waiting for timeouts of their own.
 func TestLostReadAheadIsRepeated(t *testing.T) {
 	s := newSlots("seq-kv", new(IDs))
 	s.start(0, sharedlog.Op{Kind: sharedlog.OpGet, Slot: 1}, 10) // all ten reads are lost
@@ -30,7 +31,9 @@ func TestEarlierReadIsInconclusive(t *testing.T) {
 	s := newSlots("lin-kv", new(IDs))
 	get := sharedlog.Op{Kind: sharedlog.OpGet, Slot: 1}
 	s.start(0, get, 1)
-	s.takeResult(time.Second) // times out, so the next replies are to reads of earlier operations
+	s.takeResult(time.Second) // the read times out, so its reply arrives during a later operation
+	// Each round starts an operation and replies to the oldest unanswered read. In the first two
+	// rounds, that read belongs to an earlier operation.
 	for _, wantInconclusive := range []bool{true, true, false} {
 		s.start(time.Second, get, 1)
 		id := s.send[0].Body.(Body)["msg_id"]

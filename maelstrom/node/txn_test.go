@@ -11,7 +11,8 @@ import (
 
 func TestRegisterAndTransactionReplies(t *testing.T) {
 	const keyMissing, casFailed, malformed, unsupported = "error 20", "refused", "error 12", "error 10"
-	// See runScript for the notation of lines, and summarizeReply for that of want.
+	// Each line is "node request". For each line, want has the value or transaction in the reply,
+	// one of the errors above, or "ok" for a reply without data.
 	for _, c := range []struct {
 		name  string
 		spec  Spec

@@ -12,8 +12,8 @@ import (
 
 var chatter = strings.Repeat("timer fired\nno peers to update\n", 50)
 
-// readTrace returns a file from testdata, which has the stderr of Python 3.11, Node.js 20, Ruby 4.0
-// and OpenJDK 17 with shortened paths.
+// readTrace returns a file from testdata. The files there are the stderr output of Python 3.11,
+// Node.js 20, Ruby 4.0 and OpenJDK 17, with shortened paths.
 func readTrace(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name+".txt"))
@@ -23,6 +23,7 @@ func readTrace(t *testing.T, name string) string {
 	return string(text)
 }
 
+// wantExcerpt checks that the excerpt of the log contains each of the parts exactly once.
 func wantExcerpt(t *testing.T, name, log string, parts ...string) {
 	t.Helper()
 	got := strings.Join(Excerpt(tailOf(log)), "\n")

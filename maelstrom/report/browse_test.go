@@ -236,7 +236,9 @@ func TestHandlerServesNothingOutsideStore(t *testing.T) {
 	}
 }
 
-// Released versions stored the reason of a failed service run only in test.json.
+// The list shows a run's program, its options and the reason for its verdict. For a failed run of
+// "maelstrom services", released versions stored the reason only in test.json, so the list must
+// read it from there.
 func TestListShowsProgramOptionsAndReason(t *testing.T) {
 	store := t.TempDir()
 	writeFixture(t, filepath.Join(store, "chat", "20260305T140305.000+0000", "test.json"), `{

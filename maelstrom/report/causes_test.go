@@ -12,9 +12,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The page shows a cause before the violations. It has a diagram of only the cause's messages, and
-// a link to the lost message.
+// The page shows the cause of a failure before the violations. It has a diagram with only the
+// messages that belong to the cause, and a link to the lost message.
 func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
+	// Each testMessage is {src, dest, sent, received, body}, with times in milliseconds. The second
+	// message is never received.
 	run := &history.Run{Workload: "broadcast", Nodes: []string{"n0", "n1", "n2"}, Journal: newJournal(
 		testMessage{"c7", "n0", 5, 6, `{"type":"broadcast","message":2}`},
 		testMessage{"n0", "n1", 7, 0, `{"type":"gossip","value":2}`},
@@ -32,6 +34,7 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 	picture := parseElements(t, "why-1.svg", files["why-1.svg"])
 	var arrows []string
 	for _, arrow := range selectElements(picture, "g", "") {
+		// Only the arrows have data-m, which is the message's ID.
 		if a := arrow.attributes; a["data-m"] != "" {
 			arrows = append(arrows, a["data-from"]+" "+a["data-to"]+" "+a["data-kind"])
 		}

@@ -9,8 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// "messages per operation" counts only the messages between servers: in the headline, in the full
-// list, and in the figures that a released version stored.
+// The figure "messages per operation" counts only the messages between servers. This holds in the
+// headline, in the full list, and in the renamed figures of a released version.
 func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 	run := &history.Run{Ops: operation(0, "read", 0, 10, history.OK),
 		Journal: history.Journal{All: history.Count{Sent: 6}, Servers: history.Count{Sent: 4}}}
@@ -30,6 +30,7 @@ func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 }
 
 // Upstream counts a value as stable if the very last read has it, even if another node lacks it.
+// Propagation must not report latencies for such a run.
 func TestPropagationWithMissingValue(t *testing.T) {
 	workload := edn.Of("stable-count", 5, "lost-count", 0, "stable-latencies", edn.Map{{Key: 1, Value: 19992}})
 	results := check.Results{Fields: edn.Of("workload", workload), Missing: []check.Missing{{Node: "n1"}}}

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// okOperation returns the invocation and the completion of a successful operation. from and to are
-// in seconds.
+// okOperation returns the invocation and the completion of a successful operation. The arguments
+// from and to are its start and end in seconds.
 func okOperation(process int, f string, from, to int, request, response string) []history.Op {
 	return []history.Op{
 		{Time: time.Duration(from) * time.Second, Process: process, F: f, Value: json.RawMessage(request)},
@@ -51,6 +51,7 @@ func curvePeaks(all []element) map[string]string {
 			continue
 		}
 		var top float64 = plotHeight
+		// The path data is "Mx yLx y...". A curve with a single point ends in "h2".
 		for point := range strings.SplitSeq(strings.TrimSuffix(curves[i].attributes["d"][1:], "h2"), "L") {
 			var x, y float64
 			fmt.Sscan(point, &x, &y)
@@ -67,7 +68,8 @@ func TestKafkaPlots(t *testing.T) {
 		// Each curve must peak at y = 34, the top of the plot. Here the peak is the two messages
 		// that are unseen from 2 s to 4 s.
 		"unseen.svg": {"key 9": "34"},
-		// In the lag plots, the peak is a lag of 1 s: the poll at 3 s missed a message from 2 s.
+		// In the lag plots, the peak is a lag of 1 s, because the poll at 3 s missed a message that
+		// was acknowledged at 2 s.
 		"realtime-lag-key.svg":        {"key 9": "34"},
 		"realtime-lag-thread.svg":     {"client 1": "34"},
 		"realtime-lag-thread-key.svg": {"client 1, key 9": "34"},

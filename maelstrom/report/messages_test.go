@@ -39,6 +39,8 @@ func newJournal(messages ...testMessage) history.Journal {
 	return journal
 }
 
+// nemesisOps returns the two history entries with which the nemesis starts or ends a fault at the
+// given time in milliseconds.
 func nemesisOps(f string, ms int, value string) []history.Op {
 	op := history.Op{
 		Time: time.Duration(ms) * time.Millisecond, Type: history.Info, Process: history.Nemesis, F: f,
@@ -66,7 +68,8 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		nemesisOps("kill", 3, `["killed",["n2"]]`),
 		nemesisOps("stop-partition", 5, `"network-healed"`))}
 	all := parseElements(t, "messages.svg", render(t, run, drawMessages))
-	// See arrowClass for the classes.
+	// Class "m" is a message between servers, "c" is a message from or to a client, and "e" is an
+	// error reply.
 	for class, want := range map[string]int{"m": 3, "c": 1, "e": 1, "lost": 1} {
 		if got := len(selectElements(all, "g", class)); got != want {
 			t.Errorf("%d arrows of class %s, want %d", got, class, want)
@@ -93,7 +96,8 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		t.Errorf("faults' labels mismatch (-want +got):\n%s", diff)
 	}
 	// The start of each fault has its own row. The partition starts in the third row, before the
-	// events at 3 and 4 ms. The kill starts in the fourth row, and lasts until the end.
+	// events at 3 and 4 ms. The kill starts in the fourth row, and lasts until the end. Each string
+	// is the y-coordinate, height and color of a fault's band.
 	for i, want := range []string{"80.0 80.0 #E9DCA0", "100.0 160.0 #E9A4A0"} {
 		a := selectElements(all, "rect", "fault")[i].attributes
 		if got := a["y"] + " " + a["height"] + " " + a["fill"]; got != want || a["width"] != "1200.0" {
@@ -117,10 +121,12 @@ func TestArrowConnectsSendAndReceiveRows(t *testing.T) {
 	all := parseElements(t, "messages.svg", render(t, run, drawMessages))
 	var got []string
 	for _, e := range selectElements(all, "path", "") {
+		// Skip the vertical lines of the columns, and the arrowheads, whose paths end in "z".
 		if d := e.attributes["d"]; e.attributes["class"] != "node" && !strings.HasSuffix(d, "z") {
 			got = append(got, d)
 		}
 	}
+	// The columns are at x = 345 and 915. The four rows are at y = 50, 70, 90 and 110.
 	if diff := cmp.Diff([]string{"M345.0 50.0L915.0 110.0", "M915.0 70.0L345.0 90.0"}, got); diff != "" {
 		t.Errorf("arrows mismatch (-want +got):\n%s", diff)
 	}
@@ -159,7 +165,9 @@ func TestMessagesCut(t *testing.T) {
 			"n1", "n2", 10 * i, 10*i + 3, `{"type":"gossip","values":[` + strings.Repeat("1,", 600) + `1]}`,
 		})
 	}
-	messages[7].received = 0 // marked as lost, unlike the last message shown, which may still arrive
+	// This message must be marked as lost. The last message shown must not be, because it might
+	// still arrive after the diagram ends.
+	messages[7].received = 0
 	run := &history.Run{
 		Journal: newJournal(messages...), Elapsed: time.Hour,
 		Ops: nemesisOps("kill", 100_000_000, `["killed",["n1"]]`),
@@ -188,8 +196,8 @@ func TestMessagesCut(t *testing.T) {
 }
 
 func TestSequentialClientsShareColumn(t *testing.T) {
-	// The map has the diagram's width for each delay in milliseconds. With a long delay the clients
-	// overlap, so each needs a column.
+	// The map has the diagram's expected width for each reply delay in milliseconds. With a long
+	// delay, the clients are active at the same time, so each needs its own column.
 	for replyDelay, want := range map[int]string{1: "1200", 1000: "4140"} {
 		var messages []testMessage
 		for i := range 100 {

@@ -26,7 +26,8 @@ func render(t *testing.T, run *history.Run, drawing func(*bufio.Writer, *history
 	return b.String()
 }
 
-// operation returns an invocation and its completion. from and to are in milliseconds.
+// operation returns an invocation and its completion. The arguments from and to are their times in
+// milliseconds.
 func operation(process int, f string, from, to int, outcome history.Type) []history.Op {
 	invoked := history.Op{
 		Time: time.Duration(from) * time.Millisecond, Process: process, F: f,
@@ -47,7 +48,10 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		nemesisOps("start", 9000, `["started",["n1"]]`))}
 	all := parseElements(t, "latency-raw.svg", render(t, run, drawLatency))
 	curves := parseElements(t, "latency-quantiles.svg", render(t, run, drawQuantiles))
-	var marks []string // the color and point count of each series, and of its mark in the legend
+	// Each string in marks is a color and a number of points. There is one string for each series,
+	// and one for the series' symbol in the legend. The colors are #81BFFC for ok, #FF1E90 for
+	// fail, and #FFA400 for info.
+	var marks []string
 	for _, e := range slices.Concat(selectElements(all, "path", "points"), selectElements(all, "path", "dots")) {
 		marks = append(marks, fmt.Sprint(e.attributes["stroke"], " ", strings.Count(e.attributes["d"], "M")))
 	}
@@ -168,8 +172,8 @@ func TestTimelinePositionsOperationsAndFaults(t *testing.T) {
 		got = append(got, e.attributes["class"]+" "+e.attributes["style"])
 	}
 	want := []string{
-		"op ok left:330px;top:24px;height:32px",    // rows 0 and 1, the second process
-		"op fail left:224px;top:88px;height:32px",  // rows 4 and 5, the first
+		"op ok left:330px;top:24px;height:32px",    // rows 0 and 1, second column
+		"op fail left:224px;top:88px;height:32px",  // rows 4 and 5, first column
 		"op info left:330px;top:152px;height:32px", // row 8 to the end
 		"fault top:56px;height:64px;background:#A0B1E9",
 	}

@@ -89,6 +89,7 @@ func TestFind(t *testing.T) {
 }
 
 func TestCompareTwoRuns(t *testing.T) {
+	// settings builds a list from alternating names and values.
 	settings := func(pairs ...string) (all []history.Setting) {
 		for pair := range slices.Chunk(pairs, 2) {
 			all = append(all, history.Setting{Name: pair[0], Value: pair[1]})
@@ -98,6 +99,7 @@ func TestCompareTwoRuns(t *testing.T) {
 	rows := compareByName(
 		settings("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s", "lost", "4", "gone", "1"),
 		settings("operations", "1,500", "median", "1.5 ms", "slowest", "900 ms", "lost", "5,000", "new", "x"))
+	// Each row is {name, first value, second value, change}.
 	want := []comparedRow{
 		{"operations", "1,000", "1,500", "+50 %"},
 		{"median", "2.0 ms", "1.5 ms", "-25 %"},

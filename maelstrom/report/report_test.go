@@ -61,7 +61,8 @@ func parseElements(t *testing.T, file, text string) []element {
 	}
 }
 
-// selectElements returns the elements with a name and a class. An empty class matches all.
+// selectElements returns the elements that have the given name and class. If class is empty, only
+// the name must match.
 func selectElements(all []element, name, class string) []element {
 	return slices.DeleteFunc(slices.Clone(all), func(e element) bool {
 		return e.name != name || class != "" && !slices.Contains(strings.Fields(e.attributes["class"]), class)
@@ -211,6 +212,7 @@ func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 
 func TestDescribeFault(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3", "n10"}
+	// In an "isolated" value, the object maps each node to the senders that it cannot receive from.
 	for _, c := range []struct{ value, want string }{
 		{`["isolated",{"n2":["n1","n3","n10"],"n1":["n2"],"n3":["n2"],"n10":["n2"]}]`,
 			"n1, n3, n10 | n2"},

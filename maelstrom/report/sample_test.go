@@ -53,6 +53,7 @@ func sampleRun(seed uint64, ops int) *history.Run {
 }
 
 func (s *sampleBuilder) addFault(f string, at time.Duration, value string) {
+	// The nemesis records each action twice: when it starts, and when it is done.
 	for range 2 {
 		s.run.Ops = append(s.run.Ops, history.Op{
 			Time: at, Type: history.Info, Process: history.Nemesis, F: f, Value: json.RawMessage(value),
@@ -94,6 +95,7 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 		err = history.Error{Name: "net-timeout"}
 		latency = 5 * time.Second
 		reply = ""
+		// After an unknown outcome, the worker continues under a new process number.
 		s.process[worker] += sampleNodes
 	}
 	s.busyUntil[worker] = at + latency

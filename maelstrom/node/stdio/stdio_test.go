@@ -119,7 +119,8 @@ func TestEchoAndErrorReplies(t *testing.T) {
 	p.init("n0")
 	p.send(`{"type":"echo","msg_id":2,"echo":"hello"}`)
 	p.expectLine(`{"src":"n0","dest":"c1","body":{"echo":"hello","in_reply_to":2,"type":"echo_ok"}}`)
-	p.send(`{"type":"add","msg_id":3,"element":1}`) // would stop the library without the filter
+	// Without the inputFilter, this type would stop the library.
+	p.send(`{"type":"add","msg_id":3,"element":1}`)
 	p.expectLine(
 		`{"src":"n0","dest":"c1","body":{"code":10,"in_reply_to":3,"text":"message type \"add\" is not supported","type":"error"}}`)
 	p.send(`{"type":"init","msg_id":4,"node_id":"n1","node_ids":["n1"]}`)
@@ -236,7 +237,8 @@ func TestInitFailsIfDiskIsInUse(t *testing.T) {
 	first.stop()
 }
 
-// A gatedLog is an in-memory engine. Its Create waits for a result from gate.
+// A gatedLog is an in-memory engine. Its Create method blocks until the test sends the result on
+// the channel gate.
 type gatedLog struct {
 	slots [][]byte
 	gate  chan error
@@ -271,6 +273,7 @@ func TestGroupCommit(t *testing.T) {
 		}
 		p.send(`{"type":"read","msg_id":9}`)
 		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":9,"messages":[],"type":"read_ok"}}`)
+		// The first write acknowledges msg_id 2, and the second write acknowledges the other four.
 		for _, ids := range [][]int{{2}, {3, 4, 5, 6}} {
 			log.gate <- nil
 			for _, id := range ids {
@@ -306,6 +309,8 @@ func TestRunFailsOnDiskError(t *testing.T) {
 }
 
 func TestDamagedSlotIsRejected(t *testing.T) {
+	// A slot is an incarnation number followed by records, each of which starts with its length.
+	// The numbers are varints, so a final byte of 0x80 or more is an incomplete number.
 	for content, want := range map[string]string{
 		"\xff":       "no incarnation",
 		"\x01\x05ab": "slot 1 is damaged: a record is truncated",
@@ -318,7 +323,7 @@ func TestDamagedSlotIsRejected(t *testing.T) {
 	}
 }
 
-// The timer wakes the program, which sends its peer a digest one second after the start.
+// The timer wakes the program, which sends its first gossip message one second after the start.
 func TestTimerWakesProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProcess(t, "broadcast", "").launch()
@@ -333,7 +338,8 @@ func TestTimerWakesProgram(t *testing.T) {
 	})
 }
 
-// Mutants may break the protocol in ways that correct programs never do.
+// Mutants can break the protocol in ways that correct programs never do. After 20 replies,
+// broadcast-babbler prints a line that is not a message, and broadcast-quitter exits.
 func TestMutantsCanPrintLinesAndExit(t *testing.T) {
 	for name, want := range map[string]string{"broadcast-babbler": "all is well so far", "broadcast-quitter": ""} {
 		p := newProcess(t, name, "").launch()
