@@ -98,8 +98,10 @@ func TestSameSeedSameHistory(t *testing.T) {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	first := run(7)
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))          // the first run used two threads
-	if second := run(7); !reflect.DeepEqual(first, second) { // cmp.Diff is slow, so it runs only on failure
+	// Repeat the run with one thread instead of two.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	second := run(7)
+	if !reflect.DeepEqual(first, second) { // cmp.Diff is slow, so it runs only on failure
 		t.Errorf("seed 7 again: mismatch (-first +second):\n%s", cmp.Diff(first, second))
 	}
 	if reflect.DeepEqual(first.Ops, run(8).Ops) {
@@ -204,10 +206,14 @@ func TestBlockingStacks(t *testing.T) {
 	stack := func(id int, state string) string {
 		return fmt.Sprintf("goroutine %d [%s]:\nmain.f()\n\tf.go:%d", id, state, id)
 	}
-	all := []string{stack(1, "running"), stack(2, "chan receive (durable), synctest bubble 3"),
-		stack(3, "chan receive, synctest bubble 3"),
+	all := []string{
+		stack(1, "running"),
+		stack(2, "chan receive (durable), synctest bubble 3"),
+		stack(3, "chan receive, synctest bubble 3"), // stops virtual time
 		stack(4, "synctest.Wait (durable), synctest bubble 3"),
-		stack(5, "sync.Mutex.Lock, 2 minutes, synctest bubble 3"), stack(6, "IO wait")}
+		stack(5, "sync.Mutex.Lock, 2 minutes, synctest bubble 3"), // stops virtual time
+		stack(6, "IO wait"),
+	}
 	if diff := cmp.Diff([]string{all[2], all[4]}, blockingStacks(strings.Join(all, "\n\n"))); diff != "" {
 		t.Errorf("blockingStacks() mismatch (-want +got):\n%s", diff)
 	}
@@ -299,6 +305,6 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 		t.Fatal(err)
 	}
 	if kills := run.Faults(); len(kills) == 0 || kills[0].Unfinished || len(run.Findings) > 0 {
-		t.Errorf("findings %+v, kills %+v; want none, and a node that was started again", run.Findings, kills)
+		t.Errorf("the run has the findings %+v and the kills %+v; want no findings, and a kill that was followed by a restart", run.Findings, kills)
 	}
 }

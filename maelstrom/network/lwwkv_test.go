@@ -68,7 +68,8 @@ func TestMergeMatchesNaiveMerge(t *testing.T) {
 		}
 		mergeBothWays()
 		if a, b := s.replicas[0], s.replicas[1]; !maps.Equal(a.values, b.values) || len(s.dirtyKeys) != 0 {
-			t.Errorf("after merging both ways, the replicas are %v and %v with dirty keys %q; want equal replicas and no dirty keys", a, b, s.dirtyKeys)
+			t.Errorf("after merging both ways, the replicas are %v and %v with dirty keys %q; "+
+				"want equal replicas and no dirty keys", a, b, s.dirtyKeys)
 		}
 	})
 }
@@ -85,7 +86,8 @@ func TestReadsMakeReplicasConverge(t *testing.T) {
 			}
 		}
 		if (missed > 0) != neverMerge || len(s.dirtyKeys) != 0 {
-			t.Errorf("neverMerge %v: %d of the last 100 reads missed the write, and the dirty keys are %q; want misses only with neverMerge, and no dirty keys", neverMerge, missed, s.dirtyKeys)
+			t.Errorf("neverMerge %v: %d of the last 100 reads missed the write, and the dirty keys are %q; "+
+				"want misses only with neverMerge, and no dirty keys", neverMerge, missed, s.dirtyKeys)
 		}
 	}
 }

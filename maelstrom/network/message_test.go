@@ -89,7 +89,8 @@ func TestParseBody(t *testing.T) {
 	head, members, err := ParseBody(json.RawMessage(`{"type":"read_ok","msg_id":0,"in_reply_to":4,"messages":[1]}`))
 	if err != nil || head.Type != "read_ok" || head.MsgID == nil || *head.MsgID != 0 ||
 		*head.InReplyTo != 4 || string(members["messages"]) != "[1]" {
-		t.Errorf("ParseBody() = %+v, %s, %v; want read_ok with msg_id 0, in_reply_to 4 and messages [1]", head, members, err)
+		t.Errorf("ParseBody() = %+v, %s, %v; want read_ok with msg_id 0, in_reply_to 4 and messages [1]",
+			head, members, err)
 	}
 	for body, want := range map[string]string{
 		`{"type":1}`:               `"type" must be a string, not 1`,
@@ -161,15 +162,15 @@ func TestInspect(t *testing.T) {
 		{line: `starting up`, kind: history.BadLine, text: "write logs to stderr"},
 	} {
 		m, f := Inspect("n1", []byte(c.line), c.compat, net)
+		isExpectedFinding := f != nil && f.Kind == c.kind && f.Node == "n1" && f.Line == c.line &&
+			strings.Contains(f.Text, c.text)
 		switch {
 		case (m.By == "n1") != (c.kind == history.HandedOn):
 			t.Errorf("Inspect(%s) returned Src %q and By %q, want By only for a forwarded request",
 				c.line, m.Src, m.By)
 		case c.kind == "" && f != nil:
 			t.Errorf("Inspect(%s) returned the finding %q, want none", c.line, f.Text)
-		case c.kind != "" &&
-			(f == nil || f.Kind != c.kind || f.Node != "n1" || f.Line != c.line ||
-				!strings.Contains(f.Text, c.text)):
+		case c.kind != "" && !isExpectedFinding:
 			t.Errorf("Inspect(%s) returned the finding %+v, want %s with %q", c.line, f, c.kind, c.text)
 		}
 	}

@@ -193,7 +193,9 @@ func TestDrawHasExpectedMeanAndRange(t *testing.T) {
 			sum, lowest, highest = sum+d, min(lowest, d), max(highest, d)
 		}
 		if mean := sum / 20_000; mean < 48*ms || mean > 52*ms || lowest < c.low || highest > c.high {
-			t.Errorf("%s: Draw(50ms) has the mean %v and ranges from %v to %v, want about 50ms and a range within %v to %v", c.distribution, mean, lowest, highest, c.low, c.high)
+			t.Errorf("%s: Draw(50ms) has the mean %v and ranges from %v to %v, "+
+				"want about 50ms and a range within %v to %v",
+				c.distribution, mean, lowest, highest, c.low, c.high)
 		}
 		if d := c.distribution.Draw(0, rng); d != 0 {
 			t.Errorf("%s: Draw(0) = %v, want 0", c.distribution, d)
@@ -250,8 +252,8 @@ func TestStartingNodeReceivesInStages(t *testing.T) {
 		{"listening again", n.Listen, nil, false}, // messages to the previous process are lost
 	} {
 		c.enter("n1")
-		if diff := cmp.Diff(c.wantSenders, takeSenders()); diff != "" || n.Ready("n1") != c.ready ||
-			(n.Due(1, "n1") != Never) {
+		diff := cmp.Diff(c.wantSenders, takeSenders())
+		if diff != "" || n.Ready("n1") != c.ready || n.Due(1, "n1") != Never {
 			t.Errorf("%s: Ready() = %v, Due() = %v; senders mismatch (-want +got):\n%s",
 				c.state, n.Ready("n1"), n.Due(1, "n1"), diff)
 		}

@@ -98,7 +98,11 @@ func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 	rng := newRand(1)
 	for _, c := range []struct {
 		writes, upstreamCount int
-	}{{31, 0}, {40, 187}, {100, 493}} {
+	}{
+		{writes: 31, upstreamCount: 0},
+		{writes: 40, upstreamCount: 187},
+		{writes: 100, upstreamCount: 493},
+	} {
 		regressions := map[bool]int{}
 		for _, wraps := range []bool{false, true} {
 			for range trials {
@@ -117,9 +121,10 @@ func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 		if regressions[false] != 0 {
 			t.Errorf("after %d writes %d of %d clients went back, want none", c.writes, regressions[false], trials)
 		}
-		if got := regressions[true]; got < c.upstreamCount-tolerance || got > c.upstreamCount+tolerance ||
-			c.upstreamCount == 0 && got != 0 {
-			t.Errorf("after %d writes, with the wrap, %d of %d clients went back, want %d±%d",
+		got := regressions[true]
+		outsideTolerance := got < c.upstreamCount-tolerance || got > c.upstreamCount+tolerance
+		if outsideTolerance || c.upstreamCount == 0 && got != 0 {
+			t.Errorf("after %d writes, with wraparound, %d of %d clients went back, want %d±%d",
 				c.writes, got, trials, c.upstreamCount, tolerance)
 		}
 	}
@@ -148,7 +153,7 @@ func TestReadsToCatchUp(t *testing.T) {
 			}
 		}
 		if got := float64(reads) / trials; got < want-0.15 || got > want+0.15 {
-			t.Errorf("with %d writes ahead a client catches up in %.2f reads, want %.2f", n, got, want)
+			t.Errorf("a client that is %d writes behind catches up in %.2f reads, want %.2f", n, got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/gossip"
 	"dongne/maelstrom/rawjson"
 )
 
@@ -152,7 +153,7 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		}
 	}
 	p, err := parseProfile([]string{"--delay", "100ms", "--profile=topology"}, 3)
-	if err != nil || p.Delay != 100*time.Millisecond || p.Topology != 2 {
+	if err != nil || p.Delay != 100*time.Millisecond || p.Topology != gossip.Tree {
 		t.Errorf("parseProfile() = %+v, %v; want a delay of 100ms and the tree topology", p, err)
 	}
 	spec, _ := Find("broadcast")
@@ -189,7 +190,8 @@ func TestBroadcastWaitsForTheDisk(t *testing.T) {
 	const full = `c1 {"in_reply_to":2,"messages":["x"],"type":"read_ok"}`
 	again, sent := sendRequest(p, `{"type":"read","msg_id":2}`)
 	if len(again.Write) > 0 || !slices.Equal(sent, []string{empty}) {
-		t.Errorf("before Persisted, a read wrote %d records and returned %q; want no records and no values", len(again.Write), sent)
+		t.Errorf("before Persisted, a read wrote %d records and returned %q; want no records and no values",
+			len(again.Write), sent)
 	}
 	p.Persisted(0, 1)
 	want := []string{`c1 {"in_reply_to":1,"type":"broadcast_ok"}`, full}
@@ -208,10 +210,11 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 	p := startProgram(t, "broadcast", Start{Nodes: []string{"n0", "n1"}})
 	const at = time.Minute
 	if out := p.Ready(at); len(out.Send) > 0 || p.Wake() != at+maxStartupDelay {
-		t.Errorf("the first Ready() sent %v, and Wake() = %v; want nothing until maxStartupDelay has passed", out.Send, p.Wake())
+		t.Errorf("the first Ready() sent %v, and Wake() = %v; want nothing until maxStartupDelay has passed",
+			out.Send, p.Wake())
 	}
 	if out := p.Ready(at + maxStartupDelay); len(out.Send) != 1 {
-		t.Errorf("Ready() after %v sent %v, want a digest", maxStartupDelay, out.Send)
+		t.Errorf("Ready() after %v sent %v, want one gossip message", maxStartupDelay, out.Send)
 	}
 	lone := startProgram(t, "broadcast", Start{})
 	if lone.Wake() != 0 {

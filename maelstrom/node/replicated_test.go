@@ -321,7 +321,8 @@ func TestLaggingNodeReadsAhead(t *testing.T) {
 	}
 	b.expectMessage("c1", "add_ok")
 	if read := b.p.(*counterProgram).latest; read.Value != slots+4 || rounds > 60 || messages > slots*3/2 {
-		t.Errorf("after %d rounds and %d requests, the result is %+v; want the sum 204 within 60 rounds and 300 requests", rounds, messages, read)
+		t.Errorf("after %d rounds and %d requests, the result is %+v; "+
+			"want the sum 204 within 60 rounds and 300 requests", rounds, messages, read)
 	}
 }
 

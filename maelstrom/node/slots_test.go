@@ -40,8 +40,10 @@ func TestEarlierReadIsInconclusive(t *testing.T) {
 		s.send = s.send[1:]
 		reply, _ := ParseRequest("lin-kv", fmt.Appendf(nil, `{"type":"error","code":20,"in_reply_to":%d}`, id))
 		s.receive(reply)
-		if result := s.takeResult(time.Second); result == nil || result.inconclusive != wantInconclusive {
-			t.Errorf("after the reply to request %d: takeResult() = %+v, want inconclusive: %v", id, result, wantInconclusive)
+		result := s.takeResult(time.Second)
+		if result == nil || result.inconclusive != wantInconclusive {
+			t.Errorf("after the reply to request %d: takeResult() = %+v, want inconclusive: %v",
+				id, result, wantInconclusive)
 		}
 	}
 }

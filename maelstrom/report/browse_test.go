@@ -170,8 +170,8 @@ func TestHandlerListsRunsNewestFirst(t *testing.T) {
 	if got := len(selectElements(echoList, "td", "verdict")); got != 3 {
 		t.Errorf("/echo/ lists %d runs, want 3", got)
 	}
-	if w := get(t, Handler(filepath.Join(t.TempDir(), "none")), "/"); w.Code != http.StatusOK ||
-		!strings.Contains(w.Body.String(), "no runs or files here yet") {
+	w = get(t, Handler(filepath.Join(t.TempDir(), "none")), "/")
+	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "no runs or files here yet") {
 		t.Errorf("GET / of a missing store = %d %s, want 200 and an empty list", w.Code, w.Body)
 	}
 }

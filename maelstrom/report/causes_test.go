@@ -46,8 +46,8 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 	if diff := cmp.Diff([]string{"clients", "n0", "n1"}, columns); diff != "" {
 		t.Errorf("columns mismatch (-want +got):\n%s", diff)
 	}
-	if faults := texts(selectElements(picture, "text", "why")); len(faults) != 1 ||
-		!strings.HasPrefix(faults[0], "partition: ") {
+	faults := texts(selectElements(picture, "text", "why"))
+	if len(faults) != 1 || !strings.HasPrefix(faults[0], "partition: ") {
 		t.Errorf("fault labels = %q, want only the partition", faults)
 	}
 

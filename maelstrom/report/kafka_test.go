@@ -46,8 +46,8 @@ func curvePeaks(all []element) map[string]string {
 	highest := map[string]string{}
 	for _, text := range selectElements(all, "text", "") {
 		i := len(highest)
-		if !strings.HasPrefix(text.text, "key ") && !strings.HasPrefix(text.text, "client ") ||
-			text.attributes["text-anchor"] != "start" {
+		isCurveName := strings.HasPrefix(text.text, "key ") || strings.HasPrefix(text.text, "client ")
+		if !isCurveName || text.attributes["text-anchor"] != "start" {
 			continue
 		}
 		var top float64 = plotHeight

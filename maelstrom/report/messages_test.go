@@ -183,8 +183,10 @@ func TestMessagesCut(t *testing.T) {
 		name, class string
 		want        int
 	}{
-		{"g", "m", maxDrawnEvents/2 + 1}, {"text", "x", 1}, {"rect", "fault", 0},
-		{"text", "name", 2 * (maxDrawnEvents/rowsPerHeading + 1)},
+		{"g", "m", maxDrawnEvents/2 + 1}, // arrows
+		{"text", "x", 1},                 // crosses that mark lost messages
+		{"rect", "fault", 0},             // the kill starts after the last event shown
+		{"text", "name", 2 * (maxDrawnEvents/rowsPerHeading + 1)}, // headings of the two columns
 	} {
 		if got := len(selectElements(all, c.name, c.class)); got != c.want {
 			t.Errorf("the diagram has %d elements %s.%s, want %d", got, c.name, c.class, c.want)
@@ -208,8 +210,8 @@ func TestSequentialClientsShareColumn(t *testing.T) {
 		}
 		messages = append(messages, testMessage{"n1", "seq-kv", 2000, 2000, `{"type":"read"}`})
 		text := render(t, &history.Run{Journal: newJournal(messages...)}, drawMessages)
-		if got := parseElements(t, "messages.svg", text)[0].attributes["width"]; got != want ||
-			!strings.Contains(text, ">seq-kv</text>") {
+		got := parseElements(t, "messages.svg", text)[0].attributes["width"]
+		if got != want || !strings.Contains(text, ">seq-kv</text>") {
 			t.Errorf("102 endpoints with replies after %d ms: width %s, want %s and a column for seq-kv",
 				replyDelay, got, want)
 		}

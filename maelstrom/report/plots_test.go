@@ -142,7 +142,14 @@ func TestRoundStepBucketWidthAndQuantile(t *testing.T) {
 		total float64
 		parts int
 		want  float64
-	}{{20, 40, 0.5}, {60, 40, 2}, {10, 8, 2}, {0.8, 8, 0.1}, {1, 5, 0.2}, {8.1, 8, 2}} {
+	}{
+		{total: 20, parts: 40, want: 0.5},
+		{total: 60, parts: 40, want: 2},
+		{total: 10, parts: 8, want: 2},
+		{total: 0.8, parts: 8, want: 0.1},
+		{total: 1, parts: 5, want: 0.2},
+		{total: 8.1, parts: 8, want: 2},
+	} {
 		if got := roundStep(c.total, c.parts); got != c.want {
 			t.Errorf("roundStep(%g, %d) = %g, want %g", c.total, c.parts, got, c.want)
 		}
@@ -199,8 +206,8 @@ func TestLongTimelineIsTruncated(t *testing.T) {
 		run.Ops = append(run.Ops, operation(i%3, "echo", i, i+1, history.OK)...)
 	}
 	text := render(t, run, writeRootTimeline)
-	if got := strings.Count(text, `<div class="op `); got != maxTimelineOps ||
-		!strings.Contains(text, "first 10,000 operations") {
+	got := strings.Count(text, `<div class="op `)
+	if got != maxTimelineOps || !strings.Contains(text, "first 10,000 operations") {
 		t.Errorf("%d operations shown, want %d and a notice", got, maxTimelineOps)
 	}
 }

@@ -48,7 +48,11 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 		text string
 		err  error
 		want string
-	}{{"old", nil, "old"}, {"new", errDiskFull, "old"}, {"new", nil, "new"}} {
+	}{
+		{text: "old", want: "old"},
+		{text: "new", err: errDiskFull, want: "old"},
+		{text: "new", want: "new"},
+	} {
 		err := writeFiles(filepath.Dir(name), nil,
 			file{filepath.Base(name), func(w *bufio.Writer, _ *history.Run) error {
 				w.WriteString(c.text)
@@ -74,8 +78,12 @@ func TestFind(t *testing.T) {
 		"some/where": "", // a path is returned unchanged
 	} {
 		got, err := Find(store, selector)
-		if err != nil || want != "" && got != filepath.Join(store, want) || want == "" && got != selector {
-			t.Errorf("Find(%s) = %s, %v, want %s", selector, got, err, want)
+		wantDir := selector
+		if want != "" {
+			wantDir = filepath.Join(store, want)
+		}
+		if err != nil || got != wantDir {
+			t.Errorf("Find(%s) = %s, %v, want %s", selector, got, err, wantDir)
 		}
 	}
 	for _, selector := range []string{"4", "-5"} {
@@ -233,8 +241,9 @@ func TestLongLogKeepsLastLines(t *testing.T) {
 		t.Fatalf("readNodeLogs() = %v, %v, want one log", logs, err)
 	}
 	log := logs[0]
-	if lines := strings.Split(log.Text, "\n"); log.Lines != maxLogLines || log.More != 11 ||
-		len(lines) != log.Lines || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
+	lines := strings.Split(log.Text, "\n")
+	hasWantedCounts := log.Lines == maxLogLines && log.More == 11 && len(lines) == log.Lines
+	if !hasWantedCounts || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
 		t.Errorf("the log has %d lines, omits %d and starts with %.50q; want %d lines, 11 omitted, "+
 			"and a truncated line of x first",
 			log.Lines, log.More, log.Text, maxLogLines)

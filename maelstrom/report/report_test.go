@@ -139,8 +139,8 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 		Valid    bool           `json:"valid?"`
 		Workload map[string]any `json:"workload"`
 	}
-	if err := json.Unmarshal([]byte(files["results.json"]), &results); err != nil || results.Valid ||
-		results.Workload["valid?"] != true {
+	err = json.Unmarshal([]byte(files["results.json"]), &results)
+	if err != nil || results.Valid || results.Workload["valid?"] != true {
 		t.Errorf("results.json: error %v, content %+v; want an invalid run with a valid workload",
 			err, results)
 	}

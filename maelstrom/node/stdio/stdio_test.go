@@ -166,7 +166,8 @@ func TestRunFailsOnMalformedInput(t *testing.T) {
 		err := Run(findProgram(t, "echo"), nil,
 			Env{Stdin: strings.NewReader(line), Stdout: io.Discard, Stderr: io.Discard,
 				Getenv: func(string) string { return "" }, Now: time.Now})
-		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		hasWantedError := err != nil && strings.Contains(err.Error(), want)
+		if want == "" && err != nil || want != "" && !hasWantedError {
 			t.Errorf("Run(%.40q) = %v, want %q", line, err, want)
 		}
 	}
@@ -184,7 +185,8 @@ func TestVerboseEnablesLibraryLog(t *testing.T) {
 			OwnsLog: true})
 		logged := strings.Contains(stderr.String(), "Received")
 		if err != nil || !strings.Contains(stdout.String(), "init_ok") || logged != (args != nil) {
-			t.Errorf("Run() with %q = %v, stdout %q, stderr %q; want init_ok, and a log only with --verbose", args, err, &stdout, &stderr)
+			t.Errorf("Run() with %q = %v, stdout %q, stderr %q; want init_ok, and a log only with --verbose",
+				args, err, &stdout, &stderr)
 		}
 	}
 }
