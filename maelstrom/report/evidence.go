@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxExcerpts     = 3   // how many excerpts the terminal shows; the report shows all
+	maxExcerpts     = 3   // how many excerpts the terminal shows; the report shows the rest
 	maxExcerptChars = 240 // the maximum length of a line in an excerpt
 )
 
