@@ -305,6 +305,7 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 		t.Fatal(err)
 	}
 	if kills := run.Faults(); len(kills) == 0 || kills[0].Unfinished || len(run.Findings) > 0 {
-		t.Errorf("the run has the findings %+v and the kills %+v; want no findings, and a kill that was followed by a restart", run.Findings, kills)
+		t.Errorf("the run has the findings %+v and the kills %+v; "+
+			"want no findings, and a kill that was followed by a restart", run.Findings, kills)
 	}
 }
