@@ -136,7 +136,7 @@ func (cw *chatWorkload) fetchFinalState(ctx context.Context) {
 	o.hadFaults = len(cw.nemesis.faults) > 0
 	o.ordered = cw.Store != fileStore
 	firstProcess := cw.record.unusedProcess()
-	failed := map[string]bool{} // nodes that have used up their retries
+	exhaustedNodes := map[string]bool{} // nodes that have used up their retries
 	for i, c := range cw.clients() {
 		p := process{record: cw.record, number: firstProcess + i, final: true}
 		withHistories := i < len(cw.readers) // only for readers, which come first
@@ -144,7 +144,7 @@ func (cw *chatWorkload) fetchFinalState(ctx context.Context) {
 			end, _ := p.begin("read", nil)
 			v := cw.fetchView(ctx, name, c, withHistories)
 			// Retry, because the machine may be busy.
-			for tries := 1; v.err != nil && !failed[name] && tries < maxAttempts; tries++ {
+			for tries := 1; v.err != nil && !exhaustedNodes[name] && tries < maxAttempts; tries++ {
 				if wait.Sleep(ctx, maxRetryDelay) != nil {
 					break
 				}
@@ -152,7 +152,7 @@ func (cw *chatWorkload) fetchFinalState(ctx context.Context) {
 			}
 			o.views = append(o.views, v)
 			if v.err != nil {
-				failed[name] = true
+				exhaustedNodes[name] = true
 				end(history.Fail, name, nil, v.err)
 				continue
 			}

@@ -12,7 +12,7 @@ type chatCounts struct {
 	sends, acknowledged, indeterminate int
 	edits, deletions                   int // acknowledged
 	lost                               int // acknowledged messages that are missing from a history
-	marks, retries, requests           int64
+	readMarks, retries, requests       int64
 	moves, fetches                     int64
 	resets, duplicates                 int // as observed by the readers
 	replays                            int64
@@ -28,7 +28,7 @@ type chatCounts struct {
 func (cw *chatWorkload) count() chatCounts {
 	c := chatCounts{requests: cw.observations.requests, lost: countLost(&cw.observations)}
 	for _, w := range cw.writers {
-		c.marks += w.marks.Load()
+		c.readMarks += w.readMarks.Load()
 		c.retries += w.retries.Load()
 		c.replays += w.client.replays.Load()
 	}
@@ -82,9 +82,9 @@ func (cw *chatWorkload) count() chatCounts {
 func countLost(o *chatObservations) int {
 	lost := map[*sentMessage]bool{}
 	o.forEachHistory(func(_ string, _ *userView, room string, history []message) {
-		n := countTexts(history)
+		textCounts := countTexts(history)
 		for _, m := range o.sent {
-			if m.room == room && m.isLost(n) {
+			if m.room == room && m.isLost(textCounts) {
 				lost[m] = true
 			}
 		}
@@ -101,7 +101,7 @@ func (c *chatCounts) fields() edn.Map {
 		"lost-count", c.lost,
 		"edits", c.edits,
 		"deletions", c.deletions,
-		"read-marks", c.marks,
+		"read-marks", c.readMarks,
 		"requests", c.requests,
 		"retries", c.retries,
 		"replays", c.replays,

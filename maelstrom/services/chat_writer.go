@@ -52,7 +52,7 @@ type writer struct {
 	requests  atomic.Int64 // attempts, each of which may have appended a log entry
 	textBytes atomic.Int64 // the total size of the texts in those attempts
 	retries   atomic.Int64
-	marks     atomic.Int64
+	readMarks atomic.Int64
 }
 
 // run writes until ctx is done, and then waits for the request in flight.
@@ -128,7 +128,7 @@ func (w *writer) delete(ctx context.Context, m *sentMessage) {
 
 // markRead moves the writer's read position in a room to one of its own messages.
 func (w *writer) markRead(ctx context.Context, m *sentMessage) {
-	w.marks.Add(1)
+	w.readMarks.Add(1)
 	w.tryOnNodes(ctx, "mark", m.text, func(node string) error {
 		return w.do(ctx, node, http.MethodPut, "/rooms/"+m.room+"/read", "",
 			map[string]string{"message": m.id}, nil)
@@ -149,7 +149,7 @@ func (w *writer) messagePath(m *sentMessage) string { return "/rooms/" + m.room 
 // out. It records the operation in the history. It returns whether the operation took effect, and
 // when it started and ended.
 func (w *writer) tryOnNodes(
-	ctx context.Context, operation string, value any, do func(node string) error,
+	ctx context.Context, operation string, value any, attempt func(node string) error,
 ) (result certainty, sentAt, doneAt time.Duration) {
 	end, sentAt := w.begin(operation, value)
 	var node string
@@ -167,7 +167,7 @@ func (w *writer) tryOnNodes(
 		node = w.node()
 		w.requests.Add(1)
 		w.textBytes.Add(int64(len(fmt.Sprint(value))))
-		if err = do(node); err == nil {
+		if err = attempt(node); err == nil {
 			return definitely, sentAt, end(history.OK, node, value, nil)
 		}
 		if !isNotApplied(err) {

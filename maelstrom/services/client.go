@@ -60,14 +60,14 @@ func (e statusError) Error() string {
 // the case if the response has the outcome not_applied, or has no outcome and a 4xx status other
 // than 409.
 func isNotApplied(err error) bool {
-	status, ok := err.(statusError)
+	response, ok := err.(statusError)
 	if !ok {
 		return false
 	}
-	if status.outcome != "" {
-		return status.outcome == paycheck.NotApplied
+	if response.outcome != "" {
+		return response.outcome == paycheck.NotApplied
 	}
-	return status.status/100 == 4 && status.status != http.StatusConflict
+	return response.status/100 == 4 && response.status != http.StatusConflict
 }
 
 func (c *client) newRequest(ctx context.Context, node, method, path string, body any) (*http.Request, error) {

@@ -30,7 +30,7 @@ import (
 // so do the servers among themselves.
 type storage struct {
 	names   []string
-	servers servers
+	servers storeServers
 	// Returns a node's variables, given the servers' comma-separated addresses.
 	env           func(addrs string) []string
 	etcd          *etcd.Cluster    // nil for another store
@@ -45,8 +45,8 @@ type storage struct {
 	listenAddrs   []map[etcd.Link]string // guarded by mu; by server
 }
 
-// servers controls the individual servers of a store, by index.
-type servers interface {
+// storeServers controls the individual servers of a store, by index.
+type storeServers interface {
 	Kill(node int) error
 	Pause(node int) error
 	Resume(node int) error
