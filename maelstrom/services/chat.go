@@ -10,8 +10,9 @@ import (
 
 const (
 	roomCount = 3
-	// convergencePollInterval is longer than the time for which chat batches read positions, so
-	// that two polls in a row cannot both miss a pending one.
+	// convergencePollInterval is the wait between two checks of whether the nodes agree. Chat
+	// collects changes to read positions for a short time before it writes them. The interval is
+	// longer than that time, so two checks in a row cannot both miss such a change.
 	convergencePollInterval = 300 * time.Millisecond
 )
 

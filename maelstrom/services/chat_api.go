@@ -68,6 +68,7 @@ func (c *client) fetchRooms(ctx context.Context, node string) ([]roomEntry, erro
 // fetchHistory fetches a room's complete history, oldest message first.
 func (c *client) fetchHistory(ctx context.Context, node, room string) ([]message, error) {
 	all, err := fetchPages[message](ctx, c, node, "/rooms/"+room+"/messages", "before")
+	// The first page has the newest messages.
 	slices.Reverse(all)
 	return slices.Concat(all...), err
 }

@@ -14,12 +14,14 @@ import (
 
 const (
 	maxUnread = 1_000 // chat's unread count stops at this value
-	// Chat may reset a resumed stream because its client missed too much, but only if the client
-	// missed more than one of these limits. See docs/chat-internals.md#streams.
+	// When a client resumes a stream, chat replays the log entries that the client missed. If those
+	// entries exceed either of these limits, chat is allowed to reset the stream instead. See
+	// docs/chat-internals.md#streams.
 	maxReplayEntries = 20_000
 	maxReplayBytes   = 4 << 20
-	// entryOverheadBytes is an upper bound on the size of a log entry without its text: the header,
-	// the IDs, the idempotency key and the names of its origin's earlier incarnations.
+	// entryOverheadBytes is an upper bound on the size of a log entry, not counting the message's
+	// text. It covers the header, the IDs, the idempotency key, and the names under which the
+	// writing node ran earlier.
 	entryOverheadBytes = 1_000
 )
 
@@ -102,7 +104,8 @@ func countTexts(history []message) map[string]int {
 	return n
 }
 
-// occurrences returns how often the message appears, with its original text or an edited one.
+// occurrences returns how often the message appears in a history, with its original text or an
+// edited one. textCounts is the result of countTexts for that history.
 func (m *sentMessage) occurrences(textCounts map[string]int) int {
 	n := textCounts[m.text]
 	for _, text := range m.edits {
@@ -111,7 +114,8 @@ func (m *sentMessage) occurrences(textCounts map[string]int) int {
 	return n
 }
 
-// isLost reports whether a history with these texts must contain the message, but does not.
+// isLost reports whether the message is missing from a history although it was acknowledged and was
+// certainly not deleted. textCounts is the result of countTexts for that history.
 func (m *sentMessage) isLost(textCounts map[string]int) bool {
 	return m.posted == definitely && m.deleted == never && m.occurrences(textCounts) == 0
 }
@@ -153,8 +157,9 @@ func checkPhantoms(o *chatObservations) (violations paycheck.Violations) {
 	}
 	o.forEachHistory(func(where string, _ *userView, room string, history []message) {
 		textCounts := countTexts(history)
-		// For each author, count the messages that a deletion may have removed, and subtract the
-		// deletion markers. The result must be 0.
+		// A deleted message stays in the history as a marker without its text. For each author,
+		// count the messages whose text is gone after an attempt to delete them, and subtract the
+		// markers. The result must be 0.
 		missing := map[author]int{}
 		for _, m := range o.sent {
 			if m.room == room && m.deleted != never && m.occurrences(textCounts) == 0 {
@@ -206,7 +211,8 @@ func checkEditsAndDeletions(o *chatObservations) (violations paycheck.Violations
 	return violations
 }
 
-// checkStreams checks that no stream delivered a message twice or a malformed event.
+// checkStreams checks that no stream delivered the same message twice, and that all events were
+// well formed.
 func checkStreams(o *chatObservations) (violations paycheck.Violations) {
 	for _, r := range o.readers {
 		for _, violation := range r.violations {
@@ -232,8 +238,8 @@ func checkOrder(o *chatObservations) (violations paycheck.Violations) {
 	return violations
 }
 
-// compareOrder reports the messages that a reader's streams delivered in a different order than the
-// histories.
+// compareOrder reports the messages that the reader received in a different order than they have in
+// the histories of v.
 func (r *streamLog) compareOrder(v *userView) (violations paycheck.Violations) {
 	position := map[string]int{} // the position in its history, starting at 1, by message ID
 	for _, history := range v.histories {
@@ -385,9 +391,10 @@ func (v *userView) roomIDs() []string {
 	return ids
 }
 
-// checkUnread checks each user's room list: the rooms, their members and the unread counts. Other
-// users' messages after the read position are unread. Earlier ones may be unread too, if they
-// arrived late.
+// checkUnread checks each user's room list: the rooms, their members and the unread counts. Every
+// message from another user after the read position counts as unread. A message before that
+// position can count as unread too, if it reached the node late. So the count is checked against a
+// range.
 func checkUnread(o *chatObservations) (violations paycheck.Violations) {
 	histories := map[[2]string][]message{} // by node and room; all members see the same history
 	o.forEachHistory(func(_ string, v *userView, room string, history []message) {
@@ -423,7 +430,8 @@ func checkUnread(o *chatObservations) (violations paycheck.Violations) {
 	return violations
 }
 
-// countUnread returns the number of other users' messages after a read position.
+// countUnread returns the number of other users' messages after a read position, up to maxUnread.
+// An empty position counts from the start of the history.
 func countUnread(history []message, user, readPosition string) int {
 	n := 0
 	for _, m := range history {

@@ -16,12 +16,14 @@ import (
 type inbox struct {
 	mu       sync.Mutex         // guards all other fields
 	messages map[string]message // by ID
-	// delivered has the IDs that arrived as new messages since the last full fetch.
+	// delivered has the IDs of the messages that streams have delivered as new since the last call
+	// of replaceAll.
 	delivered map[string]bool
 	firstSeen map[string]time.Duration // when each text first arrived on a stream
-	// deliveries has the new messages in order of arrival. Each full fetch starts a new slice.
+	// deliveries has the new messages in order of arrival. Each call of replaceAll starts a new
+	// slice.
 	deliveries [][]message
-	violations []string // each is a phrase that follows "the stream"
+	violations []string // each completes a sentence that starts with "the stream of USER"
 	resets     []string // each reset's code, or its reason if the code is unknown
 	duplicates int      // messages that a retry had duplicated, and that chat then deleted
 }
@@ -63,7 +65,8 @@ func (in *inbox) applyEvent(e sse.Event, at time.Duration) (reset bool) {
 		message
 		Code   string `json:"code"`
 		Reason string `json:"reason"`
-		// In a "deleted" event for a duplicate, Stays is the ID of the message that remains.
+		// A retry on another node can create a duplicate message, which chat later deletes. In that
+		// "deleted" event, Stays is the ID of the copy that remains.
 		Stays string `json:"stays"`
 	}
 	if e.Data != "" && json.Unmarshal([]byte(e.Data), &data) != nil {

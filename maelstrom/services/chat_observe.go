@@ -34,9 +34,9 @@ func (cw *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Dura
 	return elapsed
 }
 
-// flushPendingWrites sends one more message to every room through every node. A shared log can
-// still accept a write whose client has timed out, but only until it accepts a later write from the
-// same node. So no old write can appear after this function returns.
+// flushPendingWrites sends one more message to every room through every node. A write whose client
+// has timed out can still reach the shared log, but not after the log has accepted a later write
+// from the same node. So no old write can appear after this function returns.
 func (cw *chatWorkload) flushPendingWrites(ctx context.Context) {
 	flushCtx, cancel := context.WithTimeout(ctx, cw.Recovery)
 	defer cancel()
@@ -73,6 +73,7 @@ func (cw *chatWorkload) hasConverged(ctx context.Context) bool {
 	if len(checkAgreement(&o)) > 0 {
 		return false
 	}
+	// The first view belongs to the first reader, so it has the history of every room.
 	allHistories := o.views[0].histories
 	for _, reader := range cw.readers {
 		v := userView{user: reader.client.user, histories: map[string][]message{}}

@@ -27,7 +27,7 @@ type reader struct {
 	user
 	inbox      *inbox
 	stopMoving <-chan struct{} // closed when the reader must stay on its current node
-	started    func()          // called when the reader is following a stream
+	started    func()          // tells setUp that a stream is open; safe to call repeatedly
 
 	position string // the last event ID, or "" if the reader must fetch everything
 	moves    atomic.Int64

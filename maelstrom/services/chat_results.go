@@ -10,7 +10,7 @@ import (
 // chatCounts are the statistics of a chat run.
 type chatCounts struct {
 	sends, acknowledged, indeterminate int
-	edits, deletions                   int // acknowledged
+	edits, deletions                   int // only those that were acknowledged
 	lost                               int // acknowledged messages that are missing from a history
 	readMarks, retries, requests       int64
 	moves, fetches                     int64

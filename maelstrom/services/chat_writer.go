@@ -12,7 +12,7 @@ import (
 
 const (
 	maxAttempts       = 64 // the most attempts for one operation, on all nodes together
-	maxRecentMessages = 16 // a writer changes only this many of its latest messages
+	maxRecentMessages = 16 // a writer edits, deletes or marks only its latest messages
 
 	// The mix of a writer's operations. The remaining operations mark a message as read.
 	sendPercent   = 88
@@ -32,13 +32,15 @@ const (
 // A sentMessage is a message that a writer tried to send, with its later edits and deletion.
 type sentMessage struct {
 	text, room, author string
-	id                 string // from the acknowledgement; chat may keep a duplicate with another ID instead
-	posted             certainty
-	sentAt             time.Duration
-	acknowledgedAt     time.Duration
-	edits              []string  // the texts that edits may have given it, oldest first
-	edited             certainty // whether at least one edit took effect
-	deleted            certainty
+	// id is the ID in the acknowledgement. If a retry created a duplicate, chat might keep that
+	// copy instead, which has another ID.
+	id             string
+	posted         certainty
+	sentAt         time.Duration
+	acknowledgedAt time.Duration
+	edits          []string  // the texts that edits may have given it, oldest first
+	edited         certainty // whether at least one edit took effect
+	deleted        certainty
 }
 
 // A writer sends messages, each with its own idempotency key, and retries until a node accepts
@@ -145,9 +147,9 @@ func (w *writer) do(ctx context.Context, node, method, path, key string, body, v
 
 func (w *writer) messagePath(m *sentMessage) string { return "/rooms/" + m.room + "/messages/" + m.id }
 
-// tryOnNodes calls do on one node after another, until it succeeds, ctx is done or the attempts run
-// out. It records the operation in the history. It returns whether the operation took effect, and
-// when it started and ended.
+// tryOnNodes calls attempt with one node after another, until it succeeds, ctx is done or
+// maxAttempts is reached. It records the operation in the history. It returns whether the operation
+// took effect, and when it started and ended.
 func (w *writer) tryOnNodes(
 	ctx context.Context, operation string, value any, attempt func(node string) error,
 ) (result certainty, sentAt, doneAt time.Duration) {

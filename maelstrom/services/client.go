@@ -49,7 +49,7 @@ func newClient(c *cluster, user string) *client {
 type statusError struct {
 	status  int
 	code    string
-	outcome string // the problem's field "outcome", if the service sets it
+	outcome string // the field "outcome" of the error response, if the service sets it
 }
 
 func (e statusError) Error() string {
@@ -156,7 +156,8 @@ func (c *client) get(ctx context.Context, node, path string, v any) error {
 	return c.do(ctx, node, http.MethodGet, path, "", nil, v)
 }
 
-// withoutURL removes the URL from an HTTP client's error, because its port differs in every run.
+// withoutURL removes the URL from an HTTP client's error, because the port in the URL differs in
+// every run.
 func withoutURL(err error) error {
 	if e, ok := err.(*url.Error); ok {
 		return e.Err
@@ -164,6 +165,8 @@ func withoutURL(err error) error {
 	return err
 }
 
+// parseProblem returns the statusError for an error response. If the body is not JSON, the start of
+// the body serves as the code.
 func parseProblem(status int, body []byte) error {
 	var p struct{ Code, Outcome string }
 	if json.Unmarshal(body, &p) != nil { // the response did not come from the service itself

@@ -121,8 +121,8 @@ func (c *cluster) createLogFile(name string) (*os.File, error) {
 	return os.Create(filepath.Join(c.dir, "node-logs", name+".log"))
 }
 
-// env returns the environment variables that every service gets. A node inherits none from the
-// harness.
+// env returns the environment variables that every service gets, for the named node. A node does
+// not inherit the harness's environment.
 func (c *cluster) env(name string) []string {
 	dir := filepath.Join(c.dir, "data", name)
 	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + dir, "WRONG_CLOCK=" + dir + clockSuffix}
@@ -182,10 +182,10 @@ func (c *cluster) start(ctx context.Context, name string) error {
 	return nil
 }
 
-// startAll starts all store servers and nodes that are down, in that order, and returns their
-// names. With a shared store it does not wait for the nodes to listen, because a partition may keep
-// them from the store. Canceling ctx does not stop a start, because the final checks need the
-// nodes.
+// startAll starts the store servers that are down, then the nodes that are down, and returns their
+// names. With a shared store it does not wait for the nodes to listen, because a partition might
+// prevent them from reaching the store. Canceling ctx does not interrupt startAll, because the
+// final checks need running nodes.
 func (c *cluster) startAll(ctx context.Context) []string {
 	ctx = context.WithoutCancel(ctx)
 	if c.storage == nil {
@@ -210,8 +210,8 @@ func (c *cluster) startAll(ctx context.Context) []string {
 	return append(servers, nodes...)
 }
 
-// awaitListening waits until every started process listens, and reports a finding for each process
-// that times out.
+// awaitListening waits until every started process listens. It reports a finding for each process
+// that is not listening after startTimeout.
 func (c *cluster) awaitListening(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

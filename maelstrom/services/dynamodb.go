@@ -9,7 +9,8 @@ import (
 
 const tableName = "dongne"
 
-// dynamoServer adapts a single DynamoDB server to the interface servers.
+// dynamoServer makes a single DynamoDB server implement storeServers. Its methods ignore the server
+// index.
 type dynamoServer struct{ *dynamodb.Server }
 
 func (s dynamoServer) Kill(int) error                         { return s.Server.Kill() }
@@ -47,8 +48,8 @@ func (c *cluster) startDynamoDB(ctx context.Context) error {
 	return c.relayOnlyServer(server.Addr())
 }
 
-// dynamoEnv returns the environment of a node that uses the DynamoDB server at addr. Dynalite
-// accepts any credentials.
+// dynamoEnv returns the environment of a node that uses the DynamoDB server at addr. The server is
+// Dynalite, an emulator that accepts any credentials.
 func dynamoEnv(addr string) []string {
 	return []string{
 		"STORE=dynamodb://" + tableName + "?endpoint=http://" + addr, "AWS_ACCESS_KEY_ID=any",

@@ -36,11 +36,12 @@ func (n *nemesis) run(ctx context.Context, steps []step) {
 	}
 }
 
-// heal ends all faults of the given kinds, and waits until the nodes listen. It restarts killed
-// processes after it has ended partitions and pauses, so that they can reach their store.
+// heal ends all faults of the given kinds, and waits until the nodes listen. It ends partitions and
+// pauses before it restarts killed processes, so that those processes can reach their store.
 func (n *nemesis) heal(ctx context.Context, kinds []string) {
 	for _, kind := range []string{clock, restore, partition, delay, pause, storeRestart, kill, storeFull} {
 		if slices.Contains(kinds, kind) {
+			// The second operation of each kind ends the fault.
 			n.runStep(ctx, step{operation: faultOperations[kind][1]})
 		}
 	}
@@ -76,6 +77,7 @@ func (n *nemesis) runStep(ctx context.Context, s step) {
 		Value:   result,
 	})
 	for kind, ops := range faultOperations {
+		// ops[0] is the operation that starts a fault of this kind, and ops[1] ends it.
 		switch {
 		case s.operation == ops[0]:
 			n.faults[kind]++
@@ -155,8 +157,9 @@ func (n *nemesis) applyStep(ctx context.Context, s step) any {
 	panic("services: unknown nemesis step " + s.operation)
 }
 
-// setClocks restarts nodes with clocks that are ahead by the given offset, and returns their names.
-// It writes the offset to the file that serve.Now reads in a build with the tag wrongclock.
+// setClocks restarts the nodes with their clocks ahead by the given duration, and returns their
+// names. It writes the duration to a file next to each node's data directory. In a binary built
+// with the tag wrongclock, serve.Now adds that duration to the real time.
 func (n *nemesis) setClocks(ctx context.Context, nodes []string, ahead time.Duration) []string {
 	n.skewed = n.whileStopped(ctx, nodes, &n.cluster.clockChanges, func(dir string) error {
 		return os.WriteFile(dir+clockSuffix, []byte(ahead.String()), 0o600)

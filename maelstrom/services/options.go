@@ -26,13 +26,14 @@ type Options struct {
 	// Nemesis lists the kinds of faults to inject: partition, kill, pause, delay, clock,
 	// store-full, store-restart and restore. The default is none.
 	Nemesis  []string
-	Interval time.Duration // mean time between two operations of one kind of fault; default 5 s
+	Interval time.Duration // mean time between the steps of one kind of fault; default 5 s
 	Seed     uint64
 	// Binary is the path of the service's executable. For a workload of several services, it is the
 	// directory of their executables. If it is empty, Run builds them from this module.
 	Binary string
 	Dir    string // the directory for the nodes' data and logs
-	// Each write has a random timeout between Patience and 2 s. The default is 100 ms.
+	// Patience is the shortest timeout of a write. Each write gets a random timeout between
+	// Patience and 2 s. The default is 100 ms.
 	Patience time.Duration
 	Recovery time.Duration // how long to wait for the nodes to agree after the last fault; default 30 s
 	Log      func(format string, args ...any)

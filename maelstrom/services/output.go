@@ -37,8 +37,9 @@ func (o *output) notifyListening(onListening func(addr string)) {
 	o.onListening = onListening
 }
 
-// Write implements io.Writer. It never fails, because that would make the node exit. After an error
-// from the log file, it stops writing to the file.
+// Write implements io.Writer. It never fails, because a failure would close the pipe from the node
+// and make the node exit. If writing to the log file fails, later output is no longer written to
+// the file.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -22,7 +22,8 @@ const (
 	bankAccount = "bank" // an asset account, through which money enters the system
 	hotAccount  = "hot"  // an account that takes part in half of all payments
 	walletCount = 5
-	// The most accounts that clients open during the run; they compete for the same IDs.
+	// Clients open up to maxExtraAccounts more accounts during the run. They all choose from the
+	// same IDs, so some of those requests conflict.
 	maxExtraAccounts          = 40
 	hotBalance                = 5000 // the initial balance of the hot account
 	walletBalance             = 1000
@@ -119,7 +120,7 @@ func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
 	return elapsed
 }
 
-// awaitExpiries waits until all holds with an expiry time have expired. Otherwise a hold could
+// awaitExpiries waits until every hold that has an expiry time has expired. Otherwise a hold could
 // expire while the final state is being fetched.
 func (p *payWorkload) awaitExpiries(ctx context.Context) {
 	wait.Sleep(ctx, time.Until(p.pool.lastExpiry()))
@@ -129,6 +130,7 @@ func (p *payWorkload) awaitExpiries(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	// The metric pay_due counts the holds whose expiry time has passed, but which are still open.
 	for !p.metricsAreZero(ctx, "pay_due{") {
 		if wait.Sleep(ctx, convergencePollInterval) != nil {
 			return
@@ -159,7 +161,7 @@ func (p *payWorkload) accountsAgree(ctx context.Context) bool {
 var inTransitMetrics = []string{"pay_settling{", "pay_unfinished{"}
 
 // metricsAreZero reports whether the given metrics are 0 for every shard on every node. Each metric
-// is given as its name and the opening brace of its labels.
+// is given as the prefix of its lines in /metrics, such as "pay_due{".
 func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) bool {
 	for _, name := range p.nodeNames {
 		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)

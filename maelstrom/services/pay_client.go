@@ -15,10 +15,11 @@ import (
 	"dongne/maelstrom/services/paycheck"
 )
 
-// Probabilities of a payer's choices. A value of n means one time in n.
+// Probabilities of a payer's choices. A value of n means that the payer makes the choice with
+// probability 1/n.
 const (
 	postponeOneIn = 4  // after a failed attempt, postpone the request
-	abandonOneIn  = 2  // after only not_applied responses, abandon the request
+	abandonOneIn  = 2  // if every attempt so far returned not_applied, abandon the request
 	resumeOneIn   = 6  // as the next operation, retry a postponed request
 	replayOneIn   = 15 // as the next operation, replay a completed request
 )
@@ -49,9 +50,9 @@ func (p *payer) run(ctx context.Context) {
 			p.retryPostponed(ctx)
 		case len(p.requests) > 0 && p.rng.IntN(replayOneIn) == 0:
 			p.replay(ctx, p.requests[p.rng.IntN(len(p.requests))], requestTimeout)
-		case roll < 16: // 16% of the remaining operations
+		case roll < 16: // 16% of the operations that are not retries or replays
 			p.readAccount(ctx, p.randomAccount())
-		case roll < 22: // 6%
+		case roll < 22: // another 6%
 			p.readStatement(ctx, p.randomAccount())
 		default:
 			if request := p.randomRequest(roll); request != nil {
@@ -216,9 +217,9 @@ func (p *payer) retryOnce(ctx context.Context, request *paycheck.Request, timeou
 	return true
 }
 
-// replay sends a completed request again, so that the checks can compare the responses. It returns
-// false if this attempt got no final response. It skips a request that is not completed, and
-// returns true.
+// replay repeats a request that already has a final response, so that the checks can compare the
+// responses. It returns false if the repetition got no final response. If the request had no final
+// response before, replay sends nothing and returns true.
 func (p *payer) replay(ctx context.Context, request *paycheck.Request, timeout time.Duration) bool {
 	if len(request.Responses) == 0 {
 		return true

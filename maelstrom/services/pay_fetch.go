@@ -160,8 +160,8 @@ func (f *stateFetcher) fetchEvents(ctx context.Context) (all []paycheck.Event, e
 	return nil, fmt.Errorf("GET /events on %s returned more than %d pages", f.node, maxPages)
 }
 
-// systemAccounts returns the system accounts that appear in the events' legs, and the transit
-// accounts that their transfers use.
+// systemAccounts returns pay's internal accounts that the events involve. These are the system
+// accounts in the legs of the transfers, and the transit accounts of transfers between shards.
 func (f *stateFetcher) systemAccounts(events []paycheck.Event) []string {
 	found := map[string]bool{}
 	for i := range events {
@@ -178,9 +178,9 @@ func (f *stateFetcher) systemAccounts(events []paycheck.Event) []string {
 	return sortedKeys(found)
 }
 
-// transfersWithTotals returns the IDs of the holds, claimables and refunded transfers. For these,
-// pay reports totals such as the captured and refunded amounts. The events do not contain those
-// totals.
+// transfersWithTotals returns the IDs of the holds, the claimable transfers and the transfers that
+// have a refund. Pay reports totals for these transfers, such as the captured and refunded amounts.
+// The events do not contain the totals, so the transfers must be fetched.
 func transfersWithTotals(events []paycheck.Event) []string {
 	found := map[string]bool{}
 	for _, e := range events {

@@ -17,7 +17,7 @@ const (
 	maxBatchItems     = 8
 	minExpiry         = time.Second
 	maxExpiry         = 4 * time.Second
-	ifMatchOneIn      = 8 // one in this many payments sends If-Match with the last version that was read
+	ifMatchOneIn      = 8 // one in this many payments has an If-Match header
 	excessiveOneIn    = 4 // one in this many batches has an item that no account can afford
 	excessiveAmount   = 1_000_000
 	payPageSize       = 100
@@ -62,7 +62,7 @@ func (p *payer) openAccounts(ctx context.Context) error {
 	for i, request := range requests {
 		request.Key = fmt.Sprintf("set-up-%d", i)
 		p.submit(ctx, request)
-		p.postponed = nil // the loop below retries the request, so that run does not have to
+		p.postponed = nil // the loop below retries the request, so the method run must not retry it too
 		for request.Decision() == paycheck.Undecided || request.Decision() == paycheck.Abandoned {
 			if !p.retryOnce(ctx, request, requestTimeout) && wait.Sleep(ctx, maxRetryDelay) != nil {
 				return fmt.Errorf("%s has no final response after %s: %w",
@@ -123,10 +123,11 @@ func (p *payer) randomPair() (from, to string) {
 	return from, to
 }
 
-// randomRequest returns a write request whose kind depends on roll, a random percentage from 22 to
-// 99. The caller uses the lower values for reads. It returns nil if the chosen kind needs an
-// earlier transfer and there is none yet.
+// randomRequest returns a write request whose kind depends on roll, a random number from 22 to 99.
+// The caller uses 0 to 21 for reads. randomRequest returns nil if the chosen kind acts on an
+// earlier transfer and no suitable transfer exists yet.
 func (p *payer) randomRequest(roll int) *paycheck.Request {
+	// actOn returns nil for an empty id, which means that the pool had no transfer to pick.
 	actOn := func(id, action string, body any) *paycheck.Request {
 		if id == "" {
 			return nil
@@ -220,8 +221,8 @@ func (p *payer) holdBody(i int) object {
 	return hold
 }
 
-// captureBody returns a full or partial capture. Half of the partial captures are final, which
-// voids the rest of the hold.
+// captureBody returns the body of a full or partial capture. Half of the partial captures set
+// "final", which makes pay void the rest of the hold.
 func (p *payer) captureBody() object {
 	c := p.refundBody() // a capture has the same format as a refund
 	if len(c) > 0 && p.rng.IntN(2) == 0 {
@@ -230,7 +231,8 @@ func (p *payer) captureBody() object {
 	return c
 }
 
-// refundBody returns a full or partial refund.
+// refundBody returns the body of a full or partial refund. A body without an amount requests a full
+// refund.
 func (p *payer) refundBody() object {
 	if p.rng.IntN(2) == 0 {
 		return object{}

@@ -52,17 +52,17 @@ type step struct {
 }
 
 // clockOffsets are the offsets that a clock fault chooses from. They imitate a wrong time zone.
-// They stay under a day, because with a larger offset chat could consider an idempotency key
-// expired, and mistake a retry for a new request.
+// They are less than a day, because a larger offset could make chat treat an idempotency key as
+// expired. Chat would then mistake a retry for a new request.
 var clockOffsets = []time.Duration{9 * time.Hour, -9 * time.Hour}
 
 // planFaults returns the steps of the nemesis up to the time limit. The same seed gives the same
 // plan.
 //
-// Each kind of fault alternately starts and ends. Its first step is within one interval, and later
-// steps are up to two intervals apart. The first element of groups lists the service's nodes, and
-// the second, if present, lists the store's servers. Every partition cuts at least one link for
-// which linked returns true.
+// For each kind of fault, the steps alternately start a fault and end it. The first step comes
+// within one interval of the start, and later steps are up to two intervals apart. The first
+// element of groups lists the service's nodes. The second, if present, lists the store's servers.
+// Every partition cuts at least one link for which linked returns true.
 func planFaults(
 	seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool,
 	interval, limit time.Duration,
@@ -92,7 +92,9 @@ func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(fro
 	s := step{operation: faultOperations[kind][0]}
 	switch kind {
 	case partition:
-		for !cutsAnyLink(s.cut, linked) { // some shapes cut nothing in a small cluster; CutOne always cuts
+		// In a small cluster, some kinds of partition cut no link, so try again. The loop ends
+		// because one of the kinds, sim.CutOne, always cuts a link.
+		for !cutsAnyLink(s.cut, linked) {
 			s.cut = sim.Partitions[rng.IntN(len(sim.Partitions))](rng, slices.Concat(groups...))
 		}
 		s.blackhole = rng.IntN(2) == 0
@@ -123,8 +125,8 @@ func cutsAnyLink(c sim.Cut, linked func(from, to string) bool) bool {
 	return false
 }
 
-// randomNodes chooses one group or all groups. From each of them it returns one node, a minority, a
-// majority or all nodes.
+// randomNodes first chooses either one of the groups or all of them. From each chosen group it
+// picks one node, a minority, a majority or all nodes. It returns the picked nodes, sorted.
 func randomNodes(rng *rand.Rand, groups [][]string) []string {
 	if len(groups) > 1 {
 		if group := rng.IntN(len(groups) + 1); group < len(groups) {

@@ -7,7 +7,8 @@ import (
 	"dongne/internal/testserver/postgres"
 )
 
-// postgresServer adapts a PostgreSQL server to the interface servers.
+// postgresServer makes a single PostgreSQL server implement storeServers. Its methods ignore the
+// server index.
 type postgresServer struct {
 	server *postgres.Server
 	dump   string // the file to which Close writes the database
@@ -19,9 +20,10 @@ func (p postgresServer) Resume(int) error                         { return p.ser
 func (p postgresServer) Await(context.Context, int) error         { return p.server.Err() }
 func (p postgresServer) Restart(ctx context.Context, _ int) error { return p.server.Restart(ctx) }
 
-// Launch starts the server and, unlike the other stores' Launch, waits until it is ready. Otherwise
-// a fault's signal could arrive before PostgreSQL has installed its handlers, and be lost. No
-// partition can keep the server from becoming ready.
+// Launch starts the server and waits until it is ready, although other stores do not wait here.
+// Otherwise the next fault could send a signal before PostgreSQL has installed its signal handlers,
+// and the signal would be lost. Waiting is safe, because the server needs no network link to become
+// ready.
 func (p postgresServer) Launch(int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -53,8 +55,8 @@ func (c *cluster) startPostgres(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*startTimeout) // initdb is slow on a busy machine
 	defer cancel()
 	s.postgres, err = postgres.Start(ctx, postgres.Config{
-		// A clean shutdown waits for connections that have not logged in yet. A fault can keep them
-		// from doing so, so limit that wait.
+		// A clean shutdown waits for connections that have not logged in yet. A network fault can
+		// block a login, so limit the time that a login may take.
 		Settings: []string{"authentication_timeout=10s"},
 		Output:   newOutput(log),
 	})
@@ -66,7 +68,8 @@ func (c *cluster) startPostgres(ctx context.Context) error {
 	return c.relayOnlyServer(s.postgres.Addr())
 }
 
-// shutDown stops PostgreSQL cleanly, and returns its name if it was running.
+// shutDown stops PostgreSQL cleanly. It returns a list with the server's name, or an empty list if
+// the server was already down or could not be stopped.
 func (s *storage) shutDown() []string {
 	if s.down[0] || s.postgres.Stop() != nil {
 		return []string{}

@@ -28,8 +28,9 @@ func (n *nemesis) restoreData(ctx context.Context) []string {
 	return restored
 }
 
-// whileStopped kills each node, calls do with its data directory, and then starts all nodes that
-// are down. It returns the nodes for which do succeeded.
+// whileStopped kills each of the nodes and calls do with its data directory. It then starts all
+// nodes that are down. It returns the nodes for which do succeeded, and adds their number to
+// counter.
 func (n *nemesis) whileStopped(
 	ctx context.Context, nodes []string, counter *int, do func(dir string) error,
 ) []string {

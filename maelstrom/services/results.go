@@ -103,8 +103,9 @@ func (r *run) faultStats() edn.Map {
 	)...)
 }
 
-// quantiles returns the median, the 95th and 99th percentiles and the maximum of sorted times, in
-// milliseconds. It selects them as Jepsen does, and returns an empty map if there are no times.
+// quantiles returns the median, the 95th and 99th percentiles and the maximum of times, which must
+// be sorted. The keys are 0.5, 0.95, 0.99 and 1, and the values are in milliseconds. As in Jepsen,
+// each value is one of the samples, without interpolation. The map is empty if there are no times.
 func quantiles(times []time.Duration) edn.Map {
 	m := edn.Map{}
 	if len(times) == 0 {

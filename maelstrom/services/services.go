@@ -7,8 +7,8 @@
 // have ended, the harness compares the responses that clients received with every node's state.
 //
 // All workloads share the processes and relays (cluster.go, storage.go), the faults (plan.go,
-// nemesis.go), the history (record.go) and the verdict (results.go). Each one implements the
-// interface workload to add its own clients and checks:
+// nemesis.go), the history (record.go) and the verdict (results.go). Each workload adds its own
+// clients and checks, by implementing the interface named workload:
 //
 //   - chat: writers send, edit and delete messages, and mark them as read. After a timeout they retry
 //     with the same idempotency key on another node, so each message must be in every history exactly
@@ -75,8 +75,8 @@ type serviceSpec struct {
 	programs []string
 }
 
-// serviceSpecs returns all services, by workload name. For a single service, that is also the name
-// of its binary.
+// serviceSpecs returns the specifications by workload name. If a workload tests a single service,
+// its name is also the name of that service's binary.
 func serviceSpecs() map[string]serviceSpec {
 	return map[string]serviceSpec{
 		"chat": {
@@ -118,13 +118,13 @@ type workload interface {
 	stop()
 	// check finds the violations in the clients' observations. It performs no I/O.
 	check(recovery time.Duration) checkResult
-	// summarize describes what the clients did and which properties the method check tests.
+	// summarize describes what the clients did, and lists the properties that were checked.
 	summarize() Summary
 }
 
 // A checkResult is the result of a workload's checks.
 type checkResult struct {
-	acknowledged int      // acknowledged requests; a run without any is vacuous
+	acknowledged int      // acknowledged requests; a run without any proves nothing
 	violations   []string // the most informative ones first
 	fields       edn.Map  // counts, for the report
 }

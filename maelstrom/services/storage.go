@@ -26,12 +26,13 @@ import (
 )
 
 // A storage is the store that the nodes of a run share: the etcd servers e1 to e3, the DynamoDB
-// server d1, or the PostgreSQL server p1. Each node reaches each server through its own relay, and
-// so do the servers among themselves.
+// server d1, or the PostgreSQL server p1. There is a separate relay from each node to each server,
+// and from each etcd server to each other one.
 type storage struct {
 	names   []string
 	servers storeServers
-	// Returns a node's variables, given the servers' comma-separated addresses.
+	// env returns the environment variables that connect a node to the store. Its argument lists
+	// the servers' addresses, separated by commas.
 	env           func(addrs string) []string
 	etcd          *etcd.Cluster    // nil for another store
 	postgres      *postgres.Server // nil for another store
@@ -45,7 +46,7 @@ type storage struct {
 	listenAddrs   []map[etcd.Link]string // guarded by mu; by server
 }
 
-// storeServers controls the individual servers of a store, by index.
+// storeServers controls the individual servers of a store. The parameter node is a server's index.
 type storeServers interface {
 	Kill(node int) error
 	Pause(node int) error
@@ -161,9 +162,10 @@ func (s *storage) dial(server int, link etcd.Link) func(context.Context) (net.Co
 	}
 }
 
-// advertise records the address on which a server listens, and returns the address that it must
-// advertise. For peers, that is the router. For clients it is the real address, which only the
-// harness uses, because the nodes have their own relays.
+// advertise records the address on which an etcd server listens, and returns the address that the
+// server must advertise. To the other servers, it advertises the address of its router. To clients,
+// it advertises its real address. Only the harness uses that address, because the nodes are
+// configured with the addresses of their relays.
 func (s *storage) advertise(server int, link etcd.Link, listen string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,9 +176,10 @@ func (s *storage) advertise(server int, link etcd.Link, listen string) (string, 
 	return listen, nil
 }
 
-// identifySender returns the name of the server that sent the request in head, or "" if the request does
-// not identify it. An etcd server puts its advertised peer address in the header X-PeerURLs of each
-// message, but not of probes. See etcd's package rafthttp.
+// identifySender returns the name of the etcd server that sent the HTTP request in head, or "" if
+// the request does not identify its sender. An etcd server puts its advertised peer address in the
+// header X-PeerURLs of each Raft message. Health probes lack this header. See etcd's package
+// rafthttp.
 func (s *storage) identifySender(head []byte) string {
 	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head)))
 	if err != nil {
@@ -224,8 +227,8 @@ func (s *storage) signal(server int, signal syscall.Signal) bool {
 
 const quotaBytes = 24 << 20 // etcd's quota in a run with the fault store-full
 
-// fillTimeout limits filling the store, which can block during a partition or while servers are
-// down. Freeing the store gets a multiple of it.
+// fillTimeout limits the time to fill the store, because filling can block during a partition or
+// while servers are down. The limit for freeing the space is three times as long.
 const fillTimeout = 20 * time.Second
 
 // fill uses up the store's quota. It returns the names of the servers, or none if it failed.
@@ -268,8 +271,8 @@ func (s *storage) launchDown() []string {
 	return launched
 }
 
-// awaitReady waits until all servers respond, and reports a finding for each that does not before
-// ctx is done.
+// awaitReady waits until all servers respond. It reports a finding for each server that has not
+// responded when ctx is done.
 func (s *storage) awaitReady(ctx context.Context, addFinding func(history.Finding)) {
 	for i, name := range s.names {
 		err := s.servers.Await(ctx, i)
@@ -299,9 +302,10 @@ func (s *storage) close() {
 	}
 }
 
-// partition blocks the traffic to each node in cut from the senders that cut lists for it. If a
-// blocked sender never opens connections to that node, it only responds on connections that the
-// node opened, so the relay drops those responses instead.
+// partition blocks traffic. For each receiver, cut lists the senders whose traffic must not reach
+// it. Usually that sets the relay from the sender to the receiver to the given mode. But some
+// senders, such as a store server, never connect to the receiver and only respond to its requests.
+// In that case the relay in the opposite direction drops the responses.
 func (c *cluster) partition(cut sim.Cut, mode relay.Mode) {
 	isBlocked := func(to, from string) bool { return slices.Contains(cut[to], from) }
 	for link, r := range c.links {

@@ -25,7 +25,8 @@ import (
 // A leaver is a seller whom the operator disables or deletes during the run.
 type trade struct {
 	*run
-	// Stands in for the gateway, and forwards the market's requests through the relays.
+	// gateway replaces the real gateway. It forwards the market's requests to the other services
+	// through the relays.
 	gateway  *httptest.Server
 	secret   string // the password of all users, and the secret of all services
 	traders  []*trader
@@ -45,8 +46,8 @@ type trade struct {
 // tradePrograms are the processes of the workload.
 var tradePrograms = []string{"auth", "chat", "geo", "market", "pay", "search"}
 
-// These values are part of auth's API. Package people defines them too, but importing it would link
-// the server framework into the harness.
+// These values are part of auth's API. The package named people defines them too, but importing
+// that package would link the server framework into the harness.
 const (
 	authScope   = "auth:departures"
 	userActive  = "active"
@@ -80,7 +81,7 @@ func newTrade(r *run) workload {
 	t := &trade{run: r, secret: rand.Text() + rand.Text()}
 	t.gateway = httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite:  t.route,
-		ErrorLog: log.New(io.Discard, "", 0), // faults cut the market's stream of pay's events
+		ErrorLog: log.New(io.Discard, "", 0), // hides the errors that faults cause
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
 			w.WriteHeader(http.StatusBadGateway)
 		},
@@ -175,8 +176,8 @@ func (t *trade) setUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	var err error
-	// send retries a request until it succeeds. After a timeout it sets err, and later calls do
-	// nothing.
+	// send retries a request until it succeeds. If ctx times out first, send sets err, which makes
+	// all later calls do nothing.
 	send := func(c *client, node, method, path, key string, body, response any) {
 		for err == nil {
 			failure := c.do(ctx, node, method, path, key, body, response)
@@ -226,6 +227,8 @@ func (t *trade) runClients(ctx context.Context) {
 }
 
 func (t *trade) stop() {
-	t.gateway.Config.Close() // gateway.Close would otherwise wait for the market's stream of pay's events
+	// The market keeps a stream of pay's events open through the gateway. Close all connections
+	// first, because gateway.Close waits for open requests.
+	t.gateway.Config.Close()
 	t.gateway.Close()
 }

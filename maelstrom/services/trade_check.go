@@ -32,7 +32,8 @@ type tradeView struct {
 // A hold is a transfer in pay that refers to a listing.
 type hold struct{ ID, By, Status string }
 
-// awaitConvergence finishes the open requests, and waits until the services agree.
+// awaitConvergence retries the requests that have no final response, and waits until the services
+// agree.
 func (t *trade) awaitConvergence(ctx context.Context) time.Duration {
 	start := t.record.now()
 	ctx, cancel := context.WithTimeout(ctx, t.Recovery)
@@ -97,9 +98,9 @@ func (t *trade) fetch(ctx context.Context, c *client, node, path string, respons
 	return err == nil
 }
 
-// leaverStatuses returns the status of each leaver in auth. The statuses cannot be derived from the
-// responses that the operator got, because a request that timed out may have taken effect after the
-// next one.
+// leaverStatuses returns each leaver's status in auth, by user ID. The statuses cannot be derived
+// from the responses that the operator got, because a request that timed out might have taken
+// effect after a later request.
 func (t *trade) leaverStatuses(ctx context.Context) map[string]string {
 	var ids []string
 	for _, c := range t.leavers {
@@ -140,7 +141,8 @@ func (t *trade) countTitles(ctx context.Context) map[string]int {
 	return copies
 }
 
-// probeAsVisitor tries to get and to buy a listing whose seller is gone.
+// probeAsVisitor tries to fetch and then to buy a listing whose seller is disabled or deleted. It
+// records the results in v.visible and v.bought.
 func (t *trade) probeAsVisitor(ctx context.Context, l *listing, v *tradeView) {
 	path := "/listings/" + l.id
 	v.visible = t.fetch(ctx, t.visitor, "market", path, nil) || v.copies > 0

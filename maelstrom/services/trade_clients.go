@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// Of ten operations, this many create a listing; one is a search, and the rest are purchases.
+	// Out of ten operations, offersPer10 create a listing, one is a search, and the rest are
+	// purchases.
 	offersPer10 = 3
 	newestCount = 4 // the buyers compete for this many of the newest listings
 	leaverOneIn = 8 // one in this many purchases is of a leaver's listing
@@ -79,8 +80,8 @@ func (w *trader) runOperator(ctx context.Context) {
 	}
 }
 
-// sendPending sends the pending request, and any that follow from it, until each has a final
-// response.
+// sendPending retries the pending request until it has a final response or ctx is done. If its
+// success sets a new pending request, sendPending sends that one too.
 func (w *trader) sendPending(ctx context.Context) {
 	for w.pending != nil {
 		r := w.pending
@@ -105,7 +106,7 @@ func (w *trader) sendPending(ctx context.Context) {
 	}
 }
 
-// isFinalRejection reports whether err is a response that a retry would get too.
+// isFinalRejection reports whether err is an error response that would not change on a retry.
 func isFinalRejection(err error) bool {
 	response, ok := err.(statusError)
 	return ok && response.status < http.StatusInternalServerError &&
@@ -120,7 +121,7 @@ func (w *trader) pickListing() *listing {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if w.rng.IntN(leaverOneIn) == 0 {
-		return t.listings[w.rng.IntN(leaverListings/2)] // the other half stays on sale
+		return t.listings[w.rng.IntN(leaverListings/2)] // nobody tries to buy the other half
 	}
 	var newest []*listing
 	for i := len(t.listings) - 1; i >= leaverListings && len(newest) < newestCount; i-- {

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/wait"
 )
 
-const switchNodeOneIn = 50 // one in this many operations moves to a random node first
+const switchNodeOneIn = 50 // the user moves to a random node before one in this many operations
 
 // A user is one simulated client of a service.
 type user struct {
@@ -54,8 +54,9 @@ func (u *user) moveToNextNode() { u.nodeIndex = (u.nodeIndex + 1) % len(u.client
 // moveToRandomNode moves the user to a random node.
 func (u *user) moveToRandomNode() { u.nodeIndex = u.rng.IntN(len(u.client.nodes)) }
 
-// awaitTurn waits until the next operation is due, and sometimes moves to another node. It does not
-// make up for operations that are late. It returns false when ctx has ended.
+// awaitTurn waits until the next operation is due, and sometimes moves the user to a random node.
+// If the user has fallen behind schedule, the schedule restarts from now, so no burst of operations
+// follows. It returns false when ctx has ended.
 func (u *user) awaitTurn(ctx context.Context) bool {
 	now := u.record.now()
 	gap := time.Duration(u.rng.Float64() * 2 * float64(u.meanGap))

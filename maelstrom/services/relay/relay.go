@@ -61,8 +61,8 @@ type pair struct {
 	// lostBytes is set once any bytes were dropped. All later bytes are then dropped too, because
 	// the stream has a gap. It is guarded by Relay.mu after admit has returned.
 	lostBytes bool
-	// lostResponse is like lostBytes, but only for the bytes from the server. It is guarded by
-	// Relay.mu.
+	// lostResponse is set once the mode Mute has dropped bytes from the server. All later bytes
+	// from the server are then dropped too. It is guarded by Relay.mu.
 	lostResponse bool
 }
 
@@ -159,6 +159,7 @@ func (r *Relay) Handle(in net.Conn) {
 		return
 	}
 	var responses sync.WaitGroup
+	// The first pump carries the server's responses, and the second carries the client's requests.
 	responses.Go(func() { r.pump(p, in, out, true) })
 	r.pump(p, out, in, false)
 	responses.Wait()
@@ -219,14 +220,15 @@ func (r *Relay) closePairLocked(p *pair) {
 	}
 }
 
-// A chunk is the result of one read, which must not be forwarded before it is due.
+// A chunk holds the bytes of one read, and the earliest time at which they may be forwarded.
 type chunk struct {
 	bytes []byte
 	due   time.Time
 }
 
-// pump copies bytes in one direction, with the relay's current faults, and then closes the pair.
-// isResponse is true for the direction from the server to the client.
+// pump copies the bytes of one direction and applies the relay's current faults to them. It closes
+// the pair when the copying ends. isResponse is true for the direction from the server to the
+// client.
 func (r *Relay) pump(p *pair, to, from net.Conn, isResponse bool) {
 	var reading sync.WaitGroup
 	defer reading.Wait()

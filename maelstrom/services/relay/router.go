@@ -13,8 +13,8 @@ const (
 	headTimeout  = 5 * time.Second // for reading those bytes
 )
 
-// A Router lets several relays share one address. It chooses the relay for each connection from the
-// head of the first HTTP request.
+// A Router lets several relays share one address. It chooses the relay for each connection by
+// reading the head of the first HTTP request, which is the request line and the headers.
 type Router struct {
 	listener net.Listener
 	choose   func(head []byte) *Relay
@@ -28,7 +28,7 @@ type Router struct {
 
 // NewRouter returns a router that accepts connections on a free loopback port. It calls choose with
 // each connection's request line and headers, or with the bytes that arrived before a timeout. If
-// choose returns nil, it closes the connection.
+// choose returns nil, the router closes the connection.
 func NewRouter(choose func(head []byte) *Relay) (*Router, error) {
 	rt := &Router{choose: choose, waiting: map[net.Conn]bool{}, relays: map[*Relay]bool{}}
 	var err error
