@@ -110,8 +110,11 @@ func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
 	forEachConcurrently(p.payers, func(w *payer) { w.resolvePostponed(recoveryCtx) })
 	for streak := 0; streak < 2 && wait.Sleep(recoveryCtx, convergencePollInterval) == nil; {
 		streak++
-		if !p.accountsAgree(recoveryCtx) ||
-			p.Shards > 1 && !p.metricsAreZero(recoveryCtx, inTransitMetrics...) {
+		agree := p.accountsAgree(recoveryCtx)
+		if agree && p.Shards > 1 {
+			agree = p.metricsAreZero(recoveryCtx, inTransitMetrics...)
+		}
+		if !agree {
 			streak = 0
 		}
 	}

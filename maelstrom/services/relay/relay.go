@@ -110,7 +110,8 @@ func (r *Relay) SetMode(mode Mode) {
 	defer r.mu.Unlock()
 	r.mode = mode
 	for p := range r.pairs {
-		if mode == Cut || mode == Open && (p.lostBytes || p.lostResponse) {
+		hasGap := p.lostBytes || p.lostResponse
+		if mode == Cut || (mode == Open && hasGap) {
 			r.stats.Cut.Add(1)
 			r.closePairLocked(p)
 		}
