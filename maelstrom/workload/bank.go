@@ -74,22 +74,22 @@ func newBank() Workload {
 func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
 	// The cases divide the 16 numbers in the proportions that the comment on bank gives. If there
 	// is no hold to settle or refund yet, an earlier case creates or captures one.
-	switch kind := rng.IntN(16); {
-	case kind < 5:
+	switch roll := rng.IntN(16); {
+	case roll < 5:
 		return Invocation{F: "read"}
-	case kind < 9:
+	case roll < 9:
 		return b.newPayment(rng, "transfer")
-	case kind < 11 || len(b.open)+len(b.settled) == 0:
+	case roll < 11 || len(b.open)+len(b.settled) == 0:
 		inv := b.newPayment(rng, "hold")
 		b.open = appendBounded(b.open, strconv.Itoa(b.lastID), maxOpenHolds)
 		return inv
-	case kind < 13 || kind == 14 && len(b.captured) == 0:
+	case roll < 13 || roll == 14 && len(b.captured) == 0:
 		hold := b.pickHoldToSettle(rng)
 		b.captured = appendBounded(b.captured, hold, maxSettledHolds)
 		return b.newRequest("capture", BankValue{Hold: hold})
-	case kind == 13:
+	case roll == 13:
 		return b.newRequest("void", BankValue{Hold: b.pickHoldToSettle(rng)})
-	case kind == 14:
+	case roll == 14:
 		return b.newRequest("refund", BankValue{Hold: b.captured[rng.IntN(len(b.captured))]})
 	}
 	return b.recent[rng.IntN(len(b.recent))]
