@@ -6,10 +6,10 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// Cone returns the events that explain a run. These are the events that were caused by a client's
-// operation and also led to a reply to a client, or would have if a message had not been lost.
-// Causality is Lamport's happened-before relation. Cone fails if the schedule's workload is
-// invalid.
+// Cone returns the events that explain a run. It keeps an event if a client's operation caused the
+// event, and the event in turn led to a reply to a client. It also keeps lost messages that would
+// have led to a reply. Here, "caused" and "led to" mean Lamport's happened-before relation. Cone
+// fails if the schedule's workload is invalid.
 func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	if err != nil {
@@ -22,8 +22,8 @@ func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) 
 	return causalCone(events, setupRequests), nil
 }
 
-// causalCone implements Cone. The first setupRequests requests from clients prepare the nodes, so
-// they do not count as operations.
+// causalCone implements Cone. The clients' first requests only prepare the nodes, so they do not
+// count as operations. setupRequests is the number of those requests.
 func causalCone(events []history.Event, setupRequests int) []history.Event {
 	fromOperation, received := traceForward(events, setupRequests)
 	leadsToReply := map[string]bool{}  // the endpoints whose earlier events lead to a reply

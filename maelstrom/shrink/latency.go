@@ -7,7 +7,7 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// simplifyLatencies makes all latencies constant, except for the messages that must be early or
+// simplifyLatencies gives all messages the same latency, except for those that must be early or
 // late for the run to fail.
 func (r *shrinker) simplifyLatencies() {
 	if r.best.Spread != network.Constant {
@@ -25,7 +25,8 @@ func (r *shrinker) simplifyLatencies() {
 	})
 }
 
-// observedLatencies returns the latency of each message between nodes or services that arrived.
+// observedLatencies returns the latencies of the messages that arrived. It omits messages to and
+// from clients.
 func observedLatencies(events []history.Event) (latencies []simulate.Late) {
 	type link struct{ from, to string }
 	count := map[link]uint64{}

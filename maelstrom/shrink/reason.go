@@ -6,18 +6,18 @@ import (
 )
 
 // A Class is the part of a checker's failure reason that must stay the same while a run is shrunk.
-// It keeps the shrinker from drifting to a different bug.
+// Requiring the same class prevents the shrinker from drifting to a different bug.
 type Class struct {
 	Words string // the wording, without nodes, times, values and examples
 	Key   string // such as "key 3" or "account 1", or "" if the reason names none
 }
 
-// keyPrefixes are the words that introduce a Class's Key. Failures of different keys count as
-// different failures.
+// keyPrefixes are the words with which Class.Key can start. Two failures that concern different
+// keys or accounts belong to different classes.
 var keyPrefixes = []string{"key", "account"}
 
-// fillerWords are left out of a Class's Words, because their presence depends on the values around
-// them, as in "at 3 s" or "and 7 more".
+// fillerWords are left out of Class.Words, because a reason contains them only for some values, as
+// in "at 3 s" or "and 7 more".
 var fillerWords = []string{"", "s", "at", "and", "more", "…"}
 
 // ClassOf returns the class of a reason.
@@ -26,7 +26,7 @@ func ClassOf(reason string, nodes []string) Class {
 	if keys := namedKeys(reason); len(keys) > 0 {
 		c.Key = keys[0]
 	}
-	// Use the first clause with any fixed words; later ones are examples.
+	// Use the first clause that has any fixed words. The later clauses only give examples.
 	for clause := range strings.SplitSeq(reason, ": ") {
 		c.Words = fixedWords(clause, nodes)
 		if c.Words != "" {

@@ -54,8 +54,8 @@ func Replay(schedule string) ([]string, error) {
 	return outcome.Reasons, nil
 }
 
-// GoTest returns the source of a Go test that fails as long as the schedule does. The given
-// description of the run becomes the test's comment.
+// GoTest returns the source of a Go test that replays the encoded schedule, and fails if the run is
+// invalid. The description of the run becomes the test's comment.
 func GoTest(schedule []byte, description []string) []byte {
 	literal := "`" + string(schedule) + "`"
 	if strings.Contains(string(schedule), "`") {

@@ -43,10 +43,12 @@ type shrinker struct {
 	improvements int              // number of trials that reproduced the failure
 }
 
-// Smallest shrinks s, which must have a Script, and returns the smallest failing schedule that it
-// finds, with its outcome. If s itself does not fail, it returns s and an outcome whose Run is nil.
+// Smallest shrinks s, which must have a Script. It returns the smallest failing schedule that it
+// finds, and that schedule's outcome. If s itself does not fail, Smallest returns s and an outcome
+// whose Run is nil.
 func Smallest(s simulate.Schedule, trial Trial) (simulate.Schedule, simulate.Outcome) {
 	r := &shrinker{trial: trial, best: s}
+	// Try the schedule without any change, to confirm that it fails.
 	if !r.try(func(*simulate.Schedule) {}) {
 		return s, r.outcome
 	}
@@ -111,7 +113,8 @@ func (r *shrinker) shrinkFaults() {
 	}
 }
 
-// keepOneFaultKind removes all kinds of faults but one, if the run still fails that way.
+// keepOneFaultKind looks for a single kind of fault that is enough to make the run fail. If it
+// finds one, it removes the faults of all other kinds.
 func (r *shrinker) keepOneFaultKind() {
 	if len(r.best.Kinds) <= 1 {
 		return
@@ -127,9 +130,10 @@ func (r *shrinker) keepOneFaultKind() {
 	}
 }
 
-// replaceLossWithCut tries to replace fault i, if it is random message loss, with a one-way cut of
-// the links on which messages were lost. The failure then no longer depends on chance, so other
-// operations can be removed.
+// replaceLossWithCut tries to replace fault i with a one-way cut, if that fault is random message
+// loss. The cut covers the links that lost messages during the fault. Removing an operation changes
+// which messages are lost at random, but does not affect a cut. So more operations can be removed
+// afterward.
 func (r *shrinker) replaceLossWithCut(i int) {
 	f := r.best.Script.Faults[i]
 	if f.Kind != "loss" {
@@ -188,8 +192,8 @@ func (r *shrinker) mergeWithNext(i int) bool {
 	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool {
 		return f.Kind == faults[i].Kind
 	})
-	// If there is no such fault, IndexFunc returns -1, so next equals i. A fault with For == 0 has
-	// no end to extend to.
+	// If there is no later fault of this kind, IndexFunc returns -1, so next equals i. If the next
+	// fault has For == 0, it has no end time to which fault i could be extended.
 	if next == i || faults[next].For == 0 {
 		return false
 	}
@@ -208,9 +212,9 @@ func (r *shrinker) shrinkOps() {
 	})
 }
 
-// minimize removes chunks of items as long as the remaining items still fail. It starts with one
-// large chunk and halves the chunk size, until no single item can be removed. It returns nothing,
-// so the stillFails function must keep each subset for which it returns true.
+// minimize removes chunks of items as long as stillFails returns true for the remaining items. It
+// starts with one large chunk and halves the chunk size, until no single item can be removed.
+// minimize has no result, so stillFails itself must save each subset for which it returns true.
 func minimize[T any](items []T, stillFails func([]T) bool) {
 	for size := len(items); size > 0; {
 		countBefore := len(items)
@@ -241,8 +245,8 @@ var faultDurations = []time.Duration{100 * time.Millisecond, 200 * time.Millisec
 
 const replyMargin = time.Second // time for the reply to the last operation
 
-// simplifyTimes removes idle time from the start and the end of the run, and rounds the durations
-// of faults and all start times.
+// simplifyTimes removes idle time from the start and the end of the run. It also rounds the
+// duration of each fault, and the start time of each fault and operation.
 func (r *shrinker) simplifyTimes() {
 	if first := r.firstEventTime(); first > 0 {
 		r.try(func(s *simulate.Schedule) { shiftTimes(s, -first) })

@@ -31,8 +31,8 @@ type host struct {
 	wakeAt       time.Duration // the scheduled wake-up in virtual time, or -1 if there is none
 }
 
-// A clock is the monotonic clock of a process. It never goes back, but it may be ahead of virtual
-// time and run too fast.
+// A clock is the monotonic clock of a process. It never goes backward, but a fault can put it ahead
+// of virtual time and make it run too fast.
 type clock struct {
 	baseTime, baseReading time.Duration // the clock showed baseReading at the virtual time baseTime
 	speed                 time.Duration // the rate relative to virtual time; 0 means 1
@@ -90,8 +90,8 @@ func (h *host) startIfDown() {
 	}
 }
 
-// kill stops the process. The disk keeps all completed writes, and a random prefix of the write in
-// progress.
+// kill stops the process. The disk keeps all completed writes. If a batch of records is being
+// written, the disk also keeps a random prefix of that batch.
 func (h *host) kill() {
 	if h.program == nil {
 		return
@@ -116,7 +116,7 @@ func (h *host) restoreBackup() {
 			copies[string(record)]++
 		}
 	}
-	keepAtLeast := len(h.records) * h.diskRand.IntN(4) / 4 // 0 to 3 quarters of them
+	keepAtLeast := len(h.records) * h.diskRand.IntN(4) / 4 // 0%, 25%, 50% or 75% of the records
 	for len(h.records) > keepAtLeast && copies[string(h.records[len(h.records)-1])] > 1 {
 		h.records = h.records[:len(h.records)-1]
 	}
@@ -131,9 +131,9 @@ func (h *host) resume() {
 	}
 }
 
-// whenRunning calls the function immediately if the process is running. If the process is paused,
-// the call waits until it resumes. The call is dropped if the process is down, or is killed before
-// it resumes.
+// whenRunning calls do immediately if the process is running. If the process is paused, the call is
+// deferred until the process resumes. The call is dropped if the process is down, or is killed
+// while it is paused.
 func (h *host) whenRunning(do func()) {
 	switch incarnation := h.incarnation; {
 	case h.program == nil:
@@ -164,12 +164,13 @@ func (h *host) deliver(m network.Message) {
 	h.runProgram()
 }
 
-// maxCallsPerSlice limits the calls of Ready during one timeSlice, to detect busy loops. It applies
-// only if Rules.Progress is set. A correct cluster stays far below it.
+// maxCallsPerSlice limits how often the programs' Ready methods are called during one timeSlice, on
+// all nodes together. Exceeding it means that a program is in a busy loop. The limit applies only
+// if Rules.Progress is set. A correct cluster stays far below it.
 const maxCallsPerSlice = 10_000
 
-// runProgram calls the program's Ready method and performs the output, until there is no more
-// output. It then schedules the program's next wake-up.
+// runProgram repeatedly calls the program's Ready method and performs the sends and writes that it
+// returns, until there are none. It then schedules the program's next wake-up.
 func (h *host) runProgram() {
 	for h.program != nil {
 		h.readyCalls++
@@ -216,6 +217,8 @@ func (h *host) performOutput(out node.Output) {
 		if finding != nil {
 			h.addFinding(finding)
 		}
+		// By is set if the node forwards a request in a client's name. Such a message is sent
+		// despite the finding.
 		if finding == nil || m.By != "" {
 			h.send(m)
 		}
@@ -259,8 +262,9 @@ func (h *host) startWrite() {
 	})
 }
 
-// finishWrite completes the write in progress. If the disk is full and the program can handle that,
-// the write fails instead.
+// finishWrite completes the write in progress. If the disk is full, the write fails instead, but
+// only for programs that implement node.DiskWriter. Other programs cannot be told about a failed
+// write.
 func (h *host) finishWrite() {
 	if writer, ok := h.program.(node.DiskWriter); ok && h.disksFull {
 		h.writeQueue, h.writingCount = nil, 0

@@ -27,7 +27,7 @@ type Schedule struct {
 	Nodes    []string
 	Options  workload.Options
 	Rules    check.Options
-	Compat   bool `json:",omitempty"` // services and partitions behave like upstream's
+	Compat   bool `json:",omitempty"` // services and partitions behave as in upstream Maelstrom
 
 	Seed        uint64
 	FaultSeed   uint64 `json:",omitempty"` // the seed of the faults; 0 means Seed
@@ -43,7 +43,8 @@ type Schedule struct {
 	Disk        time.Duration        // duration of a disk write
 	Restored    string               `json:",omitempty"` // the node that restarts from old backups
 
-	// See the fields with the same names in interpreter.Config.
+	// The clients are idle for the duration IdleFor, starting at the time IdleAt. FinalWrites makes
+	// them write again after the recovery. See interpreter.Config for details.
 	IdleAt, IdleFor time.Duration `json:",omitempty"`
 	FinalWrites     bool          `json:",omitempty"`
 
@@ -90,8 +91,8 @@ func (s *Schedule) Play(spec node.Spec) (Outcome, error) {
 	return w.run()
 }
 
-// Judge checks a run against the schedule's rules. The run may come from another driver, such as
-// package cluster.
+// Judge checks a run against the schedule's rules. The run does not have to be simulated. For
+// example, it can come from the real processes of package cluster.
 func (s *Schedule) Judge(run *history.Run) check.Results {
 	rules := s.Rules
 	rules.NemesisAsked = len(s.Kinds) > 0
@@ -101,8 +102,8 @@ func (s *Schedule) Judge(run *history.Run) check.Results {
 	return check.Check(run, rules)
 }
 
-// Interpreter returns the configuration of the clients and the nemesis, which other drivers use
-// too. It fails if the workload or its options are invalid.
+// Interpreter returns the configuration of the clients and the nemesis. Runs with real processes
+// use it too. It fails if the workload or its options are invalid.
 func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	faultSeed := cmp.Or(s.FaultSeed, s.Seed)
@@ -126,7 +127,8 @@ func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	}, err
 }
 
-// validate returns an error if the schedule cannot run. Schedules may come from a file.
+// validate returns an error if the schedule cannot run. The check is needed because a schedule can
+// come from a file.
 func (s *Schedule) validate() error {
 	if len(s.Nodes) == 0 || s.Concurrency < 1 {
 		return errors.New("at least one node and one worker are required")

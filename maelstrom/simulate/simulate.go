@@ -63,8 +63,8 @@ type world struct {
 // timeSlice is how much virtual time passes between two checks for the end of the run.
 const timeSlice = 50 * time.Millisecond
 
-// newWorld prepares the run of a schedule with a program on every node. It fails if the schedule is
-// invalid.
+// newWorld prepares a run of the schedule, in which every node runs the given program. It fails if
+// the schedule is invalid.
 func newWorld(s *Schedule, spec node.Spec) (*world, error) {
 	if err := s.validate(); err != nil {
 		return nil, fmt.Errorf("schedule: %w", err)
@@ -196,11 +196,12 @@ func (w *world) send(m network.Message) {
 	w.transmit(w.intercept(m))
 }
 
-// transmit passes a message to the simulated network, encoded as an 8-byte ID followed by the body.
-// A message to a client bypasses the network and arrives without latency.
+// transmit passes a message to the simulated network. The packet consists of the message's 8-byte
+// ID followed by its body. A message to a client bypasses the network and arrives without latency.
 func (w *world) transmit(m network.Message) {
 	if !history.IsClient(m.Dest) {
 		from := m.Src
+		// By is the node that forwards a request in the name of the client in Src.
 		if m.By != "" {
 			from = m.By
 			w.forwardedFor[m.ID] = m.Src
@@ -230,7 +231,8 @@ func (w *world) recordArrival(from, to string, data []byte) network.Message {
 	return m
 }
 
-// serve lets a service reply to a message, as soon as the services are not stalled.
+// serve passes a request to a service and sends the reply. If the services are stalled, it holds
+// the request until the stall ends.
 func (w *world) serve(s network.Service, m network.Message) {
 	if w.stalled {
 		w.stalledRequests = append(w.stalledRequests, func() { w.serve(s, m) })
@@ -315,7 +317,8 @@ func (w *world) applyFault(f *interpreter.Fault) {
 	}
 }
 
-// applyNetworkFault starts or ends a fault of the network. At most one of each kind is in effect.
+// applyNetworkFault starts or ends a network fault. A new fault replaces any earlier one of the
+// same kind.
 func (w *world) applyNetworkFault(f *interpreter.Fault) {
 	if old := w.networkFaults[f.Kind]; old != nil {
 		w.net.End(old)

@@ -7,18 +7,23 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// badReplies are the replies of a faulty store, by the kind of fault and the type of request. The
-// %s stands for the request's msg_id. Maelstrom's stores never have these faults, so only maelstrom
-// check uses them, one kind per run.
+// badReplies are the replies of a faulty store. Each key is the kind of fault, a space, and the
+// request's type as a JSON string. The %s stands for the request's msg_id. Error code 11 means
+// "temporarily unavailable", and 22 means "precondition failed".
+//
+// Upstream Maelstrom's stores never have these faults. So only the command maelstrom check injects
+// them, and it uses at most one of the two kinds in a run.
 var badReplies = map[string]string{
 	`reject "cas"`:  `{"type":"error","code":11,"in_reply_to":%s}`,
 	`damage "read"`: `{"type":"read_ok","value":"AAAA","in_reply_to":%s}`,
-	// The store applies the cas but reports a conflict, as if a proxy had sent the cas twice. The
-	// node must then read the key, and so may get a damaged value.
+	// The store applies the compare-and-set but reports a conflict, as if a proxy had sent the
+	// request twice. The node must then read the key, which gives the store a chance to return a
+	// damaged value.
 	`damage "cas"`: `{"type":"error","code":22,"in_reply_to":%s}`,
 }
 
-// intercept returns the message to deliver, which is m or a faulty store's reply to it.
+// intercept returns the message to deliver. That is normally m itself. While the store is faulty,
+// it is sometimes a bad reply to m instead.
 func (w *world) intercept(m network.Message) network.Message {
 	f := w.storeFault
 	if f == nil {

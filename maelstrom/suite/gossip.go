@@ -33,21 +33,23 @@ func gossipCheck() Check {
 // varyGossip randomly adds small message limits, more kinds of faults, and restarts from old
 // backups to a simulated run.
 func varyGossip(rng *rand.Rand, s *simulate.Schedule) {
-	// New values show the peers that they have missed earlier ones, which can hide a bug in
-	// anti-entropy. So only some runs end with writes.
+	// When a peer receives a new value, it notices that it has missed earlier ones and fetches
+	// them. That can hide a bug in the periodic repair (anti-entropy), so only half of the runs end
+	// with writes.
 	s.FinalWrites = rng.IntN(2) == 0
 	s.Timeout = 100 * time.Millisecond // clients soon return to a node that was killed
 	s.Recovery = 5 * time.Second
 	s.Disk = pick(rng, s.Disk, 20*time.Millisecond)
 	if rng.IntN(3) == 0 {
-		// A restored node should get writes while it is still fetching its own entries.
+		// Restart one node from old backups. Frequent faults and a high rate make it likely that
+		// the node gets new writes while it is still fetching its own lost entries from its peers.
 		s.Restored = s.Nodes[0]
-		s.Rules.Causal = false // the node forgets values that it has returned
+		s.Rules.Causal = false // a restored node can forget values that it has already returned
 		s.Kinds = []string{"kill", pick(rng, "loss", "partition")}
 		s.Interval = pick(rng, 200*time.Millisecond, 500*time.Millisecond)
 		s.Rate = pick(rng, 3.0, 10, 20) * float64(len(s.Nodes))
 	}
-	if s.Restored != "" || rng.IntN(3) == 0 { // with small messages, a repair takes many of them
+	if s.Restored != "" || rng.IntN(3) == 0 { // small messages make a repair take many steps
 		s.Args = append(s.Args, "--message-bytes", pick(rng, "100", "500"))
 		s.Recovery = 15 * time.Second
 	}

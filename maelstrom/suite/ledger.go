@@ -21,9 +21,10 @@ func ledgerCheck() Check {
 	}
 }
 
-// varyLedger gives half of the seeds several shards. It limits the rate, because a transfer between
-// shards takes up to ten log entries. It also limits the number of clients, because each request
-// with an unknown outcome multiplies the number of orders that the checker must try.
+// varyLedger calls varyStore, and then uses several shards for half of the seeds. It limits the
+// rate, because a transfer between shards takes up to ten log entries. It also limits the number of
+// clients, because each request with an unknown outcome multiplies the number of operation orders
+// that the checker must try.
 func varyLedger(rng *rand.Rand, s *simulate.Schedule) {
 	varyStore(rng, s)
 	s.Args = append(s.Args, "--shards", pick(rng, "1", "1", "1", "2", "4", "7"))

@@ -36,7 +36,8 @@ func payFaults() []interpreter.ScriptedFault {
 	}
 }
 
-// varyStore chooses the store of pay's log, and adds faults that the replica has to handle.
+// varyStore chooses the key-value service in which pay's log is stored. It also adds lost replies
+// and one fault that affects timing.
 func varyStore(rng *rand.Rand, s *simulate.Schedule) {
 	s.Args = append(s.Args, "--store", pick(rng, "seq-kv", "lin-kv"))
 	s.Kinds = append(s.Kinds, "lost-reply", pick(rng, "slow", "reorder", "clock"))
@@ -49,9 +50,12 @@ func varyLog(rng *rand.Rand, s *simulate.Schedule) {
 	s.Kinds = append(s.Kinds, pick(rng, "loss", "reject", "damage"))
 	s.Args = append(s.Args,
 		"--batch-bytes", pick(rng, "140", "4096"),
-		"--trim", pick(rng, "1", "4", "1000", "1000")) // 1000 never trims: no run has that many slots
+		// 1000 disables trimming, because no run has that many slots.
+		"--trim", pick(rng, "1", "4", "1000", "1000"))
 	if rng.IntN(10) == 0 {
-		s.Nodes = s.Nodes[:1] // on lin-kv, a single node is the only writer, as pay is with files
+		// A single node on lin-kv knows that it is the log's only writer. That is how pay runs when
+		// it stores its log in files.
+		s.Nodes = s.Nodes[:1]
 	}
 }
 

@@ -26,10 +26,10 @@ const (
 	RealDuration = realTimeLimit + 2*realRecovery
 
 	maxAttempts = 3
-	// minRealOps is the least number of successful operations in a real run that passes.
+	// minRealOps is the number of successful operations that a real run needs in order to pass.
 	minRealOps = 100
-	// maxLag is how late the harness can deliver a message or run a timer before the machine counts
-	// as overloaded.
+	// The machine counts as overloaded if the harness delivers a message or runs a timer more than
+	// maxLag late.
 	maxLag = 250 * time.Millisecond
 )
 
@@ -108,7 +108,8 @@ func (r *Result) runOnce(
 }
 
 // whyInconclusive returns why a real run proves nothing about the nodes, or "" if its verdict is
-// reliable. Each of the given kinds of partition must have dropped a message.
+// reliable. A valid run is reliable only if enough operations succeeded, and each of the given
+// kinds of partition dropped at least one message.
 func whyInconclusive(run *history.Run, results check.Results, kinds []string) string {
 	stalled := run.Lag.Worst > maxLag
 	switch {
@@ -131,8 +132,9 @@ func whyInconclusive(run *history.Run, results check.Results, kinds []string) st
 	return ""
 }
 
-// hasOnlyLateValues reports whether every violation is a broadcast value that a final read lacks. Gossip
-// needs time to deliver values, but any other violation is a bug at any speed.
+// hasOnlyLateValues reports whether all violations are broadcast values that are missing from a
+// final read. A stalled machine can cause those, because gossip needs time to deliver values. Any
+// other violation is a bug, however slow the machine is.
 func hasOnlyLateValues(results check.Results) bool {
 	late := 0
 	for _, rule := range results.Broken {

@@ -49,8 +49,8 @@ func (c Check) schedule(seed uint64, nodeCount int, rate float64) (simulate.Sche
 }
 
 // scenario derives the settings of a simulated run from its seed, because using the same settings
-// for all seeds hides bugs. For example, constant traffic can repair a lost message that a quiet
-// chat room would never get back.
+// for all seeds hides bugs. For example, a node with a bug might recover a lost message only when
+// later messages arrive. Constant traffic hides that bug, but a quiet chat room would expose it.
 func (c Check) scenario(seed uint64) (simulate.Schedule, error) {
 	rng := sim.Stream(seed, "scenario")
 	s, err := c.schedule(seed, pick(rng, 2, 3, 3, 4, 5), pick(rng, 2.0, 10, 50, 100))
@@ -68,7 +68,7 @@ func (c Check) scenario(seed uint64) (simulate.Schedule, error) {
 	return s, nil
 }
 
-// describeScenario returns the choices of a seed that help to understand its failure.
+// describeScenario describes the settings of a simulated run that help to understand its failure.
 func describeScenario(s simulate.Schedule) string {
 	text := fmt.Sprintf("%s with %s; faults: %s", units.Count(len(s.Nodes), "node"),
 		strings.Join(s.Args, " "), strings.Join(s.Kinds, ", "))

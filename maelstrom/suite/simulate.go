@@ -88,8 +88,8 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 	})
 }
 
-// playGuarded simulates a schedule. The nodes run in this process and may have any bug, so it turns
-// a panic or an endless loop into an error.
+// playGuarded simulates a schedule, and turns a panic or an endless loop into an error. The guard
+// is needed because the nodes under test run inside this process.
 func playGuarded(ctx context.Context, schedule simulate.Schedule) (simulate.Outcome, error) {
 	spec, err := schedule.Spec()
 	if err != nil {

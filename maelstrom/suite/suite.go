@@ -2,9 +2,9 @@
 // partitions. gossip.go, log.go and ledger.go define the three checks.
 //
 // Each check has simulated runs and one real run. The simulated runs (simulate.go) use fixed seeds
-// and virtual time. They find the bugs, and do the same work on any machine. The real run
-// (processes.go) starts the same code as processes, under partitions that are easy to follow.
-// summary.go describes the results.
+// and virtual time, so they do the same work on any machine. They find most of the bugs. The real
+// run (processes.go) runs the same code in separate processes, with a few fixed partitions that are
+// easy for a reader to follow. summary.go describes the results.
 package suite
 
 import (
@@ -21,6 +21,7 @@ import (
 // Seeds is the number of simulated runs of each check. They use the seeds 1 to Seeds.
 const Seeds = 300
 
+// store is the key-value service that holds pay's log in the real runs.
 const store = "seq-kv"
 
 // A Check tests one part of a service with a built-in node.
@@ -34,7 +35,7 @@ type Check struct {
 	rules            check.Options
 	kinds            []string                    // kinds of faults
 	realFaults       []interpreter.ScriptedFault // the faults of the real run
-	source           string                      // the source file under test to read first
+	source           string                      // the file under test that a reader should start with
 	note             string
 	describeVerified func(*history.Run) []string // lists the properties that a valid run has verified
 	// vary changes the parts of a simulated run that are specific to this check, such as the

@@ -46,7 +46,9 @@ func (r *Result) Summary() report.Section {
 	if r.note != "" {
 		add("Note", r.note)
 	}
-	if s.Verdict == check.True { // next to a problem, the file would be mistaken for the bug's location
+	// Name the source file only if the check passed. Next to a problem, readers would mistake the
+	// file for the location of the bug.
+	if s.Verdict == check.True {
 		add("Source", r.source)
 	}
 	return s
@@ -69,7 +71,8 @@ func describeFaults(run *history.Run) (lines []string) {
 	return lines
 }
 
-// describeCut describes a cut between two groups. It names the smaller group first, except that the
+// describeCut describes a cut between two groups, such as "n2 from n0 and n1". The cut maps each
+// receiver to the senders that cannot reach it. The smaller group comes first, except that the
 // store always comes last.
 func describeCut(cut map[string][]string) string {
 	receivers := slices.Sorted(maps.Keys(cut))

@@ -34,8 +34,8 @@ type BankValue struct {
 	Hold   string `json:"hold,omitempty"`   // the hold's ID, for capture, void and refund
 }
 
-// These limit the lengths of the lists in the bank type. The generator remembers only a few settled
-// holds, so that several requests compete for the same one.
+// These constants limit the lengths of the lists in a bank. The generator remembers only a few
+// settled holds, so that several requests compete for the same hold.
 const (
 	maxOpenHolds    = 32
 	maxSettledHolds = 4
@@ -43,8 +43,9 @@ const (
 )
 
 // A bank generates a workload that is based on Jepsen's bank test, with transfers between accounts
-// and reads of all balances. It adds holds. It also repeats requests, like a client that got no
-// reply, and a repeat must have no second effect.
+// and reads of all balances. It adds holds, which reserve money until a capture or a void settles
+// them. It also repeats requests, as a client does that got no reply. A repeated request must have
+// no second effect.
 //
 // On average, 16 operations consist of 5 reads, 4 transfers, 2 holds, 2 captures, 1 void, 1 refund
 // and 1 repeat. Two thirds of the captures and voids target the oldest open hold, and the rest
@@ -72,8 +73,9 @@ func newBank() Workload {
 }
 
 func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
-	// The cases divide the 16 numbers in the proportions that the comment on bank gives. If there
-	// is no hold to settle or refund yet, an earlier case creates or captures one.
+	// Of the 16 values, 0 to 4 select a read, 5 to 8 a transfer, 9 and 10 a hold, 11 and 12 a
+	// capture, 13 a void, 14 a refund and 15 a repeat. If no hold exists yet, the values from 11 on
+	// create one instead. If no hold has been captured yet, 14 captures one instead.
 	switch roll := rng.IntN(16); {
 	case roll < 5:
 		return Invocation{F: "read"}
@@ -138,7 +140,8 @@ func requestBank(inv Invocation) Exchange {
 	if inv.F == "read" {
 		return Exchange{body{"type": "read"}, Shape{Type: "read_ok", Member: "balances"}}
 	}
-	// Insert the type as the first member of the value's object.
+	// The value is a JSON object. Replace its opening brace with one that is followed by the member
+	// "type".
 	request := fmt.Appendf(nil, `{"type":%q,%s`, inv.F, inv.Value[1:])
 	return Exchange{json.RawMessage(request), Shape{Type: inv.F + "_ok"}}
 }

@@ -35,8 +35,8 @@ const (
 //   - poll fetches the new messages of the assigned keys, and commits their offsets.
 //   - crash replaces the client with a new one.
 //
-// In the final phase, each worker reads all logs from the beginning. If a client that has no keys
-// is due to poll, it does an assign instead, which Jepsen's clients do not.
+// In the final phase, each worker reads all logs from the beginning. Unlike in Jepsen, a client
+// that has no assigned keys never polls. It does an assign instead.
 type kafka struct {
 	crashProbability float64
 	maxWrites        int
@@ -45,7 +45,8 @@ type kafka struct {
 	written          map[int]int // the number of messages sent to each key
 	pending          Invocation  // the next send or poll; F is "" if none has been generated
 	pendingKey       string
-	// These maps are indexed by key. maxOffsets has the highest offset that a reply has reported.
+	// maxOffsets has, for each key, the highest offset that a reply has reported. The next two maps
+	// are indexed by key too.
 	maxOffsets map[string]int64
 	unpolled   map[string]int64 // the entries of maxOffsets that no client has polled yet
 	committed  map[string]int64 // the highest offset that any client has tried to commit
@@ -59,8 +60,10 @@ type consumer struct {
 	polled        json.RawMessage  // the messages of the current poll, or nil before its reply
 	polledOffsets map[string]int64 // the highest offset of each key in polled
 
-	remaining map[string]int64 // the offsets that it must still reach in the final phase; nil before that
-	paused    bool             // it has paused since its last final poll
+	// remaining has, for each key, the offset that the client must still reach in the final phase.
+	// It is nil until that phase starts.
+	remaining map[string]int64
+	paused    bool // the client has paused since its last poll in the final phase
 }
 
 func newKafka(o Options) *kafka {
@@ -125,9 +128,9 @@ func (k *kafka) Next(rng *rand.Rand, worker Worker) Invocation {
 	return next
 }
 
-// randomSendOrPoll returns a send or a poll, and sets k.pendingKey. It picks the key like Elle's
-// generator wr-txns, where each active key is twice as likely as the previous one. A key that has
-// received maxWrites messages is replaced by a new one.
+// randomSendOrPoll returns a send or a poll, and sets k.pendingKey. Each key in k.keys is twice as
+// likely to be picked as the key before it, as in the generator wr-txns of Jepsen's checker Elle. A
+// key that has received maxWrites messages is replaced by a new one.
 func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 	for {
 		i := len(k.keys) - 1
@@ -173,8 +176,8 @@ func (k *kafka) Finish(rng *rand.Rand, worker Worker) (inv Invocation, pause tim
 	}
 }
 
-// NextExchange implements [Workload.NextExchange]. It fails on a reply that no correct log could
-// give.
+// NextExchange implements [Workload.NextExchange]. It returns an error for a reply that no correct
+// node could send.
 func (k *kafka) NextExchange(
 	worker Worker, inv Invocation, reply json.RawMessage,
 ) (*Exchange, json.RawMessage, error) {
@@ -248,8 +251,9 @@ func (k *kafka) assign(
 	return nil, inv.Value, nil
 }
 
-// poll is called up to three times for an operation. It first sends the poll, then commits the
-// offsets if the reply had messages, and finally returns the operation's value.
+// poll is called up to three times for one operation. The first call returns the poll request. If
+// the reply has messages, the second call returns a request that commits their offsets. The last
+// call returns the operation's value.
 func (k *kafka) poll(c *consumer, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
 	if reply == nil {
 		c.polled = nil

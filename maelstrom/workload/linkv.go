@@ -12,15 +12,15 @@ import (
 
 const (
 	linKVValues    = 5  // the values range from 0 to 4
-	linKVProcesses = 20 // processes per key, which limits its operations with an unknown outcome
+	linKVProcesses = 20 // the most processes per key; this limits the unknown outcomes per key
 	linKVNodes     = 5  // the default number of nodes
 )
 
-// A linKV generates reads, writes and cas operations, as in Jepsen's linearizable register test.
-// Each key belongs to a group of workers, with two workers per node. The workers in the first half
-// of a group only read. The others write one third of the time, and otherwise do a cas. Upstream
-// picks the readers by their number among all workers, so only its first group has readers. Here
-// every group has them.
+// A linKV generates reads, writes and compare-and-set (cas) operations, as in Jepsen's linearizable
+// register test. The workers are divided into groups, and each group uses its own key. A group has
+// two workers per node. The workers in the first half of a group only read. The others write one
+// third of the time, and otherwise do a cas. Upstream Maelstrom picks the readers by their number
+// among all workers, so only its first group has readers. Here every group has readers.
 //
 // An operation's value is a pair of the key and an argument or result: [3,null] for a read, [3,1]
 // for a successful read or a write, and [3,[1,4]] for a cas.

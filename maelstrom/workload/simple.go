@@ -83,8 +83,8 @@ func readsAndUpdates(f string) func(*rand.Rand, Worker) Invocation {
 }
 
 // readOrUpdateExchange returns a function for Workload.Request. The reply to a read must have the
-// given shape. Any other operation is an update, whose request carries the value in the given
-// member.
+// given shape. Any other operation is an update. An update's request carries the operation's value
+// in the JSON member with the given name.
 func readOrUpdateExchange(member string, read Shape) func(Invocation) Exchange {
 	return func(inv Invocation) Exchange {
 		if inv.F == "read" {

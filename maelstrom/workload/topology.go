@@ -11,9 +11,10 @@ func Topologies() []string {
 }
 
 // Topology returns each node's neighbors in the named topology, as upstream Maelstrom computes
-// them. A grid of n nodes is ⌈√n⌉ wide and is filled row by row. A tree is in heap order, with two
-// to four children per node. The topology "total" connects all nodes. It fails if the name is
-// unknown.
+// them. It fails if the name is unknown.
+//
+// A grid of n nodes is ⌈√n⌉ wide and is filled row by row. A tree is filled level by level, with
+// two to four children per node. The topology "total" connects every node to all others.
 func Topology(name string, nodes []string) (map[string][]string, error) {
 	t := map[string][]string{}
 	if name == "line" && len(nodes) == 1 {

@@ -13,11 +13,12 @@ const (
 	defaultMaxTxnWrites = 16
 )
 
-// A txn generates the workloads txn-list-append and txn-rw-register, like Elle's generator. A
-// transaction has 1 to maxLength micro-operations, and reads and writes are equally likely. A few
-// keys are active at a time, and each is twice as likely as the previous one. The values that are
-// written to a key are 1, 2, 3 and so on, so a read identifies its writer. Once a key has received
-// maxWrites values, a new key replaces it.
+// A txn generates the workloads txn-list-append and txn-rw-register, like the generator of Jepsen's
+// checker Elle. A transaction has 1 to maxLength micro-operations, each of which is a read or a
+// write with equal probability. A few keys are active at a time, and each is twice as likely to be
+// picked as the key before it. The values that are written to a key are 1, 2, 3 and so on, so the
+// result of a read identifies the transaction that wrote it. Once a key has received maxWrites
+// values, a new key replaces it.
 type txn struct {
 	write                string // the name of the write micro-operation, "append" or "w"
 	maxLength, maxWrites int

@@ -26,7 +26,7 @@ type Worker struct {
 	Process int // increases by the number of workers after each unknown outcome
 }
 
-// A Workload generates operations and says how they are requested. It is not safe for concurrent use.
+// A Workload generates operations and turns them into requests. It is not safe for concurrent use.
 type Workload struct {
 	Setup any        // the request that each node gets before the operations start, or nil
 	Final Invocation // every worker's operation after recovery, or zero for no final phase
@@ -35,20 +35,21 @@ type Workload struct {
 	Next func(rng *rand.Rand, worker Worker) Invocation
 	// Request returns the exchange that carries out an operation.
 	Request func(Invocation) Exchange
-	// NextExchange replaces Request if clients have state and an operation takes any number of
-	// exchanges. reply is the value of the previous reply, or nil on the first call. NextExchange
-	// returns either the next exchange or, if the operation has succeeded, its value. It returns
-	// neither if the client crashed, and an error if the reply is invalid.
+	// NextExchange is set instead of Request if clients have state and an operation can take any
+	// number of exchanges. The parameter reply is the value of the previous reply, or nil on the
+	// first call. NextExchange returns either the next exchange or, if the operation has succeeded,
+	// the operation's value. It returns neither if the client crashed. It returns an error if the
+	// reply is invalid.
 	NextExchange func(
 		worker Worker, inv Invocation, reply json.RawMessage,
 	) (next *Exchange, value json.RawMessage, err error)
-	// Finish is set if a worker does several operations in the final phase. It is called until it
-	// returns false, or until the phase has taken 10 s. If the Invocation has no F, the worker only
-	// waits for the returned pause.
+	// Finish is set if a worker does several operations in the final phase. It is called until more
+	// is false, or until the phase has taken 10 s. If inv.F is empty, the worker performs no
+	// operation and only waits for the returned pause.
 	Finish func(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool)
 
-	// Idempotent names the operation, if any, that changes nothing, such as a read. If its outcome
-	// is unknown, it is recorded as failed.
+	// Idempotent is the name of an operation that changes nothing, such as "read", or is empty. If
+	// the outcome of that operation is unknown, the history records it as failed.
 	Idempotent string
 	// Reusable means that a client continues after an operation with an unknown outcome.
 	Reusable bool
@@ -65,7 +66,7 @@ type Exchange struct {
 
 // Options configures a workload. Zero fields select the defaults.
 type Options struct {
-	Topology     map[string][]string // the neighbors that broadcast sends to the nodes
+	Topology     map[string][]string // each node's neighbors; broadcast sends this map to the nodes
 	Nodes        int
 	Concurrency  int     // the number of workers
 	Rate         float64 // operations per second
@@ -77,14 +78,15 @@ type Options struct {
 // A Shape is the schema of a reply. As in upstream's schemas, extra members are not allowed.
 type Shape struct {
 	Type   string
-	Member string // the one required member besides the protocol's, or "" for none
+	Member string // the only member besides type, msg_id and in_reply_to, or ""
 	Whole  bool   // the operation's value is the whole body instead of Member's value
 
 	// Array and Integer constrain the member's type. As in upstream, null counts as an empty array,
 	// because Go encodes a nil slice that way.
 	Array, Integer bool
 
-	// Key, if set, makes the operation's value the pair of this key and the member's value.
+	// Key is optional. If it is set, the operation's value is the JSON array [Key, value of
+	// Member].
 	Key json.RawMessage
 }
 
@@ -122,7 +124,7 @@ func New(name string, o Options) (Workload, error) {
 }
 
 // Read returns the operation's value from a reply that is not an error. If the shape has no Member,
-// that is the invocation's value. It fails if the reply does not have the shape.
+// Read returns the invocation's value. It fails if the reply does not match the shape.
 func (s Shape) Read(
 	inv Invocation, head network.Head, body json.RawMessage, members map[string]json.RawMessage,
 ) (json.RawMessage, error) {
@@ -168,8 +170,8 @@ func (s Shape) Read(
 // body is the body of a request.
 type body = map[string]any
 
-// Timeout returns how long a client of the named workload waits for a reply. As in upstream, a
-// lin-kv client waits only briefly, because it sends no other requests while it waits.
+// Timeout returns how long a client of the named workload waits for a reply. As in upstream
+// Maelstrom, the timeout is short for lin-kv, because a waiting client sends no other requests.
 func Timeout(name string, latency time.Duration) time.Duration {
 	if name == "lin-kv" {
 		return max(10*latency, time.Second)

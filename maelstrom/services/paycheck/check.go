@@ -39,7 +39,8 @@ func analyze(h *History) *analysis {
 	return run
 }
 
-// checksWithoutEvents are the checks that can run if no node returned its final state.
+// checksWithoutEvents names the checks that need no events. They run even if no node returned its
+// final state.
 var checksWithoutEvents = []string{"fetched", "decided", "replayed"}
 
 // Check returns the violations in a history, with the most informative ones first.
@@ -109,7 +110,8 @@ func checkFetched(run *analysis) (violations Violations) {
 	return violations
 }
 
-// checkDecided checks that every request that a client did not abandon has a final response.
+// checkDecided checks that every request has a final response, except those that a client
+// abandoned.
 func checkDecided(run *analysis) (violations Violations) {
 	for _, r := range run.Requests {
 		if r.Decision() == Undecided {
@@ -120,8 +122,8 @@ func checkDecided(run *analysis) (violations Violations) {
 	return violations
 }
 
-// checkResponses checks that responses match their requests, and that rejections have a plausible
-// code.
+// checkResponses checks that each response matches its request, and that each rejection has a
+// plausible code.
 func checkResponses(run *analysis) Violations {
 	violations := slices.Clone(run.violations)
 	for _, r := range run.rejections {
@@ -133,8 +135,8 @@ func checkResponses(run *analysis) Violations {
 	return violations
 }
 
-// checkLost checks that every node has an event for each acknowledged request, with the content of
-// the response.
+// checkLost checks that every node has an event for each acknowledged request. For a transfer, the
+// event's data must equal the transfer in the response.
 func checkLost(run *analysis) (violations Violations) {
 	for _, v := range run.finalStates {
 		dataBySubject := map[string]json.RawMessage{}
@@ -164,7 +166,8 @@ func checkLost(run *analysis) (violations Violations) {
 	return violations
 }
 
-// subjectOf returns the ID of an event's transfer or account, in the format of effect.id.
+// subjectOf returns the ID of an event's transfer, or "account " followed by the ID of its account.
+// The method effect.id uses the same format.
 func subjectOf(e *Event) string {
 	if e.isAboutAccount() {
 		return "account " + e.Subject
@@ -172,8 +175,9 @@ func subjectOf(e *Event) string {
 	return e.Subject
 }
 
-// checkPhantoms checks that each event belongs to exactly one acknowledged request, or to an
-// expiry. So no rejected request was applied, and no request was applied twice.
+// checkPhantoms checks that each event belongs to exactly one acknowledged request, unless it is an
+// expiry or part of an aborted transfer. It follows that no rejected request was applied, and that
+// no request was applied twice.
 func checkPhantoms(run *analysis) (violations Violations) {
 	violations = slices.Concat(
 		findDuplicates(run.ledger.events, "the memo", (*ledgerEvent).memo),
@@ -182,8 +186,8 @@ func checkPhantoms(run *analysis) (violations Violations) {
 		}),
 	)
 	rejectedMemos := run.rejectedMemos()
-	// Events whose memo belongs to a rejected or abandoned request have an explanation, and are
-	// reported first.
+	// If an event has the memo of a rejected or abandoned request, the violation can name that
+	// request. Those violations are more informative, so they come first.
 	var explained, unexplained []string
 	for _, ev := range run.ledger.events {
 		isExpiry := ev.transfer != nil && ev.transfer.Kind == "expire"
@@ -209,7 +213,9 @@ func checkPhantoms(run *analysis) (violations Violations) {
 	return violations
 }
 
-// findDuplicates reports events that share a value that must be unique. label names that value.
+// findDuplicates reports events for which valueOf returns the same value. It ignores empty values,
+// and events that create no account or transfer. The label describes the value in a violation, such
+// as "the memo".
 func findDuplicates(
 	events []*ledgerEvent, label string, valueOf func(*ledgerEvent) string,
 ) (violations Violations) {
@@ -235,7 +241,8 @@ func (ev *ledgerEvent) memo() string {
 	return ev.transfer.Memo
 }
 
-// rejectedMemos returns the memos that must not appear in any event, each with the reason.
+// rejectedMemos returns the memos of the rejected and abandoned requests, which must not appear in
+// any event. It maps each memo to a clause that explains why, for appending to a violation.
 func (run *analysis) rejectedMemos() map[string]string {
 	reasons := map[string]string{}
 	for _, r := range run.rejections {
@@ -284,9 +291,11 @@ func responseDifference(r *Request, first, later Response) string {
 }
 
 // countOriginals counts the successful responses that are not marked as replays. For a batch, it
-// returns the highest count of any item. Rejections do not count, because some do not use up their
-// key. For example, a request for a hold whose expiry time has passed is rejected again on each
-// attempt.
+// counts for each item, and returns the highest count.
+//
+// Rejections are not counted, because pay does not store all of them under the idempotency key. For
+// example, a request for a hold whose expiry time has passed is rejected afresh on each attempt, so
+// none of its responses is a replay.
 func countOriginals(r *Request) (highest int) {
 	type result struct {
 		Status   int
@@ -308,8 +317,8 @@ func countOriginals(r *Request) (highest int) {
 	return highest
 }
 
-// normalize removes the parts of a body that may differ between attempts: the trace ID, and whether
-// a batch's items are replays.
+// normalize blanks out the parts of a response body that can differ between attempts: the trace ID,
+// and the field "replayed" of each item in a batch.
 func normalize(r *Request, body []byte) json.RawMessage {
 	if before, after, found := bytes.Cut(body, []byte(`"trace_id":"`)); found {
 		_, after, _ = bytes.Cut(after, []byte(`"`))
@@ -325,9 +334,9 @@ func normalize(r *Request, body []byte) json.RawMessage {
 // overdrawn, and nothing is captured, voided, claimed or refunded beyond its amount.
 func checkLedger(run *analysis) Violations { return run.ledger.violations }
 
-// checkConserved checks that all balances add up to 0 on every node. The sum includes unclaimed
-// money. If pay does not expose the system account that holds this money, the check adds the
-// remaining amounts of the claimables instead.
+// checkConserved checks that all balances add up to 0 on every node. The money of a claimable
+// transfer is in a system account until somebody claims it. If pay does not expose that account,
+// the check adds the remaining amounts of the claimable transfers instead.
 func checkConserved(run *analysis) (violations Violations) {
 	for _, v := range run.finalStates {
 		sum, hasClaimsAccount := map[string]int64{}, map[string]bool{}
@@ -406,8 +415,8 @@ func checkAccount(node string, a *Account) (violations Violations) {
 	return violations
 }
 
-// checkStatements checks that a statement's pages are consecutive, add up, and contain the entries
-// that follow from the events.
+// checkStatements checks each final statement. Its pages must be consecutive, their amounts must
+// add up, and their entries must be those that result from replaying the events.
 func checkStatements(run *analysis) (violations Violations) {
 	for _, v := range run.FinalStates {
 		for _, id := range sortedKeys(v.Statements) {
@@ -431,9 +440,9 @@ func checkStatements(run *analysis) (violations Violations) {
 	return violations
 }
 
-// checkPage checks that the amounts on a statement page add up. It also checks that the page
-// continues the earlier pages, which have the given number of entries and end with the given
-// opening balance.
+// checkPage checks that the amounts on a statement page add up, and that the page continues the
+// earlier pages. earlierEntries is the number of entries on those pages, and opening is the balance
+// with which they end.
 func checkPage(node, id string, page *Statement, earlierEntries int, opening int64) (violations Violations) {
 	balance := page.Opening
 	if balance != opening {
@@ -509,8 +518,9 @@ func checkAgreement(run *analysis) (violations Violations) {
 	return violations
 }
 
-// A joinedStatement lists a statement's entries before its pages, so that a comparison reports a
-// wrong entry and not the closing balance that results from it.
+// A joinedStatement has the entries of all pages of a statement, followed by the pages themselves.
+// Difference reports the first field that differs. With this order of fields, it reports a wrong
+// entry rather than the wrong closing balance that the entry causes.
 type joinedStatement struct {
 	Entries []Entry     `json:"entries"`
 	Pages   []Statement `json:"pages"`
@@ -593,8 +603,8 @@ func checkSequence(run *analysis) (violations Violations) {
 	return violations
 }
 
-// groupBySource returns the events of each source. Events of different sources have no order,
-// because a node may lag behind on one shard.
+// groupBySource returns the events of each source, that is, of each shard. Only the order within a
+// source can be compared, because a node might lag behind on one shard but not on another.
 func groupBySource(events []Event) map[string][]Event {
 	groups := map[string][]Event{}
 	for _, e := range events {
@@ -603,8 +613,8 @@ func groupBySource(events []Event) map[string][]Event {
 	return groups
 }
 
-// checkPolls checks that each client that polled the events received every event once, in the order
-// of its source, and with its final content.
+// checkPolls checks the events that each client received by polling. For each source, they must be
+// a prefix of the events at the end of the run, with identical content.
 func checkPolls(run *analysis) (violations Violations) {
 	all := groupBySource(run.outbox)
 	received := map[[2]string]int{} // the number of events so far, by poller and source

@@ -18,10 +18,11 @@ const (
 // between shards.
 const TransitPrefix = SystemPrefix + "transit."
 
-// A crossTransfer is a transfer between shards, which is a two-phase commit. The transfer's home
-// shard starts the transfer, and later commits or aborts it. Every other shard that has one of the
-// transfer's accounts prepares or rejects its own part. It later completes a prepared part as the
-// home shard decided.
+// A crossTransfer is a transfer between shards, which pay performs as a two-phase commit. One
+// shard, called the home shard, starts the transfer, and later commits or aborts it. Every other
+// shard that has one of the transfer's accounts either prepares its part of the transfer or rejects
+// it. A shard that has prepared its part later commits or aborts that part, following the home
+// shard's decision.
 type crossTransfer struct {
 	home            string // the event source of the home shard
 	start, decision *ledgerEvent
@@ -65,8 +66,9 @@ func CountCrossShard(events []Event) (started, aborted int) {
 	return started, aborted
 }
 
-// isCrossShard reports whether an event belongs to a transfer between shards. Unlike
-// [Event.IsCrossShard], it also recognizes a commit.
+// isCrossShard reports whether an event belongs to a transfer between shards. [Event.IsCrossShard]
+// checks only the event's type, which cannot identify a commit. This method recognizes a commit
+// too, because the ledger has seen the transfer start on the same shard.
 func (l *ledger) isCrossShard(ev *ledgerEvent) bool {
 	if ev.event.IsCrossShard() {
 		return true
@@ -160,8 +162,9 @@ func (l *ledger) applyDecision(ev *ledgerEvent, commit bool) {
 	l.completeLegs(ev, commit)
 }
 
-// updateTotals applies the decision about a transfer between shards to the totals of its payment.
-// For a capture, claim or refund, that payment is the parent.
+// updateTotals updates a payment's totals when a transfer between shards is committed or aborted. A
+// plain transfer is a payment of its own. A capture, claim or refund changes the totals of its
+// parent.
 func (l *ledger) updateTotals(ev *ledgerEvent, commit bool) {
 	t := ev.transfer
 	parent := l.payments[t.Parent]
@@ -228,19 +231,20 @@ func (l *ledger) completeLegs(ev *ledgerEvent, commit bool) {
 	}
 }
 
-// touch records that the current event concerns an account, even if it changes no amount.
+// touch gives an account a new state for the current event, even if the event changes none of its
+// amounts. This mirrors the cases in which pay increases the account's version.
 func (l *ledger) touch(account string) { l.change(account, accountState{}) }
 
-// payingLegs is an argument for postViaTransit that selects the legs that lower a balance. Its
-// negation selects the other legs.
+// Values for the parameter paying of postViaTransit. Paying legs lower a balance, and receiving
+// legs are all others.
 const payingLegs = true
 
-// postViaTransit posts some of the transfer's legs on the event's shard, and balances them with an
-// entry in the shard's transit account. If paying is true, it posts the legs that lower a balance,
-// and otherwise the remaining legs. A sign of -1 reverses them.
+// postViaTransit posts either the paying or the receiving legs of a transfer, for the accounts on
+// the event's shard. It balances them with an entry in the shard's transit account. The sign is 1
+// to post the legs, and -1 to reverse them. The kind labels the statement entries.
 //
-// Every account of the transfer on this shard gets a new version, because at least its incoming
-// funds change.
+// Every account of the transfer on this shard gets a new version, even if its leg is not posted
+// now. The reason is that pay also tracks the money that is on its way to an account.
 func (l *ledger) postViaTransit(ev *ledgerEvent, kind string, paying bool, sign int64) {
 	sum := int64(0)
 	for _, leg := range ev.transfer.Legs {
@@ -259,8 +263,8 @@ func (l *ledger) postViaTransit(ev *ledgerEvent, kind string, paying bool, sign 
 	}
 }
 
-// checkCrossTransfers checks that each transfer between shards was decided, and that each of its shards
-// applied its part once.
+// checkCrossTransfers checks that each transfer between shards was committed or aborted, and that
+// each shard involved applied its part exactly once.
 func (l *ledger) checkCrossTransfers() {
 	for _, id := range sortedKeys(l.crossTransfers) {
 		c := l.crossTransfers[id]
@@ -365,14 +369,14 @@ func checkTransit(run *analysis) (violations Violations) {
 	return violations
 }
 
-// A cancellation is a request that voided a transfer between shards before all shards had prepared
-// it.
+// A cancellation is an acknowledged request to void a transfer between shards. Pay accepts it only
+// before all shards have prepared their parts.
 type cancellation struct {
 	request  *Request
 	transfer Transfer
 }
 
-// checkCancelled checks that each transfer whose cancellation was acknowledged was aborted.
+// checkCancelled checks that the events abort every transfer that a client successfully canceled.
 func checkCancelled(run *analysis) (violations Violations) {
 	for _, c := range run.cancelled {
 		cross := run.ledger.crossTransfers[c.transfer.ID]

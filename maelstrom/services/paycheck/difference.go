@@ -32,7 +32,8 @@ func Difference(a, b any, whereA, whereB string) string {
 	return fmt.Sprintf("%s is %s %s, but %s %s", path, showValue(x), whereA, showValue(y), whereB)
 }
 
-// encode returns a value as JSON. A response that is not valid JSON is encoded as a string.
+// encode returns a value as JSON. If that fails, as it does for a malformed json.RawMessage, it
+// returns the value's text as a JSON string.
 func encode(value any) json.RawMessage {
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -52,6 +53,8 @@ func equalJSON(x, y json.RawMessage) bool {
 // findDifference descends into two unequal values. It returns the path of their first difference
 // and the two values at that path; a missing value is nil.
 func findDifference(path string, x, y json.RawMessage) (string, json.RawMessage, json.RawMessage) {
+	// The first byte tells objects and arrays from other values. Only two objects or two arrays can
+	// be compared part by part.
 	if x == nil || y == nil || x[0] != y[0] {
 		return path, x, y
 	}

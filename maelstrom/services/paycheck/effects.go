@@ -183,7 +183,8 @@ func legsMove(legs []Leg, from, to string, amount int64) bool {
 	return len(legs) == 2 && sum[from] == -amount && sum[to] == amount
 }
 
-// plausibleCodes are the problem codes with which pay may reject the clients' well-formed requests.
+// plausibleCodes are the problem codes that a correct pay can return for the well-formed requests
+// of this workload.
 var plausibleCodes = map[string]bool{
 	"account-exists": true, "account-closed": true, "insufficient-funds": true, "limit-exceeded": true,
 	"hold-expired": true, "not-pending": true,
@@ -193,7 +194,8 @@ var plausibleCodes = map[string]bool{
 // crossShardCodes are the additional problem codes that are possible with several shards.
 var crossShardCodes = map[string]bool{"linked-across-shards": true, "cancelled": true}
 
-// MissingAccountPrefix starts the names of accounts that the clients pay but never open.
+// MissingAccountPrefix starts the names of accounts that are never opened. Clients send payments to
+// them on purpose, which pay must reject.
 const MissingAccountPrefix = "nobody"
 
 // checkRejectionCode checks that a rejection has a plausible code and the outcome not_applied.

@@ -11,10 +11,12 @@ import (
 // This file checks that each account is linearizable (Herlihy and Wing, 1990).
 //
 // The events of an account are totally ordered. Each event took effect after its request was first
-// sent, and before the first final response. So a read that started after that response must
-// reflect the event, and a read that finished before the request must not. The checks place the
-// reads between the events, in the order of the account's versions. They find no violation if and
-// only if such an order exists, and they take only as long as sorting.
+// sent, and before the first final response arrived. So a read that started after that response
+// must reflect the event, and a read that finished before the request was sent must not.
+//
+// The checks sort the reads by the account version that they returned, and try to place each read
+// between two events without breaking those rules. They report a violation exactly when no such
+// placement exists. No search is needed, so they are about as fast as sorting.
 
 // A timeBounds gives the minimum and maximum number of an account's events that can have been
 // applied at a given time. Such a number n also identifies a state: the account's state after its
@@ -22,7 +24,8 @@ import (
 type timeBounds struct {
 	ackTimes []time.Duration // the times of the acknowledgements, sorted
 	maxAcked []int           // for each of ackTimes, the highest event number acknowledged so far
-	// For each event, the latest time at which it or an earlier event was requested.
+	// maxSentAt has, for each event, the latest send time among the requests of that event and of
+	// all earlier events.
 	maxSentAt []time.Duration
 }
 
@@ -61,8 +64,8 @@ func (b *timeBounds) minApplied(at time.Duration) int {
 	return b.maxAcked[i-1]
 }
 
-// maxApplied returns how many events can have been applied at the given time. It counts the events
-// before the first one that had not been requested by then.
+// maxApplied returns the most events that can have been applied at the given time. The count stops
+// at the first event whose request had not been sent by then.
 func (b *timeBounds) maxApplied(at time.Duration) int {
 	return sort.Search(len(b.maxSentAt), func(i int) bool { return b.maxSentAt[i] > at })
 }
@@ -75,8 +78,8 @@ func (acct *accountHistory) bounds() *timeBounds {
 	return acct.cachedBounds
 }
 
-// checkOrder checks that the order of an account's events respects real time: no event was
-// acknowledged before an earlier event was requested.
+// checkOrder checks that the order of an account's events respects real time. If one request was
+// acknowledged before another was sent, its event must come first.
 func checkOrder(run *analysis) (violations Violations) {
 	for _, id := range sortedKeys(run.ledger.accounts) {
 		latestSentAt := time.Duration(-1)
@@ -124,6 +127,8 @@ func linearizeReads(reads []Read, acct *accountHistory, bounds *timeBounds) (vio
 	slices.SortStableFunc(reads, func(a, b Read) int {
 		return cmp.Compare(a.Account.Version, b.Account.Version)
 	})
+	// States are numbered from 1: state n is the account after its first n events. previous is the
+	// state that the preceding version matched.
 	previous := 0
 	for len(reads) > 0 {
 		n := 1
@@ -219,8 +224,9 @@ func checkVersions(reads []Read) (violations Violations) {
 	return violations
 }
 
-// checkStatementReads checks that each statement that was read during the run is a prefix of the final
-// statement, and ends with an entry that was the last one at some time during the read.
+// checkStatementReads checks the statements that clients read during the run. Each must be a prefix
+// of the final statement. Unless more pages follow, its last entry must have been the account's
+// newest entry at some time during the read.
 func checkStatementReads(run *analysis) (violations Violations) {
 	for i := range run.StatementReads {
 		read := &run.StatementReads[i]
@@ -259,7 +265,8 @@ func checkInsufficientFunds(run *analysis) (violations Violations) {
 		r := &run.rejections[i]
 		payer := run.ledger.accounts[r.body.From]
 		payee := run.ledger.accounts[r.body.To]
-		// Paying an asset account lowers its balance, so it may be the payee that lacked the funds.
+		// Paying an asset account lowers that account's balance. In that case the rejection might
+		// be due to the payee's funds instead of the payer's.
 		payeeIsAsset := payee != nil && payee.account.Kind == "asset"
 		isSinglePayment := !r.inBatch && r.request.Path == TransfersPath && payer != nil
 		if !isSinglePayment || r.problem.Code != "insufficient-funds" || payeeIsAsset {

@@ -1,8 +1,9 @@
 // Package paycheck checks a run of pay. Its functions are pure: they take the clients' requests and
 // the responses, and return the violations that they find. Start with Check.
 //
-// The events of pay's outbox define the order in which everything happened. This package replays
-// them into a second, simpler ledger (replay.go), and every response must agree with that ledger:
+// Pay publishes every change as an event in its outbox, which clients read at GET /events. The
+// events define the order in which everything happened. This package replays them into a second,
+// simpler ledger (replay.go), and every response must agree with that ledger:
 //
 //   - Each acknowledged request appears once, as it was acknowledged. Nothing else appears.
 //   - No account spends money that it does not have.
@@ -36,8 +37,9 @@ type Leg struct {
 	Amount  Money  `json:"amount"`
 }
 
-// A Transfer is pay's representation of a transfer, or of an action on one, such as a capture. The
-// totals from Captured to Refunded are nil if they do not apply to its kind.
+// A Transfer is pay's representation of a transfer, or of an action on a transfer, such as a
+// capture. Each of the totals Captured, Voided, Remaining and Refunded is nil if it does not apply
+// to the transfer's Kind.
 type Transfer struct {
 	ID        string `json:"id"`
 	Kind      string `json:"kind"`
@@ -52,8 +54,8 @@ type Transfer struct {
 	Refunded  *Money `json:"refunded"`
 }
 
-// An Account is pay's representation of an account. In an event, it describes the account as it was
-// opened, and has no balances.
+// An Account is pay's representation of an account. An Account inside an event has no balances,
+// because it only describes how the account was opened.
 type Account struct {
 	ID        string `json:"id"`
 	Currency  string `json:"currency"`
@@ -135,7 +137,7 @@ type Request struct {
 	Body             []byte        // the same in every attempt
 	SentAt           time.Duration // when the first attempt was sent
 	Responses        []Response    // in order of arrival
-	UnknownAttempts  int           // attempts that may have been applied, or may still be
+	UnknownAttempts  int           // attempts that might have been applied, or might be applied later
 	DeclinedAttempts int           // attempts that returned not_applied with a retryable error
 	ServerErrors     []string      // descriptions of responses with status 500
 }
@@ -165,9 +167,10 @@ func (r *Request) Decision() Decision {
 	return Undecided
 }
 
-// Classify reports whether a response is final. The response to a batch is final if the result of
-// every item is final. If the response is not final, maybeApplied reports whether any part of the
-// request may have been applied, or may still be.
+// Classify reports whether a response is final, which means that a retry cannot change the
+// request's outcome. The response to a batch is final if the result of every item is final. If the
+// response is not final, maybeApplied reports whether some part of the request might have been
+// applied, or might be applied later.
 func Classify(status int, body []byte) (final, maybeApplied bool) {
 	var p Problem
 	switch {
@@ -252,7 +255,8 @@ func (c *Violations) Add(format string, args ...any) { *c = append(*c, fmt.Sprin
 
 const maxExamples = 3 // violations that are reported for each check
 
-// FirstFew returns the first few violations of a check, followed by the number of omitted ones.
+// FirstFew returns at most three of a check's violations. If there are more, it adds a line that
+// says how many it omitted.
 func FirstFew(violations []string) []string {
 	if n := len(violations) - maxExamples; n > 0 {
 		return append(violations[:maxExamples:maxExamples], fmt.Sprintf("and %d more from the same check", n))

@@ -55,7 +55,8 @@ func (acct *accountHistory) stateAfter(n int) accountState {
 	return acct.states[n-1]
 }
 
-// A payment has the running totals of a transfer, hold or claimable.
+// A payment has the running totals of a plain transfer, a hold or a claimable. A claimable is a
+// transfer whose recipient has no account yet, and can claim the money later.
 type payment struct {
 	kind         string
 	payer        string // the account that funds a hold or a claimable
@@ -87,8 +88,8 @@ type ledger struct {
 // be overdrawn.
 const SystemPrefix = "@"
 
-// replayEvents replays events into a ledger. Each shard has its own order, so it replays one shard
-// at a time and then checks the transfers between them.
+// replayEvents replays events into a ledger. Events are ordered only within a shard, so it replays
+// one shard at a time. It then checks the transfers between shards.
 func replayEvents(events []Event, effects []*effect, rejections []rejection) *ledger {
 	l := &ledger{
 		accounts:       map[string]*accountHistory{},
@@ -134,8 +135,8 @@ func replayEvents(events []Event, effects []*effect, rejections []rejection) *le
 	return l
 }
 
-// inheritMemos gives each statement entry without a memo the memo of its parent transfer, as pay
-// does. For example, a capture shows the memo of its hold.
+// inheritMemos fills in the statement entries that have no memo. As in pay, such an entry shows the
+// memo of its transfer's parent. For example, a capture shows the memo of its hold.
 func (l *ledger) inheritMemos() {
 	transfers := map[string]Transfer{}
 	for _, ev := range l.events {
@@ -262,8 +263,8 @@ func (l *ledger) change(account string, delta accountState) {
 	l.changes[account] = l.changes[account].plus(delta)
 }
 
-// releaseHold applies a capture, void or expiry to the remainder of a hold. The expiry of a claimable
-// returns its money.
+// releaseHold applies a capture, void or expiry to the remaining amount of a hold. It also handles
+// the expiry of a claimable, which returns the money to the payer.
 func (l *ledger) releaseHold(ev *ledgerEvent) {
 	t := ev.transfer
 	parent := l.payments[t.Parent]
@@ -297,8 +298,8 @@ func (l *ledger) voidRemainder(ev *ledgerEvent, p *payment) {
 	}
 }
 
-// applyClaim applies the claim or return of a claimable. Both create a new version of the payer's
-// account, even if its balance does not change.
+// applyClaim applies the claim of a claimable, or the return of its money to the payer. Both create
+// a new version of the payer's account, even if the payer's balance does not change.
 func (l *ledger) applyClaim(t *Transfer) {
 	parent := l.payments[t.Parent]
 	if parent == nil || parent.kind != "claimable" {
