@@ -239,9 +239,11 @@ var roundingUnits = []time.Duration{
 }
 
 // faultDurations are the round durations that are tried for each fault, shortest first.
-var faultDurations = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond,
-	500 * time.Millisecond, time.Second, 2 * time.Second,
-	3 * time.Second, 4 * time.Second, 5 * time.Second, 7 * time.Second, 10 * time.Second}
+var faultDurations = []time.Duration{
+	100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond,
+	time.Second, 2 * time.Second, 3 * time.Second, 4 * time.Second, 5 * time.Second,
+	7 * time.Second, 10 * time.Second,
+}
 
 const replyMargin = time.Second // time for the reply to the last operation
 
@@ -254,7 +256,8 @@ func (r *shrinker) simplifyTimes() {
 	for i := range r.best.Script.Faults {
 		for _, duration := range faultDurations {
 			old := r.best.Script.Faults[i].For
-			if duration == old || old > 0 && duration > 2*old {
+			tooLong := old > 0 && duration > 2*old
+			if duration == old || tooLong {
 				break
 			}
 			if r.try(func(s *simulate.Schedule) { s.Script.Faults[i].For = duration }) {

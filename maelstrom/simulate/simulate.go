@@ -114,7 +114,12 @@ func (w *world) run() (Outcome, error) {
 	w.journal.Dropped = int(w.net.Dropped)
 	run := w.interp.Result(w.endedAt, w.journal, w.findings)
 	run.Workload, run.Simulated = w.Workload, true
-	outcome := Outcome{run, w.Judge(run), w.interp.Performed(), w.sim.Hash()}
+	outcome := Outcome{
+		Run:     run,
+		Results: w.Judge(run),
+		Script:  w.interp.Performed(),
+		Hash:    w.sim.Hash(),
+	}
 	if !w.Rules.Progress || outcome.Valid != check.True {
 		return outcome, nil
 	}

@@ -111,11 +111,11 @@ func (r *Result) runOnce(
 // reliable. A valid run is reliable only if enough operations succeeded, and each of the given
 // kinds of partition dropped at least one message.
 func whyInconclusive(run *history.Run, results check.Results, kinds []string) string {
-	stalled := run.Lag.Worst > maxLag
+	mayBeTooSlow := run.Lag.Worst > maxLag && run.Workload == "broadcast"
 	switch {
 	case results.Valid == check.Unknown:
 		return results.Reasons[0]
-	case results.Valid == check.False && stalled && run.Workload == "broadcast" && hasOnlyLateValues(results):
+	case results.Valid == check.False && mayBeTooSlow && hasOnlyLateValues(results):
 		stall := run.Lag.Worst.Seconds()
 		return fmt.Sprintf("values had not arrived yet, and the machine stalled for %.1f s", stall)
 	case results.Valid == check.False:

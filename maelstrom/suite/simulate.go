@@ -64,8 +64,9 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 		r.problems = append(r.problems, problem{verdict: check.False, lines: lines, replayCommand: replayCommand})
 		return nil
 	}
+	testedNothing := outcome.Vacuous != "" || outcome.Journal.Dropped == 0
 	switch {
-	case outcome.Valid != check.False && (outcome.Vacuous != "" || outcome.Journal.Dropped == 0):
+	case outcome.Valid != check.False && testedNothing:
 		r.simulated.untested++
 		return nil
 	case outcome.Valid == check.True:

@@ -85,7 +85,7 @@ func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
 		inv := b.newPayment(rng, "hold")
 		b.open = appendBounded(b.open, strconv.Itoa(b.lastID), maxOpenHolds)
 		return inv
-	case roll < 13 || roll == 14 && len(b.captured) == 0:
+	case roll < 13 || (roll == 14 && len(b.captured) == 0):
 		hold := b.pickHoldToSettle(rng)
 		b.captured = appendBounded(b.captured, hold, maxSettledHolds)
 		return b.newRequest("capture", BankValue{Hold: hold})
@@ -99,7 +99,7 @@ func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
 
 // pickHoldToSettle returns the hold for the next capture or void.
 func (b *bank) pickHoldToSettle(rng *rand.Rand) string {
-	if len(b.open) == 0 || len(b.settled) > 0 && rng.IntN(3) == 0 {
+	if len(b.open) == 0 || (len(b.settled) > 0 && rng.IntN(3) == 0) {
 		return b.settled[rng.IntN(len(b.settled))]
 	}
 	hold := b.open[0]

@@ -333,11 +333,10 @@ func (s *Stored) UnmarshalJSON(text []byte) error {
 // which includes the offset.
 func ReadSend(value json.RawMessage, hasOffset bool) (key string, message Stored, err error) {
 	var sent [][]json.RawMessage
-	if json.Unmarshal(value, &sent) != nil || len(sent) != 1 || len(sent[0]) != 3 ||
-		json.Unmarshal(sent[0][1], &key) != nil {
+	isOneTriple := json.Unmarshal(value, &sent) == nil && len(sent) == 1 && len(sent[0]) == 3
+	if !isOneTriple || json.Unmarshal(sent[0][1], &key) != nil {
 		return "", Stored{}, fmt.Errorf(
-			`workload: the value of a send must be [["send", key, message]], not %.80s`,
-			value)
+			`workload: the value of a send must be [["send", key, message]], not %.80s`, value)
 	}
 	if hasOffset {
 		err = json.Unmarshal(sent[0][2], &message)

@@ -305,7 +305,7 @@ func countOriginals(r *Request) (highest int) {
 	for _, response := range r.Responses {
 		var batch struct{ Items []result }
 		if r.Path != BatchPath || json.Unmarshal(response.Body, &batch) != nil {
-			batch.Items = []result{{response.Status, response.Replayed}}
+			batch.Items = []result{{Status: response.Status, Replayed: response.Replayed}}
 		}
 		for i, item := range batch.Items {
 			if item.Status/100 == 2 && !item.Replayed {
@@ -408,7 +408,7 @@ func checkAccount(node string, a *Account) (violations Violations) {
 	case a.Available.Amount != a.Posted.Amount-a.Held.Amount:
 		violations.Add("%s returned account %s with %d available, which is not %d posted minus %d held",
 			node, a.ID, a.Available.Amount, a.Posted.Amount, a.Held.Amount)
-	case a.Held.Amount < 0 || a.Available.Amount < 0 && !a.Overdraft:
+	case a.Held.Amount < 0 || (a.Available.Amount < 0 && !a.Overdraft):
 		violations.Add("%s returned account %s with a negative amount: %d available, %d held",
 			node, a.ID, a.Available.Amount, a.Held.Amount)
 	}

@@ -225,7 +225,7 @@ func (l *ledger) completeLegs(ev *ledgerEvent, commit bool) {
 		}
 	}
 	if commit {
-		l.postViaTransit(ev, kind, !payingLegs, 1)
+		l.postViaTransit(ev, kind, receivingLegs, 1)
 	} else {
 		l.postViaTransit(ev, kind, payingLegs, -1)
 	}
@@ -237,7 +237,10 @@ func (l *ledger) touch(account string) { l.change(account, accountState{}) }
 
 // Values for the parameter paying of postViaTransit. Paying legs lower a balance, and receiving
 // legs are all others.
-const payingLegs = true
+const (
+	payingLegs    = true
+	receivingLegs = false
+)
 
 // postViaTransit posts either the paying or the receiving legs of a transfer, for the accounts on
 // the event's shard. It balances them with an entry in the shard's transit account. The sign is 1

@@ -157,7 +157,7 @@ func (e *effect) parse() (violations Violations) {
 	t := &e.transfer
 	isSimplePayment := e.body.From != "" && e.body.To != ""
 	switch {
-	case err != nil || t.ID == "" && e.account.ID == "":
+	case err != nil || (t.ID == "" && e.account.ID == ""):
 		return Violations{fmt.Sprintf("%s returned a malformed response: %.200q", e.request, e.raw)}
 	case t.ID == "":
 		return nil

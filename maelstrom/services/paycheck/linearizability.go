@@ -248,7 +248,7 @@ func checkStatementReads(run *analysis) (violations Violations) {
 		minEntries := acct.stateAfter(acct.bounds().minApplied(read.SentAt)).entries
 		maxEntries := acct.stateAfter(acct.bounds().maxApplied(read.ReceivedAt)).entries
 		isLastPage := read.Statement.Next == ""
-		if n > maxEntries || n < minEntries && isLastPage {
+		if n > maxEntries || (n < minEntries && isLastPage) {
 			violations.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
 				"to %.3f s) its last entry was between %d and %d",
 				read.Node, id, n, read.SentAt.Seconds(), read.ReceivedAt.Seconds(), minEntries, maxEntries)
