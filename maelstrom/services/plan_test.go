@@ -85,11 +85,11 @@ func TestPlanCoversServiceAndStore(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(40) {
 		for _, s := range planFaults(seed, []string{partition, kill}, groups, linked, time.Second, 20*time.Second) {
-			hit := map[byte]bool{} // the affected groups, by the first letter of their names
+			affectedGroups := map[byte]bool{} // the affected groups, by the first letter of their names
 			for _, name := range s.nodes {
-				hit[name[0]] = true
+				affectedGroups[name[0]] = true
 			}
-			seen[fmt.Sprint(hit)] = true
+			seen[fmt.Sprint(affectedGroups)] = true
 			if s.cut == nil {
 				continue
 			}

@@ -187,16 +187,16 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := c.nodes["n1"]
-	if hit := c.pause(c.names); len(hit) != 1 || len(c.resume()) != 1 {
-		t.Errorf("pause() = %v, want pause and resume to affect one node", hit)
+	if affected := c.pause(c.names); len(affected) != 1 || len(c.resume()) != 1 {
+		t.Errorf("pause() = %v, want pause and resume to affect one node", affected)
 	}
 	n.mu.Lock()
 	process, exited := n.process, n.exited
 	n.mu.Unlock()
 	process.Kill()
 	<-exited
-	if hit := c.kill(c.names); len(hit) > 0 || len(c.pause(c.names)) > 0 {
-		t.Errorf("kill() = %v after the process exited, want kill and pause to affect no node", hit)
+	if affected := c.kill(c.names); len(affected) > 0 || len(c.pause(c.names)) > 0 {
+		t.Errorf("kill() = %v after the process exited, want kill and pause to affect no node", affected)
 	}
 	if len(record.findings) != 1 || record.findings[0].Kind != history.Exited || record.findings[0].Node != "n1" ||
 		!strings.Contains(record.findings[0].Text, "n1 exited unexpectedly (signal: killed)") ||

@@ -202,8 +202,8 @@ func TestPostgresFaults(t *testing.T) {
 		kill:         func() []string { return c.kill(p1) },
 		storeRestart: s.shutDown,
 	} {
-		hits := [][]string{c.pause(p1), stop(), stop()}
-		if diff := cmp.Diff([][]string{p1, p1, {}}, hits); diff != "" {
+		affected := [][]string{c.pause(p1), stop(), stop()}
+		if diff := cmp.Diff([][]string{p1, p1, {}}, affected); diff != "" {
 			t.Errorf("servers hit by a pause and then %s twice (-want +got):\n%s", name, diff)
 		}
 		if query("SELECT 1") == nil {

@@ -89,8 +89,8 @@ func TestWhyInconclusive(t *testing.T) {
 	betweenNodes := history.Event{Time: 2 * time.Second, Src: "n2", Dest: "n0"}
 	fromStore := history.Event{Time: 7 * time.Second, Src: store, Dest: "n0"}
 	valid, violated := check.Results{Valid: check.True}, check.Results{Valid: check.False}
-	littleWork := valid
-	littleWork.Outcomes.OK, valid.Outcomes.OK = minRealOps-1, minRealOps
+	tooFewOps := valid
+	tooFewOps.Outcomes.OK, valid.Outcomes.OK = minRealOps-1, minRealOps
 	violated.Reasons = []string{"causal order was violated"}
 	missing := check.Results{Valid: check.False, Reasons: []string{"missing"},
 		Broken: []string{"lost", "missing-final"}}
@@ -106,7 +106,7 @@ func TestWhyInconclusive(t *testing.T) {
 	}{
 		{"both kinds dropped messages", valid, []history.Event{betweenNodes, fromStore}, time.Second, false},
 		{"one kind dropped nothing", valid, []history.Event{betweenNodes}, 0, true},
-		{"too little work", littleWork, []history.Event{betweenNodes, fromStore}, 0, true},
+		{"too little work", tooFewOps, []history.Event{betweenNodes, fromStore}, 0, true},
 		{"timed out", timedOut, nil, 0, true},
 		{"missing values on an idle machine", missing, nil, 0, false},
 		{"missing values on a stalled machine", missing, nil, time.Second, true},

@@ -13,7 +13,7 @@ import (
 func TestLinKVOperations(t *testing.T) {
 	const nodes, seed = 3, 5
 	w := newWorkload(t, "lin-kv", Options{Nodes: nodes, Concurrency: 12})
-	rng, kinds, users := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
+	rng, kinds, processesByKey := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
 	for i := range 12_000 {
 		// Each worker goes through three processes.
 		worker := Worker{Number: i % 12, Process: i%12 + i/4000*12}
@@ -23,17 +23,17 @@ func TestLinKVOperations(t *testing.T) {
 		if isReader := worker.Number%6 < nodes; (inv.F == "read") != isReader {
 			t.Fatalf("Next(worker %d) = %s, want a read: %v", worker.Number, inv.F, isReader)
 		}
-		if !slices.Contains(users[string(key)], worker.Process) {
-			users[string(key)] = append(users[string(key)], worker.Process)
+		if !slices.Contains(processesByKey[string(key)], worker.Process) {
+			processesByKey[string(key)] = append(processesByKey[string(key)], worker.Process)
 		}
 	}
 	if kinds["read"] != 6000 || kinds["write"] < 1800 || kinds["write"] > 2200 {
 		t.Errorf("seed %d: operations %v, want 6000 reads, and about 2000 writes", seed, kinds)
 	}
 	// Each group has had 18 processes, so it still uses its first key.
-	if len(users) != 2 || len(users["0"]) != 18 {
+	if len(processesByKey) != 2 || len(processesByKey["0"]) != 18 {
 		t.Errorf("seed %d: the processes by key are %v, want 2 keys, with 18 processes on key 0",
-			seed, users)
+			seed, processesByKey)
 	}
 	next := string(w.Next(rng, Worker{Number: 0, Process: 36}).Value) +
 		string(w.Next(rng, Worker{Number: 1, Process: 37}).Value) +

@@ -74,8 +74,8 @@ func (hb *historyBuilder) addTransferEvent(kind, parent, memo string, amount int
 	return id, data
 }
 
-// pay adds a successful transfer, or a hold if hold is true, and returns its ID.
-func (hb *historyBuilder) pay(from, to, memo string, amount int, hold bool) (id string) {
+// addPayment adds a successful transfer, or a hold if hold is true, and returns its ID.
+func (hb *historyBuilder) addPayment(from, to, memo string, amount int, hold bool) (id string) {
 	kind := "transfer"
 	if hold {
 		kind = "hold"
@@ -136,11 +136,11 @@ func healthyHistory() *History {
 	hb.openAccount("a", "liability")
 	hb.openAccount("b", "liability")
 	hb.readAccount("a")
-	hb.pay("bank", "a", "m0", 1000, false)
+	hb.addPayment("bank", "a", "m0", 1000, false)
 	hb.readAccount("a")
-	hb.pay("a", "b", "m1", 100, false)
+	hb.addPayment("a", "b", "m1", 100, false)
 	hb.readAccount("a")
-	hold := hb.pay("a", "b", "m2", 300, true)
+	hold := hb.addPayment("a", "b", "m2", 300, true)
 	hb.readAccount("a")
 	hb.actOn("capture", hold, `{"amount":{"amount":"120","currency":"KRW"}}`, 120, legsJSON("a", -120, "b", 120))
 	hb.actOn("capture", hold, `{"amount":{"amount":"80","currency":"KRW"},"final":true}`, 80,
@@ -148,9 +148,9 @@ func healthyHistory() *History {
 	hb.readAccount("b")
 	hb.addRejection("/transfers/"+hold+"/void", `{}`, "not-pending")
 	hb.actOn("refund", hold, `{"amount":{"amount":"50","currency":"KRW"}}`, 50, legsJSON("b", -50, "a", 50))
-	hb.pay("a", "b", "m3", 10, true)
+	hb.addPayment("a", "b", "m3", 10, true)
 	hb.addTransferEvent("expire", "tr_10", "", 10, "[]")
-	void := hb.pay("a", "b", "m4", 20, true)
+	void := hb.addPayment("a", "b", "m4", 20, true)
 	hb.actOn("void", void, `{}`, 20, "[]")
 	claim, data := hb.addTransferEvent("claimable", "", "m5", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
 	hb.addRequest(TransfersPath,

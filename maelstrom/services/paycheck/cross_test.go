@@ -80,7 +80,7 @@ func shardedHistory() *History {
 	hb.shard = 2
 	hb.openAccount("c", "liability")
 	hb.shard = 0
-	hb.pay("bank", "a", "m0", 1000, false)
+	hb.addPayment("bank", "a", "m0", 1000, false)
 	hb.readAccount("b")
 	payment, data := hb.addCrossTransfer("transfer", "", "x1", 100, noShard, "a", -100, "b", 100)
 	hb.addRequest(TransfersPath, payBody("a", "b", "x1", 100), 201, data)
@@ -93,7 +93,7 @@ func shardedHistory() *History {
 	hb.addCrossTransfer("transfer", "", "x4", 30, 2, "b", 10, "c", 20, "a", -30)
 	hb.addRejection(TransfersPath, `{"legs":[],"memo":"x4"}`, "account-closed")
 	hb.readAccount("a")
-	hold := hb.pay("a", "b", "x5", 300, true)
+	hold := hb.addPayment("a", "b", "x5", 300, true)
 	_, data = hb.addCrossTransfer("capture", hold, "", 120, noShard, "a", -120, "b", 120)
 	hb.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"120","currency":"KRW"}}`, 201, data)
 	hb.readAccount("a")
