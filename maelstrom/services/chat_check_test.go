@@ -10,9 +10,13 @@ import (
 	"dongne/maelstrom/services/paycheck"
 )
 
-// healthyChat returns the observations of a correct run with two nodes. Messages m0 to m2 were
-// acknowledged, m1 was edited, and m2 was deleted. The outcomes of m3 and m4 are unknown, and only
-// m3 is in the history. Message m5 was rejected.
+// healthyChat returns the observations of a correct run with two nodes, and these messages:
+//   - "m0" was acknowledged, and has the ID 1 in room A.
+//   - "m1" was acknowledged and then edited twice, and has the ID 3 in room A.
+//   - "m2" was acknowledged and then deleted, and has the ID 5 in room A.
+//   - "m3" has an unknown outcome, and has the ID 4 in room B.
+//   - "m4" has an unknown outcome, and is in no history.
+//   - "m5" was rejected.
 //
 // The four views are, in order: reader r0 on n1, writer w0 on n1, r0 on n2, and w0 on n2.
 func healthyChat() *chatObservations {
@@ -86,7 +90,11 @@ func TestHealthyChatRunHasNoViolations(t *testing.T) {
 	}
 }
 
-// Each case changes a healthy run. The given check must report the change, unless it is legal.
+// Each case changes a healthy run, and then calls one check. The check must report a violation that
+// contains want. If want is empty, the change is legal and the check must report nothing.
+//
+// The cases select a view by its index: 0 is r0 on n1, 1 is w0 on n1, 2 is r0 on n2, and 3 is w0 on
+// n2.
 func TestEachChatCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string

@@ -24,6 +24,12 @@ func applyStream(in *inbox, text string) (resets int) {
 func TestInboxAppliesStreamEvents(t *testing.T) {
 	in := newInbox()
 	in.replaceAll([][]message{{{ID: "1", Text: "one"}, {ID: "2", Deleted: true}}, {{ID: "3", Text: "three"}}})
+	// The stream below has these events:
+	//   - A presence event, which the inbox ignores.
+	//   - Message 1, which the inbox has already fetched, and the new message 4.
+	//   - Edits of message 3 and of the deleted message 2.
+	//   - The deletion of message 1.
+	//   - Message 5, which is ignored because no empty line completes its event.
 	resets := applyStream(in, `retry: 500
 
 id: a:1
@@ -63,8 +69,8 @@ data: {"id":"5","text":"cut off"}
 	}
 }
 
-// Delivering a message twice is a violation, even after its deletion. It is legal after a reset and
-// a full fetch.
+// Delivering a message twice is a violation, even if the message was deleted in between. A second
+// delivery is legal after a reset and a full fetch.
 func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	in := newInbox()
 	message := "data: {\"id\":\"1\",\"text\":\"one\"}\n\n"

@@ -13,6 +13,8 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 	o := newOutput(&file)
 	var addrs []string
 	o.notifyListening(func(addr string) { addrs = append(addrs, addr) })
+	// Only the first "listening" line counts. The last line has no newline. The loop writes one
+	// byte at a time.
 	printed := `{"msg":"starting"}` + "\n" + `{"msg":"listening","addr":"127.0.0.1:1"}` + "\n" +
 		`{"msg":"listening","addr":"twice"}` + "\ncut o"
 	for i := range printed {
@@ -28,6 +30,7 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 	if diff := cmp.Diff(append(strings.Split(printed, "\n")[:3], "cut o"), o.lastLines()); diff != "" {
 		t.Errorf("last lines (-want +got):\n%s", diff)
 	}
+	// Write twice as many lines as are kept, each twice as long as the limit.
 	long := strings.Repeat("x", 2*maxLineBytes)
 	for i := range 2 * maxTailLines {
 		fmt.Fprintf(o, "%d%s\n", i, long)

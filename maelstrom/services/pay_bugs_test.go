@@ -24,8 +24,8 @@ func TestChecksFindEachBugOfFakePay(t *testing.T) {
 		"void keeps funds held":               "held",
 		"refunded twice":                      "was refunded in total",
 		"one node skips events":               "polled a wrong event",
-		// This text is in the violations for a stale read, and for a state that the account did not
-		// have during the read.
+		// Two violations can reveal this bug: a version that decreases, and a state that the
+		// account did not have during the read. Both contain this text.
 		"a stale node": " at version ",
 	} {
 		t.Run(bug, func(t *testing.T) {

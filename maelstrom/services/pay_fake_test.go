@@ -70,7 +70,8 @@ func newFakePay(bug string) *fakePay {
 	}
 }
 
-// triggerSometimes is like trigger, but triggers the bug only on every third call.
+// triggerSometimes reports whether the named bug should occur now. If f has that bug, it returns
+// true for every third opportunity, and counts the occurrence.
 func (f *fakePay) triggerSometimes(bug string) bool {
 	if f.bug != bug {
 		return false
@@ -90,7 +91,8 @@ func triggersNeeded(bug string) int {
 	return 4
 }
 
-// trigger reports whether f has the named bug, and if so counts one occurrence.
+// trigger reports whether f has the named bug. If so, it counts one occurrence, and calls
+// onEnoughTriggers once there have been enough.
 func (f *fakePay) trigger(bug string) bool {
 	if f.bug != bug {
 		return false
@@ -179,6 +181,7 @@ func (f *fakePay) execute(path string, request *fakeRequest) (int, any) {
 		return f.createTransfer(request)
 	case path == "/transfers:batch":
 		return 200, map[string]any{"items": f.applyBatch(request.Items)}
+	// Any other path is /transfers/ID/ACTION.
 	case f.transfers[parts[1]] == nil:
 		return reject(404, "transfer-unknown", paycheck.NotApplied)
 	}
@@ -271,8 +274,8 @@ func (f *fakePay) restore(c *fakePay) {
 	f.accounts, f.entries, f.events, f.transfers = c.accounts, c.entries, c.events, c.transfers
 }
 
-// changeBalance credits the amount posted to an account, and adds the amount held to the account's
-// held funds. It returns false if the account does not exist or has insufficient funds.
+// changeBalance credits an account with the value of posted, and adds the value of held to the
+// account's held funds. It returns false if the account does not exist or has insufficient funds.
 func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	a := f.accounts[id]
 	if a == nil {
@@ -337,8 +340,8 @@ func (f *fakePay) createTransfer(request *fakeRequest) (int, any) {
 	return f.recordTransfer(t)
 }
 
-// postLegs posts the legs of t and adds them to the statements. For a capture, it first releases
-// the given amount of the hold.
+// postLegs posts the legs of t and adds them to the statements. For a capture, hold is the captured
+// hold, and released is the amount that is no longer held. Otherwise hold is nil.
 func (f *fakePay) postLegs(t *paycheck.Transfer, hold *paycheck.Transfer, released int64) (int, any) {
 	before := f.snapshot()
 	if hold != nil {
@@ -454,7 +457,8 @@ func (f *fakePay) actOn(parent *paycheck.Transfer, action string, request *fakeR
 		if status == 201 {
 			*parent.Captured = plus(parent.Captured, amount)
 			*parent.Remaining = plus(parent.Remaining, -amount)
-			// The payer's incoming funds change, because no return is possible now.
+			// The money can no longer return to the payer. As in pay, that changes the version of
+			// the payer's account.
 			f.accounts[parent.Legs[0].Account].Version++
 		}
 	case parent.Kind == "claimable":
@@ -533,6 +537,7 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 	case f.accounts[parts[1]] == nil:
 		status, p := reject(404, "account-unknown", paycheck.NotApplied)
 		writeJSON(w, status, p)
+	// The path is /accounts/ID/entries.
 	case len(parts) == 3:
 		entries := f.entries[parts[1]]
 		start, end := pageRange("cursor", len(entries))

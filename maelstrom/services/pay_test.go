@@ -16,8 +16,8 @@ import (
 
 const maxFakeRunTime = 5 * time.Minute // the longest wait for a bug to be triggered often enough
 
-// A memoryTransport passes each request to the handler for its host, after a simulated latency of 1
-// ms.
+// A memoryTransport passes each request to the handler for the request's host. It simulates a
+// latency of one millisecond.
 type memoryTransport map[string]http.Handler
 
 func (d memoryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -63,8 +63,8 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	fake.lossy, fake.onEnoughTriggers = true, cancel
 	fake.mu.Unlock()
 	p.runClients(clientCtx)
-	// Resolve the postponed requests without a deadline first, because a stale node makes
-	// awaitConvergence use up its time.
+	// Resolve the postponed requests first, without a deadline. With the bug "a stale node", the
+	// nodes might never agree, so awaitConvergence can run into its time limit.
 	forEachConcurrently(p.payers, func(w *payer) {
 		w.resolvePostponed(t.Context())
 		w.postponed = nil
@@ -79,7 +79,8 @@ func TestLossyButCorrectPayHasNoViolations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { expectViolation(t, "", "", runAgainstFake(t, "")) })
 }
 
-// expectViolation checks that a run has a violation that contains want, or none if bug is "".
+// expectViolation checks that a run has a violation that contains want. If bug is "", the run must
+// have no violation instead.
 func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	t.Helper()
 	result := p.check(0)
@@ -142,6 +143,7 @@ func TestPoolPicksNewestTransferToCancel(t *testing.T) {
 	for i := range 2 * maxRecentTransfers {
 		pool.addTarget(toCancel, fmt.Sprint(i))
 	}
+	// The 48 transfers have the IDs "0" to "47".
 	if id := pool.pick(nil, toCancel); id != "47" || len(pool.recent[toCancel]) != maxRecentTransfers {
 		t.Errorf("pick(toCancel) = %q from %q, want \"47\" from the last %d transfers",
 			id, pool.recent[toCancel], maxRecentTransfers)

@@ -81,11 +81,12 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 // Every partition must cut an existing link.
 func TestPlanCoversServiceAndStore(t *testing.T) {
 	groups := [][]string{{"n1", "n2"}, {"e1", "e2", "e3"}}
+	// Only the etcd servers e1 to e3 accept connections.
 	linked := func(from, to string) bool { return to[0] == 'e' && from != to }
 	seen := map[string]bool{}
 	for seed := range uint64(40) {
 		for _, s := range planFaults(seed, []string{partition, kill}, groups, linked, time.Second, 20*time.Second) {
-			affectedGroups := map[byte]bool{} // the affected groups, by the first letter of their names
+			affectedGroups := map[byte]bool{} // by the first letter of the nodes' names
 			for _, name := range s.nodes {
 				affectedGroups[name[0]] = true
 			}

@@ -23,8 +23,9 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// If stubVariable is set, the test binary acts as a stub service. The stub reports that it listens
-// and waits for SIGTERM, or fails if PORT is not 0.
+// If the environment variable named by stubVariable is set, the test binary acts as a stub service.
+// The stub logs that it is listening, and then waits for SIGTERM. If PORT is not 0, it exits with
+// an error instead.
 const stubVariable = "STAND_IN"
 
 func TestMain(m *testing.M) {
@@ -56,9 +57,9 @@ func newStubCluster(t *testing.T, addFinding func(history.Finding)) *cluster {
 	return c
 }
 
-// TestFailingNodeIsRestartedUntilKilled checks that a node that cannot start is restarted until it
-// is killed. The failed starts are not findings. The only finding is that the node is not listening
-// at the end.
+// TestFailingNodeIsRestartedUntilKilled checks that the harness keeps restarting a node that cannot
+// start, until the node is killed. The failed starts are not findings. The only finding is that the
+// node is not listening at the end.
 func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 	record := newRecorder()
 	c := newStubCluster(t, record.addFinding)
@@ -203,6 +204,7 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 		len(record.findings[0].Tail) == 0 {
 		t.Errorf("findings = %+v, want one about the unexpected exit of n1, with its last output", record.findings)
 	}
+	// Make the stub fail at startup, and let the nemesis restart it.
 	n.env = append(n.env, "PORT=none")
 	nemesis := nemesis{cluster: c, record: record, log: t.Logf, faults: map[string]int{}}
 	nemesis.heal(t.Context(), []string{kill})

@@ -54,8 +54,8 @@ func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	}
 }
 
-// The page of "maelstrom serve" that lists the runs reads the reasons of a failed run from its
-// stored results.
+// The command "maelstrom serve" has a page that lists the runs. That page reads the reasons for a
+// failure from the stored results, so they must be in the field strict.reasons.
 func TestStoredReasons(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
 	observed := healthyChat()
@@ -71,7 +71,8 @@ func TestStoredReasons(t *testing.T) {
 	}
 }
 
-// A run that loses a message has no propagation time, because the message never arrived.
+// If a run loses a message, its propagation times are reported as incomplete, because that message
+// never arrived.
 func TestPropagationOfLostMessage(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
 	chat := &chatWorkload{run: &r, observations: *healthyChat()}
@@ -121,6 +122,7 @@ func TestSummaryDescribesOperationsAndFaults(t *testing.T) {
 }
 
 func TestInvalidOptionsAreRejected(t *testing.T) {
+	// Each key is part of the expected error.
 	for want, o := range map[string]Options{
 		"chat, market, pay":      {Workload: "echo"},
 		"available: file, etcd":  {Store: "disk"},
@@ -156,6 +158,8 @@ func TestProcessNumberChangesAfterUnknownOutcome(t *testing.T) {
 	for _, op := range record.ops {
 		got = append(got, op.Process)
 	}
+	// Each operation has an invocation and a completion. The number grows by clientCount after the
+	// second operation, whose outcome is unknown.
 	if diff := cmp.Diff([]int{1, 1, 1, 1, 11, 11}, got); diff != "" {
 		t.Errorf("processes (-want +got):\n%s", diff)
 	}

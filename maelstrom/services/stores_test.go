@@ -70,6 +70,7 @@ func etcdResponds(t *testing.T, endpoint string, timeout time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
+	// Read the key "a", which is YQ== in base64.
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+endpoint+"/v3/kv/range",
 		strings.NewReader(`{"key":"YQ=="}`))
 	if err != nil {
@@ -181,8 +182,9 @@ func TestOnDynamoDB(t *testing.T) {
 	}
 }
 
-// TestPostgresFaults checks that the database server is really crashed, paused and shut down, in
-// any order, and that it keeps its data. CI runs chat and pay under these faults.
+// TestPostgresFaults checks that the faults really pause, crash and shut down the database server,
+// and that the server keeps its data. It does not run chat or pay under these faults, because CI
+// does that separately.
 func TestPostgresFaults(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -202,6 +204,7 @@ func TestPostgresFaults(t *testing.T) {
 		kill:         func() []string { return c.kill(p1) },
 		storeRestart: s.shutDown,
 	} {
+		// The pause and the first stop affect the server. The second stop finds it already down.
 		affected := [][]string{c.pause(p1), stop(), stop()}
 		if diff := cmp.Diff([][]string{p1, p1, {}}, affected); diff != "" {
 			t.Errorf("servers hit by a pause and then %s twice (-want +got):\n%s", name, diff)
@@ -221,8 +224,9 @@ func TestPostgresFaults(t *testing.T) {
 	}
 }
 
-// TestMarketUnderFaults checks the guarantees of the example market and the services it calls under faults. It
-// needs six programs, and a project derived from this one may lack some of them.
+// TestMarketUnderFaults checks that the example market, and the services that it calls, keep their
+// guarantees under faults. The test needs six programs, so it does not apply to a derived project
+// that has removed some of them.
 func TestMarketUnderFaults(t *testing.T) {
 	t.Parallel()
 	mustPass(t, Options{Workload: "market", Binary: servetest.Programs(t, packagesOf(tradePrograms)...),

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Each case changes the view of a listing that was correctly sold to ana. It has part of the
-// expected violation, or "" if there must be none.
+// Each case changes the view of a listing that was correctly sold to the user ana. The field want
+// is part of the expected violation, or "" if there must be none.
 func TestCheckTrade(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -13,7 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// parseEvents parses "c1>n0 1" as the sending of message 1, and "c1>n0 1!" as its arrival.
+// parseEvents returns one event for each line. The line "c1>n0 7" means that c1 sends message 7 to
+// n0. With an exclamation mark, "c1>n0 7!" means that this message arrives.
 func parseEvents(lines ...string) (all []history.Event) {
 	for i, line := range lines {
 		e := history.Event{Time: time.Duration(i)}
@@ -34,6 +35,8 @@ func TestConeKeepsOnlyCausesOfReplies(t *testing.T) {
 		"n0>n1 4",             // lost
 		"n0>n2 5", "n0>n2 5!", // leads to no reply
 		"n0>n1 6", "n0>c1 7", "n0>c1 7!", "n0>n1 6!",
+		// The cone omits the first six events, and the messages from n0 to n2 and from n1 to other
+		// nodes.
 		"c2>n1 8", "c2>n1 8!", "n1>c2 9", "n1>c2 9!",
 		"n1>n2 11",              // lost, and would not have led to a reply
 		"n1>n0 10", "n1>n0 10!", // after the last reply

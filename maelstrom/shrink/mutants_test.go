@@ -15,15 +15,15 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// defaultMutants are shrunk in every test run. They include one or two for each workload, and those
-// whose failure needs more than one message.
+// defaultMutants are shrunk in every test run. The list has one or two mutants for each workload,
+// and also the mutants whose failure needs more than one message.
 var defaultMutants = []string{"ids-restart", "broadcast-four-tries", "broadcast-hasty",
 	"counter-retries", "counter-read-then-write", "g-set-once",
 	"bank-debit-first", "kafka-crosses", "linkv-seq-kv", "append-no-ids", "register-lost-updates"}
 
 const (
-	// The test shrinks one failure of each mutant per seedsPerFailure seeds in DONGNE_SEEDS. The
-	// number is large, because shrinking one failure takes 0.2 s, and there are 80 mutants.
+	// For each mutant, the test shrinks DONGNE_SEEDS/seedsPerFailure failures, but at least one.
+	// The divisor is large because shrinking one failure takes 0.2 s, and there are 80 mutants.
 	seedsPerFailure = 300
 	maxSeeds        = 100 // how many seeds are searched for failures
 	maxMedianFaults = 3
@@ -36,10 +36,12 @@ type shrinkStats struct {
 	elapsed             time.Duration
 }
 
-// A mutant's shrunk failure is small, still fails with the mutant, passes with its correct twin,
-// and can be replayed from its file. With DONGNE_SEEDS, the test covers every mutant, first under
-// the fault that exposes it and then under all faults. Each 300 seeds add another failure per
-// mutant. Use -v to print the statistics.
+// A mutant's shrunk failure must be small, must still fail with the mutant, and must be replayable
+// from its file. It must pass with the mutant's twin, which is the same program without the bug.
+//
+// If DONGNE_SEEDS is set, the test covers every mutant, first under the fault that exposes it and
+// then under all faults. Every 300 seeds add another failure per mutant. Use -v to print the
+// statistics.
 func TestMutants(t *testing.T) {
 	count := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsPerFailure)
 	allMutants := os.Getenv("DONGNE_SEEDS") != ""
@@ -96,8 +98,8 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 		s.Seed, len(s.Script.Faults), len(s.Script.Ops),
 		r.faults, r.ops, r.trials, outcome.Reasons[0])
 	checkMinimal(t, smallest, fails)
-	// Some twins are correct only under their mutant's fault, so a twin may fail if the run has
-	// several kinds of faults.
+	// Some twins tolerate only the fault that exposes their mutant. So a twin is allowed to fail if
+	// the run has several kinds of faults.
 	if twin, err := smallest.Play(m.Twin); err != nil || twin.Strict == check.False && len(s.Kinds) < 2 {
 		t.Errorf("seed %d: Play() of the correct twin = %v, %q; want it to pass", s.Seed, err, twin.Reasons)
 	}

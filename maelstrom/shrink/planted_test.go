@@ -14,8 +14,9 @@ import (
 type planted struct {
 	node.Start
 	triggers []string
-	// The conditions are "kill" (it was restarted), "duplicate" (a message arrived twice), "clock"
-	// (its clock is ahead) and "overtaking" (messages arrived out of order).
+	// observed records the conditions that have occurred. They are "kill" (the process was
+	// restarted), "duplicate" (a message arrived twice), "clock" (the process's clock is ahead) and
+	// "overtaking" (messages arrived out of order).
 	observed   map[string]bool
 	lastBeat   map[string]int // the highest heartbeat number from each sender
 	count      int
@@ -41,6 +42,7 @@ func plantedSpec(triggers ...string) node.Spec {
 			Start: s, triggers: triggers, observed: map[string]bool{"kill": len(s.Disk) > 0},
 			lastBeat: map[string]int{}, count: int(s.Incarnation),
 		}
+		// Write any record, so that the next process can tell from the disk that it was restarted.
 		p.out.Write = [][]byte{{1}}
 		return p, nil
 	}}

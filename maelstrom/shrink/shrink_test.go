@@ -55,8 +55,8 @@ func findFailure(t testing.TB, s simulate.Schedule, spec node.Spec, words ...str
 	return s, Class{}
 }
 
-// checkMinimal verifies that the schedule fails, and that it passes without any one of its faults
-// or operations.
+// checkMinimal verifies that the schedule fails, and that removing any single fault or operation
+// makes it pass.
 func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 	t.Helper()
 	checkWithout := func(item string, change func(*interpreter.Script)) {
@@ -121,6 +121,8 @@ func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 }
 
 func TestMinimize(t *testing.T) {
+	// The items are the numbers from 0 to size-1. Each key lists the items that the failure needs,
+	// which must be all that remains.
 	for want, size := range map[string]int{"[3]": 4, "[3 17]": 40, "[0 3 17 39]": 40, "[]": 5} {
 		items := make([]int, size)
 		for i := range items {
@@ -177,6 +179,7 @@ func TestClassOfAndMatches(t *testing.T) {
 		}
 	}
 	skew := "G2-item (write skew): T1 read key 1 as []; T2 read key 2 as []"
+	// The reason mentions keys 1 and 2. A class with an empty key matches any key.
 	for key, want := range map[string]bool{"key 1": true, "key 2": true, "key 3": false, "": true} {
 		if got := (Class{"G2-item", key}).matches(skew, nodes); got != want {
 			t.Errorf("the class with key %q: matches(%q) = %v, want %v", key, skew, got, want)

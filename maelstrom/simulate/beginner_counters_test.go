@@ -13,8 +13,9 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// These are two counters that beginners often write. Both are correct apart from seq-kv's stale
-// reads, so a stale final read is the only failure that the checker may report.
+// The test runs two counters that beginners often write. Their only flaw is that seq-kv can give
+// them stale values, so a stale final read is the only failure that the checker is allowed to
+// report.
 func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -76,8 +77,9 @@ func keyPerNodeCounter(rounds int) node.Spec {
 	}}
 }
 
-// casLoopCounter returns a counter that reads the sum and updates it with cas, until that succeeds.
-// A read does the same with a delta of 0.
+// casLoopCounter returns a counter that reads the sum and then updates it with a compare-and-set
+// (cas). It repeats both steps until the cas succeeds. A client's read does the same with a delta
+// of 0.
 func casLoopCounter(store string) node.Spec {
 	return serviceClientSpec(store, func(request, response jsonObject) (query, reply jsonObject) {
 		delta, _ := request["delta"].(float64)

@@ -17,8 +17,9 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// These are mutants of the harness itself. If the network or a service violates its guarantee, a
-// program that relies on it fails. The same program passes if nothing is broken.
+// Each case breaks a part of the harness itself, so that the network or a service violates its
+// guarantee. A program that relies on that guarantee must then fail. The same program must pass if
+// nothing is broken.
 func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 	find := func(name string) mutant.Mutant {
 		m, ok := mutant.Find(name)
@@ -99,8 +100,8 @@ func (i interceptor) Handle(src string, body json.RawMessage) (json.RawMessage, 
 	return i.Service.Handle(src, body)
 }
 
-// withNonAtomicCAS makes a cas only compare, and delays its write until the next cas has compared
-// too.
+// withNonAtomicCAS splits each compare-and-set into two steps. The comparison happens immediately,
+// but the write is delayed until the next compare-and-set has made its comparison.
 func withNonAtomicCAS(service network.Service) network.Service {
 	var delayedWrite jsonObject
 	return interceptor{service, "cas", func(src string, q jsonObject) json.RawMessage {

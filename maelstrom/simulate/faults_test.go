@@ -50,9 +50,10 @@ func TestProgramsPassUnderEachFault(t *testing.T) {
 	}
 }
 
-// A counter's reads are never older than its --staleness. That also holds on lin-kv, and on
-// upstream's seq-kv, which may go back in time. If the checker demands fresher reads than
-// --staleness allows, it finds stale ones.
+// A counter's reads are never staler than its option --staleness allows. That also holds on lin-kv,
+// and on upstream Maelstrom's seq-kv (compat), which can return older values than it did before. In
+// the last two cases the checker demands fresher reads than --staleness promises, so it must find
+// stale ones.
 func TestCountersAreFresh(t *testing.T) {
 	t.Parallel()
 	fresh := check.Options{Fresh: true}

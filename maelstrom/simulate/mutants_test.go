@@ -13,7 +13,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// Each mutant is found by its rule, and its twin is correct in the same runs.
+// Each mutant must break its checker rule for some seed. Its twin, which is the same program
+// without the bug, must pass with the same seeds. Every rule must have a mutant.
 func TestMutantsAreCaught(t *testing.T) {
 	t.Parallel()
 	rules := map[string]bool{}
@@ -39,7 +40,8 @@ func TestMutantsAreCaught(t *testing.T) {
 	}
 }
 
-// alsoWithoutFault are mutants whose fault only makes their bug more likely to show.
+// alsoWithoutFault lists the mutants that can fail even without their fault. The fault only makes
+// the failure more likely.
 var alsoWithoutFault = []string{"broadcast-deaf-at-first", "bank-debit-first", "register-available"}
 
 // Each mutant has a unique name and a description. A mutant that names a fault passes without that

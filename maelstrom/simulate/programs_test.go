@@ -15,7 +15,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// Without a disk, a kill may lose values that only its node had, but the nodes still agree.
+// Without a disk, killing a node can lose the values that no other node has yet. All nodes must
+// still agree at the end.
 func TestBroadcastWithoutDisk(t *testing.T) {
 	spec, _ := node.Find("broadcast")
 	diskless := node.Spec{New: func(s node.Start) (node.Program, error) {
@@ -42,8 +43,8 @@ func finalValues(ops []history.Op) (all []string) {
 	return all
 }
 
-// For each client request, a counter sends about one message between nodes, or to or from the
-// store.
+// A counter needs about one internal message per client request. Internal messages are those
+// between nodes, and those to or from the store.
 func TestCounterCost(t *testing.T) {
 	for name, maxPerOp := range map[string]float64{"g-counter": 1.1, "pn-counter": 1.5} {
 		s := scheduleWithNodes(name, 3, 1)
@@ -56,8 +57,8 @@ func TestCounterCost(t *testing.T) {
 	}
 }
 
-// The available profile replies as soon as its disk has written, even during a partition. It is
-// read-committed, and all nodes agree after the last fault.
+// With --profile available, a node replies as soon as it has written to its disk, even during a
+// partition. The transactions are read-committed, and all nodes agree after the last fault.
 func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 	spec, _ := node.Find("txn-rw-register")
 	for _, seed := range testsize.Seeds(t, 1, 10) {

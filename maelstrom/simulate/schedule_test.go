@@ -66,6 +66,7 @@ func playModified(t testing.TB, s Schedule, spec node.Spec, change func(*world))
 }
 
 func TestInvalidScheduleIsRejected(t *testing.T) {
+	// Each key is part of the expected error.
 	for want, change := range map[string]func(*Schedule){
 		"no built-in node":    func(s *Schedule) { s.Workload = "chess" },
 		"not a mutant of":     func(s *Schedule) { s.Mutant = "echo-other" },
@@ -123,8 +124,9 @@ func TestClockConvertsToAndFromVirtualTime(t *testing.T) {
 	}
 }
 
-// The mutant's IDs are its clock in hundredths of a second. An ID with four digits before 9 s of
-// virtual time therefore shows that its clock was ahead.
+// The mutant ids-clock returns its clock's reading as the ID, in hundredths of a second. A
+// four-digit ID means at least 10 s. If it appears before 9 s of virtual time, the node's clock was
+// ahead.
 func TestClockFaultReachesPrograms(t *testing.T) {
 	s := schedule("unique-ids", 1, "clock")
 	s.Mutant = "ids-clock"

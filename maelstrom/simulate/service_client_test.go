@@ -35,6 +35,8 @@ type client struct {
 }
 
 func (a *serviceClient) Receive(_ time.Duration, src string, body json.RawMessage) {
+	// The message is either a client's new request, or the service's response to a query for a
+	// waiting client.
 	response := rawjson.Unmarshal[jsonObject](body)
 	c := client{src, response}
 	if src == a.service {

@@ -210,6 +210,7 @@ func (n *hugeIDReplier) Ready(now time.Duration) node.Output {
 // A node may forward a request with the client as its sender, to another node or to a service. The
 // receiver then replies to the client directly.
 func TestNodeMayForwardClientRequests(t *testing.T) {
+	// Each key is the endpoint to which requests are forwarded, and its value is the workload.
 	for to, name := range map[string]string{"n0": "echo", "lin-kv": "lin-kv"} {
 		run := playWith(t, schedule(name, 1), wrapProgram(name, func(p node.Program, s node.Start) node.Program {
 			return &proxy{Program: p, self: s.ID, target: to}

@@ -9,14 +9,14 @@ import (
 
 const root = "../.."
 
-// A bug is a one-line mistake in the real source that maelstrom check must find. The same table is
-// in docs/maelstrom-check.md.
+// A bug is a one-line mistake that a test plants in the real source, and that the command maelstrom
+// check must find. docs/maelstrom-check.md lists the same bugs.
 type bug struct {
 	name         string
 	file         string
 	right, wrong string // a Boolean expression, and its replacement
 	before       string // the source text that precedes right, to make the match unique
-	isStatement  bool   // right and wrong are whole lines instead
+	isStatement  bool   // right and wrong are statements, not Boolean expressions
 	check        string // the check that must fail
 	reason       string // part of its output
 	tutorialSeed string // the seed whose output maelstrom/README.md shows, if any

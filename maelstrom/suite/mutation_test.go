@@ -50,8 +50,12 @@ var mutatedFiles = []struct{ path, service string }{
 	{"pay/ledger/shards.go", "pay"},
 }
 
-// mutationHelpers is added to each mutated package. One build has all mutations, and the variable
-// MUTATION turns one of them on.
+// mutationHelpers is the source of a file that is added to each mutated package. One binary
+// contains all mutations, and the environment variable MUTATION selects one by its number.
+//
+// The function mutateCompare replaces a comparison. Its sign is -1 for "less" and 1 for "greater",
+// and the active mutation inverts the result for equal operands. The function mutateLogic replaces
+// && or ||, and the active mutation swaps the two.
 const mutationHelpers = `package %s
 
 import (
@@ -160,7 +164,8 @@ func isRemovable(s ast.Stmt) bool {
 	return false
 }
 
-// mutateOperator returns the mutation of a binary operator and its new operator, or "" for none.
+// mutateOperator returns the mutation of a binary operator, and the operator that takes its place.
+// The second result is "" if the operator has no mutation.
 func mutateOperator(op token.Token) (mutation, string) {
 	compare := func(sign int, orEqual bool) mutation {
 		before := fmt.Sprintf("mutateCompare(ID, %d, %t, ", sign, orEqual)
@@ -185,8 +190,9 @@ func mutateOperator(op token.Token) (mutation, string) {
 	return mutation{}, ""
 }
 
-// applyMutations returns the source of a file with its mutations applied. Mutations are numbered
-// from 1, and an expression's mutation must come before those of its subexpressions.
+// applyMutations returns the source of a file with its mutations applied. A mutation's number is
+// its index in the slice plus 1. In the slice, the mutation of an expression must come before the
+// mutations of its subexpressions.
 func applyMutations(path, source string, mutations []mutation) string {
 	type edit struct {
 		offset, removed int
@@ -206,6 +212,8 @@ func applyMutations(path, source string, mutations []mutation) string {
 			edits = append(edits, edit{offset: m.operator, removed: len(m.operatorText), text: m.replacement})
 		}
 	}
+	// Apply the edits from the end of the file to its start, so that the remaining offsets stay
+	// valid.
 	slices.SortFunc(edits, func(a, b edit) int { return cmp.Or(b.offset-a.offset, b.order-a.order) })
 	for _, e := range edits {
 		source = source[:e.offset] + e.text + source[e.offset+e.removed:]
@@ -237,8 +245,9 @@ func isListed(list, item string) bool {
 	return list == "" || slices.Contains(strings.Split(list, ","), item)
 }
 
-// runMutation runs the simulated part of check with one mutation. It returns the first lines of the
-// problem, or "" if the verdict is not INVALID.
+// runMutation runs the simulated seeds of maelstrom check with the numbered mutation, or with none
+// if number is 0. It returns the start of the reported problem, or "" if the verdict is not
+// INVALID.
 func runMutation(b *testing.B, binary string, number int, service string) string {
 	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
 	defer cancel()

@@ -99,6 +99,8 @@ func TestPlantedBugs(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			p := &servetest.Process{Binary: binary, Dir: t.TempDir(), Env: []string{"PLANTED_BUG=" + b.name}}
 			service, _, _ := strings.Cut(b.check, "'")
+			// The first group captures the lines of the problem. The second captures the arguments
+			// of the command that replays it.
 			failure := regexp.MustCompile(b.check + ` .*: INVALID\n(?:  Simulated: .*\n)?` +
 				`  Problem: ((?:.+\n)+?)  Again: +\S+ (.*)\n`)
 			run := func(args ...string) (problem, replayCommand string) {
@@ -108,7 +110,8 @@ func TestPlantedBugs(t *testing.T) {
 					t.Fatalf("exit code %d, want 1 and %q for %s\n%s%s",
 						r.Code, b.reason, b.check, r.Stdout, r.Stderr)
 				}
-				problem, _, _ = strings.Cut(match[1], "goroutine ") // a stack trace has addresses
+				// Drop any stack trace, whose addresses vary.
+				problem, _, _ = strings.Cut(match[1], "goroutine ")
 				return problem, match[2]
 			}
 			problem, replayCommand := run("check", service, "--seeds", seeds)

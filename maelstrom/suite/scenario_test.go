@@ -11,6 +11,8 @@ import (
 )
 
 func TestSeedsHaveDifferentScenarios(t *testing.T) {
+	// For each check, these are the arguments, faults and other choices that some seed must have.
+	// For the ledger, "1" and "7" are values of --shards.
 	wanted := map[string][]string{
 		"gossip": {"--message-bytes", "full-disk", "restored n0", "final writes false"},
 		"log":    {"seq-kv", "lin-kv", "1 nodes", "reject", "damage"},

@@ -38,7 +38,8 @@ func TestSeedsThatDropNothingDoNotPass(t *testing.T) {
 	}
 }
 
-// Nodes that fail to start add a problem, but the verdict of the simulation remains.
+// If the real nodes fail to start, the result gets another problem, but keeps the verdict "invalid"
+// from the simulated runs.
 func TestStartFailureDoesNotHideEarlierProblem(t *testing.T) {
 	r := &Result{Check: All()[0], Dir: t.TempDir()}
 	r.problems = []problem{{verdict: check.False}}

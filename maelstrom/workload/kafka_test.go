@@ -87,8 +87,8 @@ func (b *broker) handle(request json.RawMessage) json.RawMessage {
 	return rawjson.Marshal(result)
 }
 
-// A client polls from its own position, or else from the committed offset or the beginning. It
-// commits the offsets that it has polled.
+// A client polls from its own position in a key. Without one, it starts at the committed offset, or
+// at the beginning if none is committed. It commits the offsets that it has polled.
 func TestKafkaClientPollsAndCommits(t *testing.T) {
 	k, b, poll := newKafka(Options{}), newBroker(t), Invocation{"poll", json.RawMessage(`[["poll"]]`)}
 	first, second := Worker{Process: 0}, Worker{Process: 5} // two successive clients of worker 0
@@ -146,6 +146,8 @@ func TestKafkaOperations(t *testing.T) {
 		n := rng.IntN(workers)
 		execute(n, k.Next(rng, Worker{n, process[n]}))
 	}
+	// Each of the 4 clients crashes every 30 s, which is every 300 operations. One operation in 64
+	// is an assign, and each crash causes another.
 	for f, share := range map[string]float64{
 		"send": 0.48, "poll": 0.48, "assign": 1./64 + 4./300, "crash": 4. / 300,
 	} {
@@ -193,7 +195,8 @@ func TestKafkaOperations(t *testing.T) {
 	}
 }
 
-// If a final poll crashes the client, the worker pauses before it tries again.
+// If a client crashes during a poll in the final phase, its worker pauses before it tries again.
+// The loop simulates each crash by moving on to the next process number.
 func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 	rng, k := rand.New(rand.NewPCG(7, 1)), newKafka(Options{})
 	k.maxOffsets["9"] = 3
@@ -210,14 +213,14 @@ func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 			}
 		}
 	}
-	// "" is a pause.
+	// An empty name stands for a pause.
 	want := []string{"crash", "assign", "poll", "", "assign", "poll", "", "assign", "poll"}
 	if diff := cmp.Diff(want, functions); diff != "" {
 		t.Errorf("operations from Finish mismatch (-want +got):\n%s", diff)
 	}
 }
 
-// A reply that no correct log could give is an error that describes the problem.
+// NextExchange returns a descriptive error for a reply that no correct node could send.
 func TestKafkaRejectsInvalidReplies(t *testing.T) {
 	for _, c := range []struct{ f, value, reply, want string }{
 		{

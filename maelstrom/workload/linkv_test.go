@@ -8,14 +8,15 @@ import (
 	"testing"
 )
 
-// Each group of workers shares a key. The first half reads it, and the second half does twice as
-// many cas operations as writes. At most 20 processes use a key.
+// Each group of workers shares a key. The workers in the first half of a group only read. The
+// others do twice as many cas operations as writes. At most 20 processes use a key.
 func TestLinKVOperations(t *testing.T) {
 	const nodes, seed = 3, 5
 	w := newWorkload(t, "lin-kv", Options{Nodes: nodes, Concurrency: 12})
 	rng, kinds, processesByKey := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
 	for i := range 12_000 {
-		// Each worker goes through three processes.
+		// There are 12 workers in two groups of 6. Each worker gets a new process number every
+		// 4,000 operations, so it has three in total.
 		worker := Worker{Number: i % 12, Process: i%12 + i/4000*12}
 		inv := w.Next(rng, worker)
 		key, _ := splitPair(inv.Value)

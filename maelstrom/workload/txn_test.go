@@ -15,6 +15,7 @@ func TestTxnOperations(t *testing.T) {
 		lengths, written, writes, total := map[int]int{}, map[int]int{}, 0, 0
 		onLastKey := 0
 		for range 10_000 {
+			// Each micro-operation is [function, key, value].
 			var ops [][3]any
 			if err := json.Unmarshal(w.Next(rng, Worker{}).Value, &ops); err != nil {
 				t.Fatal(err)

@@ -192,8 +192,8 @@ func TestExchanges(t *testing.T) {
 	}
 }
 
-// Each expected string is the setup request as JSON, a space, and the name of the final operation,
-// if there is one.
+// Each expected string has the setup request as JSON ("null" if there is none), then a space, and
+// then the name of the final operation (empty if there is none).
 func TestSetupAndFinal(t *testing.T) {
 	for name, want := range map[string]string{
 		"echo": "null ", "unique-ids": "null ", "g-counter": "null read", "g-set": "null read",

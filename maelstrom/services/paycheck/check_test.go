@@ -74,7 +74,8 @@ func (hb *historyBuilder) addTransferEvent(kind, parent, memo string, amount int
 	return id, data
 }
 
-// addPayment adds a successful transfer, or a hold if hold is true, and returns its ID.
+// addPayment adds a successful request that moves or holds money, and returns the transfer's ID.
+// The kind is "transfer" or "hold".
 func (hb *historyBuilder) addPayment(from, to, memo string, amount int, hold bool) (id string) {
 	kind := "transfer"
 	if hold {
@@ -162,6 +163,7 @@ func healthyHistory() *History {
 	hb.addRequest(TransfersPath,
 		`{"from":"a","amount":{"amount":"40","currency":"KRW"},"recipient":"x","memo":"m6"}`, 201, data)
 	hb.addRejection(TransfersPath, payBody("b", "a", "m7", 5000), "insufficient-funds")
+	// A batch of three items. The first two are linked and succeed, and the third is rejected.
 	_, one := hb.addTransferEvent("transfer", "", "m8/0", 1, legsJSON("a", -1, "b", 1))
 	_, two := hb.addTransferEvent("transfer", "", "m8/1", 2, legsJSON("a", -2, "b", 2))
 	hb.addRequest(BatchPath, fmt.Sprintf(`{"items":[%s,%s,%s]}`,
@@ -171,6 +173,7 @@ func healthyHistory() *History {
 			`{"status":201,"replayed":false,"transfer":%s},`+
 			`{"status":409,"replayed":false,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`,
 			one, two))
+	// A request that its client abandoned after two attempts that returned not_applied.
 	hb.h.Requests = append(hb.h.Requests, &Request{
 		User: "w0", Key: "declined", Method: "POST", Path: TransfersPath,
 		Body: []byte(payBody("a", "b", "m9", 1)), SentAt: hb.tick(), DeclinedAttempts: 2,
@@ -237,7 +240,7 @@ func TestHealthyHistoryHasNoViolations(t *testing.T) {
 	}
 }
 
-// findRequest returns the first request that has key as its memo or as the end of its path.
+// findRequest returns the first request whose memo equals key, or whose path ends with key.
 func (h *History) findRequest(key string) *Request {
 	return h.Requests[slices.IndexFunc(h.Requests, func(r *Request) bool {
 		return strings.Contains(string(r.Body), `"memo":"`+key+`"`) || strings.HasSuffix(r.Path, key)
@@ -255,8 +258,8 @@ func (h *History) replaceInEvent(key, old, new string) {
 
 func (v *FinalState) findEvent(key string) *Event { return &v.Events[v.eventIndex(key)] }
 
-// eventIndex returns the index of the first event that has key as its memo or as the end of its
-// type.
+// eventIndex returns the index of the first event whose memo equals key, or whose type ends with
+// key.
 func (v *FinalState) eventIndex(key string) int {
 	return slices.IndexFunc(v.Events, func(e Event) bool {
 		return strings.Contains(string(e.Data), `"memo":"`+key+`"`) || strings.HasSuffix(e.Type, key)
@@ -330,7 +333,16 @@ func (h *History) editTotals(key string, change func(*Transfer)) {
 	}
 }
 
-// Each case changes a healthy history. The named check must report the change, unless it is legal.
+// Each case changes a healthy history, and then runs the named check. The check must report a
+// violation that contains want. If want is empty, the change is legal and the check must report
+// nothing.
+//
+// The cases refer to these requests of healthyHistory by memo or by transfer ID:
+//   - m0 (tr_4) deposits 1000 in account a, and m1 (tr_5) pays 100 from a to b.
+//   - m2 (tr_6) is a hold of 300, of which 200 is captured and 50 is then refunded.
+//   - m3 (tr_10) is a hold that expires, and m4 (tr_12) is a hold that is voided.
+//   - m5 (tr_14) is a claimable that is claimed, and m6 is one that is not.
+//   - m7 is rejected, m8/0 to m8/2 are the items of a batch, and m9 is abandoned.
 func TestEachCheckFindsItsViolations(t *testing.T) {
 	for _, c := range []struct {
 		name   string

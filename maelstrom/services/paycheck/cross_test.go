@@ -20,9 +20,10 @@ const (
 	unknownShard = 9 // the shard of an account that was never opened
 )
 
-// addCrossTransfer appends the events of a transfer whose home is shard 0, and returns its ID and
-// final JSON. The other shards prepare their parts in order until rejectingShard is reached. The
-// remaining arguments are the legs, as alternating accounts and amounts.
+// addCrossTransfer appends the events of a transfer whose home is shard 0. It returns the
+// transfer's ID and its final JSON. Shards 1 and 2 prepare their parts in that order, but
+// rejectingShard and any later shard do not. The remaining arguments are the legs, as alternating
+// accounts and amounts.
 func (hb *historyBuilder) addCrossTransfer(
 	kind, parent, memo string, amount, rejectingShard int, pairs ...any,
 ) (id, data string) {
@@ -90,6 +91,7 @@ func shardedHistory() *History {
 	hb.addRequest(TransfersPath, payBody("bank", "c", "x2", 50), 201, data)
 	hb.addCrossTransfer("transfer", "", "x3", 70, unknownShard, "a", -70, "nobody1", 70)
 	hb.addRejection(TransfersPath, payBody("a", "nobody1", "x3", 70), "account-unknown")
+	// Shard 1 prepares its part, and then shard 2 rejects the transfer.
 	hb.addCrossTransfer("transfer", "", "x4", 30, 2, "b", 10, "c", 20, "a", -30)
 	hb.addRejection(TransfersPath, `{"legs":[],"memo":"x4"}`, "account-closed")
 	hb.readAccount("a")
@@ -97,6 +99,7 @@ func shardedHistory() *History {
 	_, data = hb.addCrossTransfer("capture", hold, "", 120, noShard, "a", -120, "b", 120)
 	hb.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"120","currency":"KRW"}}`, 201, data)
 	hb.readAccount("a")
+	// Shard 1 rejects this capture.
 	hb.addCrossTransfer("capture", hold, "", 50, 1, "a", -50, "b", 50)
 	hb.addRejection("/transfers/"+hold+"/capture", `{"amount":{"amount":"50","currency":"KRW"}}`, "account-closed")
 	_, data = hb.addCrossTransfer("capture", hold, "", 60, noShard, "a", -60, "b", 60)
@@ -104,6 +107,7 @@ func shardedHistory() *History {
 		`{"amount":{"amount":"60","currency":"KRW"},"final":true}`, 201, data)
 	_, data = hb.addCrossTransfer("refund", payment, "", 40, noShard, "b", -40, "a", 40)
 	hb.addRequest("/transfers/"+payment+"/refund", `{"amount":{"amount":"40","currency":"KRW"}}`, 201, data)
+	// Shard 1 rejects this refund.
 	hb.addCrossTransfer("refund", payment, "", 60, 1, "b", -60, "a", 60)
 	hb.addRejection("/transfers/"+payment+"/refund", `{}`, "insufficient-funds")
 	claimable, data := hb.addTransferEvent("claimable", "", "x6", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
@@ -111,6 +115,7 @@ func shardedHistory() *History {
 		`{"from":"a","amount":{"amount":"30","currency":"KRW"},"recipient":"x","memo":"x6"}`, 201, data)
 	_, data = hb.addCrossTransfer("claim", claimable, "", 30, noShard, "@claims.KRW.0", -30, "c", 30)
 	hb.addRequest("/transfers/"+claimable+"/claim", `{"account":"c"}`, 201, data)
+	// A void request cancels this transfer before shard 1 has prepared it.
 	id, data := hb.addCrossTransfer("transfer", "", "x7", 5, 1, "a", -5, "b", 5)
 	hb.addRejection(TransfersPath, payBody("a", "b", "x7", 5), "cancelled")
 	hb.addRequest("/transfers/"+id+"/void", `{}`, 201, data)
@@ -158,8 +163,8 @@ func TestHealthyShardedHistoryHasNoViolations(t *testing.T) {
 	}
 }
 
-// replaceEvent finds the first event of a kind whose data contains text as a JSON string. It
-// replaces that event with the result of change, on all nodes.
+// replaceEvent finds the first event of the given kind whose data has a JSON string equal to text,
+// such as a memo. It replaces that event with the result of change, on all nodes.
 func (h *History) replaceEvent(kind, text string, change func(*Event) []Event) {
 	for i := range h.FinalStates {
 		v := &h.FinalStates[i]
@@ -191,8 +196,13 @@ func withReplaced(old, new string) func(*Event) []Event {
 	}
 }
 
-// Each case changes a healthy history on three shards. The named check must report the change,
-// unless it is legal.
+// Each case changes a healthy history on three shards, and then runs the named check. The check
+// must report a violation that contains want. If want is empty, the change is legal and the check
+// must report nothing.
+//
+// The cases refer to transfers by memo. The transfer x1 pays 100 from a to b, and commits. The
+// transfer x3 pays 70 to an unknown account, and aborts. The transfer x4 aborts after shard 1 has
+// prepared its part. The last request cancels a transfer.
 func TestChecksFindViolationsBetweenShards(t *testing.T) {
 	for _, c := range []struct {
 		name   string

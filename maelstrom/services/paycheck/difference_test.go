@@ -15,8 +15,10 @@ func TestDifference(t *testing.T) {
 		{`{"a":[1]}`, `{"a":[1,"x"]}`, `a[1] is missing on n1, but "x" on n2`},
 		{`{}`, `{"a":null}`, "a is missing on n1, but null on n2"},
 		{`{"a":{}}`, `{"a":[]}`, "a is {} on n1, but [] on n2"},
+		// These two numbers are equal as float64 values.
 		{`{"a":9007199254740993}`, `{"a":9007199254740992}`,
 			"a is 9007199254740993 on n1, but 9007199254740992 on n2"},
+		// A long value is cut after 100 characters, including its opening quote.
 		{`{"a":"` + long + `"}`, `{"a":""}`, `a is "` + strings.Repeat("역", 99) + `… on n1, but "" on n2`},
 		{`{broken`, `{}`, `the value is "{broken" on n1, but {} on n2`},
 		{``, `1`, `the value is "" on n1, but 1 on n2`},

@@ -133,6 +133,8 @@ func TestBlackholeDropsBytesAndThenClosesConnections(t *testing.T) {
 			t.Errorf("%d cut, %d refused, %d dialed, want 2, 1, 2", cut, refused, dials)
 		}
 		f.write(idle, "alive") // it lost no bytes, so it stays open
+		// The order in which the relay dialed the two servers is unknown, so read from both. The
+		// server of the closed connection reads nothing.
 		got := make(chan string, 2)
 		for _, server := range servers {
 			go func() {
@@ -156,6 +158,8 @@ func TestMuteDropsOnlyResponses(t *testing.T) {
 		server, other := <-f.servers, <-f.servers
 		f.relay.SetMode(Mute)
 		f.write(client, "question")
+		// The order in which the relay dialed the two servers is unknown, so both wait for a
+		// question and answer it.
 		got := make(chan string, 2)
 		for _, s := range []net.Conn{server, other} {
 			go func() {

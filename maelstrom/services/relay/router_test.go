@@ -42,6 +42,7 @@ func TestRouterChoosesRelayByHead(t *testing.T) {
 		}
 		return client
 	}
+	// The head of the first connection arrives in three pieces.
 	one, two := dialAndWrite("to o", "ne\r\n\r", "\nbody"), dialAndWrite("to two\r\n\r\n")
 	f.wantRead(<-servers["one"], "to one\r\n\r\nbody")
 	server := <-servers["two"]
