@@ -416,9 +416,10 @@ func (f *fakePay) actOn(parent *paycheck.Transfer, action string, request *fakeR
 	}
 	canOvercapture := action == "capture" && parent.Kind == "hold" && f.bug == "captured twice"
 	isHold := parent.Kind == "hold"
-	wrongKind := isHold && action == "claim" || !isHold && action != "claim" ||
-		parent.Kind == "claimable" && action == "capture"
-	if !pending && !canOvercapture || wrongKind {
+	wrongKind := (isHold && action == "claim") ||
+		(!isHold && action != "claim") ||
+		(parent.Kind == "claimable" && action == "capture")
+	if (!pending && !canOvercapture) || wrongKind {
 		return reject(409, "not-pending", paycheck.NotApplied)
 	}
 	t.Amount = *parent.Remaining

@@ -20,7 +20,7 @@ var (
 func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3"}
 	allLinked := func(from, to string) bool { return from != to }
-	seen := map[any]bool{}
+	seen := map[string]bool{} // descriptions of the random choices that have occurred
 	for seed := range uint64(40) {
 		steps := planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second)
 		again := planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second)
@@ -35,7 +35,9 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			}
 			last = s.at
 			for kind, ops := range faultOperations {
-				if s.operation == ops[0] && active[kind] || s.operation == ops[1] && !active[kind] {
+				repeatsStart := s.operation == ops[0] && active[kind]
+				endsInactiveFault := s.operation == ops[1] && !active[kind]
+				if repeatsStart || endsInactiveFault {
 					t.Errorf("planFaults(%d) has %s at %v, want starts and ends to alternate",
 						seed, s.operation, s.at)
 				}
@@ -50,9 +52,9 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 				if !slices.ContainsFunc(slices.Collect(maps.Values(s.cut)), hasSenders) {
 					t.Errorf("planFaults(%d) has a partition that cuts no link", seed)
 				}
-				seen[s.blackhole] = true
+				seen[fmt.Sprint("blackhole=", s.blackhole)] = true
 			case "kill", "pause":
-				seen[len(s.nodes)] = true
+				seen[fmt.Sprint("killed or paused nodes=", len(s.nodes))] = true
 			case "start-delay":
 				if s.delay < minDelay || s.delay >= maxDelay || len(s.nodes) == 0 {
 					t.Errorf("planFaults(%d) has a delay of %v on %v, want one within the limits on at least one node", seed, s.delay, s.nodes)
@@ -60,11 +62,11 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []any{
+	for _, want := range []string{
 		"start-partition", "stop-partition", "kill", "start", "pause", "resume", "start-delay",
 		"stop-delay", "set-clocks", "restore-folders",
-		true, false, // whether a partition is a blackhole
-		1, 2, 3, // how many nodes are killed or paused
+		"blackhole=true", "blackhole=false",
+		"killed or paused nodes=1", "killed or paused nodes=2", "killed or paused nodes=3",
 	} {
 		if !seen[want] {
 			t.Errorf("no plan contains the choice %v", want)

@@ -117,7 +117,9 @@ func TestChatUnderFaults(t *testing.T) {
 		Binary: binary})
 	run := r.history()
 	for i, partner := range history.Completions(run.Ops) {
-		if op := &run.Ops[i]; partner < 0 || op.Index != i || i > 0 && op.Time < run.Ops[i-1].Time {
+		op := &run.Ops[i]
+		outOfOrder := op.Index != i || (i > 0 && op.Time < run.Ops[i-1].Time)
+		if partner < 0 || outOfOrder {
 			t.Errorf("operation %d has no matching invocation or completion, or is out of order: %+v", i, *op)
 		}
 	}

@@ -29,7 +29,11 @@ func TestOnEtcd(t *testing.T) {
 	for _, test := range []struct {
 		workload string
 		shards   int
-	}{{"pay", 3}, {"pay", 1}, {"chat", 1}} {
+	}{
+		{workload: "pay", shards: 3},
+		{workload: "pay", shards: 1},
+		{workload: "chat", shards: 1},
+	} {
 		workload := test.workload
 		t.Run(fmt.Sprint(workload, test.shards), func(t *testing.T) {
 			t.Parallel()

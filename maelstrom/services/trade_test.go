@@ -14,7 +14,9 @@ func TestCheckTrade(t *testing.T) {
 		mutate func(*tradeView)
 	}{
 		{"", func(*tradeView) {}},
-		{"was paid for 2 times", func(v *tradeView) { v.holds = append(v.holds, hold{"tr_1", "bo", "held"}) }},
+		{"was paid for 2 times", func(v *tradeView) {
+			v.holds = append(v.holds, hold{ID: "tr_1", By: "bo", Status: "held"})
+		}},
 		{"has no record of that", func(v *tradeView) { v.Purchase.Transfer = "" }},
 		{"has no record of that", func(v *tradeView) { v.Purchase.Buyer = "bo" }},
 		{`"reserved" in market, but its payment is "captured"`, func(v *tradeView) {
@@ -32,11 +34,11 @@ func TestCheckTrade(t *testing.T) {
 		{"still holds the money", func(v *tradeView) { v.sellerStatus, v.holds[0].Status = "deleted", "held" }},
 	} {
 		v := &tradeView{Title: "lamp", Status: "sold", sellerStatus: "active", copies: 1}
-		v.holds = []hold{{"tr_1", "ana", "captured"}}
-		v.Purchase = &struct{ Buyer, Transfer string }{"ana", "tr_1"}
+		v.holds = []hold{{ID: "tr_1", By: "ana", Status: "captured"}}
+		v.Purchase = &struct{ Buyer, Transfer string }{Buyer: "ana", Transfer: "tr_1"}
 		test.mutate(v)
 		got := strings.Join(checkTrade([]*tradeView{v}), "\n")
-		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
+		if !strings.Contains(got, test.want) || (test.want == "" && got != "") {
 			t.Errorf("checkTrade(%+v) = %q, want %q", *v, got, test.want)
 		}
 	}

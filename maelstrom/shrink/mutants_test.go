@@ -100,7 +100,8 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 	checkMinimal(t, smallest, fails)
 	// Some twins tolerate only the fault that exposes their mutant. So a twin is allowed to fail if
 	// the run has several kinds of faults.
-	if twin, err := smallest.Play(m.Twin); err != nil || twin.Strict == check.False && len(s.Kinds) < 2 {
+	twin, err := smallest.Play(m.Twin)
+	if err != nil || (twin.Strict == check.False && len(s.Kinds) < 2) {
 		t.Errorf("seed %d: Play() of the correct twin = %v, %q; want it to pass", s.Seed, err, twin.Reasons)
 	}
 	text, err := Format(smallest)

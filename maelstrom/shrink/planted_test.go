@@ -64,7 +64,8 @@ func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
 		p.lastBeat[src] = max(p.lastBeat[src], m.Number)
 		return
 	}
-	if !slices.ContainsFunc(p.triggers, func(kind string) bool { return !p.observed[kind] }) {
+	isUnobserved := func(kind string) bool { return !p.observed[kind] }
+	if !slices.ContainsFunc(p.triggers, isUnobserved) {
 		m.Echo = json.RawMessage(`"nonsense"`)
 	}
 	p.out.Send = append(p.out.Send, node.Message{

@@ -22,9 +22,13 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 		spec        node.Spec
 		alwaysValid bool
 	}{
-		{"one key per node, read repeatedly", keyPerNodeCounter(8), true},
-		{"one shared key, read with a no-op cas, on lin-kv", casLoopCounter("lin-kv"), true},
-		{"the same on seq-kv", casLoopCounter("seq-kv"), false},
+		{name: "one key per node, read repeatedly", spec: keyPerNodeCounter(8), alwaysValid: true},
+		{
+			name:        "one shared key, read with a no-op cas, on lin-kv",
+			spec:        casLoopCounter("lin-kv"),
+			alwaysValid: true,
+		},
+		{name: "the same on seq-kv", spec: casLoopCounter("seq-kv"), alwaysValid: false},
 	} {
 		failures := 0
 		for seed := uint64(1); seed <= 3; seed++ {
@@ -83,8 +87,10 @@ func keyPerNodeCounter(rounds int) node.Spec {
 func casLoopCounter(store string) node.Spec {
 	return serviceClientSpec(store, func(request, response jsonObject) (query, reply jsonObject) {
 		delta, _ := request["delta"].(float64)
+		// request["read"] holds the value that was read, and is set only while a cas is pending.
+		casFailed := response["type"] == "error" && request["read"] != nil
 		switch {
-		case response == nil || response["type"] == "error" && request["read"] != nil:
+		case response == nil || casFailed:
 			delete(request, "read")
 			return jsonObject{"type": "read", "key": "sum"}, nil
 		case response["type"] == "cas_ok":

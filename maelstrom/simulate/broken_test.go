@@ -35,15 +35,30 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 		part             string // the name of a service, or "network"
 		mutate           func(network.Service) network.Service
 	}{
-		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final",
-			"network", nil},
-		{"cas is not atomic", "lin-kv", find("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", withNonAtomicCAS},
-		{"cas is not atomic", "g-counter", find("counter-retries").Twin, "wrong-sum", "seq-kv", withNonAtomicCAS},
-		{"hides a client's own writes", "g-counter", find("counter-stale").Twin, "wrong-sum", "seq-kv",
-			withForgottenClients},
-		{"acknowledges writes that it drops", "echo", echoViaStore("lww-kv"), "unanswered", "lww-kv",
-			withDroppedWrites},
-		{"repeats timestamps", "unique-ids", idsFromTSO(), "duplicate", "lin-tso", withRepeatedTimestamps},
+		{
+			part: "network", broken: "loses messages without a fault",
+			workload: "broadcast", spec: find("broadcast-once").Spec, rule: "missing-final",
+		},
+		{
+			part: "lin-kv", broken: "cas is not atomic", mutate: withNonAtomicCAS,
+			workload: "lin-kv", spec: find("linkv-seq-kv").Twin, rule: "not-linearizable",
+		},
+		{
+			part: "seq-kv", broken: "cas is not atomic", mutate: withNonAtomicCAS,
+			workload: "g-counter", spec: find("counter-retries").Twin, rule: "wrong-sum",
+		},
+		{
+			part: "seq-kv", broken: "hides a client's own writes", mutate: withForgottenClients,
+			workload: "g-counter", spec: find("counter-stale").Twin, rule: "wrong-sum",
+		},
+		{
+			part: "lww-kv", broken: "acknowledges writes that it drops", mutate: withDroppedWrites,
+			workload: "echo", spec: echoViaStore("lww-kv"), rule: "unanswered",
+		},
+		{
+			part: "lin-tso", broken: "repeats timestamps", mutate: withRepeatedTimestamps,
+			workload: "unique-ids", spec: idsFromTSO(), rule: "duplicate",
+		},
 	} {
 		t.Run(c.part+" "+c.broken, func(t *testing.T) {
 			detected := false

@@ -45,7 +45,9 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 		for _, seed := range seeds {
 			s := schedule(name, seed, kinds...)
 			s.Rules = counterFreshness
-			if o := play(t, s); o.Strict == check.False || o.Strict == check.Unknown && o.Vacuous == "" {
+			o := play(t, s)
+			inconclusive := o.Strict == check.Unknown && o.Vacuous == ""
+			if o.Strict == check.False || inconclusive {
 				t.Errorf("%s, seed %d, faults %q: the run failed with %q, want it to pass",
 					name, seed, kinds, o.Reasons)
 			}
@@ -98,12 +100,16 @@ func TestFaultsTakeEffect(t *testing.T) {
 				t.Errorf("%s: every operation succeeded, want some failures", kind)
 			}
 		case "slow", "reorder":
-			if baseline := maxMessageDelay(baseline.Journal.Events); delay < 2*baseline {
-				t.Errorf("%s: the slowest message took %v, want at least twice the %v without the fault", kind, delay, baseline)
+			baselineDelay := maxMessageDelay(baseline.Journal.Events)
+			if delay < 2*baselineDelay {
+				t.Errorf("%s: the slowest message took %v, want at least twice the %v without the fault",
+					kind, delay, baselineDelay)
 			}
 		case "pause", "slow-disk", "stall":
-			if a, b := maxOpLatency(baseline.Ops), maxOpLatency(run.Ops); b < a+5*time.Millisecond {
-				t.Errorf("%s: the slowest operation took %v, want at least 5ms more than the %v without the fault", kind, b, a)
+			normal, slowed := maxOpLatency(baseline.Ops), maxOpLatency(run.Ops)
+			if slowed < normal+5*time.Millisecond {
+				t.Errorf("%s: the slowest operation took %v, "+
+					"want at least 5ms more than the %v without the fault", kind, slowed, normal)
 			}
 		}
 	}
@@ -160,7 +166,9 @@ func TestNodeMaySendImmediatelyAfterStart(t *testing.T) {
 	spec := wrapProgram("echo", func(p node.Program, s node.Start) node.Program {
 		return &greeter{p, append([]string{"seq-kv"}, s.Nodes...)}
 	})
-	if run := playWith(t, schedule("echo", 1), spec); len(run.Findings) > 0 || run.Journal.Servers.Received < 5*6 {
+	const greetings = 5 * 6 // each of the 5 nodes greets all 5 nodes and seq-kv
+	run := playWith(t, schedule("echo", 1), spec)
+	if len(run.Findings) > 0 || run.Journal.Servers.Received < greetings {
 		t.Errorf("got findings %+v and server messages %+v, want no findings and at least 30 received",
 			run.Findings, run.Journal.Servers)
 	}

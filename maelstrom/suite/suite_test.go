@@ -70,8 +70,8 @@ func runWith(faults []interpreter.ScriptedFault, lost ...history.Event) *history
 }
 
 func TestDescribeFaults(t *testing.T) {
-	got := describeFaults(runWith(All()[0].realFaults))
-	got = append(got, describeFaults(runWith(All()[1].realFaults))...)
+	got := describeFaults(runWith(gossipCheck().realFaults))
+	got = append(got, describeFaults(runWith(logCheck().realFaults))...)
 	want := []string{
 		"n4 from n0, n1, n2 and n3 for 4.0 s",
 		"n0 and n1 from n2, n3 and n4 for 4.0 s",
@@ -86,7 +86,7 @@ func TestDescribeFaults(t *testing.T) {
 }
 
 func TestWhyInconclusive(t *testing.T) {
-	pay := All()[1]
+	pay := logCheck()
 	betweenNodes := history.Event{Time: 2 * time.Second, Src: "n2", Dest: "n0"}
 	fromStore := history.Event{Time: 7 * time.Second, Src: store, Dest: "n0"}
 	valid, violated := check.Results{Valid: check.True}, check.Results{Valid: check.False}

@@ -24,7 +24,7 @@ type broker struct {
 }
 
 func newBroker(t *testing.T) *broker {
-	return &broker{t, map[string][]json.RawMessage{}, map[string]int64{}, nil}
+	return &broker{t: t, logs: map[string][]json.RawMessage{}, committed: map[string]int64{}}
 }
 
 // execute performs an operation and returns its value, or nil if the client crashed.
@@ -109,18 +109,33 @@ func TestKafkaClientPollsAndCommits(t *testing.T) {
 	} {
 		values = append(values, string(b.execute(k, step.worker, step.inv)))
 	}
-	want := []string{`[["poll",{}]]`, `[["send","9",[0,17]]]`, `[["send","9",[1,18]]]`, `["9","10"]`,
-		`[["poll",{"9":[[0,17],[1,18]]}]]`, `[["poll",{}]]`, "", `["9"]`,
-		`[["poll",{"9":[[1,18]]}]]`}
+	want := []string{ // one value for each step above
+		`[["poll",{}]]`,
+		`[["send","9",[0,17]]]`,
+		`[["send","9",[1,18]]]`,
+		`["9","10"]`,
+		`[["poll",{"9":[[0,17],[1,18]]}]]`,
+		`[["poll",{}]]`,
+		"", // a crash has no value
+		`["9"]`,
+		`[["poll",{"9":[[1,18]]}]]`, // the new client starts at the committed offset, 1
+	}
 	if diff := cmp.Diff(want, values); diff != "" {
 		t.Errorf("values mismatch (-want +got):\n%s", diff)
 	}
-	want = []string{`{"offsets":{},"type":"poll"}`, `{"key":"9","msg":17,"type":"send"}`,
+	want = []string{
+		`{"offsets":{},"type":"poll"}`,
+		`{"key":"9","msg":17,"type":"send"}`,
 		`{"key":"9","msg":18,"type":"send"}`,
 		`{"keys":["9","10"],"type":"list_committed_offsets"}`,
-		`{"offsets":{"10":0,"9":0},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`,
-		`{"offsets":{"10":0,"9":2},"type":"poll"}`, `{"keys":["9"],"type":"list_committed_offsets"}`,
-		`{"offsets":{"9":1},"type":"poll"}`, `{"offsets":{"9":1},"type":"commit_offsets"}`}
+		`{"offsets":{"10":0,"9":0},"type":"poll"}`,
+		`{"offsets":{"9":1},"type":"commit_offsets"}`,
+		`{"offsets":{"10":0,"9":2},"type":"poll"}`,
+		// The second client sends the remaining requests.
+		`{"keys":["9"],"type":"list_committed_offsets"}`,
+		`{"offsets":{"9":1},"type":"poll"}`,
+		`{"offsets":{"9":1},"type":"commit_offsets"}`,
+	}
 	if diff := cmp.Diff(want, b.requests); diff != "" {
 		t.Errorf("requests mismatch (-want +got):\n%s", diff)
 	}

@@ -59,7 +59,7 @@ func TestLinKVNeedsTwoClientsPerNode(t *testing.T) {
 	} {
 		want := fmt.Sprintf("must be a multiple of %d", 2*c.nodes)
 		_, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients})
-		if (err == nil) != c.valid || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != c.valid || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("New(lin-kv) with %d nodes and %d clients returned the error %v, want valid = %v",
 				c.nodes, c.clients, err, c.valid)
 		}

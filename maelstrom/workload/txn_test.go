@@ -42,7 +42,8 @@ func TestTxnOperations(t *testing.T) {
 			t.Errorf("%s: the counts by transaction length are %v, want about the same for 1 to 4",
 				name, lengths)
 		}
-		if writes < total*45/100 || writes > total*55/100 || onLastKey < total*45/100 || onLastKey > total*55/100 {
+		aboutHalf := func(n int) bool { return n >= total*45/100 && n <= total*55/100 }
+		if !aboutHalf(writes) || !aboutHalf(onLastKey) {
 			t.Errorf("%s: %d of %d micro-operations write and %d use the last key, want about half each",
 				name, writes, total, onLastKey)
 		}

@@ -250,7 +250,10 @@ func TestCounterOperations(t *testing.T) {
 	for name, want := range map[string]struct {
 		adds     float64 // the fraction of all operations
 		minDelta int
-	}{"g-counter": {1. / 3, 0}, "pn-counter": {1. / 2, -5}} {
+	}{
+		"g-counter":  {adds: 1. / 3, minDelta: 0},
+		"pn-counter": {adds: 1. / 2, minDelta: -5},
+	} {
 		w := newWorkload(t, name, Options{})
 		const total = 30_000
 		rng, deltas, adds := rand.New(rand.NewPCG(1, 2)), map[string]int{}, 0

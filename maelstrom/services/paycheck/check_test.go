@@ -76,11 +76,7 @@ func (hb *historyBuilder) addTransferEvent(kind, parent, memo string, amount int
 
 // addPayment adds a successful request that moves or holds money, and returns the transfer's ID.
 // The kind is "transfer" or "hold".
-func (hb *historyBuilder) addPayment(from, to, memo string, amount int, hold bool) (id string) {
-	kind := "transfer"
-	if hold {
-		kind = "hold"
-	}
+func (hb *historyBuilder) addPayment(kind, from, to, memo string, amount int) (id string) {
 	id, data := hb.addTransferEvent(kind, "", memo, amount, legsJSON(from, -amount, to, amount))
 	hb.addRequest(TransfersPath, payBody(from, to, memo, amount), 201, data)
 	return id
@@ -137,11 +133,11 @@ func healthyHistory() *History {
 	hb.openAccount("a", "liability")
 	hb.openAccount("b", "liability")
 	hb.readAccount("a")
-	hb.addPayment("bank", "a", "m0", 1000, false)
+	hb.addPayment("transfer", "bank", "a", "m0", 1000)
 	hb.readAccount("a")
-	hb.addPayment("a", "b", "m1", 100, false)
+	hb.addPayment("transfer", "a", "b", "m1", 100)
 	hb.readAccount("a")
-	hold := hb.addPayment("a", "b", "m2", 300, true)
+	hold := hb.addPayment("hold", "a", "b", "m2", 300)
 	hb.readAccount("a")
 	hb.actOn("capture", hold, `{"amount":{"amount":"120","currency":"KRW"}}`, 120, legsJSON("a", -120, "b", 120))
 	hb.actOn("capture", hold, `{"amount":{"amount":"80","currency":"KRW"},"final":true}`, 80,
@@ -149,9 +145,9 @@ func healthyHistory() *History {
 	hb.readAccount("b")
 	hb.addRejection("/transfers/"+hold+"/void", `{}`, "not-pending")
 	hb.actOn("refund", hold, `{"amount":{"amount":"50","currency":"KRW"}}`, 50, legsJSON("b", -50, "a", 50))
-	hb.addPayment("a", "b", "m3", 10, true)
+	hb.addPayment("hold", "a", "b", "m3", 10) // tr_10
 	hb.addTransferEvent("expire", "tr_10", "", 10, "[]")
-	void := hb.addPayment("a", "b", "m4", 20, true)
+	void := hb.addPayment("hold", "a", "b", "m4", 20)
 	hb.actOn("void", void, `{}`, 20, "[]")
 	claim, data := hb.addTransferEvent("claimable", "", "m5", 30, legsJSON("a", -30, "@claims.KRW.0", 30))
 	hb.addRequest(TransfersPath,
@@ -219,7 +215,10 @@ func (hb *historyBuilder) addFinalStates() {
 		}
 		hb.h.FinalStates = append(hb.h.FinalStates, v)
 	}
-	hb.h.Polls = []Poll{{"n1", "r0", slices.Clone(hb.events[:4])}, {"n2", "r0", slices.Clone(hb.events[4:])}}
+	hb.h.Polls = []Poll{
+		{Node: "n1", Poller: "r0", Events: slices.Clone(hb.events[:4])},
+		{Node: "n2", Poller: "r0", Events: slices.Clone(hb.events[4:])},
+	}
 }
 
 func TestHealthyHistoryHasNoViolations(t *testing.T) {
@@ -701,18 +700,41 @@ func TestClassify(t *testing.T) {
 		body                string
 		final, maybeApplied bool
 	}{
-		{201, ``, true, false},
-		{409, `{"code":"insufficient-funds","outcome":"not_applied"}`, true, false},
-		{409, `{"code":"idempotency-key-in-flight","retryable":true,"outcome":"unknown"}`, false, true},
-		{503, `{"code":"outcome-unknown","retryable":true,"outcome":"unknown"}`, false, true},
-		{503, `{"code":"unavailable","retryable":true,"outcome":"not_applied"}`, false, false},
-		{503, `{"code":"unavailable","retryable":true}`, false, true},
-		{429, `{"code":"too-many","retryable":true,"outcome":"not_applied"}`, false, false},
-		{200, `{"items":[{"status":201,"transfer":{}},{"status":409,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`, true, false},
-		{200, `{"items":[{"status":201,"transfer":{}},{"status":503,"problem":{"code":"unavailable","retryable":true,"outcome":"not_applied"}}]}`, false, true},
-		{200, `{"items":[{"status":503,"problem":{"code":"outcome-unknown","retryable":true,"outcome":"unknown"}}]}`, false, true},
-		{502, `<html>`, false, true},
-		{500, `{"code":"internal"}`, false, true},
+		{status: 201, final: true},
+		{status: 409, body: `{"code":"insufficient-funds","outcome":"not_applied"}`, final: true},
+		{
+			status:       409,
+			body:         `{"code":"idempotency-key-in-flight","retryable":true,"outcome":"unknown"}`,
+			maybeApplied: true,
+		},
+		{
+			status:       503,
+			body:         `{"code":"outcome-unknown","retryable":true,"outcome":"unknown"}`,
+			maybeApplied: true,
+		},
+		{status: 503, body: `{"code":"unavailable","retryable":true,"outcome":"not_applied"}`},
+		{status: 503, body: `{"code":"unavailable","retryable":true}`, maybeApplied: true},
+		{status: 429, body: `{"code":"too-many","retryable":true,"outcome":"not_applied"}`},
+		{
+			status: 200,
+			body: `{"items":[{"status":201,"transfer":{}},` +
+				`{"status":409,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`,
+			final: true,
+		},
+		{
+			status: 200,
+			body: `{"items":[{"status":201,"transfer":{}},{"status":503,` +
+				`"problem":{"code":"unavailable","retryable":true,"outcome":"not_applied"}}]}`,
+			maybeApplied: true,
+		},
+		{
+			status: 200,
+			body: `{"items":[{"status":503,` +
+				`"problem":{"code":"outcome-unknown","retryable":true,"outcome":"unknown"}}]}`,
+			maybeApplied: true,
+		},
+		{status: 502, body: `<html>`, maybeApplied: true},
+		{status: 500, body: `{"code":"internal"}`, maybeApplied: true},
 	} {
 		final, maybeApplied := Classify(c.status, []byte(c.body))
 		if final != c.final || maybeApplied != c.maybeApplied {

@@ -81,7 +81,7 @@ func shardedHistory() *History {
 	hb.shard = 2
 	hb.openAccount("c", "liability")
 	hb.shard = 0
-	hb.addPayment("bank", "a", "m0", 1000, false)
+	hb.addPayment("transfer", "bank", "a", "m0", 1000)
 	hb.readAccount("b")
 	payment, data := hb.addCrossTransfer("transfer", "", "x1", 100, noShard, "a", -100, "b", 100)
 	hb.addRequest(TransfersPath, payBody("a", "b", "x1", 100), 201, data)
@@ -95,7 +95,7 @@ func shardedHistory() *History {
 	hb.addCrossTransfer("transfer", "", "x4", 30, 2, "b", 10, "c", 20, "a", -30)
 	hb.addRejection(TransfersPath, `{"legs":[],"memo":"x4"}`, "account-closed")
 	hb.readAccount("a")
-	hold := hb.addPayment("a", "b", "x5", 300, true)
+	hold := hb.addPayment("hold", "a", "b", "x5", 300)
 	_, data = hb.addCrossTransfer("capture", hold, "", 120, noShard, "a", -120, "b", 120)
 	hb.addRequest("/transfers/"+hold+"/capture", `{"amount":{"amount":"120","currency":"KRW"}}`, 201, data)
 	hb.readAccount("a")
@@ -320,12 +320,12 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 			func(h *History) { v := &h.FinalStates[1]; v.Events = v.Events[:len(v.Events)-1] },
 			"events on n1, but"},
 		{"poll interleaves the shards differently", "polls", func(h *History) {
-			h.Polls = []Poll{{"n1", "r0", sortedBySource(h.FinalStates[0].Events)}}
+			h.Polls = []Poll{{Node: "n1", Poller: "r0", Events: sortedBySource(h.FinalStates[0].Events)}}
 		}, ""},
 		{"poll skips an event of one shard", "polls", func(h *History) {
 			all := sortedBySource(h.FinalStates[0].Events)
 			at := slices.IndexFunc(all, func(e Event) bool { return e.ID == "1-2" })
-			h.Polls = []Poll{{"n1", "r0", slices.Delete(all, at, at+1)}}
+			h.Polls = []Poll{{Node: "n1", Poller: "r0", Events: slices.Delete(all, at, at+1)}}
 		}, `id is "1-3" in the poll, but "1-2" at the end`},
 		{"a gap in one shard", "sequence", func(h *History) {
 			v := &h.FinalStates[0]
