@@ -61,7 +61,8 @@ data: {"id":"5","text":"cut off"}
 `)
 	want := map[string]string{"3": "three edited", "4": "four"}
 	if diff := cmp.Diff(want, in.texts()); diff != "" || len(in.violations) > 0 || resets > 0 {
-		t.Errorf("got violations %q and %d resets, want none; texts (-want +got):\n%s", in.violations, resets, diff)
+		t.Errorf("got violations %q and %d resets, want none; texts (-want +got):\n%s",
+			in.violations, resets, diff)
 	}
 	wantTimes := map[string]time.Duration{"one": time.Second, "four": time.Second}
 	if diff := cmp.Diff(wantTimes, in.firstSeenTimes()); diff != "" {

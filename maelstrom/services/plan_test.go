@@ -31,7 +31,9 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 		last := time.Duration(0)
 		for _, s := range steps {
 			if s.at < last || s.at >= 20*time.Second {
-				t.Errorf("planFaults(%d) has a step at %v after one at %v, want ascending times below the limit", seed, s.at, last)
+				t.Errorf("planFaults(%d) has a step at %v after one at %v, "+
+					"want ascending times below the limit",
+					seed, s.at, last)
 			}
 			last = s.at
 			for kind, ops := range faultOperations {
@@ -57,7 +59,9 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 				seen[fmt.Sprint("killed or paused nodes=", len(s.nodes))] = true
 			case "start-delay":
 				if s.delay < minDelay || s.delay >= maxDelay || len(s.nodes) == 0 {
-					t.Errorf("planFaults(%d) has a delay of %v on %v, want one within the limits on at least one node", seed, s.delay, s.nodes)
+					t.Errorf("planFaults(%d) has a delay of %v on %v, "+
+						"want one within the limits on at least one node",
+						seed, s.delay, s.nodes)
 				}
 			}
 		}

@@ -137,7 +137,9 @@ func TestChatUnderFaults(t *testing.T) {
 		log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", node+".log"))
 		if err != nil || !strings.Contains(string(log), listeningMark) ||
 			!strings.Contains(string(log), `"stopped"}`) {
-			t.Errorf("log of %s: error %v, %d bytes; want a log with the lines \"listening\" and \"stopped\"", node, err, len(log))
+			t.Errorf("log of %s: error %v, %d bytes; "+
+				"want a log with the lines \"listening\" and \"stopped\"",
+				node, err, len(log))
 		}
 	}
 
@@ -204,7 +206,8 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	if len(record.findings) != 1 || record.findings[0].Kind != history.Exited || record.findings[0].Node != "n1" ||
 		!strings.Contains(record.findings[0].Text, "n1 exited unexpectedly (signal: killed)") ||
 		len(record.findings[0].Tail) == 0 {
-		t.Errorf("findings = %+v, want one about the unexpected exit of n1, with its last output", record.findings)
+		t.Errorf("findings = %+v, want one about the unexpected exit of n1, with its last output",
+			record.findings)
 	}
 	// Make the stub fail at startup, and let the nemesis restart it.
 	n.env = append(n.env, "PORT=none")
@@ -213,7 +216,9 @@ func TestUnexpectedExitAndFailedRestartAreFindings(t *testing.T) {
 	if len(record.findings) != 3 ||
 		!strings.Contains(record.findings[2].Text, "a restart failed: cannot start n1: it exited before") ||
 		!strings.Contains(strings.Join(record.findings[1].Tail, "\n"), "PORT") {
-		t.Errorf("findings = %+v, want two more: the exit with the error about PORT, and the failed restart", record.findings)
+		t.Errorf("findings = %+v, want two more: the exit with the error about PORT, "+
+			"and the failed restart",
+			record.findings)
 	}
 	r := run{record: record, cluster: c, nemesis: &nemesis}
 	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}

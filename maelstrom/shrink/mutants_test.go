@@ -131,7 +131,9 @@ func checkMedians(t *testing.T, label string, stats []shrinkStats) {
 	runs := sorted(func(r shrinkStats) int { return r.trials })
 	millis := sorted(func(r shrinkStats) int { return int(r.elapsed.Milliseconds()) })
 	middle, last := len(stats)/2, len(stats)-1
-	t.Logf("%s, %d failures: median (and most) %d (%d) faults, %d (%d) operations, %d (%d) runs, %d (%d) ms", label, len(stats),
+	t.Logf("%s, %d failures: median (and most) %d (%d) faults, %d (%d) operations, %d (%d) runs, "+
+		"%d (%d) ms",
+		label, len(stats),
 		faults[middle], faults[last], ops[middle], ops[last], runs[middle], runs[last],
 		millis[middle], millis[last])
 	if faults[middle] > maxMedianFaults || ops[middle] > maxMedianOps {

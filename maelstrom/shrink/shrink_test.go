@@ -100,7 +100,9 @@ func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 		slices.Sort(found)
 		want := slices.Sorted(slices.Values(kinds[:faultCount]))
 		if !slices.Equal(found, want) || len(smallest.Script.Ops) != 1 || outcome.Strict != check.False {
-			t.Errorf("%d required faults: Smallest() reduced %d faults to %v with %d operations, want %v and 1", faultCount, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
+			t.Errorf("%d required faults: Smallest() reduced %d faults to %v with %d operations, "+
+				"want %v and 1",
+				faultCount, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
 		}
 		checkMinimal(t, smallest, Fails(spec, class))
 	}
@@ -115,7 +117,9 @@ func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 	smallest, _ := Smallest(s, Fails(spec, class))
 	if len(smallest.Late) != 1 || smallest.Spread != network.Constant ||
 		len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
-		t.Errorf("Smallest() has %d late messages, %s latency, %d faults and %d operations; want 1, constant, 0 and 1", len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
+		t.Errorf("Smallest() has %d late messages, %s latency, %d faults and %d operations; "+
+			"want 1, constant, 0 and 1",
+			len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
 	}
 	checkMinimal(t, smallest, Fails(spec, class))
 }

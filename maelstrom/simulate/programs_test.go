@@ -52,7 +52,8 @@ func TestCounterCost(t *testing.T) {
 		outcome := play(t, s)
 		perOp := float64(outcome.Journal.Servers.Sent) / float64(countOps(outcome.Ops, history.OK))
 		if perOp > maxPerOp || perOp < 0.2 || outcome.Strict != check.True {
-			t.Errorf("%s: %.2f messages per request, want at most %v; %q", name, perOp, maxPerOp, outcome.Reasons)
+			t.Errorf("%s: %.2f messages per request, want at most %v; %q",
+				name, perOp, maxPerOp, outcome.Reasons)
 		}
 	}
 }
@@ -78,7 +79,9 @@ func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 			}
 		}
 		if run.Strict != check.True || len(finals) != 1 || len(run.Findings) > 0 { // a late reply is a finding
-			t.Errorf("seed %d: got reasons %q, final reads %v, findings %+v; want a valid run with equal final reads and no findings", seed, run.Reasons, finals, run.Findings)
+			t.Errorf("seed %d: got reasons %q, final reads %v, findings %+v; "+
+				"want a valid run with equal final reads and no findings",
+				seed, run.Reasons, finals, run.Findings)
 		}
 	}
 }

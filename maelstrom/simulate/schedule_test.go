@@ -93,7 +93,9 @@ func TestSwarmPicksSubsetOfFaults(t *testing.T) {
 		s := schedule("echo", seed, Kinds()...)
 		swarm := s.Swarm()
 		if len(swarm.Kinds) == 0 || swarm.Interval < s.Interval/3 || swarm.Interval > s.Interval*3 {
-			t.Fatalf("seed %d: Swarm() has the kinds %v and the interval %v, want some kinds and an interval within a factor of 3", seed, swarm.Kinds, swarm.Interval)
+			t.Fatalf("seed %d: Swarm() has the kinds %v and the interval %v, "+
+				"want some kinds and an interval within a factor of 3",
+				seed, swarm.Kinds, swarm.Interval)
 		}
 		for _, kind := range swarm.Kinds {
 			count[kind]++
@@ -138,6 +140,8 @@ func TestClockFaultReachesPrograms(t *testing.T) {
 		}
 	}
 	if ahead == 0 || outcome.Strict == check.Unknown {
-		t.Errorf("%d IDs are ahead of virtual time, with the reasons %v; want some, and a definite verdict", ahead, outcome.Reasons)
+		t.Errorf("%d IDs are ahead of virtual time, with the reasons %v; "+
+			"want some, and a definite verdict",
+			ahead, outcome.Reasons)
 	}
 }

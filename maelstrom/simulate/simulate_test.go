@@ -197,7 +197,9 @@ func TestReplyMayHaveHugeMsgID(t *testing.T) {
 			return &hugeIDReplier{p}
 		}))
 		if len(run.Findings) > 0 || run.Strict != check.True {
-			t.Errorf("%s: got the verdict %v, reasons %q and findings %+v; want a valid run without findings", name, run.Strict, run.Reasons, run.Findings)
+			t.Errorf("%s: got the verdict %v, reasons %q and findings %+v; "+
+				"want a valid run without findings",
+				name, run.Strict, run.Reasons, run.Findings)
 		}
 	}
 }
@@ -231,7 +233,9 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 		}
 		if run.Strict != check.True || forwarded == 0 || forwarded != len(run.Findings) ||
 			run.Journal.Servers.Received < forwarded {
-			t.Errorf("forwarding to %s: got the verdict %v, reasons %q, %d of %d findings about forwarding, and server messages %+v; want a valid run with only such findings",
+			t.Errorf("forwarding to %s: got the verdict %v, reasons %q, "+
+				"%d of %d findings about forwarding, and server messages %+v; "+
+				"want a valid run with only such findings",
 				to, run.Strict, run.Reasons,
 				forwarded, len(run.Findings), run.Journal.Servers)
 		}

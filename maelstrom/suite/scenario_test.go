@@ -61,7 +61,8 @@ func TestIdlePeriodAndFinalWrites(t *testing.T) {
 			}
 		}
 		if len(finalWrites) != len(s.Nodes) {
-			t.Errorf("%s: successful final writes = %v, want some on each of %v", c.Name(), finalWrites, s.Nodes)
+			t.Errorf("%s: successful final writes = %v, want some on each of %v",
+				c.Name(), finalWrites, s.Nodes)
 		}
 	}
 }

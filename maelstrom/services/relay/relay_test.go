@@ -207,7 +207,9 @@ func TestDelayKeepsByteOrder(t *testing.T) {
 		f.write(client, ", in order")
 		f.wantRead(server, "later, in order")
 		if elapsed := time.Since(start); elapsed != 2*time.Second {
-			t.Errorf("the bytes arrived after %v, want 2s, because they must not overtake delayed ones", elapsed)
+			t.Errorf("the bytes arrived after %v, "+
+				"want 2s, because they must not overtake delayed ones",
+				elapsed)
 		}
 		f.write(server, "at once")
 		f.wantRead(client, "at once")
