@@ -133,7 +133,7 @@ func (p *payWorkload) awaitExpiries(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	// The metric pay_due counts the holds whose expiry time has passed, but which are still open.
+	// The metric pay_due counts the holds and claimable transfers that are overdue for expiry.
 	for !p.metricsAreZero(ctx, "pay_due{") {
 		if wait.Sleep(ctx, convergencePollInterval) != nil {
 			return
