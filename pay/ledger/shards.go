@@ -332,9 +332,9 @@ func (s *State) Settlement(rec uint32) (Settlement, bool) {
 	r := s.record(rec)
 	d := s.decodeDetails(r.detailsRef)
 	out := Settlement{Transfer: s.idOf(&r), By: s.users[r.by], Privileged: settling.privileged}
-	firstRequested := 0
+	firstClientLeg := 0
 	if r.kind == recCapture {
-		firstRequested = 1 // the payer's leg precedes the legs from the request
+		firstClientLeg = 1 // the payer's leg precedes the legs from the request
 	}
 	for shard := range s.shards {
 		if shard == s.shard {
@@ -345,7 +345,7 @@ func (s *State) Settlement(rec uint32) (Settlement, bool) {
 		for i, leg := range settling.legs {
 			if ShardOf(leg.Account, s.shards) == shard {
 				legs = append(legs, leg)
-				indexes = append(indexes, uint8(i-firstRequested))
+				indexes = append(indexes, uint8(i-firstClientLeg))
 			}
 		}
 		if len(legs) == 0 {
