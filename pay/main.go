@@ -8,8 +8,8 @@
 // By default, callers can read and move only their own money. A token with the scope pay:read can
 // read everything, and a token with pay:write can also move money in any account.
 //
-// Daily limits reset at midnight in the account's UTC offset. The offset defaults to the time zone
-// (TZ) of the process that opened the account.
+// An account's daily limit resets at midnight in the account's time zone, which is a fixed UTC
+// offset. The offset defaults to the time zone (TZ) of the process that opened the account.
 //
 // Run "go run ./pay -h" to list the settings and commands. To read the code, start with the package
 // comment of pay/api.
@@ -144,8 +144,8 @@ func runOfflineCommand(args []string) (exitCode int, handled bool) {
 	env.AnyHost = true // these commands do not listen, so HOST does not matter
 	config, err := configure(env, os.Stderr)
 	if err == nil {
-		// SIGPIPE, SIGINT and SIGTERM would otherwise kill the process before it has deleted its
-		// temporary files.
+		// Handle SIGPIPE, SIGINT and SIGTERM, which would otherwise kill the process before it has
+		// deleted its temporary files.
 		signal.Ignore(syscall.SIGPIPE)
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()

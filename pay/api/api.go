@@ -52,7 +52,8 @@ type handlers struct {
 	Options
 }
 
-// Routes returns all of pay's handlers by route pattern. The page handler serves the web client.
+// Routes returns all of pay's handlers by route pattern. The parameter page is the handler that
+// serves the web client.
 func Routes(n *node.Node, page serve.Handler, options Options) map[string]serve.Handler {
 	h := handlers{n, options}
 	routes := map[string]serve.Handler{
@@ -171,9 +172,9 @@ func authenticate(r *http.Request, scope string) (serve.Identity, error) {
 // A readFunc handles a read request from an authenticated caller.
 type readFunc func(w http.ResponseWriter, r *http.Request, caller serve.Identity) error
 
-// readHandler returns a handler that requires the given scope, calls handle, and converts its error
-// to an error response. If any query parameters are listed, the handler rejects all other
-// parameters.
+// readHandler returns a handler that requires the given scope, calls handle, and converts an error
+// from handle to an error response. The remaining arguments are the names of the allowed query
+// parameters. If there are none, the handler does not check the query.
 func readHandler(scope string, handle readFunc, parameters ...string) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		serve.AllowScopes(r, ScopeRead, ScopeWrite)

@@ -65,8 +65,8 @@ func (h handlers) submitBatch(
 }
 
 // requests validates the items, and returns their ledger requests and idempotency keys. An item
-// without a key gets the batch's key followed by "/" and the item's index. An error is a 400
-// response that names the invalid field.
+// without a key gets the batch's key followed by "/" and the item's index. If an item is invalid,
+// the returned error is a 400 response that names the field.
 func (b *BatchBody) requests(
 	caller serve.Identity, batchKey string,
 ) ([]ledger.Request, []string, error) {

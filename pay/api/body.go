@@ -10,9 +10,9 @@ import (
 
 // Body is the JSON body of a write request.
 type Body interface {
-	// Action validates the body and converts it to a ledger action. An error is a 400 response that
-	// names the invalid field. The field's name starts with the given prefix, such as "items[3]."
-	// in "items[3].amount".
+	// Action validates the body and converts it to a ledger action. If the body is invalid, the
+	// returned error is a 400 response that names the field. The field's name starts with the given
+	// prefix, such as "items[3]." in "items[3].amount".
 	Action(target Target, prefix string) (ledger.Action, error)
 }
 
@@ -40,7 +40,8 @@ func (b OpenAccountBody) Action(_ Target, prefix string) (ledger.Action, error) 
 		Currency: b.Currency.Currency,
 		Settings: ledger.Settings{Overdraft: b.Overdraft, Asset: b.Kind == "asset"},
 	}
-	b.Limits.applyTo(&open.Settings) // ignore the mask; OpenAccount applies all limits
+	// Ignore the mask that applyTo returns, because OpenAccount always applies all limits.
+	b.Limits.applyTo(&open.Settings)
 	open.Set = b.UTCOffset.applyTo(&open.Settings)
 
 	switch {
@@ -155,10 +156,11 @@ func (b *TransferBody) parseExpiry(prefix string) (int64, error) {
 	case !inYearRange(*b.ExpiresAt):
 		return 0, invalidField(prefix+"expires_at", "must have a year from %d to %d", minYear, maxYear)
 	}
-	return max(1, b.ExpiresAt.UnixNano()), nil // 0 would mean that it is absent
+	return max(1, b.ExpiresAt.UnixNano()), nil // never 0, which means that expires_at is absent
 }
 
-// setExplicitLegs sets the legs and currency of move from the legs field, which must sum to zero.
+// setExplicitLegs sets the legs and currency of move from b.Legs. The amounts of the legs must sum
+// to zero.
 func (b *TransferBody) setExplicitLegs(move *ledger.Move, prefix string) error {
 	namesParty := b.From != "" || b.To != "" || b.ToUser != "" || b.Recipient != ""
 	if namesParty || b.Amount != nil || b.isHold() {
@@ -210,8 +212,8 @@ func (b *TransferBody) setSimpleLegs(move *ledger.Move, prefix string) error {
 	return nil
 }
 
-// receivingAccount returns the account that to or to_user specifies, or "" for a claimable
-// transfer. It fails unless exactly one of to, to_user and recipient is set.
+// receivingAccount returns the account that the field "to" or "to_user" specifies. It returns ""
+// for a claimable transfer. It fails unless exactly one of "to", "to_user" and "recipient" is set.
 func (b *TransferBody) receivingAccount(prefix string) (string, error) {
 	switch {
 	case b.ToUser != "":
@@ -262,7 +264,7 @@ func (b CaptureBody) Action(target Target, prefix string) (ledger.Action, error)
 }
 
 // RefundBody is the body of POST /transfers/{transfer}/refund, which refunds all or part of a
-// transfer or of a hold's captured amount.
+// transfer. For a hold, only the captured amount can be refunded.
 type RefundBody struct {
 	Amount    *money `json:"amount"`
 	Legs      []Leg  `json:"legs"`
@@ -289,7 +291,8 @@ func (b RefundBody) Action(target Target, prefix string) (ledger.Action, error) 
 	}, nil
 }
 
-// portion is the part of a transfer to capture or refund. The zero value means all that remains.
+// portion is the part of a transfer to capture or refund. The zero value stands for the entire
+// remaining amount.
 type portion struct {
 	currency ledger.Currency
 	amount   int64

@@ -36,7 +36,8 @@ func writeCSVStatement(
 	if err != nil {
 		return err
 	}
-	// Use the totals from the first page, because new entries may arrive during the download.
+	// Take the balances and the number of entries from the first page. Later pages might report
+	// other values, because new entries can arrive during the download.
 	totals := page.Range
 	if totals.Entries > maxCSVEntries {
 		return serve.Invalid("from", "this range has %d entries, but a CSV statement is limited "+
@@ -98,7 +99,7 @@ func accountZone(account *ledger.Account) *time.Location {
 type csvFormat struct {
 	currency       string
 	zone           *time.Location
-	forSpreadsheet bool // see spreadsheet.go; otherwise amounts are in minor units
+	forSpreadsheet bool // if false, amounts are in minor units and text is not a formula
 }
 
 func (f csvFormat) amount(minorUnits string) string {
@@ -116,7 +117,8 @@ func (f csvFormat) text(text string) string {
 }
 
 // balanceRow returns the cells for an opening or closing balance, in the order of csvHeader. Only
-// the time, kind, balance and currency cells are filled. The time cell is empty for the zero time.
+// the time, kind, balance and currency cells are filled. The time cell is empty if at is the zero
+// time.
 func (f csvFormat) balanceRow(kind, balance string, at time.Time) []string {
 	timeCell := ""
 	if !at.IsZero() {
@@ -149,6 +151,7 @@ func (f csvFormat) entryRow(entry *ledger.Entry) []string {
 // escapeFormula prefixes text with an apostrophe if a spreadsheet would otherwise evaluate it as a
 // formula. See owasp.org/www-community/attacks/CSV_Injection.
 func escapeFormula(text string) string {
+	// Check whether the text starts with one of these characters.
 	if strings.IndexAny(text, "=+-@＝＋－＠\t\r") == 0 {
 		return "'" + text
 	}

@@ -16,7 +16,8 @@ const (
 	reconnectJitter   = 1500 * time.Millisecond
 )
 
-// listEvents responds with a page of events, or with a stream if the client accepts one.
+// listEvents responds with a page of events. If the client accepts Server-Sent Events, it responds
+// with a stream instead.
 func (h handlers) listEvents(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
 	view := h.view(caller)
 	params := r.URL.Query()

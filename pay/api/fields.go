@@ -15,9 +15,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// This file has the field types and checks that the request bodies share. A path names a field in
-// error messages, as in "items[3].amount". A prefix is the path of the enclosing object followed by
-// a dot, or "" at the top level.
+// This file has the field types and checks that the request bodies share. Many functions take a
+// parameter path or prefix. A path names a field in error messages, as in "items[3].amount". A
+// prefix is the path of the enclosing object followed by a dot, or "" at the top level.
 
 // fieldProblem returns a 400 problem about the field at path.
 func fieldProblem(code, path, format string, args ...any) error {
@@ -49,8 +49,8 @@ func checkUserID(path, id string) error {
 	return nil
 }
 
-// loginPattern matches "@" followed by a login. It accepts every login that auth might let other
-// users look up.
+// loginPattern matches "@" followed by a login. The pattern is wide enough for every login that
+// users can look up in the auth service.
 var loginPattern = regexp.MustCompile(`^@[A-Za-z0-9._+-]{1,64}$`)
 
 // checkUserReference checks that a field is a user ID, or @ followed by a login.
@@ -62,8 +62,8 @@ func checkUserReference(path, reference string) error {
 	return nil
 }
 
-// checkAccountID checks that a reference to an account is present and not too long. It does not
-// check the syntax, because the ledger rejects a malformed ID as an unknown account.
+// checkAccountID checks that an account ID is present and not too long. It does not check the
+// syntax, because the ledger rejects a malformed ID as an unknown account.
 func checkAccountID(path, id string) error {
 	if id == "" {
 		return missingField(path)
@@ -173,7 +173,8 @@ type Limits struct {
 	PerDay      spendingLimit `json:"per_day"`
 }
 
-// applyTo copies the limits that are present to settings, and returns the mask of those settings.
+// applyTo copies the limits that the body contained to settings. It returns a mask of the settings
+// that it changed.
 func (l *Limits) applyTo(settings *ledger.Settings) ledger.SettingMask {
 	var mask ledger.SettingMask
 	if l.PerTransfer.present {
@@ -204,7 +205,8 @@ func (o *utcOffset) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// applyTo copies the offset to settings and returns its mask. It returns 0 if the offset is absent.
+// applyTo copies the offset to settings and returns ledger.SetOffset. If the body had no offset, it
+// changes nothing and returns 0.
 func (o *utcOffset) applyTo(settings *ledger.Settings) ledger.SettingMask {
 	if !o.present {
 		return 0
@@ -228,8 +230,8 @@ const (
 )
 
 // parseLegs validates legs, and returns them with their currency. Each leg must have a different
-// account and a nonzero amount. All legs must be in the currency cur. If cur is zero, they must be
-// in the currency of the first leg.
+// account and a nonzero amount. All legs must be in the currency cur. If cur is the zero value,
+// they must be in the currency of the first leg.
 func parseLegs(
 	prefix string, legs []Leg, cur ledger.Currency, signs legSigns,
 ) ([]ledger.Leg, ledger.Currency, error) {

@@ -12,9 +12,10 @@ import (
 	"dongne/pay/ledger"
 )
 
-// A request names a user with a reference. A reference with "@", such as "@sujin", is a login. A
-// bare reference, such as "sujin", is a user ID, but it is tried as a login if neither pay nor auth
-// has a user with that ID. The ledger stores only IDs.
+// In this file, a reference is the string by which a request names a user. A reference that starts
+// with "@", such as "@sujin", is a login. A bare reference, such as "sujin", is a user ID. If
+// neither pay nor the auth service has a user with that ID, the bare reference is tried as a login.
+// The ledger stores only IDs.
 
 // payee is the public information about a user that a caller needs in order to pay them.
 type payee struct {
@@ -23,8 +24,8 @@ type payee struct {
 	Accounts []ledger.UserAccountView `json:"accounts"`
 }
 
-// getPayee responds with a user's name and the accounts in which they can be paid. Any caller may
-// look these up.
+// getPayee responds with a user's name and the accounts in which they can be paid. Any caller is
+// allowed to look up any user.
 func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Identity) error {
 	reference := r.PathValue("user")
 	person, err := h.findPerson(r, reference)
@@ -41,7 +42,7 @@ func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Ident
 			reference)
 	}
 	if person.Name == "" && h.People != nil && !isLogin(reference) {
-		// Ignore an error, because the response falls back to the ID as the name.
+		// Ignore an error, because the response can use the ID as the name.
 		found, _ := h.People.ByIDs(r.Context(), r.Header.Get("Authorization"), []string{person.ID})
 		if len(found) == 1 {
 			person.Name = found[0].Name
@@ -59,8 +60,9 @@ func isLogin(reference string) bool { return strings.HasPrefix(reference, "@") }
 // findPerson returns the user that a reference names. Only the ID field of the result is always
 // set. If the reference is the ID of a user who has an account, findPerson does not call auth.
 //
-// For a login, it fails if the user is unknown or deleted, or if auth cannot be queried. If the
-// lookup of a bare reference fails, it treats the reference as a user ID.
+// If the reference is a login, findPerson fails for an unknown or deleted user, and when auth
+// cannot be queried. If the reference is bare and auth's lookup fails, findPerson treats the
+// reference as a user ID.
 func (h handlers) findPerson(r *http.Request, reference string) (people.Person, error) {
 	if h.People == nil { // there are no logins, so users know each other by ID
 		return people.Person{ID: strings.TrimPrefix(reference, "@")}, nil
@@ -90,8 +92,9 @@ func (h handlers) findPerson(r *http.Request, reference string) (people.Person, 
 	return person, nil
 }
 
-// resolveReceiver replaces a login in to_user or recipient with the user's ID. It leaves a retry
-// unchanged, so the retry gets the original result even if the login now belongs to another user.
+// resolveReceiver replaces a login in the field "to_user" or "recipient" with the user's ID, and
+// updates req accordingly. If req is a retry, it changes nothing, so the retry gets the original
+// result even if the login now belongs to another user.
 func (h handlers) resolveReceiver(r *http.Request, req *ledger.Request, body TransferBody) error {
 	receiver := body.receivingUser()
 	reference := *receiver
@@ -124,7 +127,7 @@ func (h handlers) resolveReceiver(r *http.Request, req *ledger.Request, body Tra
 	if err != nil || person.ID == reference {
 		return err
 	}
-	// The pointer receiver refers to a field of body, so the rebuilt action contains the ID.
+	// The variable receiver points to a field of body, so the rebuilt action contains the ID.
 	*receiver = person.ID
 	action, err := body.Action(Target{Version: req.Subject().IfVersion}, "")
 	if err != nil {

@@ -65,9 +65,10 @@ func (h handlers) addPlayMoney(
 }
 
 // openPlayMoneyAccounts opens the source account for play money and the user's wallet, unless they
-// exist. It fails if a user owns an account with the source account's ID, because that account
-// might contain real money.
+// exist. It fails if an account with the source account's ID already belongs to a user, because
+// that account might contain real money.
 func (h handlers) openPlayMoneyAccounts(ctx context.Context, user string, cur ledger.Currency) error {
+	// The empty string opens the source account without an owner.
 	source, err := h.node.EnsureAccount(ctx, "", &ledger.OpenAccount{
 		Account:  playMoneyAccount(cur),
 		Currency: cur,

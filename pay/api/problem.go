@@ -48,7 +48,8 @@ func (p *Problem) Error() string { return p.Code + ": " + p.Detail }
 // Unwrap returns the cause, or nil.
 func (p *Problem) Unwrap() error { return p.cause }
 
-// serveError converts p to an error response. It omits the outcome, which only writes have.
+// serveError converts p to an error response. It omits the outcome, because only the response to a
+// write has that field.
 func (p *Problem) serveError() *serve.Error {
 	e := serve.Problem(p.Status, p.Code, "%s", p.Detail)
 	if p.Retryable {
@@ -70,8 +71,9 @@ func mapReadError(err error) error {
 	if p == nil {
 		return err
 	}
-	// The details from failureProblem describe a failed write, so replace them. Only the detail of
-	// "log-stopped" also fits a read.
+	// A problem with a cause comes from failureProblem, whose messages describe a failed write.
+	// Replace such a problem with one that describes a read. The exception is "log-stopped", whose
+	// message fits both.
 	if p.cause != nil && p.Code != "log-stopped" {
 		e := serve.Problem(http.StatusServiceUnavailable, "store-unreachable",
 			"the ledger cannot be read because its store is unavailable; try again later")
@@ -131,8 +133,9 @@ func (m *errorMapping) detailFor(err error) string {
 	return cmp.Or(m.detail, err.Error())
 }
 
-// errorMappings covers the errors from reads and from the webhook registry. If the last field is
-// "", the client sees the error's own message.
+// errorMappings covers the errors from reads and from the webhook registry. Each row has an error,
+// an HTTP status, a problem code and a detail. If the detail is "", the client sees the error's own
+// message.
 var errorMappings = []errorMapping{
 	{node.ErrAccountUnknown, http.StatusNotFound, "account-unknown", ""},
 	{node.ErrTransferUnknown, http.StatusNotFound, "transfer-unknown", ""},

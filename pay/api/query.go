@@ -30,8 +30,8 @@ func (q *queryParser) limit() int {
 	return limit
 }
 
-// time parses an RFC 3339 time, or a date, which means the start of that day in the given zone. It
-// returns the zero time if the parameter is absent.
+// time parses the named parameter as an RFC 3339 time or as a date. A date means the start of that
+// day in the given zone. It returns the zero time if the parameter is absent.
 func (q *queryParser) time(name string, zone *time.Location) time.Time {
 	text := q.Get(name)
 	layout := time.RFC3339
@@ -47,7 +47,8 @@ func (q *queryParser) time(name string, zone *time.Location) time.Time {
 	return t
 }
 
-// isDate reports whether a time parameter has the length of a date without a time of day.
+// isDate reports whether a time parameter looks like a date (YYYY-MM-DD). It checks only the
+// length.
 func (q *queryParser) isDate(name string) bool { return len(q.Get(name)) == len(time.DateOnly) }
 
 // oneOf returns a parameter that must be absent or have one of the allowed values.

@@ -14,9 +14,9 @@ import (
 	"dongne/pay/node"
 )
 
-// parseRequest builds a ledger request from the path, the If-Match header and the JSON body, which
-// it decodes into body. The key is the idempotency key, or "" if there is none. An error is a
-// response for the client.
+// parseRequest builds a ledger request from the path, the If-Match header and the JSON body. It
+// decodes the JSON into *body. The parameter key is the idempotency key, or "" if there is none. If
+// the request is invalid, the returned error is the response to send to the client.
 func parseRequest[B Body](
 	r *http.Request, caller serve.Identity, key string, body *B,
 ) (ledger.Request, error) {
@@ -67,12 +67,12 @@ func parseTarget(r *http.Request) (Target, error) {
 	return target, nil
 }
 
-// checkControlCharacters rejects control characters other than line breaks in the memo and the
-// reference, because some webhook receivers cannot store them.
+// checkControlCharacters rejects a request whose memo or reference contains a control character,
+// because some webhook receivers cannot store such characters. Line breaks are allowed.
 //
 // It accepts a retry of a request that was recorded before this rule existed, so that the retry
-// gets its original response. To recognize a retry, it reads the log. The error is therefore either
-// a 400 response that names the field, or the error from reading the log.
+// gets its original response. To recognize a retry, it reads the log. The returned error is
+// therefore either a 400 response that names the field, or the error from reading the log.
 func checkControlCharacters(
 	ctx context.Context, n *node.Node, req *ledger.Request, prefix string,
 ) error {
@@ -97,8 +97,9 @@ func checkControlCharacters(
 	return invalidField(prefix+field, "must not contain control characters other than line breaks")
 }
 
-// checkIfMatchApplies rejects a request whose If-Match header requires an account version, unless
-// the request has exactly one account to compare that version with.
+// checkIfMatchApplies returns an error if If-Match requires a version, but the request does not
+// have exactly one account to compare that version with. A version of 0 means that no version is
+// required.
 func checkIfMatchApplies(req *ledger.Request, version uint32) error {
 	if version == 0 {
 		return nil

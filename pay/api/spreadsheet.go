@@ -20,8 +20,9 @@ const (
 	maxLiteralRunes = 127
 )
 
-// spreadsheetAmount converts an integer of minor units to a decimal number, such as 12.50 for 1250
-// EUR. If a spreadsheet would round that number, the cell is text instead.
+// spreadsheetAmount converts an amount in minor units to a decimal number in the currency with the
+// given code. For example, 1250 euro cents become 12.50. If the number has so many digits that a
+// spreadsheet would round it, the cell contains it as text.
 func spreadsheetAmount(minorUnits, code string) string {
 	digits, negative := strings.CutPrefix(minorUnits, "-")
 	number := digits
@@ -70,8 +71,9 @@ func spreadsheetText(text string) string {
 
 // isUnsafeInLiteral reports whether a character could end a string literal in a formula, so that
 // the text after it would be evaluated. A quote is unsafe because spreadsheets escape it in
-// different ways. A backslash is unsafe because it is Gnumeric's escape character. A semicolon, tab
-// or line break starts a new cell if the file is imported with another separator.
+// different ways. A backslash is unsafe because the spreadsheet Gnumeric uses it as an escape
+// character. A semicolon, tab or line break starts a new cell if the file is imported with a
+// separator other than the comma.
 func isUnsafeInLiteral(r rune) bool {
 	isASCIIControl := r <= unicode.MaxASCII && unicode.IsControl(r)
 	return r == '"' || r == '\\' || r == ';' || isASCIIControl

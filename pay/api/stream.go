@@ -22,9 +22,9 @@ const (
 func wantsStream(h http.Header) bool { return accepts(h, "text/event-stream") }
 
 // serveStream streams events from source until the client disconnects or the service shuts down.
-// The parameter after is the cursor to start from. If it is "", only new events are sent. If it is
-// invalid, serveStream sends a "reset" event, followed by new events only. The stream's retry field
-// is set to reconnectDelay.
+// The parameter after is the cursor to start from. If the cursor is "", only new events are sent.
+// If the cursor is invalid, serveStream sends a "reset" event, followed by new events only. The
+// stream tells the client to wait for reconnectDelay before it reconnects.
 func serveStream(
 	w http.ResponseWriter, r *http.Request,
 	source outbox.Source, after string, reconnectDelay time.Duration,
@@ -52,7 +52,7 @@ func serveStream(
 			const data = `{"reason":"the cursor is not valid for this ledger"}`
 			s.buf = sse.Append(s.buf, after, "reset", []byte(data))
 		} else {
-			s.buf = sse.AppendID(s.buf, after) // lets the client resume before it has any event
+			s.buf = sse.AppendID(s.buf, after) // the client can resume here even if it gets no event
 		}
 	}
 	serve.SetEventStream(w.Header())
@@ -73,9 +73,10 @@ type eventStream struct {
 
 // run sends events until ctx is done, a write fails or the source fails.
 //
-// After keepAliveInterval without a visible event, it sends a keep-alive message. If invisible
-// events were skipped, that message contains the new cursor, so that the client can resume after
-// them. Otherwise it is an empty SSE comment.
+// The source skips the events that the client is not allowed to see. If there has been nothing to
+// send for keepAliveInterval, run sends a keep-alive message. If events were skipped, that message
+// contains the new cursor, so that the client can resume after them. Otherwise it is an empty SSE
+// comment.
 func (s *eventStream) run(ctx context.Context, source outbox.Source, cursor string) {
 	for {
 		if err := s.flush(); err != nil {
@@ -99,7 +100,8 @@ func (s *eventStream) run(ctx context.Context, source outbox.Source, cursor stri
 	}
 }
 
-// waitAndFill is like fill, but waits up to keepAliveInterval for a visible event.
+// waitAndFill appends the events after the cursor to the buffer, and returns the new cursor. If
+// there are no such events, it waits up to keepAliveInterval for one.
 func (s *eventStream) waitAndFill(
 	ctx context.Context, source outbox.Source, cursor string,
 ) (string, error) {
@@ -140,7 +142,8 @@ func (s *eventStream) fill(ctx context.Context, source outbox.Source, cursor str
 // flush sends the buffer to the client and empties it.
 func (s *eventStream) flush() error {
 	if len(s.buf) > 0 {
-		// Ignore the error, which occurs only in tests, whose connections do not support deadlines.
+		// Ignore the error. It occurs only in tests, where the connection does not support
+		// deadlines.
 		s.rc.SetWriteDeadline(time.Now().Add(streamWriteTimeout))
 		if _, err := s.w.Write(s.buf); err != nil {
 			return err

@@ -46,7 +46,7 @@ func (h handlers) listTransfers(w http.ResponseWriter, r *http.Request, caller s
 	return serve.List(w, transfers, next)
 }
 
-// maxIDs limits the ids parameter of GET /transfers.
+// maxIDs is the most transfer IDs that the ids parameter of GET /transfers can list.
 const maxIDs = 100
 
 // listTransfersByID responds with the transfers in the ids parameter, in that order and without

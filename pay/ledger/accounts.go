@@ -32,7 +32,7 @@ const (
 	flagAsset = 1 << iota
 	flagOverdraft
 	flagClosed
-	flagRetired // only in account.flags, never in Settings; see Retire
+	flagRetired // set by the Retire action; Settings has no field for this bit
 )
 
 // flags packs the boolean settings into one byte.
@@ -71,9 +71,9 @@ type OpenAccount struct {
 	Currency Currency
 	Settings Settings
 
-	// Set is SetOffset if the client chose Settings.Offset, and 0 if the server filled in its own
-	// time zone. Set affects only the request's fingerprint (see withoutDefaultOffset). The new
-	// account gets all of Settings in either case.
+	// Set is SetOffset if the client chose Settings.Offset. It is 0 if the server filled in the
+	// offset of its own time zone. Set affects only the request's fingerprint, which leaves out an
+	// offset that the server filled in. The new account gets all of Settings in either case.
 	Set SettingMask
 }
 
@@ -118,7 +118,7 @@ func (o *OpenAccount) apply(s *State, q *Request) Result {
 	}
 	owner := s.internUser(cmp.Or(o.User, q.By))
 	n := s.addAccount(&account{
-		id:          strings.Clone(id), // do not retain the entire command
+		id:          strings.Clone(id), // id may share memory with the entire command
 		currency:    o.Currency,
 		flags:       o.Settings.flags(),
 		perTransfer: o.Settings.PerTransfer,
@@ -151,8 +151,8 @@ func (ch *ChangeAccount) visitFields(c *coder) {
 
 func (ch *ChangeAccount) closes() bool { return ch.Set&SetClosed != 0 && ch.Settings.Closed }
 
-// authorize checks that the account exists, that the caller may make the change, and that the
-// version matches. It returns a rejection code, or 0.
+// authorize checks that the account exists, that the caller is allowed to make the change, and that
+// the account's version matches IfVersion. It returns a rejection code, or 0 if all checks pass.
 func (ch *ChangeAccount) authorize(s *State, q *Request) Code {
 	n := s.findAccount(ch.Account)
 	if n == 0 || s.accounts[n].isSystem() {

@@ -63,8 +63,9 @@ func (s *State) applyLinked(q *Request) Result {
 }
 
 // rejectChain sets the results of a chain that was rolled back because of requests[failed], and
-// stores them under the idempotency keys. A request whose key is already used gets the result of
-// [State.Replay], and a [Reject] gets its own code.
+// stores them under the idempotency keys. requests[failed] keeps its result, and the other requests
+// get [LinkedFailed]. There are two exceptions. A request whose key is already used gets the result
+// of [State.Replay], and a [Reject] action gets the code that it contains.
 func (s *State) rejectChain(requests []Request, results []Result, failed int) {
 	for i := range requests {
 		q := &requests[i]
@@ -87,7 +88,7 @@ func (s *State) rejectChain(requests []Request, results []Result, failed int) {
 type undoLog struct {
 	accounts map[uint32]account // the accounts that changed, as they were before
 
-	// These are the sizes before the chain.
+	// These are the sizes of the tables and the number of keys before the chain started.
 	records, postings, keyCount int
 	detailsBytes                uint64
 
@@ -105,8 +106,8 @@ type indexPut struct {
 	value []byte
 }
 
-// putIndexed writes to an index. During a chain, it defers the write until the commit, so use it
-// only for indexes that Apply never reads.
+// putIndexed writes to an index. During a chain, it defers the write until the commit, so later
+// requests in the chain would not see the value. Use it only for indexes that Apply never reads.
 func (s *State) putIndexed(index *history.Index, key history.Key, value []byte) {
 	if s.undo != nil {
 		s.undo.puts = append(s.undo.puts, indexPut{index, key, slices.Clone(value)})
@@ -149,8 +150,8 @@ func (s *State) commitChain() {
 	}
 }
 
-// rollBackChain undoes the changes since beginChain. New users and system accounts remain, which
-// is harmless because no record refers to them.
+// rollBackChain undoes the changes since beginChain. It does not remove the users and system
+// accounts that the chain added. They are harmless, because no record refers to them.
 func (s *State) rollBackChain() {
 	u := s.undo
 	s.undo = nil

@@ -10,16 +10,18 @@ import (
 // invariants are:
 //
 //   - The balances in each currency sum to zero, and so do the postings of each record.
-//   - An account's postings are numbered without gaps, and their running total matches each stored
-//     balance.
+//   - An account's postings are numbered without gaps. The balance in each posting is the running
+//     total of the account's postings.
 //   - An account's held and incoming amounts match its open payments and cross-shard transfers.
 //   - An available balance is negative only if the account allows overdraft.
 //   - A closed account is empty, unless it is retired.
 //   - A payment's captured, voided, remaining and in-transit amounts sum to its original amount.
-//   - Refunds exceed neither the captured amount nor any account's share of it.
-//   - No idempotency key is missing, or refers to a record that does not exist.
+//   - The refunds of a payment do not exceed the captured amount, and no account has refunded more
+//     than it received.
+//   - Every idempotency key that was used is still stored. If a key refers to a record, that record
+//     exists.
 //   - Every account that has an owner is in that owner's sorted list of accounts.
-//   - An account with a [UserAccount] ID has the owner and the currency in that ID.
+//   - If an account has a [UserAccount] ID, its owner and currency are the ones that the ID names.
 //   - Every transfer can be found by its accounts, its reference and its recipient.
 func (s *State) Check() error {
 	if err := s.checkPostings(); err != nil {
@@ -71,6 +73,7 @@ func (s *State) checkPostings() error {
 		recordSum += p.amount
 		recordPostings++
 		r := s.record(p.record)
+		// Check the record once its last posting has been added to recordSum.
 		if recordPostings != r.postingCount {
 			continue
 		}
@@ -177,8 +180,8 @@ func (s *State) checkBalances() error {
 	return nil
 }
 
-// expectedReserves recomputes the held and incoming amounts of each account ID from the open payments
-// and the unfinished cross-shard transfers.
+// expectedReserves recomputes the held and incoming amounts from the open payments and the
+// unfinished cross-shard transfers. Both maps are keyed by account ID.
 func (s *State) expectedReserves() (held, incoming map[string]int64) {
 	held = map[string]int64{}
 	incoming = map[string]int64{}
@@ -209,7 +212,8 @@ func (s *State) expectedReserves() (held, incoming map[string]int64) {
 	return held, incoming
 }
 
-// checkOwners verifies accountsByOwner, and the owner and currency of each [UserAccount].
+// checkOwners verifies that accountsByOwner lists each account under its owner. It also verifies
+// that each [UserAccount] has the owner and the currency that its ID names.
 func (s *State) checkOwners() error {
 	listed := 0
 	for user, accounts := range s.accountsByOwner {
@@ -254,7 +258,8 @@ func (s *State) checkIndex() error {
 	return nil
 }
 
-// checkKeys verifies the number of idempotency keys, and that each can be found and has a valid result.
+// checkKeys verifies that the number of stored idempotency keys equals s.keyCount. It also verifies
+// that each key can be looked up and has a valid result.
 func (s *State) checkKeys() error {
 	count := 0
 	for key, value := range s.keys.All() {
@@ -275,7 +280,8 @@ func (s *State) checkKeys() error {
 	return nil
 }
 
-// checkSettlements verifies that the states of cross-shard transfers and parts match the records.
+// checkSettlements verifies that the stored state of each cross-shard transfer matches its records.
+// It does the same for this shard's parts in the transfers of other shards.
 func (s *State) checkSettlements() error {
 	for rec, t := range s.settling {
 		entry, _ := s.findKey(t.key)
@@ -311,7 +317,8 @@ func (s *State) checkSettlements() error {
 }
 
 // TransitBalances returns the nonzero balances of this shard's transit accounts. When every
-// cross-shard transfer has finished, the balances of all shards sum to zero in each currency.
+// cross-shard transfer has finished, the transit balances of all shards sum to zero in each
+// currency.
 func (s *State) TransitBalances() map[Currency]int64 {
 	balances := map[Currency]int64{}
 	for n := 1; n < len(s.accounts); n++ {

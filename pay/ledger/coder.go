@@ -5,9 +5,10 @@ import (
 	"unicode/utf8"
 )
 
-// Field bits. An encoded request or details value starts with a uvarint of these bits, which lists
-// the fields that are present. The fields follow in the order of their bits. A boolean field is
-// stored as its bit only. The values are stored, so add new bits at the end.
+// These are the field bits. The encoding of a request, or of a record's details, starts with a
+// uvarint that has one bit set for each field that is present. The fields follow in the order of
+// their bits. A boolean field is stored only as its bit. The values of the bits are stored, so add
+// new bits at the end.
 const (
 	hasKey = 1 << iota
 	hasBy
@@ -35,27 +36,28 @@ const (
 	hasOffset
 
 	// isLong is set if a string exceeds the byte limit of older releases. An older process does not
-	// support this bit, so it stops applying the log there. Without the bit, it would reject a
-	// request that newer processes accept, and their states would diverge.
+	// support this bit, so it stops applying the log at such a request. Without the bit, the older
+	// process would reject a request that newer processes accept, and their states would diverge.
 	isLong
 
 	hasOriginal
 )
 
 // coder inspects, encodes or decodes a value one field at a time. Each stored type lists its fields
-// once, in a visitFields method that passes pointers to the coder, and that list serves all three
-// modes. Only decoding modifies the fields.
+// once, in a visitFields method that passes pointers to the coder. The same method serves all three
+// modes. Inspecting only checks the limits and fills in c.subject, and only decoding modifies the
+// fields.
 type coder struct {
 	mode      coderMode
 	kind      kind    // the action's kind, or 0 for details
 	bits      uint64  // the fields that are present
 	visited   uint64  // the fields that the type has
 	overLimit bool    // a string is too long, or there are too many legs
-	subject   Subject // the values of the visited fields that Subject exposes
+	subject   Subject // collects the fields that Request.Subject returns
 	reader    *reader // the input, when reading
 
-	// The output is inline[:n] as long as it fits, which avoids an allocation. After that, all of it
-	// is in spilled.
+	// The output is inline[:n] as long as it fits there, which avoids an allocation. Once it no
+	// longer fits, the entire output is in spilled.
 	inline  [256]byte
 	n       int
 	spilled []byte
@@ -76,9 +78,9 @@ const (
 	fieldsOffset = 5
 )
 
-// mark records that the field with the given bit was visited, and whether the field has a value. A
-// field without a value is not stored. While reading, the fields are still empty, so mark leaves
-// c.bits as it was decoded.
+// mark adds a field's bit to c.visited. If the field has a value, mark also adds the bit to c.bits,
+// which means that the field is stored. While reading, each field is still empty when it is marked,
+// so c.bits keeps its decoded value.
 func (c *coder) mark(bit uint64, hasValue bool) {
 	c.visited |= bit
 	if hasValue {
@@ -86,8 +88,8 @@ func (c *coder) mark(bit uint64, hasValue bool) {
 	}
 }
 
-// modeFor returns what to do with a field after the call of mark. If the field is absent, there is
-// nothing to read or write, so the mode is inspecting.
+// modeFor returns what to do with a field that has been marked. If the field is absent, there is
+// nothing to read or write, so it returns the mode inspecting. Otherwise it returns c.mode.
 func (c *coder) modeFor(bit uint64) coderMode {
 	if c.bits&bit == 0 {
 		return inspecting
@@ -219,8 +221,8 @@ func (c *coder) currency(x *Currency) {
 	}
 }
 
-// settings visits a mask and all settings except Offset. Offset was added to the format later, so it
-// is a separate field.
+// settings visits a mask and all settings except Offset. Offset was added to the format later, so
+// it has its own field bit, and the method offset visits it.
 func (c *coder) settings(s *Settings, mask *SettingMask) {
 	c.mark(hasSettings, *s != Settings{} || *mask != 0)
 	switch c.modeFor(hasSettings) {

@@ -20,9 +20,17 @@ func Encode(requests []Request) []byte {
 	return b
 }
 
-// Append appends the encoded request to b. The encoding consists of the field bits (a uvarint), Key
-// (16 bytes), By, Original (8 bytes), the action's kind (one byte) and the action's fields. A field is
-// omitted if its bit is not set. Numbers are varints, and a string is prefixed with its length.
+// Append appends the encoded request to b. The encoding consists of:
+//
+//   - the field bits, as a uvarint
+//   - Key, in 16 bytes
+//   - By
+//   - Original, in 8 bytes
+//   - the action's kind, in one byte
+//   - the action's fields
+//
+// A field is omitted if its bit is not set. Numbers are varints, and a string is prefixed with its
+// length.
 func (q *Request) Append(b []byte) []byte {
 	c := coder{mode: writing, n: fieldsOffset}
 	visit(q.Action, &c)
@@ -102,8 +110,8 @@ func (r *reader) request() Request {
 type Fingerprint [8]byte
 
 // Fingerprint returns the request's fingerprint. Some requests stand in for another request: a
-// [UseKey], a [TooLate], a [Reject], and any request with Original set. For those, it returns the
-// fingerprint of the request that they replace.
+// [UseKey], a [TooLate], a [Reject], and any request whose Original field is set. For such a
+// stand-in, Fingerprint returns the fingerprint of the request that it replaces.
 func (q *Request) Fingerprint() Fingerprint {
 	if q.hasOriginal() {
 		return q.Original

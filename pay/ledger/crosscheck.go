@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// allowedPartStates lists the valid states of a part for each outcome in the home shard. The home
-// shard commits only after all parts are prepared, and a part finishes only after the decision.
+// allowedPartStates lists the states that a transfer's part in another shard can have, for each
+// outcome of the transfer in its home shard. The home shard commits only after all parts are
+// prepared, and a part finishes only after the home shard has decided.
 var allowedPartStates = [...][]partState{
 	outcomeSettling:  {partUnknown, partRejected, partPending},
 	outcomeCommitted: {partPending, partFinished},
 	outcomeAborted:   {partUnknown, partRejected, partPending, partDropped},
 }
 
-// Phrases for the error that CheckShards returns.
+// These phrases describe a transfer's state in one shard, for the error that CheckShards returns.
 var (
 	outcomePhrases = [...]string{
 		outcomeLocal:     "has no record of it",
@@ -32,8 +33,8 @@ var (
 
 // CheckShards verifies that all shards agree about every cross-shard transfer. states[i] must be
 // the state of shard i. Shards can disagree if they were copied at different times, and then money
-// may have left one shard without ever reaching another. The error describes the oldest such
-// transfer.
+// may have left one shard without ever reaching another. The error describes the oldest transfer
+// about which they disagree.
 func CheckShards(states []*State) error {
 	var c conflicts
 	for _, s := range states {
@@ -91,7 +92,8 @@ func (c *conflicts) checkOwnTransfers(home *State, states []*State) {
 	}
 }
 
-// checkPartIsKnown verifies that a transfer in which s has a part exists in its home shard.
+// checkPartIsKnown checks a transfer in which the shard s has a part. It adds a conflict unless the
+// transfer's home shard has the transfer and lists s as a participant.
 func (c *conflicts) checkPartIsKnown(s *State, transfer ID, states []*State) {
 	home := states[int(transfer.Shard)%len(states)]
 	if !slices.Contains(home.Participants(transfer), s.shard) {

@@ -1,6 +1,6 @@
 package ledger
 
-// details contains the optional fields of a record. They are encoded in a blob, where an empty
+// details contains the optional fields of a record. They are encoded in a blob in which an empty
 // field uses no space.
 type details struct {
 	Settings  Settings // the account's settings after a recOpened or recChanged record

@@ -19,8 +19,8 @@ type Event struct {
 // eventSettling is the event type for a record that starts a cross-shard transfer.
 const eventSettling = "transfer.settling"
 
-// eventTypes contains the event type for each kind of record. A recCommitted record uses the event
-// type of its parent.
+// eventTypes contains the event type for each kind of record. It has no entry for recCommitted,
+// because such a record uses the event type of the record that it commits.
 var eventTypes = [numRecordKinds]string{
 	recOpened:           "account.opened",
 	recChanged:          "account.changed",
@@ -95,8 +95,8 @@ func (s *State) Event(n uint32) Event {
 	return e
 }
 
-// startRecord returns the record that started a cross-shard transfer in this shard, if r is the
-// record that commits or aborts it. Otherwise it returns r.
+// startRecord returns r itself, unless r commits or aborts a cross-shard transfer. In that case it
+// returns the record that started the transfer in this shard.
 func (s *State) startRecord(r record) record {
 	switch r.kind {
 	case recCommitted, recAborted, recFinished, recDropped:
@@ -112,9 +112,9 @@ func (s *State) EventNumber(transfer ID) uint32 {
 	return r.number
 }
 
-// EventChecksum returns a hash of an event's log time. Restoring a backup discards the newer
-// events, and their numbers are then reused. The checksum distinguishes a new event from the
-// discarded event with the same number.
+// EventChecksum returns a hash of an event's log time. Restoring a backup discards the events that
+// are newer than the backup, and their numbers are then reused. The checksum distinguishes a new
+// event from the discarded event with the same number.
 func (s *State) EventChecksum(n uint32) uint32 {
 	return uint32(uint64(s.record(n).time) * 0x9e3779b97f4a7c15 >> 32) // Fibonacci hashing
 }

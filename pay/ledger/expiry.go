@@ -9,8 +9,8 @@ import (
 // DefaultExpiry is the lifetime, in nanoseconds, of a hold or claimable that sets no expiry time.
 const DefaultExpiry = 7 * dayNanoseconds
 
-// expiryTime returns the log time at which a new hold or claimable expires. requested is the Expires
-// field of its request.
+// expiryTime returns the log time at which a new hold or claimable expires. The parameter requested
+// is the wall-clock time that the client asked for, or 0 to use DefaultExpiry.
 func (s *State) expiryTime(requested int64) int64 {
 	if requested != 0 {
 		return s.clock.LogTime(requested)
@@ -58,8 +58,9 @@ func (s *State) scheduleExpiry(rec uint32, expires int64) {
 	heap.Push(&s.expiries, expiry{expires, rec})
 }
 
-// pruneExpiries removes closed payments from the top of the heap. Closed payments deeper in the heap
-// stay until they reach the top or outnumber the open ones.
+// pruneExpiries removes closed payments from the top of the expiry heap. A closed payment that is
+// deeper in the heap stays there until it reaches the top. If the heap has grown to more than twice
+// the number of payments in memory, pruneExpiries rebuilds it.
 func (s *State) pruneExpiries() {
 	const slack = 64 // avoids frequent rebuilds of a small heap
 	if len(s.expiries) > 2*len(s.payments)+slack {
@@ -93,13 +94,13 @@ func (s *State) postponeExpiries(cutoff, delay int64) {
 	s.rebuildExpiries()
 }
 
-// LogTime converts a wall-clock time to log time, using the current offset between the two. Both are
-// in Unix nanoseconds.
+// LogTime converts a wall-clock time to log time, using the current offset between the two clocks.
+// Both times are in Unix nanoseconds.
 func (s *State) LogTime(t int64) int64 { return t + s.clock.Ahead() }
 
-// Due returns up to limit [Expire] requests for the holds and claimables that have expired by now,
-// which is a log time. It is safe to submit the requests more than once. Due also returns the
-// earliest scheduled expiry time, which may be in the past, or 0 if no expiry is scheduled.
+// Due returns up to limit [Expire] requests for the holds and claimables that have expired at the
+// log time now. It is safe to submit the requests more than once. The result next is the earliest
+// scheduled expiry time, which might be in the past. It is 0 if no expiry is scheduled.
 func (s *State) Due(now int64, limit int) (requests []Request, next int64) {
 	var due []expiry
 	var walk func(i int)
@@ -115,7 +116,8 @@ func (s *State) Due(now int64, limit int) (requests []Request, next int64) {
 		walk(2*i + 2)
 	}
 	walk(0)
-	slices.SortFunc(due, expiry.compare) // the heap's layout changes with each restart
+	// Sort the result, so that it does not depend on the heap's layout, which a restart changes.
+	slices.SortFunc(due, expiry.compare)
 	for _, e := range due {
 		requests = append(requests, Request{Action: &Expire{s.recordID(e.record)}})
 	}

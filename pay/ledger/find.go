@@ -5,8 +5,8 @@ import (
 	"sort"
 )
 
-// Filter selects transfers for [State.Find]. Empty fields are ignored. A transfer must match Accounts
-// or Recipient, and all of the other fields.
+// Filter selects transfers for [State.Find]. Empty fields are ignored. If both Accounts and
+// Recipient are set, a transfer needs to match only one of the two. It must match all other fields.
 type Filter struct {
 	Accounts     []string // the transfer has a leg in one of these accounts
 	Recipient    string   // the transfer is a claimable for this user
@@ -24,16 +24,17 @@ type TransferPage struct {
 	More        bool // there may be another page, even if this one is empty
 }
 
-// maxScannedRecords limits the work for one page. Find divides it by one more than the number of
-// accounts in the filter, because each account adds a cursor to every step.
+// maxScannedRecords limits the number of records that Find examines for one page. Each account in
+// the filter adds an index lookup for every record, so Find divides the limit by 1 +
+// len(f.Accounts).
 const maxScannedRecords = 10_000
 
 // Find returns up to limit transfers that match f and are older than olderThan, newest first. If
 // olderThan is zero, it starts with the newest transfer.
 //
-// Find returns plain transfers, holds and claimables. Their captures, claims and refunds appear only
-// in their totals, with one exception: a capture or claim is returned if it matches f.Accounts and
-// its parent does not, as when it paid an account that is not the hold's payee.
+// Find returns plain transfers, holds and claimables. Their captures, claims and refunds are not
+// listed separately, with one exception: a capture or claim is listed if it matches f.Accounts and
+// its parent does not. An example is a capture that paid an account other than the hold's payee.
 func (s *State) Find(f *Filter, olderThan ID, limit int) TransferPage {
 	oldest, before := s.recordRange(f, olderThan)
 	cursors := s.filterCursors(f)
@@ -67,6 +68,7 @@ func (s *State) Find(f *Filter, olderThan ID, limit int) TransferPage {
 // recordRange returns the range [start, end) of the records that are within the filter's time range
 // and older than olderThan.
 func (s *State) recordRange(f *Filter, olderThan ID) (start, end uint32) {
+	// firstWhere returns the first record for which the function is true, using a binary search.
 	firstWhere := func(match func(rec uint32) bool) uint32 {
 		return uint32(sort.Search(s.records.Len()-1, func(i int) bool { return match(uint32(i + 1)) }) + 1)
 	}
@@ -90,8 +92,8 @@ func (s *State) recordRange(f *Filter, olderThan ID) (start, end uint32) {
 // must not increase between calls.
 type cursor func(before uint32) uint32
 
-// filterCursors returns one cursor for each indexed condition in f. A record can match f only if it
-// is in the set of every cursor.
+// filterCursors returns one cursor for each condition in f that has an index. A record can match f
+// only if it is in the set of every cursor.
 func (s *State) filterCursors(f *Filter) []cursor {
 	var cursors []cursor
 	if len(f.Accounts) > 0 || f.Recipient != "" {
@@ -113,7 +115,7 @@ func (s *State) filterCursors(f *Filter) []cursor {
 	return cursors
 }
 
-// union returns a cursor over the records that are in any of the given cursors.
+// union returns a cursor over the union of the given cursors' sets.
 func union(cursors ...cursor) cursor {
 	return func(before uint32) uint32 {
 		newest := uint32(0)
@@ -139,7 +141,8 @@ func (s *State) accountCursor(id string) cursor {
 func (s *State) postingCursor(account uint32) cursor {
 	current := s.posting(s.accounts[account].lastPosting)
 	return func(before uint32) uint32 {
-		for range markInterval { // the posting is usually near the previous one
+		// The next result is usually near the previous one, so follow a few links before searching.
+		for range markInterval {
 			if current.record < before {
 				return current.record
 			}

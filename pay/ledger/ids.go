@@ -70,8 +70,8 @@ func ParseTransfer(text string) (ID, bool) {
 	return parseID(rest)
 }
 
-// ShardOf returns which of n shards stores an account. A generated ID or a system account's ID
-// contains the shard number. Any other ID is hashed.
+// ShardOf returns which of n shards stores an account. The ID of a system account contains the
+// shard number, and so does an ID that the ledger generated. Any other ID is hashed.
 func ShardOf(account string, n int) int {
 	if rest, ok := strings.CutPrefix(account, accountPrefix); ok {
 		if id, ok := parseID(rest); ok {
@@ -84,7 +84,8 @@ func ShardOf(account string, n int) int {
 	h := fnv.New64a()
 	h.Write([]byte(account)) // never fails
 	x := h.Sum64()
-	// Mix the bits, because FNV clusters short IDs that differ in only one character.
+	// Mix the bits, because FNV gives similar hashes for short IDs that differ in only one
+	// character.
 	x = (x ^ x>>33) * 0xff51afd7ed558ccd
 	return int((x ^ x>>33) % uint64(n))
 }
@@ -120,9 +121,10 @@ func isSystemAccount(account string) bool {
 	return ok
 }
 
-// ValidateAccountID returns an error if a client may not choose id as an account ID. A valid ID has
-// 1 to 64 characters from A-Z, a-z, 0-9, '.', '_', ':' and '-'. It does not consist only of dots or
-// start with "acct_". The error text has no subject, so that it can follow a field name.
+// ValidateAccountID returns an error if a client is not allowed to choose id as an account ID. A
+// valid ID has 1 to 64 characters from A-Z, a-z, 0-9, '.', '_', ':' and '-'. It must not consist
+// only of dots, and must not start with "acct_". The error text is meant to follow a field name, as
+// in "id must not start with ...".
 func ValidateAccountID(id string) error {
 	if strings.HasPrefix(id, accountPrefix) {
 		return fmt.Errorf("must not start with %q, which is reserved for generated IDs", accountPrefix)
@@ -142,9 +144,9 @@ func ValidateAccountID(id string) error {
 	return nil
 }
 
-// UserAccount returns the ID of the account that payers find by username, such as "acct_minji:KRW".
-// A user has at most one such account per currency. Clients cannot choose this ID, and only the
-// user or a privileged caller can open the account.
+// UserAccount returns the ID of a user's wallet, such as "acct_minji:KRW". A wallet is the account
+// that payers find by username, and a user has at most one per currency. Clients cannot choose such
+// an ID for another account, and only the user or a privileged caller can open the wallet.
 func UserAccount(user string, c Currency) string { return accountPrefix + user + ":" + c.String() }
 
 // parseUserAccount parses the output of [UserAccount]. It returns false for any other ID.

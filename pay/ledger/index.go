@@ -7,19 +7,20 @@ import (
 	"dongne/internal/history"
 )
 
-// The fields that tables.terms can search by.
+// These are the fields by which the index tables.terms can find a record. A field together with a
+// value is called a search term.
 const (
 	byReference = 'r'
 	byRecipient = 'u'
 	byAccount   = 'a'
 )
 
-// searchTerms returns the fields and values under which a record with the details d is indexed.
-// These are its reference, its recipient and the accounts in d.Legs.
+// searchTerms returns the fields and values under which record r is indexed. d must be the details
+// of r. The terms are the record's reference, its recipient and the accounts in d.Legs.
 //
-// Most transfers can be found through the postings of their accounts, and have no d.Legs. Holds and
-// cross-shard transfers need the index, because their postings are created later, in another shard
-// or not at all.
+// Most transfers have no d.Legs, because they can be found through the postings of their accounts.
+// Holds and cross-shard transfers need the index, because their postings are created later, are in
+// another shard, or are never created.
 func searchTerms(r *record, d *details) iter.Seq2[byte, string] {
 	return func(yield func(byte, string) bool) {
 		switch r.kind {
@@ -68,8 +69,9 @@ func (s *State) termCursor(field byte, value string) cursor {
 	}
 }
 
-// readTerm returns up to termReadAhead record numbers of one search term, in descending order from
-// the given key. If it reaches the term's oldest record first, it appends a 0 to mark the end.
+// readTerm returns up to termReadAhead record numbers of one search term, in descending order,
+// starting at the given key. If the term has fewer records than that left, readTerm appends a 0 to
+// mark the end.
 func (s *State) readTerm(from history.Key) []uint32 {
 	var records []uint32
 	for rec := range s.terms.Descend(from) {

@@ -11,8 +11,8 @@ import (
 // Key is a hashed idempotency key. Requests with the same key take effect at most once.
 type Key [16]byte
 
-// NewKey returns the Key for a user's Idempotency-Key header. It is the first half of a SHA-256 hash
-// of both strings, so different users can use the same header value.
+// NewKey returns the Key for a user's Idempotency-Key header. The Key is the first half of a
+// SHA-256 hash of the username and the header value, so the keys of different users never conflict.
 func NewKey(user, key string) Key {
 	sum := sha256.Sum256([]byte(strconv.Itoa(len(user)) + ":" + user + key))
 	return Key(sum[:16])

@@ -10,10 +10,11 @@
 //
 // # Live state and history
 //
-// Accounts, users, open holds and claimables, and unsettled cross-shard transfers are the live state,
-// which is always in memory (live.go). Everything that grows with the number of requests is in a
-// [history.Store] (tables.go), which the service saves to files. Any method of a State may read the
-// history, and then panics if it is damaged; see package history. Results never point into it.
+// Accounts, users, open holds and claimables, and unsettled cross-shard transfers are the live
+// state, which is always in memory (live.go). Everything that grows with the number of requests is
+// the history (tables.go). It is in a [history.Store], which the service saves to files. Any method
+// of a State might read the history, and panics if the history is damaged; see package history. The
+// values that a method returns never share memory with the history.
 //
 // # Money
 //
@@ -32,8 +33,8 @@
 // and never change. Transfer IDs and events are derived from record numbers.
 //
 // A capture, refund, claim, void, return or expiry is a separate record, whose parent is the hold,
-// claimable or transfer that it acts on. The parent's running totals are stored outside the record,
-// in its payment.
+// claimable or transfer that it acts on. The parent's running totals change over time, so they are
+// stored outside the record, in a struct called payment.
 //
 // # Example
 //
@@ -98,7 +99,7 @@ package ledger
 
 // Limits on requests. A character is a Unicode code point, as in JSON Schema.
 const (
-	MaxAccountChars   = 73 // any account ID; fits the [UserAccount] ID of the longest username
+	MaxAccountChars   = 73 // any account ID, including the longest [UserAccount] ID
 	MaxCustomIDBytes  = 64 // an account ID that a client chooses
 	MaxUserBytes      = 64 // a username in By, Recipient or User
 	MaxMemoChars      = 256

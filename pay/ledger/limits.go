@@ -64,7 +64,8 @@ func (s *State) addSpentLegs(legs []localLeg) {
 }
 
 // subtractSpentLegs undoes a call of addSpentLegs that was made at spentAt, which is a log time. It
-// skips an account whose daily total is now for a different day or has saturated.
+// skips an account if the account's daily total now belongs to a later day, or if the total has
+// reached math.MaxInt64.
 func (s *State) subtractSpentLegs(legs []localLeg, spentAt int64) {
 	for _, leg := range legs {
 		a := s.accounts[leg.account]

@@ -67,9 +67,9 @@ type numberedPayment struct {
 	payment
 }
 
-// Load returns a shard's ledger from its history, and from the live state that [State.Capture]
-// encoded at the same slot. If live is nil, the history must be empty. Load fails if live is
-// malformed or belongs to another shard.
+// Load returns a shard's ledger, given its history h and the encoded live state from
+// [State.Capture]. Both must be from the same slot. If live is nil, the history must be empty. Load
+// fails if live is malformed or belongs to another shard.
 func Load(shard, shards int, h *history.Store, live []byte) (*State, error) {
 	s := newState(shard, shards, h)
 	if live == nil {
@@ -84,6 +84,7 @@ func Load(shard, shards int, h *history.Store, live []byte) (*State, error) {
 	s.position = sharedlog.Position{Slot: uint64(r.Varint()), Time: r.Varint()}
 	s.keyCount = int(r.Varint())
 	s.feedPosition = r.Text()
+	// A username takes at least 1 byte.
 	for range r.Count(1) {
 		s.internUser(r.Text())
 	}
@@ -145,7 +146,8 @@ func readAccount(r *wire.Reader) *account {
 	return a
 }
 
-// appendUnsettled appends the settlements and the pending parts.
+// appendUnsettled appends the undecided cross-shard transfers of this shard, followed by this
+// shard's pending parts in the transfers of other shards.
 func (s *State) appendUnsettled(b []byte) []byte {
 	b = appendCount(b, len(s.settling))
 	for _, rec := range slices.Sorted(maps.Keys(s.settling)) {

@@ -22,9 +22,15 @@ func NewCall(requests ...Request) *Call {
 // Machine adapts a [State] to the sharedlog.StateMachine interface.
 type Machine struct{ State *State }
 
-// Prepare implements sharedlog.StateMachine. It makes only a few decisions before a call is written
-// to the log: it replays known idempotency keys, enforces the rules of rejectionFor, and refuses to
-// close the payee of a hold (see closing.go). Apply decides everything else, in log order.
+// Prepare implements sharedlog.StateMachine. It makes only these decisions before a call is written
+// to the log:
+//
+//   - If an idempotency key is already used, it returns the stored result.
+//   - It rejects a request to close an account that a hold can still pay (see closing.go).
+//   - It fails the call if the shard is full.
+//   - It replaces certain requests with rejections (see rejectionFor).
+//
+// Apply decides everything else, in log order.
 func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepared[[]Result] {
 	prepared := make([]sharedlog.Prepared[[]Result], len(calls))
 	for i, call := range calls {
@@ -35,7 +41,8 @@ func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepa
 			}
 			accountToClose := m.State.AccountToClose(&call.Requests[0])
 			if accountToClose != "" && requestsHoldFor(calls[:i], accountToClose) {
-				// Decide in a later slot, once it is known whether the hold was accepted.
+				// An earlier call in this slot requests a hold for the account. Decide in a later
+				// slot, once it is known whether that hold was accepted.
 				prepared[i].Later = true
 				break
 			}
@@ -56,10 +63,10 @@ func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepa
 	return prepared
 }
 
-// buildCommand returns the command to write for call. now is the log time of the slot. If a request
-// breaks a rule of rejectionFor, the command contains the rejection in its place. Applying the
-// command then stores the rejection under the idempotency key, so a retry fails even if it reaches
-// a process with a different clock or an older release.
+// buildCommand returns the command to write for call. The parameter now is the log time of the
+// slot. If rejectionFor rejects a request, the command contains the rejection instead of that
+// request. Applying the command then stores the rejection under the idempotency key, so a retry
+// fails even if it reaches a process with a different clock or an older release.
 func (s *State) buildCommand(now int64, call *Call) []byte {
 	var requests []Request // a copy of call.Requests, allocated only if one of them is replaced
 	for i := range call.Requests {
@@ -79,8 +86,9 @@ func (s *State) buildCommand(now int64, call *Call) []byte {
 	return Encode(requests)
 }
 
-// rejectionFor returns the action to write in place of a hold or claimable that has already expired,
-// or of a payer's partial capture of an escrow. It returns nil for all other requests.
+// rejectionFor returns a rejection to write to the log instead of q, or nil to write q itself. It
+// rejects a hold or claimable whose expiry time has already passed. It also rejects a capture of
+// only part of an escrow, unless the caller is privileged.
 //
 // These checks cannot be in Apply, because older releases accepted such requests, and replaying
 // their logs must give the same result.
@@ -119,7 +127,7 @@ func (m Machine) Apply(b *sharedlog.Batch) [][]Result {
 	for i, requests := range commands {
 		results[i] = m.State.Apply(at, requests)
 	}
-	m.State.position = at // also for a slot without commands
+	m.State.position = at // a slot without commands also advances the position
 	return results
 }
 

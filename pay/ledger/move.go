@@ -9,7 +9,8 @@ type Leg struct {
 }
 
 // legsValid reports whether there are 2 to MaxLegs legs that sum to zero. Each leg must have a
-// different account and a nonzero amount. No amount or running sum may exceed MaxAmount.
+// different account and a nonzero amount. Every amount and every running sum must be between
+// -MaxAmount and MaxAmount.
 func legsValid(legs []Leg) bool {
 	sum := int64(0)
 	for i, leg := range legs {
@@ -80,7 +81,7 @@ func (m *Move) apply(s *State, q *Request) Result {
 type Hold struct {
 	Move
 	Expires int64 // wall-clock time in Unix nanoseconds; if 0, DefaultExpiry applies
-	Escrow  bool  // the payer captures the hold instead of the payee
+	Escrow  bool  // if true, the payer captures the hold; otherwise the payee does
 }
 
 func (h *Hold) visitFields(c *coder) {
@@ -108,8 +109,8 @@ func (h *Hold) apply(s *State, q *Request) Result {
 	if check.Rejection != 0 {
 		return check
 	}
-	// Check only the payer's leg, including its spending limits. The payee's leg is checked when
-	// the hold is captured.
+	// Check only the payer's leg. The argument true also enforces the payer's spending limits. The
+	// payee's leg is checked when the hold is captured.
 	if check := s.checkLegs(q, h.Legs, local[:1], true); check.Rejection != 0 {
 		return check
 	}
@@ -148,8 +149,9 @@ func heldForHold(payer *account, amount int64) int64 {
 	return amount
 }
 
-// Claimable sends money to a user who may not have an account yet. The money stays in the claims
-// account until it is claimed or returned. A Claimable has exactly one leg, which is the payer's.
+// Claimable sends money to a user who might not have an account yet. The money stays in the system
+// account for claims until it is claimed or returned. A Claimable has exactly one leg, which is the
+// payer's.
 type Claimable struct {
 	Move
 	Recipient string // the user who may claim the money
@@ -286,8 +288,9 @@ func (s *State) checkClientLegs(legs []Leg, ifVersion uint32) Result {
 	return Result{}
 }
 
-// resolveLegs looks up the accounts of the legs in this shard, and skips all other legs. It returns
-// a rejection if one of the accounts does not exist, is closed or has a different currency.
+// resolveLegs returns the legs whose accounts are in this shard, with each account looked up. It
+// returns a rejection if one of those accounts does not exist, is closed or has a different
+// currency.
 func (s *State) resolveLegs(c Currency, legs []Leg) ([]localLeg, Result) {
 	local := make([]localLeg, 0, len(legs))
 	for i, leg := range legs {

@@ -9,8 +9,9 @@ import (
 )
 
 // findTransfer returns the record of a transfer. It returns TransferUnknown if the ID does not
-// identify a transfer in this shard, and CurrencyMismatch if currency is set and differs from
-// the transfer's. Account records and the steps of two-phase commit are not transfers.
+// identify a transfer in this shard. Records about accounts and the steps of two-phase commit do
+// not count as transfers. It returns CurrencyMismatch if currency is set and differs from the
+// transfer's currency.
 func (s *State) findTransfer(id ID, currency Currency) (record, Code) {
 	r, _ := s.findRecord(id) // if not found, r.kind is 0 and matches no case
 	switch r.kind {
@@ -44,9 +45,9 @@ func (s *State) isOpen(rec uint32) bool {
 
 func (p *payment) hasOpenStatus() bool { return p.status == statusHeld || p.status == statusClaimable }
 
-// findPayment returns the payment of a record, or nil if the record has none. A closed payment is a
-// copy that was read from the history, so call savePayment after changing the result. Code that
-// needs only open payments can use State.payments instead.
+// findPayment returns the payment of a record, or nil if the record has none. If the payment is
+// closed, the result is usually a copy from the history, so call savePayment after you change it.
+// Code that needs only open payments can use State.payments instead.
 func (s *State) findPayment(rec uint32) *payment {
 	if p := s.payments[rec]; p != nil {
 		return p
@@ -58,24 +59,28 @@ func (s *State) findPayment(rec uint32) *payment {
 	return readPayment(wire.NewReader(s.paymentBlobs.Get(u64(ref))))
 }
 
-// maxSavedShares is the most shares that a payment in the history can have. A payment with more
-// shares stays in memory. Every refund appends a new copy of the payment to the history, so without
-// this limit, small refunds of a hold that paid thousands of accounts could fill the disk.
+// maxSavedShares is the most shares that a payment in the history can have. A payment has one share
+// for each account that it paid, and a payment with more shares stays in memory. Every refund
+// appends a new copy of the payment to the history, so without this limit, small refunds of a hold
+// that paid thousands of accounts could fill the disk.
 const maxSavedShares = 4 * MaxLegs
 
 // savePayment moves a closed payment from memory to the history. If the history already has the
 // payment, the new version replaces it. An open payment stays in memory.
 func (s *State) savePayment(rec uint32, p *payment) {
 	if p.hasOpenStatus() || len(p.shares) > maxSavedShares {
-		return // p is already in s.payments, because a payment gains that many shares only while open
+		// p is already in s.payments, because a payment can gain that many shares only while it is
+		// open.
+		return
 	}
 	delete(s.payments, rec)
 	ref := s.paymentBlobs.Append(appendPayment(nil, p))
 	s.closedPayments.Put(recordKey(rec), binary.LittleEndian.AppendUint64(nil, ref))
 }
 
-// updateStatus gives a hold or claimable its final status once nothing remains or is in transit.
-// The status is captured or claimed if any money was paid out, and p.endStatus otherwise.
+// updateStatus gives a hold or claimable its final status once no money remains and none is in
+// transit. If any money was paid out, the final status is statusCaptured or statusClaimed.
+// Otherwise it is p.endStatus.
 func (s *State) updateStatus(p *payment) {
 	if p.remaining > 0 || p.inTransit > 0 {
 		return
@@ -96,7 +101,7 @@ func (p *payment) shareIndex(account string) int {
 	return slices.IndexFunc(p.shares, func(sh share) bool { return sh.account == account })
 }
 
-// addShares adds each credit in legs to its account's share of the payment.
+// addShares adds each credit in legs to the share that the leg's account has in the payment.
 func (s *State) addShares(p *payment, legs []Leg) {
 	for _, leg := range legs {
 		if leg.Amount < 0 {
@@ -163,6 +168,7 @@ func (ca *Capture) apply(s *State, q *Request) Result {
 	case amount > p.remaining:
 		return reject(AmountExceeds)
 	}
+	// A capture has no If-Match version, so pass 0.
 	if check := s.checkClientLegs(ca.Legs, 0); check.Rejection != 0 {
 		return check
 	}
@@ -183,7 +189,8 @@ func (ca *Capture) apply(s *State, q *Request) Result {
 	})
 	if result.Rejection != 0 {
 		payer.held += held
-		result.Leg = uint8(max(0, int(result.Leg)-1)) // ca.Legs does not include the payer's leg
+		// Count from the start of ca.Legs, which lacks the payer's leg.
+		result.Leg = uint8(max(0, int(result.Leg)-1))
 		return result
 	}
 
@@ -367,7 +374,7 @@ func (cl *Claim) apply(s *State, q *Request) Result {
 	legs := []Leg{{s.accounts[claims].id, -amount}, {cl.Account, amount}}
 	result := s.moveMoney(q, &movement{kind: recClaim, parent: rec, currency: r.currency, legs: legs})
 	if result.Rejection != 0 {
-		result.Leg = 0 // the request has no legs
+		result.Leg = 0 // a Claim has no legs that the index could refer to
 		return result
 	}
 
@@ -400,7 +407,7 @@ func (s *State) reopenPayment(rec uint32, p *payment, amount int64) {
 		p.remaining += amount
 		s.scheduleExpiry(rec, p.expires)
 	case p.endStatus != statusPosted:
-		// The rest of the hold has been voided or has expired.
+		// endStatus is set, so the rest of the hold has been voided or has expired.
 		p.voided += amount
 	default:
 		payer.held += heldForHold(payer, amount)
@@ -410,8 +417,8 @@ func (s *State) reopenPayment(rec uint32, p *payment, amount int64) {
 	s.updateStatus(p)
 }
 
-// Refund pays back all or part of a transfer, or of the captured or claimed amount of a hold or
-// claimable.
+// Refund pays back all or part of a transfer. For a hold or claimable, it can pay back only the
+// amount that was captured or claimed.
 type Refund struct {
 	Transfer ID
 	Currency Currency // if set, it must be the transfer's currency
@@ -504,8 +511,9 @@ func (s *State) newTransferPayment(r *record) *payment {
 	return p
 }
 
-// refundLegs returns the legs of a refund of the given amount, or a rejection code. p is the
-// payment of record rec, and requested is [Refund.Legs].
+// refundLegs returns the legs of a refund of the given amount, or a rejection code. The parameter
+// requested contains the legs that the client specified, if any. rec is the record to refund, and p
+// is its payment.
 func (s *State) refundLegs(requested []Leg, rec uint32, p *payment, amount int64) ([]Leg, Code) {
 	// Debit the accounts that received the money.
 	var legs []Leg

@@ -1,8 +1,8 @@
 package ledger
 
-// reader decodes commands and details. If the input is truncated or malformed, it sets bad, and all
-// later reads return zero values. The strings that it returns share memory with text, so clone a
-// string before you retain it.
+// reader decodes commands and details. If the input is truncated or malformed, the reader sets its
+// field bad, and all later reads return zero values. The strings that it returns share memory with
+// the input, so clone a string before you retain it.
 type reader struct {
 	text string
 	pos  int // the next byte of text to decode

@@ -6,8 +6,8 @@ import (
 )
 
 // defaultMaxRows is the number of records or postings at which a shard stops accepting writes.
-// Record and posting numbers have 32 bits. The margin of 1<<24 leaves enough numbers for the slot
-// that crosses the limit.
+// Record and posting numbers have 32 bits. The limit is checked only before each slot, so the
+// margin of 1<<24 leaves enough numbers for the slot that crosses it.
 const defaultMaxRows = min(math.MaxUint32, math.MaxInt) - 1<<24
 
 // isFull reports whether another slot could exhaust the numbers for records or postings.
@@ -21,7 +21,7 @@ func (s *State) idOf(r *record) ID {
 	return ID{Time: r.time / 1e6, Shard: uint16(s.shard), Record: r.number}
 }
 
-// recordID is like idOf for a record that has not been read yet.
+// recordID reads the record with the given number and returns its public ID.
 func (s *State) recordID(rec uint32) ID {
 	r := s.record(rec)
 	return s.idOf(&r)
@@ -46,8 +46,9 @@ type localLeg struct {
 	amount  int64
 }
 
-// appendRecord appends r as the record for q at the current log time, posts the legs to their
-// accounts, and returns the record's number. d may be nil. The record cannot be changed afterwards.
+// appendRecord appends r as the record for request q at the current log time, posts the legs to
+// their accounts, and returns the record's number. d may be nil. The record cannot be changed
+// afterward.
 func (s *State) appendRecord(q *Request, r record, d *details, legs []localLeg) uint32 {
 	r.number = s.nextRecord()
 	r.time = s.position.Time
@@ -90,15 +91,15 @@ func (s *State) appendPosting(rec uint32, leg localLeg) {
 	}
 }
 
-// markInterval is the number of entries between two marks of an account. A mark is an entry of the
-// tables.marks index that points directly to the account's 32nd posting, its 64th, and so on.
-// Postings link only to their predecessor, so a search jumps to the next mark and walks back from
+// markInterval is the number of an account's postings between two marks. A mark is an item in the
+// index tables.marks that points directly to the account's 32nd posting, its 64th, and so on. Each
+// posting links only to its predecessor, so a search jumps to the next mark and walks back from
 // there.
 const markInterval = 32
 
-// markedPosting returns the index of the posting with the given entry number, which must be a
-// positive multiple of markInterval. If the number is at or beyond the account's last entry, it
-// returns the index of the last posting.
+// markedPosting returns the row in the postings table of an account's entry. The entry's number
+// must be a positive multiple of markInterval. If the number is at or beyond the account's last
+// entry, markedPosting returns the row of the last entry.
 func (s *State) markedPosting(account, number uint32) uint32 {
 	a := s.accounts[account]
 	if number >= a.entries {
@@ -147,7 +148,7 @@ func (s *State) legsOf(r *record, d *details) []Leg {
 	return legs
 }
 
-// recordLegs is like legsOf for a record that has not been read yet.
+// recordLegs reads the record with the given number and returns its legs.
 func (s *State) recordLegs(rec uint32) []Leg {
 	r := s.record(rec)
 	d := s.decodeDetails(r.detailsRef)

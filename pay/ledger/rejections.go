@@ -174,16 +174,17 @@ func Explain(q *Request, result Result) string {
 	return ""
 }
 
-// UseKey reserves an idempotency key for the request with the given fingerprint. It is applied in
-// the key's shard ([KeyShard]) when a different shard executes the request.
+// UseKey reserves an idempotency key for the request with the given fingerprint. It is needed when
+// the shard that stores the key ([KeyShard]) is not the shard that executes the request. It is
+// applied in the key's shard.
 type UseKey struct{ Fingerprint Fingerprint }
 
 func (u *UseKey) visitFields(c *coder) { c.fingerprint(&u.Fingerprint) }
 
 func (*UseKey) apply(*State, *Request) Result { return Result{} }
 
-// TooLate replaces a hold or claimable that expired before it reached the log. It is always
-// rejected with [HoldExpired].
+// TooLate is written to the log instead of a hold or claimable whose expiry time has already
+// passed. Applying it always gives the rejection [HoldExpired].
 type TooLate struct{ Fingerprint Fingerprint }
 
 func (l *TooLate) visitFields(c *coder) { c.fingerprint(&l.Fingerprint) }

@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// Retire closes the account of a user who was deleted, even if it is not empty. A retired account
-// accepts no new payments, but it can still pay, so that an operator can pay out what is left.
-// Money that is already on its way still arrives. [ChangeAccount] can reopen the account.
+// Retire closes the account of a user who was deleted, even if the account is not empty. A retired
+// account accepts no new payments. It can still pay other accounts, so that an operator can pay out
+// what is left. Money that is already on its way to the account still arrives. [ChangeAccount] can
+// reopen the account.
 //
 // Retire needs a privileged request. It has no effect on an account that is already closed.
 type Retire struct{ Account string }
@@ -53,7 +54,7 @@ func (s *State) WalletOwners() []string {
 	return owners
 }
 
-// HoldsFor returns this shard's holds that may still pay an account, oldest first.
+// HoldsFor returns this shard's holds that could still pay an account, oldest first.
 func (s *State) HoldsFor(account string) []ID {
 	if !s.HasHoldFor(account) {
 		return nil
@@ -68,13 +69,14 @@ func (s *State) HoldsFor(account string) []ID {
 	return ids
 }
 
-// AdvanceFeed stores how far pay has read the auth service's feed of deleted users. It is rejected
-// with [PreconditionFailed] unless the stored position equals From. It appends no record, and must
-// not be part of a chain.
+// AdvanceFeed stores how far pay has read the auth service's feed of deleted users. It changes the
+// stored position from From to To, and is rejected with [PreconditionFailed] if the stored position
+// is not From. It appends no record, and must not be part of a chain.
 type AdvanceFeed struct{ From, To string }
 
 func (a *AdvanceFeed) visitFields(c *coder) {
-	c.text(hasMemo, &a.From) // these fields borrow existing bits, because few bits are left
+	// From and To reuse the field bits of Memo and Reference, because few field bits are left.
+	c.text(hasMemo, &a.From)
 	c.text(hasReference, &a.To)
 }
 
@@ -82,9 +84,9 @@ func (a *AdvanceFeed) apply(s *State, _ *Request) Result {
 	if s.feedPosition != a.From {
 		return reject(PreconditionFailed)
 	}
-	s.feedPosition = strings.Clone(a.To) // do not retain the entire command
+	s.feedPosition = strings.Clone(a.To) // a.To shares memory with the entire command
 	return Result{}
 }
 
-// FeedPosition returns the position that [AdvanceFeed] has stored, which is "" at first.
+// FeedPosition returns the position that [AdvanceFeed] has stored, or "" if there is none yet.
 func (s *State) FeedPosition() string { return s.feedPosition }

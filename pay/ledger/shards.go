@@ -58,7 +58,8 @@ const (
 	phaseAbort                      // the legs of phaseStart, negated
 )
 
-// transitPostings returns the legs of one phase, and a leg of the transit account that balances them.
+// transitPostings returns the legs to post in the given phase. It adds a leg for the transit
+// account, so that the result sums to zero. It returns nil if the phase has no legs.
 func (s *State) transitPostings(c Currency, legs []localLeg, phase transitPhase) []localLeg {
 	var postings []localLeg
 	sum := int64(0)
@@ -82,8 +83,8 @@ func (s *State) transitPostings(c Currency, legs []localLeg, phase transitPhase)
 
 func abs(x int64) int64 { return max(x, -x) }
 
-// localLegs returns the legs whose accounts are in this shard. Unlike resolveLegs, it assumes that
-// the accounts have already been validated.
+// localLegs returns the legs whose accounts are in this shard. It does not check that the accounts
+// exist or are open, so the legs must already have been validated.
 func (s *State) localLegs(legs []Leg) []localLeg {
 	var local []localLeg
 	for _, leg := range legs {
@@ -126,8 +127,8 @@ func (pr *Prepare) apply(s *State, q *Request) Result {
 	return Result{Record: p.record, Rejection: p.code, Leg: p.leg}
 }
 
-// preparePart validates the legs and starts their transit. It returns a part that is either pending
-// or rejected.
+// preparePart validates the legs and performs the first phase of the transfer in this shard. It
+// returns a part that is either pending or rejected.
 func (pr *Prepare) preparePart(s *State, q *Request) part {
 	if pr.Cancel {
 		return part{state: partRejected, code: Cancelled}
@@ -148,8 +149,8 @@ func (pr *Prepare) preparePart(s *State, q *Request) part {
 	return part{state: partPending, record: s.appendRecord(q, r, &d, postings)}
 }
 
-// findPart returns this shard's part in another shard's transfer. Its state is partUnknown if there
-// is none.
+// findPart returns this shard's part in another shard's transfer. If this shard has no such part,
+// the result has the state partUnknown.
 func (s *State) findPart(transfer ID) part {
 	if rec, pending := s.pendingParts[transfer]; pending {
 		return part{state: partPending, record: rec}
@@ -161,7 +162,8 @@ func (s *State) findPart(transfer ID) part {
 	return decodePart(value)
 }
 
-// putPart stores this shard's part in another shard's transfer. It stays in memory while it is pending.
+// putPart stores this shard's part in another shard's transfer. A pending part is stored in memory,
+// and any other part is stored in the history.
 func (s *State) putPart(transfer ID, p part) {
 	if p.state == partPending {
 		s.pendingParts[transfer] = p.record
@@ -192,9 +194,9 @@ type Decide struct {
 	Transfer ID
 	Commit   bool // false to abort
 
-	// Unspend removes an aborted transfer from the payers' daily totals. An abort does not imply
-	// this, because older releases kept the totals, and replaying their logs must give the same
-	// result.
+	// Unspend subtracts an aborted transfer from the payers' daily totals. It is a separate flag
+	// because older releases left the totals unchanged after an abort, and replaying their logs
+	// must give the same result.
 	Unspend bool
 
 	Code Code  // the reason for an abort
@@ -241,7 +243,8 @@ func (d *Decide) apply(s *State, q *Request) Result {
 	return Result{Record: rec}
 }
 
-// settlePayment updates the parent's payment after the capture, claim or refund r is decided.
+// settlePayment updates the totals of a hold, claimable or transfer after one of its cross-shard
+// captures, claims or refunds is decided. r is the record of that capture, claim or refund.
 func (s *State) settlePayment(t *settlement, r *record, commit bool) {
 	p := s.findPayment(t.payment)
 	switch {
@@ -267,7 +270,7 @@ func (s *State) settlePayment(t *settlement, r *record, commit bool) {
 type Finish struct {
 	Transfer ID
 	Commit   bool // false to abort
-	Unspend  bool // see Decide.Unspend
+	Unspend  bool // subtract an aborted transfer from the payers' daily totals
 }
 
 func (f *Finish) visitFields(c *coder) {
@@ -308,8 +311,8 @@ func (f *Finish) apply(s *State, q *Request) Result {
 // three slices have one element for each of those shards.
 type Settlement struct {
 	Transfer   ID
-	By         string // see Request.By
-	Privileged bool   // see Request.Privileged
+	By         string // the caller who requested the transfer
+	Privileged bool   // whether that request was privileged
 	Prepares   []Prepare
 	Shards     []int     // the shard for each Prepare, in ascending order
 	LegIndexes [][]uint8 // for each leg of each Prepare, its index in the original request
@@ -334,7 +337,7 @@ func (s *State) Settlement(rec uint32) (Settlement, bool) {
 	out := Settlement{Transfer: s.idOf(&r), By: s.users[r.by], Privileged: settling.privileged}
 	firstClientLeg := 0
 	if r.kind == recCapture {
-		firstClientLeg = 1 // the payer's leg precedes the legs from the request
+		firstClientLeg = 1 // a capture's first leg is the payer's, which the ledger added
 	}
 	for shard := range s.shards {
 		if shard == s.shard {
@@ -411,7 +414,8 @@ func (s *State) Decided(id ID) (commit, decided bool) {
 // shard. Send it only if decided is true. See [State.Decided].
 func (s *State) FinishRequest(id ID) (finish Request, decided bool) {
 	commit, decided := s.Decided(id)
-	// Captures, claims and refunds never counted toward daily limits.
+	// Only a plain transfer needs Unspend. Captures, claims and refunds do not count toward daily
+	// limits.
 	unspend := decided && !commit && s.record(id.Record).kind == recTransfer
 	return Request{Action: &Finish{Transfer: id, Commit: commit, Unspend: unspend}}, decided
 }

@@ -11,8 +11,8 @@ import (
 // State is the ledger of one shard. Reads may run concurrently with each other, but not with a
 // write.
 //
-// Rows refer to each other by index, and index 0 means none. In this package, a variable named rec
-// is a record number, which is also the record's index.
+// Accounts, users, records and postings refer to each other by index, and index 0 means none. In
+// this package, a variable named rec is a record number, which is also the record's index.
 type State struct {
 	shard, shards int
 	position      sharedlog.Position // the position of the last applied slot
@@ -21,22 +21,22 @@ type State struct {
 	// This is the live state, which stays in memory. Element 0 of the slices is unused.
 	accounts     []*account
 	users        []string
-	payments     map[uint32]*payment    // by the number of the parent record; see savePayment
+	payments     map[uint32]*payment    // by the number of the record whose totals they are
 	settling     map[uint32]*settlement // this shard's undecided cross-shard transfers, by record
 	pendingParts map[ID]uint32          // the recPrepared record of each unfinished part
 	keyCount     int
-	feedPosition string // see AdvanceFeed
+	feedPosition string // how far pay has read auth's feed of deleted users
 
 	// These are derived from the live state.
 	accountByID     map[string]uint32
 	userByName      map[string]uint32
 	accountsByOwner map[uint32][]uint32 // in ascending order
-	holdsByPayee    map[string]int      // the number of payments with statusHeld; has no zero entries
+	holdsByPayee    map[string]int      // the number of open holds; never 0
 	expiries        expiryHeap          // all open payments, and some that have closed since
 
 	tables // the history, which grows without limit
 
-	maxRows int      // see isFull
+	maxRows int      // the limit on records and on postings
 	undo    *undoLog // non-nil only while a chain is being applied
 }
 
@@ -45,9 +45,9 @@ type account struct {
 	id          string
 	posted      int64  // credits minus debits
 	held        int64  // funds reserved for holds; never negative
-	incoming    int64  // the total of unsettled cross-shard legs and of claimables that may return
-	perTransfer int64  // see Settings
-	perDay      int64  // see Settings
+	incoming    int64  // the amounts of unsettled cross-shard legs and of open claimables
+	perTransfer int64  // the limit for one transfer, or 0 for no limit
+	perDay      int64  // the limit for one day, or 0 for no limit
 	spent       int64  // the amount paid on spentDay
 	spentDay    int32  // days since 1970; see dayAt
 	owner       uint32 // an index into users
@@ -56,8 +56,8 @@ type account struct {
 	entries     uint32 // the number of postings
 	version     uint32 // incremented by every change
 	currency    Currency
-	flags       byte  // see Settings.flags
-	utcOffset   int16 // see Settings.Offset
+	flags       byte  // flagAsset, flagOverdraft, flagClosed and flagRetired
+	utcOffset   int16 // in minutes east of UTC
 }
 
 func (a *account) settings() Settings {
@@ -80,7 +80,8 @@ func (a *account) isEmpty() bool         { return a.posted == 0 && a.held == 0 &
 func (a *account) admits(amount int64) bool { return !a.isClosed() || a.isRetired() && amount < 0 }
 
 // natural converts an amount from "credits minus debits" to the account's natural sign, in which a
-// positive amount increases the balance. It negates the amount for an asset account.
+// positive amount increases the balance. It negates the amount for an asset account, and returns it
+// unchanged for a liability account.
 func (a *account) natural(credit int64) int64 {
 	if a.isAsset() {
 		return -credit
@@ -197,8 +198,8 @@ type settlement struct {
 	legs       []Leg
 	key        Key    // zero if the request has no idempotency key
 	payment    uint32 // the parent record of a capture, claim or refund, or 0
-	privileged bool   // see Request.Privileged
-	final      bool   // see Capture.Final; it takes effect only on commit
+	privileged bool   // whether the request was privileged
+	final      bool   // whether a commit also voids the rest of the hold
 }
 
 // part is this shard's part in a transfer whose home is another shard.
@@ -220,8 +221,8 @@ const (
 	partDropped
 )
 
-// NewState returns an empty ledger for one shard, which keeps its history in memory. It panics unless
-// 0 <= shard < shards <= 4096.
+// NewState returns an empty ledger for one shard. The ledger keeps its history in memory. NewState
+// panics unless 0 <= shard < shards <= 4096.
 func NewState(shard, shards int) *State { return newState(shard, shards, history.New()) }
 
 // newState returns a ledger with the given history and an empty live state.

@@ -29,8 +29,8 @@ type Entry struct {
 	TransferKind string `json:"-"`
 }
 
-// Statement is a page of an account's entries. Opening plus the amounts of Items equals Closing, in
-// either sort order.
+// Statement is a page of an account's entries. Opening is the balance before the page's oldest
+// entry, and Closing is the balance after its newest entry, regardless of the order of Items.
 type Statement struct {
 	Opening, Closing string
 	Items            []Entry
@@ -45,10 +45,10 @@ type Range struct {
 	Entries int    `json:"entries"`
 }
 
-// Statement returns up to limit of an account's entries, oldest first, starting at the entry number
-// after+1. It includes only entries in the time range [from, to), in wall-clock Unix nanoseconds.
-// Pass to = 0 for a range without an end. It returns false if this shard has no account with that
-// ID.
+// Statement returns up to limit of an account's entries, oldest first. It starts with the entry
+// whose number is after+1. It includes only entries in the time range [from, to), in wall-clock
+// Unix nanoseconds. Pass to = 0 for a range without an end. It returns false if this shard has no
+// account with that ID.
 func (s *State) Statement(id string, after uint32, from, to int64, limit int) (Statement, bool) {
 	n := s.findAccount(id)
 	if n == 0 {
@@ -66,8 +66,8 @@ func (s *State) Statement(id string, after uint32, from, to int64, limit int) (S
 	return page, true
 }
 
-// StatementNewestFirst is like [State.Statement], but returns the entries newest first, starting at
-// the entry number before-1. Pass before = 0 to start with the newest entry.
+// StatementNewestFirst is like [State.Statement], but returns the entries newest first. It starts
+// with the entry whose number is before-1. Pass before = 0 to start with the newest entry.
 func (s *State) StatementNewestFirst(id string, before uint32, from, to int64, limit int) (Statement, bool) {
 	n := s.findAccount(id)
 	if n == 0 {
@@ -126,7 +126,8 @@ func (s *State) balanceAfter(account uint32, number int) string {
 	return strconv.FormatInt(a.natural(p.balance), 10)
 }
 
-// fillStatement sets the page's balances and items to an account's entries [start, end).
+// fillStatement sets page.Items to the account's entries with the numbers [start, end). It also
+// sets the page's opening and closing balances.
 func (s *State) fillStatement(page *Statement, account uint32, start, end int) {
 	if start >= end {
 		page.Opening = s.balanceAfter(account, start-1)
@@ -171,7 +172,8 @@ func (s *State) newEntry(p *posting) Entry {
 
 // DescribeEntry fills in the fields of an account's entry that only the transfer's home shard has:
 // Memo, Reference, Recipient, Counterparties and TransferKind. A transfer without its own memo or
-// reference inherits its parent's. It returns false if this shard has no record with that ID.
+// reference inherits that field from its parent. DescribeEntry returns false if this shard has no
+// record with the transfer's ID.
 func (s *State) DescribeEntry(e *Entry, transfer ID, account string) bool {
 	r, found := s.findRecord(transfer)
 	if found {

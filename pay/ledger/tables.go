@@ -7,8 +7,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// Format identifies the encoding of the history, which this file defines, and of the live state.
-// Change it whenever one of them changes, so that older checkpoints are rebuilt from the log.
+// Format identifies how the history and the live state are encoded. This file defines the first
+// encoding, and live.go defines the second. Change Format whenever either encoding changes, so that
+// older checkpoints are rebuilt from the log.
 const Format = "pay-2"
 
 // tables is the part of a shard's state that grows without limit. Integers are little endian.
@@ -20,6 +21,7 @@ type tables struct {
 	details      *history.Blobs
 	paymentBlobs *history.Blobs // a payment gets a new blob with each refund
 
+	// Each comment below shows an index's key and value, as "key -> value".
 	keys           *history.Index // idempotency key -> keyEntry
 	marks          *history.Index // account and entry number -> posting; see markInterval
 	terms          *history.Index // search term and record -> nothing; see searchTerms

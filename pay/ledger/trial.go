@@ -28,9 +28,9 @@ type TrialLine struct {
 	Balance  string `json:"balance"`
 }
 
-// TrialBalance sums the current balances of all accounts. The parameter at is a wall-clock time in
-// Unix nanoseconds. To get the totals as they were just before that time, call
-// [TrialBalance.Rewind] on the result until it returns false.
+// TrialBalance sums the current balances of all accounts. To get the totals as they were just
+// before the time at, call [TrialBalance.Rewind] on the result until it returns false. The time is
+// a wall-clock time in Unix nanoseconds.
 func (s *State) TrialBalance(at int64) *TrialBalance {
 	t := &TrialBalance{cutoff: s.clock.LogTime(at), nextPosting: uint32(s.postings.Len() - 1)}
 	for n := 1; n < len(s.accounts); n++ {
@@ -61,9 +61,10 @@ func (t *TrialBalance) addToGroup(group trialGroup, amount *big.Int) {
 	t.sums[group].Add(t.sums[group], amount)
 }
 
-// Rewind subtracts up to maxPostings postings that were created at or after the trial balance's time,
-// newest first. It reports whether more may remain. The ledger may grow between calls, so the caller
-// need not block writes for the entire rewind.
+// Rewind subtracts the postings that were created at or after the time that was passed to
+// [State.TrialBalance], newest first. One call subtracts at most maxPostings of them, and reports
+// whether more might remain. The ledger is allowed to grow between calls, so the caller need not
+// block writes for the entire rewind.
 func (t *TrialBalance) Rewind(s *State, maxPostings int) (more bool) {
 	for range maxPostings {
 		p := s.posting(t.nextPosting)

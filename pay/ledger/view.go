@@ -130,8 +130,8 @@ const (
 // Statuses returns all possible values of [Transfer.Status].
 func Statuses() []string { return append(statusNames[:], statusNameSettling, statusNameFailed) }
 
-// currentStatus returns the current value of Transfer.Status for a record with the payment p, which
-// may be nil.
+// currentStatus returns the current value of Transfer.Status for record r. p is the record's
+// payment, or nil if it has none.
 func (s *State) currentStatus(r *record, p *payment) string {
 	if p != nil {
 		return statusNames[p.status]
@@ -211,7 +211,7 @@ func (s *State) currentTransfer(r *record) Transfer {
 	}
 	t.Captured = total(p.captured)
 	t.Refunded = total(p.refunded)
-	if p.expires != 0 { // a hold or claimable
+	if p.expires != 0 { // only holds and claimables expire
 		t.Voided = total(p.voided)
 		t.Remaining = total(p.remaining + p.inTransit)
 	}
@@ -269,7 +269,8 @@ func (s *State) accountInfo(a *account, settings Settings) AccountInfo {
 	return info
 }
 
-// accountInfoAt describes an account as it was after r, a recOpened or recChanged record.
+// accountInfoAt describes an account as it was just after record r, which must have opened or
+// changed the account.
 func (s *State) accountInfoAt(r *record) AccountInfo {
 	return s.accountInfo(s.accounts[r.account], s.decodeDetails(r.detailsRef).Settings)
 }
@@ -307,9 +308,9 @@ func (s *State) UserAccounts(user string) []UserAccountView {
 }
 
 // Accounts returns a page of up to limit accounts, in the order in which they were opened. If owner
-// is "", it lists all accounts, including system accounts. It also returns a cursor, which is 0 on
-// the last page. Pass after = 0 for the first page, and the previous page's cursor for each later
-// page.
+// is "", it lists all accounts, including system accounts. The result next is a cursor, which is 0
+// on the last page. For the parameter after, pass 0 to get the first page, and the previous page's
+// cursor to get a later page.
 func (s *State) Accounts(after uint32, owner string, limit int) (page []Account, next uint32) {
 	if owner != "" {
 		return s.ownedAccounts(s.userByName[owner], after, limit)

@@ -12,6 +12,7 @@ func (s *State) EventVisibleTo(event uint32, user string) (visible bool, remoteA
 	isUser := func(n uint32) bool { return userIndex != 0 && n == userIndex }
 	ownsAccount := func(n uint32) bool { return isUser(s.accounts[n].owner) }
 
+	// Check the event's record, then its parent, and so on.
 	for rec := event; rec != 0; {
 		r := s.record(rec)
 		rec = r.parent
@@ -41,9 +42,10 @@ func (s *State) EventVisibleTo(event uint32, user string) (visible bool, remoteA
 	return false, remoteAccounts
 }
 
-// AuthorizingAccount returns the account whose owner may perform a [Capture] or [Void] of a hold.
-// That is the payer for the capture of an escrow, and otherwise the payee. It returns "" for other
-// actions, and if the transfer is not a hold in this shard.
+// AuthorizingAccount returns the account whose owner is allowed to perform a [Capture] or [Void] of
+// a hold. For the capture of an escrow, that is the payer's account. Otherwise it is the payee's
+// account. AuthorizingAccount returns "" for any other action, and for a transfer that is not a
+// hold in this shard.
 //
 // If the account is in another shard, the caller must check its owner there and then mark the
 // request as Privileged.
