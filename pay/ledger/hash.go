@@ -14,7 +14,8 @@ import (
 func (s *State) Hash() sharedlog.Hash {
 	sum := sha256.New()
 	w := bufio.NewWriter(sum) // writing to a hash never fails
-	w.Write(s.Capture()())
+	encodeLiveState := s.Capture()
+	w.Write(encodeLiveState())
 	for rec := range s.nextRecord() {
 		w.Write(s.records.Row(int(rec)))
 		if ref := s.record(rec).detailsRef; ref != 0 {

@@ -157,8 +157,12 @@ type posting struct {
 //
 // At all times, amount = remaining + inTransit + captured + voided.
 type payment struct {
-	status    status
-	endStatus status // why the remainder was released, or statusPosted if it was not; see updateStatus
+	status status
+
+	// endStatus is the reason why the remaining amount was released: statusVoided, statusExpired or
+	// statusReturned. Until then, it is the zero value, statusPosted.
+	endStatus status
+
 	amount    int64  // the original amount
 	remaining int64  // the amount that can still be captured or claimed
 	inTransit int64  // captures and claims that are settling
