@@ -64,7 +64,7 @@ func (s *State) addSpentLegs(legs []localLeg) {
 }
 
 // subtractSpentLegs undoes a call of addSpentLegs that was made at spentAt, which is a log time. It
-// skips an account if the account's daily total now belongs to a later day, or if the total has
+// skips an account if the account's daily total now belongs to another day, or if the total has
 // reached math.MaxInt64.
 func (s *State) subtractSpentLegs(legs []localLeg, spentAt int64) {
 	for _, leg := range legs {
