@@ -25,20 +25,20 @@ func accountsAndSpending(s *State) (views []Account, spent []int64) {
 // payments, expiries and spending must be unchanged. Only the chain's keys are used up, to store
 // the rejections.
 func TestFailedChainIsRolledBack(t *testing.T) {
-	const length = 5
-	for failing := range length {
+	const chainLength = 5
+	for failing := range chainLength {
 		s := NewState(0, 1)
 		at := sharedlog.Position{Slot: 1, Time: startTime}
 		for _, requests := range setupCommands() {
 			s.Apply(at, requests)
 		}
 		var chain []Request
-		for i := range length {
+		for i := range chainLength {
 			amount := int64(100)
 			if i == failing {
 				amount = 501 // exceeds the per-transfer limit of b
 			}
-			q := Request{Linked: i < length-1, Privileged: true, By: "bo", Key: NewKey("bo", string(rune('a'+i)))}
+			q := Request{Linked: i < chainLength-1, Privileged: true, By: "bo", Key: NewKey("bo", string(rune('a'+i)))}
 			m := Move{Currency: testKRW, Legs: []Leg{{"b", -amount}, {"c", amount}}}
 			switch i {
 			case 1:

@@ -166,14 +166,14 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 // limits when counted in characters, but not in bytes. An older release counts bytes, and the bit
 // makes it fail to decode the request.
 func TestLongStringsSetIsLongBit(t *testing.T) {
-	for text, long := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
+	for text, wantLong := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
 		for _, m := range []Move{{Reference: text}, {Memo: strings.Repeat(text, 4)}, {Legs: []Leg{{text, 1}}}} {
 			q, c := Request{Action: &m}, coder{}
 			m.visitFields(&c)
 			marked := c.bits&isLong != 0
-			if !q.withinLimits() || marked != long {
+			if !q.withinLimits() || marked != wantLong {
 				t.Errorf("%+v: withinLimits = %v, bits = %b, want true and isLong = %v",
-					m, q.withinLimits(), c.bits, long)
+					m, q.withinLimits(), c.bits, wantLong)
 			}
 		}
 	}

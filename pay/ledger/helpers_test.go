@@ -28,13 +28,13 @@ func kindOf(action Action) kind {
 
 // moveOf returns the Move of a Move, Hold or Claimable action, or nil for any other action.
 func moveOf(action Action) *Move {
-	switch do := action.(type) {
+	switch action := action.(type) {
 	case *Move:
-		return do
+		return action
 	case *Hold:
-		return &do.Move
+		return &action.Move
 	case *Claimable:
-		return &do.Move
+		return &action.Move
 	}
 	return nil
 }
@@ -44,11 +44,11 @@ func memoOf(action Action) *string {
 	if m := moveOf(action); m != nil {
 		return &m.Memo
 	}
-	switch do := action.(type) {
+	switch action := action.(type) {
 	case *Capture:
-		return &do.Memo
+		return &action.Memo
 	case *Refund:
-		return &do.Memo
+		return &action.Memo
 	}
 	return nil
 }
@@ -75,9 +75,9 @@ func withChangedMemo(q Request) Request {
 // checkExpiries returns an error unless exactly the open payments are scheduled to expire, each at
 // the right time.
 func checkExpiries(s *State) error {
-	expire, _ := s.Due(math.MaxInt64, 1<<30)
+	expireRequests, _ := s.Due(math.MaxInt64, 1<<30)
 	due := map[uint32]bool{}
-	for _, q := range expire {
+	for _, q := range expireRequests {
 		due[q.Subject().Transfer.Record] = true
 	}
 	for rec, p := range allPayments(s) {

@@ -37,29 +37,29 @@ func (m mutant) apply(s *State, at sharedlog.Position, requests []Request) []Res
 }
 
 // before returns a mutant that alters actions of type A before they are applied.
-func before[A Action](change func(q *Request, do A)) mutant {
+func before[A Action](change func(q *Request, action A)) mutant {
 	return mutant{before: func(q *Request) {
-		if do, is := q.Action.(A); is {
-			change(q, do)
+		if action, is := q.Action.(A); is {
+			change(q, action)
 		}
 	}}
 }
 
 // after returns a mutant that corrupts the state after each action of type A.
-func after[A Action](corrupt func(s *State, do A, result Result)) mutant {
+func after[A Action](corrupt func(s *State, action A, result Result)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
-		if do, is := q.Action.(A); is {
-			corrupt(s, do, result)
+		if action, is := q.Action.(A); is {
+			corrupt(s, action, result)
 		}
 	}}
 }
 
 // afterSuccess returns a mutant that corrupts the state after an action of type A succeeds, unless
 // it is a replay.
-func afterSuccess[A Action](corrupt func(s *State, do A, rec uint32)) mutant {
-	return after(func(s *State, do A, result Result) {
+func afterSuccess[A Action](corrupt func(s *State, action A, rec uint32)) mutant {
+	return after(func(s *State, action A, result Result) {
 		if result.Record != 0 && !result.Replayed {
-			corrupt(s, do, result.Record)
+			corrupt(s, action, result.Record)
 		}
 	})
 }
@@ -75,34 +75,34 @@ func forgetKey(s *State, q *Request) {
 // mutants returns bugs that a single shard could have, by name.
 func mutants() map[string]mutant {
 	return map[string]mutant{
-		"debit without credit": afterSuccess(func(s *State, do *Move, rec uint32) {
+		"debit without credit": afterSuccess(func(s *State, action *Move, rec uint32) {
 			editPosting(s, s.record(rec).firstPosting+uint32(s.record(rec).postingCount)-1, func(p *posting) {
 				s.accounts[p.account].posted -= p.amount
 				p.balance, p.amount = p.balance-p.amount, 0
 			})
 		}),
-		"hold counted as available": afterSuccess(func(s *State, do *Hold, rec uint32) {
-			a := s.accounts[s.findAccount(do.Legs[0].Account)]
-			a.held -= heldForHold(a, do.Legs[1].Amount)
+		"hold counted as available": afterSuccess(func(s *State, action *Hold, rec uint32) {
+			a := s.accounts[s.findAccount(action.Legs[0].Account)]
+			a.held -= heldForHold(a, action.Legs[1].Amount)
 		}),
-		"capture and void both win": afterSuccess(func(s *State, do *Capture, rec uint32) {
-			payment, amount := s.findPayment(do.Transfer.Record), s.record(rec).amount
-			s.payments[do.Transfer.Record] = payment
+		"capture and void both win": afterSuccess(func(s *State, action *Capture, rec uint32) {
+			payment, amount := s.findPayment(action.Transfer.Record), s.record(rec).amount
+			s.payments[action.Transfer.Record] = payment
 			payment.remaining, payment.status = payment.remaining+amount, statusHeld
 			a := s.accounts[s.findAccount(payment.payer)]
 			a.held += heldForHold(a, amount)
 		}),
-		"refund twice": afterSuccess(func(s *State, do *Refund, rec uint32) {
-			editPayment(s, do.Transfer.Record, func(payment *payment) {
+		"refund twice": afterSuccess(func(s *State, action *Refund, rec uint32) {
+			editPayment(s, action.Transfer.Record, func(payment *payment) {
 				payment.refunded = 0
 				for i := range payment.shares {
 					payment.shares[i].refunded = 0
 				}
 			})
 		}),
-		"claimed and returned": afterSuccess(func(s *State, do *Claim, rec uint32) {
-			payment := s.findPayment(do.Transfer.Record)
-			s.payments[do.Transfer.Record] = payment
+		"claimed and returned": afterSuccess(func(s *State, action *Claim, rec uint32) {
+			payment := s.findPayment(action.Transfer.Record)
+			s.payments[action.Transfer.Record] = payment
 			payment.remaining = payment.amount
 			payment.captured = 0
 			payment.status = statusClaimable
@@ -149,11 +149,11 @@ func mutants() map[string]mutant {
 			}
 		}},
 		"UTC offsets are ignored": {before: func(q *Request) {
-			switch do := q.Action.(type) {
+			switch action := q.Action.(type) {
 			case *OpenAccount:
-				do.Settings.Offset = 0
+				action.Settings.Offset = 0
 			case *ChangeAccount:
-				do.Settings.Offset = 0
+				action.Settings.Offset = 0
 			}
 		}},
 		"days that begin at noon": {customApply: func(s *State, at sharedlog.Position,
@@ -177,22 +177,22 @@ func mutants() map[string]mutant {
 				s.accounts[s.findAccount(legs[0].Account)].version++
 			}
 		}},
-		"a hold does not increment the version": afterSuccess(func(s *State, do *Hold, rec uint32) {
-			s.accounts[s.findAccount(do.Legs[0].Account)].version--
+		"a hold does not increment the version": afterSuccess(func(s *State, action *Hold, rec uint32) {
+			s.accounts[s.findAccount(action.Legs[0].Account)].version--
 		}),
-		"a void has no record": afterSuccess(func(s *State, do *Void, rec uint32) {
+		"a void has no record": afterSuccess(func(s *State, action *Void, rec uint32) {
 			s.records.Truncate(s.records.Len() - 1)
 		}),
-		"events that change": afterSuccess(func(s *State, do *Capture, rec uint32) {
-			editRecord(s, do.Transfer.Record, func(r *record) { r.amount -= s.record(rec).amount })
+		"events that change": afterSuccess(func(s *State, action *Capture, rec uint32) {
+			editRecord(s, action.Transfer.Record, func(r *record) { r.amount -= s.record(rec).amount })
 		}),
-		"a line counted twice": afterSuccess(func(s *State, do *Move, rec uint32) {
-			s.accounts[s.findAccount(do.Legs[0].Account)].entries++
+		"a line counted twice": afterSuccess(func(s *State, action *Move, rec uint32) {
+			s.accounts[s.findAccount(action.Legs[0].Account)].entries++
 		}),
-		"a closed account that is not empty": afterSuccess(func(s *State, do *Move, rec uint32) {
-			s.accounts[s.findAccount(do.Legs[1].Account)].flags |= Settings{Closed: true}.flags()
+		"a closed account that is not empty": afterSuccess(func(s *State, action *Move, rec uint32) {
+			s.accounts[s.findAccount(action.Legs[1].Account)].flags |= Settings{Closed: true}.flags()
 		}),
-		"asset accounts behave like liability accounts": afterSuccess(func(s *State, do *OpenAccount, rec uint32) {
+		"asset accounts behave like liability accounts": afterSuccess(func(s *State, action *OpenAccount, rec uint32) {
 			s.accounts[s.record(rec).account].flags &^= Settings{Asset: true}.flags()
 		}),
 	}

@@ -186,8 +186,8 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		t.Fatal("the shard has no matching payment")
 		return nil
 	}
-	held := func(rec uint32, r *payment) bool { return r.status == statusHeld && r.remaining > 0 }
-	received := func(rec uint32, r *payment) bool { return len(r.shares) > 0 && r.captured > r.refunded }
+	isOpenHold := func(rec uint32, r *payment) bool { return r.status == statusHeld && r.remaining > 0 }
+	isRefundable := func(rec uint32, r *payment) bool { return len(r.shares) > 0 && r.captured > r.refunded }
 	editLastPosting := func(edit func(p *posting)) func(s *State) {
 		return func(s *State) { editPosting(s, uint32(s.postings.Len()-1), edit) }
 	}
@@ -208,23 +208,23 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		"closed with money": func(s *State) {
 			s.accounts[1].flags |= Settings{Closed: true}.flags()
 		},
-		"a lost hold":                        func(s *State) { findPayment(s, held).remaining-- },
-		"a voided hold with funds remaining": func(s *State) { findPayment(s, held).status = statusVoided },
-		"a completed payment marked as held": func(s *State) { findPayment(s, received).status = statusHeld },
-		"the amount of a hold":               func(s *State) { findPayment(s, held).amount++ },
+		"a lost hold":                        func(s *State) { findPayment(s, isOpenHold).remaining-- },
+		"a voided hold with funds remaining": func(s *State) { findPayment(s, isOpenHold).status = statusVoided },
+		"a completed payment marked as held": func(s *State) { findPayment(s, isRefundable).status = statusHeld },
+		"the amount of a hold":               func(s *State) { findPayment(s, isOpenHold).amount++ },
 		"captured twice": func(s *State) {
-			r := findPayment(s, held)
+			r := findPayment(s, isOpenHold)
 			r.captured, r.amount = r.captured+1, r.amount+1
 		},
-		"voided":                       func(s *State) { findPayment(s, held).voided++ },
-		"in transit":                   func(s *State) { findPayment(s, held).inTransit-- },
-		"refunded":                     func(s *State) { findPayment(s, received).refunded++ },
-		"the refunded part of a share": func(s *State) { findPayment(s, received).shares[0].refunded++ },
+		"voided":                       func(s *State) { findPayment(s, isOpenHold).voided++ },
+		"in transit":                   func(s *State) { findPayment(s, isOpenHold).inTransit-- },
+		"refunded":                     func(s *State) { findPayment(s, isRefundable).refunded++ },
+		"the refunded part of a share": func(s *State) { findPayment(s, isRefundable).shares[0].refunded++ },
 		"refunded too much": func(s *State) {
-			r := findPayment(s, received)
+			r := findPayment(s, isRefundable)
 			r.shares[0].refunded, r.refunded = r.shares[0].received+1, r.captured+1
 		},
-		"received":          func(s *State) { findPayment(s, received).shares[0].received++ },
+		"received":          func(s *State) { findPayment(s, isRefundable).shares[0].received++ },
 		"a lost settlement": func(s *State) { clear(s.settling) },
 		"a settlement that is local": func(s *State) {
 			editRecord(s, s.Settling(math.MaxInt64)[0], func(r *record) { r.crossShard = false })
@@ -287,18 +287,18 @@ func variedState(t *testing.T) *State {
 	for range 20000 {
 		sim.step()
 		for _, s := range sim.shards {
-			held, received, overdrawn, marked := false, false, false, false
+			hasOpenHold, hasRefundable, hasOverdraft, hasMark := false, false, false, false
 			for _, r := range allPayments(s) {
-				held = held || r.status == statusHeld && r.remaining > 0
-				received = received || len(r.shares) > 0 && r.captured > r.refunded
+				hasOpenHold = hasOpenHold || r.status == statusHeld && r.remaining > 0
+				hasRefundable = hasRefundable || len(r.shares) > 0 && r.captured > r.refunded
 			}
 			for n := 1; n < len(s.accounts); n++ {
 				a := s.accounts[n]
-				overdrawn = overdrawn || a.allowsOverdraft() && a.available() < 0
-				marked = marked || a.entries > markInterval
+				hasOverdraft = hasOverdraft || a.allowsOverdraft() && a.available() < 0
+				hasMark = hasMark || a.entries > markInterval
 			}
 			unsettled := len(s.settling) > 0 && len(s.pendingParts) > 0
-			if held && received && overdrawn && marked && unsettled && s.accounts[1].posted != 0 {
+			if hasOpenHold && hasRefundable && hasOverdraft && hasMark && unsettled && s.accounts[1].posted != 0 {
 				return s
 			}
 		}

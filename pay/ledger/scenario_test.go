@@ -163,14 +163,14 @@ func (sc *scenario) amountFrom(account string) int64 {
 	if a == nil || sc.choose("edge", 3) > 0 {
 		return sc.randomAmount()
 	}
-	edges := []int64{sc.model.available(a)}
+	boundaries := []int64{sc.model.available(a)}
 	if a.PerTransfer > 0 {
-		edges = append(edges, a.PerTransfer)
+		boundaries = append(boundaries, a.PerTransfer)
 	}
 	if left := a.PerDay - a.spent[a.dayOf(sc.at.Time)]; a.PerDay > 0 && left > 0 {
-		edges = append(edges, left, left)
+		boundaries = append(boundaries, left, left)
 	}
-	return pick(sc.choose, "which edge", edges...) + int64(sc.choose("over", 2))
+	return pick(sc.choose, "which edge", boundaries...) + int64(sc.choose("over", 2))
 }
 
 // randomCommand returns a single request, or a batch that may contain chains.

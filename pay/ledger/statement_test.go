@@ -44,7 +44,7 @@ func TestStatementPages(t *testing.T) {
 	s := longStatementState(t)
 	for _, account := range []string{"debt", "float"} {
 		for _, limit := range []int{1, 2, 63, 64, 65, 100, statementLines - 1, statementLines, statementLines + 1} {
-			next, balance := 1, int64(0)
+			nextEntry, balance := 1, int64(0)
 			for after := uint32(0); ; {
 				page, ok := s.Statement(account, after, 0, 0, limit)
 				if !ok || page.Opening != strconv.FormatInt(balance, 10) || len(page.Items) > limit {
@@ -52,27 +52,27 @@ func TestStatementPages(t *testing.T) {
 						len(page.Items), page.Opening, balance)
 				}
 				for _, e := range page.Items {
-					amount := int64(next)
-					if next%3 == 0 {
+					amount := int64(nextEntry)
+					if nextEntry%3 == 0 {
 						amount = -1
 					}
 					balance += amount
 					counterparty := map[string]string{"debt": "float", "float": "debt"}[account]
 					want := Entry{
-						Entry:          uint32(next),
+						Entry:          uint32(nextEntry),
 						Transfer:       e.Transfer,
 						Kind:           "transfer",
 						Amount:         strconv.FormatInt(amount, 10),
 						Balance:        strconv.FormatInt(balance, 10),
-						Time:           formatTime(startTime + int64(next)*60*1e9),
-						Memo:           fmt.Sprint("n", next),
+						Time:           formatTime(startTime + int64(nextEntry)*60*1e9),
+						Memo:           fmt.Sprint("n", nextEntry),
 						Counterparties: []string{counterparty},
 						TransferKind:   "transfer",
 					}
 					if diff := cmp.Diff(want, e); diff != "" {
-						t.Fatalf("entry %d of %q mismatch (-want +got):\n%s", next, account, diff)
+						t.Fatalf("entry %d of %q mismatch (-want +got):\n%s", nextEntry, account, diff)
 					}
-					next++
+					nextEntry++
 				}
 				if page.Closing != strconv.FormatInt(balance, 10) {
 					t.Fatalf("page of %d entries of %q after %d closes with %s, want %d",
@@ -83,8 +83,8 @@ func TestStatementPages(t *testing.T) {
 					break
 				}
 			}
-			if next != statementLines+1 {
-				t.Errorf("pages of %d of %q have %d entries, want %d", limit, account, next-1, statementLines)
+			if nextEntry != statementLines+1 {
+				t.Errorf("pages of %d of %q have %d entries, want %d", limit, account, nextEntry-1, statementLines)
 			}
 		}
 	}
