@@ -23,7 +23,8 @@ func benchState(accounts int) (*State, []string) {
 }
 
 // benchRequest returns the i-th transfer, with a unique key. If hot is set, the first account pays
-// every transfer. Otherwise a prime stride spreads the transfers over all accounts.
+// every transfer. Otherwise the payer is chosen by multiplying i by the prime 7919, which spreads
+// the transfers over all accounts.
 func benchRequest(ids []string, i int, hot bool) Request {
 	from, to := ids[i*7919%len(ids)], ids[(i*7919+1)%len(ids)]
 	if hot {
@@ -109,7 +110,9 @@ func BenchmarkCapture(b *testing.B) {
 
 var findTransfers = flag.Int("transfers", 100_000, "number of transfers that BenchmarkFind searches")
 
-// BenchmarkFind searches many transfers, each with a unique reference, for a page of 50.
+// BenchmarkFind measures fetching a page of 50 transfers from a large ledger, with various filters.
+// Each transfer has a unique reference, and every tenth one is a hold. The search starts either at
+// the newest record or halfway through the ledger.
 func BenchmarkFind(b *testing.B) {
 	s, ids := benchState(benchAccounts)
 	for i := range *findTransfers {

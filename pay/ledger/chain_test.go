@@ -21,9 +21,9 @@ func accountsAndSpending(s *State) (views []Account, spent []int64) {
 	return views, spent
 }
 
-// TestFailedChainIsRolledBack makes a chain fail at each position. Accounts, records, open
-// payments, expiries and spending must be unchanged. Only the chain's keys are used up, to store
-// the rejections.
+// TestFailedChainIsRolledBack makes a chain of five requests fail at each position in turn.
+// Accounts, records, open payments, expiries and daily spending must be unchanged afterward. The
+// chain's only effect is that its idempotency keys now store the rejections.
 func TestFailedChainIsRolledBack(t *testing.T) {
 	const chainLength = 5
 	for failing := range chainLength {
@@ -36,10 +36,11 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 		for i := range chainLength {
 			amount := int64(100)
 			if i == failing {
-				amount = 501 // exceeds the per-transfer limit of b
+				amount = 501 // account "b" has a per-transfer limit of 500
 			}
 			q := Request{Linked: i < chainLength-1, Privileged: true, By: "bo", Key: NewKey("bo", string(rune('a'+i)))}
 			m := Move{Currency: testKRW, Legs: []Leg{{"b", -amount}, {"c", amount}}}
+			// Mix in a hold and a claimable, so that the rollback must undo those too.
 			switch i {
 			case 1:
 				q.Action = &Hold{Move: m}
@@ -98,6 +99,7 @@ func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 	before := slices.Clone(s.expiries)
 	first := hold("debt", 1)
 	first.Linked = true
+	// The account "ghost" does not exist, so this chain fails.
 	if got := s.Apply(at, []Request{first, hold("ghost", 1)}); got[1].Rejection != AccountUnknown {
 		t.Fatalf("Apply = %+v, want AccountUnknown for the second request", got)
 	}
@@ -115,6 +117,7 @@ func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 func TestChainAcrossShardsIsRejected(t *testing.T) {
 	sim := newSimulation(seededChooser(1), applyCorrectly, 2)
 	sim.setUp()
+	// Account 1 of shard 0 is local to the payer, and account 1 of shard 1 is remote.
 	local, remote := sim.accountIDs[0][1], sim.accountIDs[1][1]
 	move := func(to string, linked bool) Request {
 		return Request{Linked: linked, Privileged: true,
@@ -163,7 +166,9 @@ func TestFieldSizeLimits(t *testing.T) {
 	m := Move{Currency: testKRW, Memo: strings.Repeat("𝄞", MaxMemoChars),
 		Reference: strings.Repeat("𝄞", MaxReferenceChars), Legs: []Leg{{from, -(MaxLegs - 1)}}}
 	q := Request{Privileged: true, By: strings.Repeat("u", MaxUserBytes), Action: &m}
-	for i := range MaxLegs - 1 { // The record is largest when all payees are in another shard.
+	// The record is largest when all payees are in another shard. For each payee, search for an ID
+	// of the maximum length that hashes to shard 1.
+	for i := range MaxLegs - 1 {
 		id := strings.Repeat("x", MaxAccountChars-2)
 		for n := 'a'; ; n++ {
 			if candidate := id + string(rune('a'+i)) + string(n); ShardOf(candidate, 2) == 1 {

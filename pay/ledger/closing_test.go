@@ -31,8 +31,9 @@ func TestClosePayeeOfHold(t *testing.T) {
 		t.Errorf("Prepare of a close after the hold = %+v, want a rejection without a command", got)
 	}
 
-	// Older releases did close the payee of a hold, so Apply must accept that. The capture then
-	// fails until the account is reopened.
+	// Older releases allowed closing the payee of a hold, so Apply must still accept such a
+	// request. A capture of the hold then fails until the account is reopened. A code of 0 means
+	// success.
 	for i, step := range []struct {
 		request Request
 		want    Code
@@ -48,8 +49,9 @@ func TestClosePayeeOfHold(t *testing.T) {
 	}
 }
 
-// TestHoldsByPayee recounts the holds after each random command. The commands include chains that roll
-// back and captures between shards, and the states are regularly loaded from checkpoints.
+// TestHoldsByPayee counts the open holds after each random command, and compares the counts with
+// State.holdsByPayee. The commands include chains that are rolled back, and cross-shard captures.
+// The states are also regularly reloaded from checkpoints.
 func TestHoldsByPayee(t *testing.T) {
 	recount := func(s *State, at sharedlog.Position, requests []Request) []Result {
 		results := s.Apply(at, requests)

@@ -50,13 +50,14 @@ func setAllFields(v reflect.Value) {
 		case []Leg:
 			f.Set(reflect.ValueOf([]Leg{{"a", math.MinInt64}, {"b", 7}}))
 		default:
-			setAllFields(f) // Settings, and the Move of a Hold
+			setAllFields(f) // a nested struct: Settings, or the Move that a Hold embeds
 		}
 	}
 }
 
-// requestVariants returns requests of every kind, both with all fields set and with each field
-// cleared in turn. The map keys look like "Capture without Memo".
+// requestVariants returns requests for every kind of action. For each kind, one request has all
+// fields set, and each other request has one field cleared. The map keys look like "Capture without
+// nothing" and "Capture without Memo".
 func requestVariants() map[string]Request {
 	all := map[string]Request{}
 	for k := kindOpenAccount; k < numKinds; k++ {
@@ -163,8 +164,8 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 }
 
 // TestLongStringsSetIsLongBit checks that a request gets the isLong bit if its strings fit the
-// limits when counted in characters, but not in bytes. An older release counts bytes, and the bit
-// makes it fail to decode the request.
+// limits when counted in characters, but not when counted in bytes. An older release counts bytes,
+// so it would reject the request. The bit makes that release fail to decode the request instead.
 func TestLongStringsSetIsLongBit(t *testing.T) {
 	for text, wantLong := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
 		for _, m := range []Move{{Reference: text}, {Memo: strings.Repeat(text, 4)}, {Legs: []Leg{{text, 1}}}} {
@@ -192,8 +193,9 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	for i := range tooMany {
 		tooMany[i].Action = &UseKey{}
 	}
-	// A literal command consists of the number of requests, the field bits (a uvarint), the
-	// action's kind and the action's fields.
+	// Each literal command below consists of the number of requests, the field bits (a uvarint),
+	// the action's kind and the action's fields. The two bytes 0x80, hasMemo >> 7 are the uvarint
+	// of hasMemo.
 	for name, junk := range map[string][]byte{
 		"a trailing byte":         append(slices.Clone(command), 0),
 		"no request":              {0},

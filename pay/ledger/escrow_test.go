@@ -6,7 +6,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// escrowTest is a shard with an open escrow of 100 from ana.
+// escrowTest is a shard in which the user ana has placed an escrow of 100 KRW.
 type escrowTest struct {
 	*State
 	at     sharedlog.Position
@@ -29,6 +29,8 @@ func newEscrowTest(shards int, payee string) escrowTest {
 	return e
 }
 
+// capture returns ana's request to capture an amount of the escrow. An amount of 0 captures all
+// that remains.
 func (e escrowTest) capture(key string, amount int64) Request {
 	action := &Capture{Transfer: e.escrow, Amount: amount}
 	return Request{By: "ana", Key: NewKey("ana", key), Action: action}
@@ -60,6 +62,7 @@ func TestEscrowPartlyCapturedByOlderRelease(t *testing.T) {
 	if got := e.writeSlot(e.capture("early", 70)); got.Rejection != Forbidden {
 		t.Errorf("a new partial capture = %+v, want Forbidden", got)
 	}
+	// Calling Apply directly skips the check in Prepare, as an older release did.
 	old := e.Apply(e.at, []Request{e.capture("old", 30)})[0]
 	if old.Rejection != 0 {
 		t.Fatalf("a partial capture in the log = %+v, want it accepted", old)
@@ -67,6 +70,7 @@ func TestEscrowPartlyCapturedByOlderRelease(t *testing.T) {
 	if got := e.writeSlot(e.capture("old", 30)); got.Record != old.Record || !got.Replayed {
 		t.Errorf("its retry = %+v, want a replay of %+v", got, old)
 	}
+	// The remaining amount is now 70. A code of 0 means success.
 	for _, step := range []struct {
 		key    string
 		amount int64
@@ -84,6 +88,7 @@ func TestEscrowPartlyCapturedByOlderRelease(t *testing.T) {
 }
 
 func TestPartialCaptureInSlotThatReopensEscrow(t *testing.T) {
+	// Find a payee whose account is in the other shard.
 	payee := "bo"
 	for ShardOf(payee, 2) == ShardOf("ana", 2) {
 		payee += "o"

@@ -35,6 +35,7 @@ func (sc *scenario) compareFind() error {
 	f.Recipient = pick(sc.choose, "recipient looked for", "", "", "bo", "dan")
 	f.Counterparty = pick(sc.choose, "counterparty looked for", "", "", sc.randomAccount())
 	f.Reference = pick(sc.choose, "reference looked for", "", "", "r-1")
+	// The extra empty strings make a filter without a status more likely.
 	f.Status = pick(sc.choose, "status looked for", append(Statuses(), "", "", "", "", "", "")...)
 	if sc.choose("time looked for", 3) == 0 {
 		f.From, f.To = sc.at.Time-dayNanoseconds, sc.at.Time
@@ -94,8 +95,9 @@ func (sim *simulation) checkFind() error {
 	return nil
 }
 
-// TestTermCursor moves a cursor in small and large steps through more records than it reads at a
-// time. The even record numbers have the search term, and the odd ones do not.
+// TestTermCursor moves a cursor backward in small and large steps, through more records than the
+// cursor reads ahead. The even record numbers have the reference "bicycle", and the odd ones do
+// not.
 func TestTermCursor(t *testing.T) {
 	s := NewState(0, 1)
 	const count = 10 * termReadAhead
@@ -109,6 +111,7 @@ func TestTermCursor(t *testing.T) {
 	for _, step := range []int{1, 3, 5 * termReadAhead} {
 		seek := s.termCursor(byReference, "bicycle")
 		for before := 2*count + 3; before > 0; before -= step {
+			// want is the largest even record number that is less than before.
 			want := uint32(min((before-1)/2*2, 2*count))
 			if got := seek(uint32(before)); got != want {
 				t.Fatalf("step %d: the newest record before %d is %d, want %d", step, before, got, want)

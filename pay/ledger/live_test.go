@@ -52,8 +52,8 @@ func TestCaptureIsACopy(t *testing.T) {
 }
 
 // TestCheckpointFormatIsUnchanged fails if the stored form of a state changes. In that case, change
-// Format, so that existing checkpoints are rebuilt. The test also fails if variedState generates
-// different requests, which requires only a new hash.
+// Format, so that existing checkpoints are rebuilt. The test also fails if variedState starts to
+// generate different requests. In that case, update only the expected hash.
 func TestCheckpointFormatIsUnchanged(t *testing.T) {
 	const want = "pay-2 57981baa4296977bc6ee5b4721d214bf86ce78a79e83241fc4048893621e22f4"
 	if got := fmt.Sprintf("%s %x", Format, variedState(t).Hash()); got != want {
@@ -61,7 +61,8 @@ func TestCheckpointFormatIsUnchanged(t *testing.T) {
 	}
 }
 
-// TestClosedPaymentsLeaveMemory closes many holds while an earlier one stays open.
+// TestClosedPaymentsLeaveMemory closes many holds while an earlier one stays open. Only the open
+// hold's payment may stay in memory, and the expiry heap must stay small.
 func TestClosedPaymentsLeaveMemory(t *testing.T) {
 	s, ids := benchState(2)
 	mustApply := func(action Action) ID {
@@ -88,8 +89,9 @@ func TestClosedPaymentsLeaveMemory(t *testing.T) {
 	testcheck.NoError(t, errors.Join(s.Check(), checkExpiries(s)))
 }
 
-// TestRefundOfManySharesStaysInMemory refunds a hold that was captured to many accounts. That must
-// not copy all shares to the history each time.
+// TestRefundOfManySharesStaysInMemory captures a hold to more than maxSavedShares accounts, and
+// refunds each of them. The hold's payment must stay in memory, because otherwise each refund would
+// copy all of its shares to the history.
 func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 	const payees = maxSavedShares + 1
 	s, ids := benchState(1 + payees)
@@ -118,8 +120,8 @@ func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 	testcheck.NoError(t, s.Check())
 }
 
-// TestFullShardRejectsOnlyNewRequests lowers the limit for rows. A full shard rejects new writes,
-// and still replays known keys.
+// TestFullShardRejectsOnlyNewRequests lowers State.maxRows so that the shard is full. The shard
+// must then reject a new request, and still return the stored result for a retry.
 func TestFullShardRejectsOnlyNewRequests(t *testing.T) {
 	s, ids := benchState(2)
 	known := benchRequest(ids, 0, false)

@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// A model is a naive implementation of one shard, built from maps and scans. For each request it
-// predicts the next record, or the set of acceptable rejections, because several can apply.
+// A model is a naive implementation of one shard, built from maps and scans. For each request, it
+// predicts either the number of the new record or a set of acceptable rejections. It uses a set
+// because a request can be invalid for several reasons at once.
 type model struct {
 	now       int64
 	accounts  map[string]*modelAccount
@@ -33,6 +34,7 @@ func (a *modelAccount) dayOf(now int64) int64 {
 	return (now + int64(a.Offset)*60*1e9) / dayNanoseconds
 }
 
+// A modelLine is one entry in an account's statement.
 type modelLine struct {
 	record uint32
 	amount int64 // positive if it increases the account's balance
@@ -88,10 +90,12 @@ func (a *modelAccount) balanceChange(credit int64) int64 {
 	return credit
 }
 
+// held returns the funds that are reserved in an account. An open hold reserves funds in a
+// liability account. An open claimable reserves funds in an asset account, because returning the
+// claimable would decrease that account's balance.
 func (m *model) held(a *modelAccount) (sum int64) {
 	for _, t := range m.transfers {
 		if t.payer == a.id && (t.kind == "hold" && !a.Asset || t.kind == "claimable" && a.Asset) {
-			// If a claimable returns to an asset account, that account's balance decreases.
 			sum += t.remaining
 		}
 	}
@@ -143,6 +147,8 @@ func (r rejections) addIf(condition bool, c Code) {
 	}
 }
 
+// sameRequest reports whether b is a retry of a. A UseKey or Reject stands in for another request,
+// so only the fingerprints can be compared in that case.
 func sameRequest(a, b Request) bool {
 	for _, action := range []Action{a.Action, b.Action} {
 		switch action.(type) {
@@ -156,8 +162,9 @@ func sameRequest(a, b Request) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// checkCommand applies a command to the model, and returns an error if the state's results are
-// wrong.
+// checkCommand applies a command to the model. got contains the results that the real State
+// returned for the same command. checkCommand returns an error if they differ from the model's
+// predictions.
 func (m *model) checkCommand(now int64, requests []Request, got []Result) error {
 	m.now = now
 	for i := 0; i < len(requests); {
@@ -248,7 +255,8 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 			failed = i
 			break
 		}
-		// A chain may contain only transfers, holds, claimables and earlier rejections.
+		// A chain supports only transfers, holds, claimables and Reject actions. Any other action
+		// gets LegsInvalid.
 		want = expectation{rejections: rejections{LegsInvalid: true}}
 		if _, rejected := q.Action.(*Reject); rejected || moveOf(q.Action) != nil {
 			want = trial.execute(q)
@@ -292,8 +300,9 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 	return nil
 }
 
-// execute applies q to the model unless there is a reason to reject it. The method for each action
-// adds such reasons to a set, and returns a function that applies the action's effect.
+// execute applies q to the model unless there is a reason to reject it, and returns the expected
+// result. Each action has a method that adds any such reasons to a set, and returns a function that
+// applies the action's effect.
 func (m *model) execute(q *Request) expectation {
 	reasons := rejections{}
 	var effect func()
@@ -445,9 +454,9 @@ func validateLegs(legs []Leg, reasons rejections) bool {
 	return !bad && sum == 0
 }
 
-// validateMove adds to reasons every reason why the legs cannot be posted. move is the client's
-// Move, whose spending limits and IfVersion apply. It is nil for captures and refunds, because
-// neither check applies to them.
+// validateMove adds every reason why the legs cannot be posted to the set reasons. If move is not
+// nil, validateMove also checks the payers' spending limits and move.IfVersion. Captures and
+// refunds pass nil, because neither check applies to them.
 func (m *model) validateMove(q *Request, c Currency, legs []Leg, move *Move, reasons rejections) {
 	if !validateLegs(legs, reasons) {
 		return
@@ -582,7 +591,9 @@ func (m *model) capture(q *Request, c *Capture, reasons rejections) func() {
 	}
 	privileged := *q
 	privileged.Privileged = true
-	t.remaining -= amount // The captured funds are already held, so count them as available for this check.
+	// The funds to capture are already held. Release them temporarily, so that validateMove counts
+	// them as available.
+	t.remaining -= amount
 	m.validateMove(&privileged, t.currency, legs, nil, reasons)
 	t.remaining += amount
 	return func() {
@@ -641,7 +652,8 @@ func (m *model) claim(q *Request, c *Claim, reasons rejections) func() {
 	reasons.addIf(m.now >= t.expires, HoldExpired)
 	reasons.addIf(!q.Privileged && t.recipient != q.By, Forbidden)
 	amount := t.remaining
-	// The payer's returnable amount still includes the claimable here.
+	// This check runs before the effect, so the claimable still counts toward its payer's
+	// returnable amount.
 	m.validateLeg(q, t.currency, Leg{c.Account, amount}, nil, reasons)
 	return func() {
 		m.addTransfer("claim", t.currency, []Leg{{c.Account, amount}}, false)

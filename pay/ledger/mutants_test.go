@@ -64,7 +64,7 @@ func afterSuccess[A Action](corrupt func(s *State, action A, rec uint32)) mutant
 	})
 }
 
-// forgetKey drops the key of a request.
+// forgetKey removes a request's idempotency key from the state, as if the key had never been used.
 func forgetKey(s *State, q *Request) {
 	if _, known := s.findKey(q.Key); known {
 		s.keys = indexWithout(s.keys, keyEntryBytes, q.Key.indexKey())
@@ -76,6 +76,7 @@ func forgetKey(s *State, q *Request) {
 func mutants() map[string]mutant {
 	return map[string]mutant{
 		"debit without credit": afterSuccess(func(s *State, action *Move, rec uint32) {
+			// Cancel the last posting of the transfer.
 			editPosting(s, s.record(rec).firstPosting+uint32(s.record(rec).postingCount)-1, func(p *posting) {
 				s.accounts[p.account].posted -= p.amount
 				p.balance, p.amount = p.balance-p.amount, 0
@@ -219,7 +220,7 @@ func checkpointMutants() map[string]func(s *State) {
 
 const maxMutantSeeds = 200
 
-// firstSeeds returns the seed to start with for each mutant that only a few seeds catch, which
+// firstSeeds returns a starting seed for each mutant that only a few seeds catch. Starting there
 // saves time. All other mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{
@@ -257,8 +258,8 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// requireCaught tries seeds starting at first, and fails the test unless one of them returns an
-// error or panics.
+// requireCaught calls run with successive seeds, starting with the given one. It fails the test
+// unless one of the calls returns an error or panics.
 func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Helper()
 	for seed := first; seed < first+maxMutantSeeds; seed++ {
@@ -280,8 +281,9 @@ func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 	t.Errorf("none of %d seeds caught the mutant", maxMutantSeeds)
 }
 
-// afterAbort returns a mutant that corrupts the state after a cross-shard transfer of this kind is
-// aborted. It passes corrupt the payment of the transfer's parent, or nil if there is no parent.
+// afterAbort returns a mutant that calls corrupt after a cross-shard transfer of the given kind is
+// aborted. The arguments of corrupt include the transfer's record and the payment of the transfer's
+// parent. The payment is nil if the transfer has no parent.
 func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, payment *payment)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if d, r := decidedNow(s, q, result); r != nil && !d.Commit && r.kind == kind {

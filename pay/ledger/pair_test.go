@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A shardPair is a ledger with two shards. The account local is in shard 0 and remote is in shard
-// 1. Both allow overdraft, and remote has a daily limit of 100. unopened is an unused account ID in
-// shard 1.
+// A shardPair is a ledger with two shards and three account IDs. The account p.local is in shard 0,
+// and p.remote is in shard 1. Both allow overdraft, and p.remote has a daily limit of 100. The ID
+// p.unopened belongs to shard 1, but has no account.
 type shardPair struct {
 	t                       *testing.T
 	shards                  [2]*State
@@ -78,11 +78,13 @@ func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
 	}
 }
 
-// TestAbortRestoresDailyLimit checks that an aborted transfer no longer counts toward the payer's
-// limit in the other shard. The exceptions are old logs, which lack the Unspend flag, and transfers
-// from an earlier day.
+// TestAbortRestoresDailyLimit checks that an aborted transfer no longer counts toward the daily
+// limit of a payer outside the home shard. There are two exceptions. An abort from an old log lacks
+// the Unspend flag, so it leaves the total unchanged. The abort of yesterday's transfer must not
+// reduce today's total.
 func TestAbortRestoresDailyLimit(t *testing.T) {
 	p := newShardPair(t)
+	// pay prepares a payment from p.remote, and expects the given rejection, or 0 for success.
 	pay := func(amount int64, want Code) Settlement {
 		t.Helper()
 		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{openLocalPayee(p), amount + 1})
@@ -122,6 +124,8 @@ func TestRejectionIsFinal(t *testing.T) {
 	unknown := p.startTransfer(Leg{p.local, -1}, Leg{p.unopened, 1})
 	cancelled := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, 1})
 	aborted := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, 1})
+	// Shard 1 rejects each transfer for a different reason. The argument true makes PrepareRequest
+	// cancel the transfer, and a Finish without Commit aborts it.
 	for _, test := range []struct {
 		q    Request
 		want Code
@@ -134,6 +138,7 @@ func TestRejectionIsFinal(t *testing.T) {
 			t.Fatalf("Apply(%+v) = %+v, want the rejection %v", test.q, got, test.want)
 		}
 	}
+	// Open the missing account. Each Prepare must still get a rejection.
 	p.apply(1, Request{Privileged: true, Action: &OpenAccount{Account: p.unopened, Currency: testKRW}})
 	for i, settlement := range []Settlement{unknown, cancelled, aborted} {
 		want := Result{Rejection: []Code{AccountUnknown, Cancelled, Cancelled}[i]}
@@ -155,7 +160,8 @@ func TestRejectionIsFinal(t *testing.T) {
 }
 
 // TestFirstDecisionIsFinal checks that a commit after an abort has no effect. It also checks that
-// the key of an aborted transfer stores a rejection, even if the abort has no code.
+// the idempotency key of an aborted transfer stores a rejection, even if the Decide request has no
+// code.
 func TestFirstDecisionIsFinal(t *testing.T) {
 	p := newShardPair(t)
 	settlement := p.startTransfer(Leg{p.local, -5}, Leg{p.remote, 5})
@@ -192,6 +198,7 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		return func(s *State) { editPosting(s, uint32(s.postings.Len()-1), edit) }
 	}
 	intact := save(variedState(t))
+	// Each key names the value that is corrupted, or the fault that results.
 	for name, damage := range map[string]func(s *State){
 		"a balance":           func(s *State) { s.accounts[1].posted++ },
 		"a number of entries": func(s *State) { s.accounts[1].entries++ },

@@ -12,7 +12,7 @@ func TestAdvanceFeed(t *testing.T) {
 	s := NewState(0, 1)
 	results := s.Apply(sharedlog.Position{Slot: 1, Time: 1e9}, []Request{
 		{Action: &AdvanceFeed{To: "7"}},
-		{Action: &AdvanceFeed{To: "3"}}, // from a slower process
+		{Action: &AdvanceFeed{To: "3"}}, // from a slower process, which still expects the position ""
 	})
 	if results[0].Rejection != 0 || results[1].Rejection != PreconditionFailed {
 		t.Errorf("the results are %+v, want only the second one rejected", results)

@@ -45,8 +45,9 @@ func mustSucceed(err error) {
 	}
 }
 
-// memoryDisk maps each file name to the file's content before a save. Write returns the new content
-// as a copy, and leaves the map unchanged.
+// memoryDisk is a fake disk for history files. It maps each file name to the content that the file
+// had before the current save. Its Write method returns the new content as a copy, and leaves the
+// map unchanged.
 type memoryDisk map[string][]byte
 
 func (d memoryDisk) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte, error) {
@@ -80,7 +81,7 @@ func outcomeOf(s *State, rec uint32) outcome {
 	return s.outcome(&r)
 }
 
-// The remaining functions introduce faults that the ledger has no methods for.
+// The remaining functions corrupt a state in ways that the ledger's own methods cannot.
 
 // editPayment changes an open or closed payment.
 func editPayment(s *State, rec uint32, edit func(p *payment)) {

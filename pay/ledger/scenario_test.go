@@ -16,8 +16,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A chooser returns a random number in [0, n), and makes all of a test's random choices. It draws
-// either from rapid, which can shrink a failure, or from a seed.
+// A chooser returns a random number in [0, n). A test makes all of its random choices with one
+// chooser, and the label describes the choice in rapid's output. The numbers come either from
+// rapid, which can shrink a failing case, or from a seeded generator.
 type chooser func(label string, n int) int
 
 func rapidChooser(t *rapid.T) chooser {
@@ -29,6 +30,7 @@ func seededChooser(seed uint64) chooser {
 	return func(_ string, n int) int { return rng.IntN(n) }
 }
 
+// pick returns one of the options at random. Callers repeat an option to make it more likely.
 func pick[T any](choose chooser, label string, options ...T) T {
 	return options[choose(label, len(options))]
 }
@@ -47,8 +49,8 @@ func applyCorrectly(s *State, at sharedlog.Position, requests []Request) []Resul
 	return s.Apply(at, requests)
 }
 
-// A scenario applies random commands to a single shard and compares it with the model after each
-// one.
+// A scenario applies random commands to a single shard. After each command, it compares the shard
+// with the model.
 type scenario struct {
 	choose    chooser
 	apply     applier
@@ -128,7 +130,8 @@ func (sc *scenario) randomAccount() string {
 	return pick(sc.choose, "account", sc.accountIDs()...)
 }
 
-// compatibleAccount usually returns another open account with the same currency as from.
+// compatibleAccount usually returns another open account that has the same currency as the given
+// one. Occasionally it returns a random account instead.
 func (sc *scenario) compatibleAccount(from string) string {
 	a := sc.model.accounts[from]
 	if a == nil || sc.choose("incompatible account", 12) == 0 {
@@ -148,16 +151,19 @@ func (sc *scenario) randomUser() string { return pick(sc.choose, "user", "ana", 
 
 func (sc *scenario) randomAmount() int64 {
 	switch sc.choose("size", 20) {
+	// Draw an amount that is invalid or very large.
 	case 0:
 		return pick(sc.choose, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
+	// Draw an amount that exceeds some of the limits in setupCommands.
 	case 1:
 		return 900
 	}
 	return int64(1 + sc.choose("amount", 150))
 }
 
-// amountFrom usually returns a random amount. Sometimes it returns exactly the most that the
-// account may pay, or one more.
+// amountFrom usually returns a random amount. Sometimes it returns a boundary value: the account's
+// available balance, its per-transfer limit or the rest of its daily limit. It might also add 1 to
+// that value.
 func (sc *scenario) amountFrom(account string) int64 {
 	a := sc.model.accounts[account]
 	if a == nil || sc.choose("edge", 3) > 0 {
@@ -214,6 +220,7 @@ func (sc *scenario) newOrRetriedRequest(isFirstInCommand bool) Request {
 	if _, isExpire := q.Action.(*Expire); sc.choose("key", 3) > 0 && !isExpire {
 		sc.keyCount++
 		q.Key = NewKey("ana", strconv.Itoa(sc.keyCount))
+		// Retry a request only if its IfVersion is absent or can never match.
 		if v := q.Subject().IfVersion; v == 0 || v == impossibleVersion {
 			sc.retryable = append(sc.retryable, q)
 		}
@@ -227,6 +234,8 @@ const impossibleVersion = 1 << 30
 func (sc *scenario) newRequest(isFirstInCommand bool) Request {
 	q := Request{Privileged: sc.choose("any", 3) > 0, By: sc.randomUser()}
 	currency := pick(sc.choose, "currency", testKRW, testKRW, testKRW, testUSD)
+	// There are 20 equally likely choices. Six move money, ten act on an earlier transfer, and the
+	// other four have one case each.
 	switch kind := sc.choose("kind", 20); {
 	case kind < 6:
 		sc.setRandomMove(&q, currency, isFirstInCommand)
@@ -241,6 +250,7 @@ func (sc *scenario) newRequest(isFirstInCommand bool) Request {
 		}
 		q.Action = open
 	case kind == 7:
+		// The mask is a random nonempty combination of the five setting bits.
 		change := &ChangeAccount{Account: sc.randomAccount(), Set: SettingMask(1 + sc.choose("set", 31)),
 			Settings: Settings{Overdraft: sc.choose("overdraft", 2) == 0, Closed: sc.choose("closed", 2) == 0,
 				PerTransfer: pick(sc.choose, "per transfer", 0, int64(200)),
@@ -307,9 +317,9 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, isFirstInComman
 	}
 }
 
-// randomIfVersion usually returns 0, which means no precondition. It returns the account's current
-// version only for the first request of a command, because the model knows versions only as they
-// were before the command.
+// randomIfVersion usually returns 0, which means no precondition. Sometimes it returns
+// impossibleVersion or the account's current version. It returns the current version only for the
+// first request of a command, because the model has only the versions from before the command.
 func (sc *scenario) randomIfVersion(account string, isFirstInCommand bool) uint32 {
 	switch v := sc.choose("version", 30); {
 	case v == 0:
@@ -383,6 +393,7 @@ func (sc *scenario) setRandomFollowUp(q *Request) {
 			r.Amount = 1
 			return
 		}
+		// Sometimes split the refund among the accounts that received the money.
 		if t != nil && len(t.receivedBy) > 0 && sc.choose("by legs", 2) == 0 {
 			left := amount
 			for account, received := range ordered(t.receivedBy) {
@@ -439,8 +450,8 @@ func (sc *scenario) applyAndCompare(requests []Request) error {
 	return nil
 }
 
-// compareViews compares the state's accounts, transfers and statements with the model. before holds
-// the accounts from before the command.
+// compareViews compares the state's accounts, transfers and statements with the model. The
+// parameter before contains the accounts as they were before the command.
 func (sc *scenario) compareViews(before map[string]Account) error {
 	if last := sc.state.LastEvent(); last != sc.model.records {
 		return fmt.Errorf("%d records, want %d", last, sc.model.records)
@@ -457,8 +468,8 @@ func (sc *scenario) compareViews(before map[string]Account) error {
 		if diff := cmp.Diff(want, got); diff != "" {
 			return fmt.Errorf("Account(%q) mismatch (-want +got):\n%s", id, diff)
 		}
-		// The version never decreases. It must change whenever the account changes, and it may
-		// change only if the command created an event.
+		// The version must never decrease. It must change whenever the account changes, and it must
+		// not change unless the command created an event.
 		old, existed := before[id]
 		versionChanged := got.Version != old.Version
 		unchanged := old
@@ -576,7 +587,7 @@ func (sc *scenario) compareStatement(id string) error {
 			line := a.lines[i]
 			i++
 			balance += line.amount
-			want := e // the model predicts only the following fields
+			want := e // copy e, because the model predicts only the fields below
 			want.Entry = uint32(i)
 			want.Transfer = "tr_" + sc.state.recordID(line.record).String()
 			want.Amount = strconv.FormatInt(line.amount, 10)
@@ -632,6 +643,7 @@ func (sc *scenario) compareNewestFirst(id string) error {
 // compareTrialBalance compares the trial balance at a random past time with the model.
 func (sc *scenario) compareTrialBalance() error {
 	at := sc.at.Time + 1 - int64(sc.choose("hours ago", 48))*3600*1e9
+	// sums is keyed by currency and kind of account.
 	sums := map[[2]string]int64{}
 	for _, a := range sc.model.accounts {
 		currencyAndKind := [2]string{
@@ -662,8 +674,8 @@ func (sc *scenario) compareTrialBalance() error {
 	return nil
 }
 
-// checkpoint saves the state, and compares a restored copy with it. That copy then receives the
-// later commands too.
+// checkpoint saves the state, and compares a restored copy with the original. The copy then
+// receives all later commands too.
 func (sc *scenario) checkpoint() error {
 	hash := sc.state.Hash()
 	if sc.restored != nil && hash != sc.restored.Hash() {
@@ -731,8 +743,10 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// runSeedsUntilCovered calls run with successive seeds, and fails if one of the wanted cases never
-// occurs. A long run uses all seeds. A normal run stops early once it has seen every wanted case.
+// runSeedsUntilCovered calls run with successive seeds. Each call counts the cases that it
+// encounters in the map seen. The test fails if one of the wanted cases never occurs. When the long
+// tests are enabled, all seeds run. Otherwise the loop can stop early, once every wanted case has
+// occurred.
 func runSeedsUntilCovered(
 	t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error,
 ) {

@@ -18,7 +18,8 @@ func TestModelSeeds(t *testing.T) {
 			wanted = append(wanted, c.String())
 		}
 	}
-	// The case of a successful request has an empty rejection code after the colon.
+	// A case is named "kind N: CODE", where N is the kind of action. For a successful request, CODE
+	// is empty.
 	for kind := kindOpenAccount; kind <= kindUseKey; kind++ {
 		wanted = append(wanted, fmt.Sprintf("kind %d: ", kind))
 	}
@@ -40,13 +41,15 @@ func TestModelSeeds(t *testing.T) {
 // of a cross-shard transfer occurs.
 func TestShardsSeeds(t *testing.T) {
 	wanted := []string{
-		// These cases name the kind of the transfer, and whether it was committed.
+		// These cases name the kind of the transfer, followed by true for a commit or false for an
+		// abort.
 		"decided transfer true", "decided transfer false",
 		"decided capture true", "decided capture false",
 		"decided claim true", "decided claim false",
 		"decided refund true", "decided refund false",
 		"decided capture of a closed hold true", "decided capture of a closed hold false",
-		// These cases name a rejection of kindPrepare (12) or kindUseKey (11).
+		// These cases name the kind of action and its rejection. Kind 12 is Prepare, and 11 is
+		// UseKey.
 		"kind 12: account-unknown", "kind 12: account-closed", "kind 12: currency-mismatch",
 		"kind 12: insufficient-funds", "kind 12: balance-overflow", "kind 12: cancelled",
 		"kind 12: forbidden", "kind 11: idempotency-key-reused",
@@ -67,8 +70,8 @@ func TestShardsSeeds(t *testing.T) {
 	})
 }
 
-// decidedNow reports whether the request has just decided a cross-shard transfer. If so, it returns
-// the Decide action and the transfer's record. Otherwise both are nil.
+// decidedNow returns the Decide action and the transfer's record if the request has just decided a
+// cross-shard transfer. Otherwise it returns nil for both.
 func decidedNow(s *State, q *Request, result Result) (*Decide, *record) {
 	if d, is := q.Action.(*Decide); is && result.Record != 0 {
 		switch r := s.record(result.Record); r.kind {

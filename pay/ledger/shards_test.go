@@ -15,9 +15,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A simulation has several shards and their logs. Its drivers move requests through the cross-shard
-// protocol one step at a time, in random order. A driver can crash at any step, and a message can
-// be delivered again at any time.
+// A simulation has several shards and their logs. A driver stands for a process that takes one
+// request through the cross-shard protocol. The drivers take one step at a time, in random order. A
+// driver can crash at any step, and a message can be delivered again at any time.
 type simulation struct {
 	choose     chooser
 	apply      applier
@@ -35,7 +35,8 @@ type message struct {
 	q     Request
 }
 
-// A clientRequest is a request and the first final result that any driver received for it.
+// A clientRequest is a request together with its home shard and its final result. The result is nil
+// until a driver has received one.
 type clientRequest struct {
 	q     Request
 	home  int
@@ -66,7 +67,8 @@ func newSimulation(choose chooser, apply applier, shards int) *simulation {
 	return sim
 }
 
-// A violation is a bug that the simulation found. Steps panic with it, and run recovers it.
+// A violation is a bug that the simulation found. A step panics with the violation, and
+// simulation.run recovers it and returns it as an error.
 type violation struct{ error }
 
 func violationf(format string, args ...any) violation { return violation{fmt.Errorf(format, args...)} }
@@ -104,7 +106,8 @@ func (sim *simulation) setUp() {
 	for n := 0; slices.ContainsFunc(sim.accountIDs, func(ids []string) bool { return len(ids) < 4 }); n++ {
 		id := "a" + strconv.Itoa(n)
 		shard := ShardOf(id, len(sim.shards))
-		// Each shard gets an asset account (0), two funded accounts (1, 2) and an empty one (3).
+		// By position, each shard gets an asset account (0), two funded accounts (1 and 2), and an
+		// empty account (3).
 		position := len(sim.accountIDs[shard])
 		if position == 4 {
 			continue
@@ -156,7 +159,7 @@ func (sim *simulation) randomRequest() Request {
 	m := Move{Currency: testKRW, Legs: []Leg{{from, -amount}, {to, amount}}}
 	kind := sim.choose("kind", 17)
 	if sim.hasCaptureInTransit() && sim.choose("end it", 4) == 0 {
-		kind = 6 // Void the hold, so that an aborted capture finds it closed.
+		kind = 6 // Void a hold, so that an aborted capture can find its hold closed.
 	}
 	switch kind {
 	case 0, 1:
@@ -212,6 +215,8 @@ func (sim *simulation) hasCaptureInTransit() bool {
 	})
 }
 
+// randomTarget returns the ID of a record of one of the given kinds, in any shard. It prefers
+// records that have money in transit. If there is no such record, it returns an unknown ID.
 func (sim *simulation) randomTarget(kinds ...recordKind) ID {
 	var ids, inTransit []ID
 	for _, s := range sim.shards {
@@ -237,7 +242,8 @@ func (sim *simulation) randomTarget(kinds ...recordKind) ID {
 func (sim *simulation) submitRequest() {
 	if len(sim.requests) > 0 && sim.choose("retry", 3) == 0 {
 		request := pick(sim.choose, "which", sim.requests...)
-		// Reuse the key for a different request. Only the first one to arrive has an effect.
+		// Sometimes reuse the key for a different request. Only the request that arrives first has
+		// an effect.
 		if sim.choose("reuse", 8) == 0 {
 			request = &clientRequest{q: withChangedMemo(request.q), home: request.home}
 			sim.requests = append(sim.requests, request)
@@ -257,8 +263,9 @@ func (sim *simulation) startDriver(request *clientRequest) {
 	sim.drivers = append(sim.drivers, d)
 }
 
-// useKey is a driver's first step. Like each of the steps below, it reports whether the driver is
-// done, and otherwise leaves the following step in d.next.
+// useKey is a driver's first step, which reserves the idempotency key if the key is not in the home
+// shard. It reports whether the driver is done. If the driver is not done, useKey stores the next
+// step in d.next. The other steps below do the same.
 func (sim *simulation) useKey(d *driver) bool {
 	if keyShard := KeyShard(&d.request.q, len(sim.shards)); keyShard != d.home {
 		useKey := &UseKey{Fingerprint: d.request.q.Fingerprint()}
@@ -343,9 +350,9 @@ func (sim *simulation) recordResult(request *clientRequest, result Result) {
 	request.final = &result
 }
 
-// recoverTransfers does a node's maintenance. It starts drivers for unsettled transfers, finishes
-// decided ones and expires payments. Like a real node, it cannot tell whether a transfer still has
-// a driver, so it might start a second one.
+// recoverTransfers does the background work of a node. It starts drivers for undecided transfers,
+// finishes decided transfers, and expires payments. Like a real node, it cannot tell whether a
+// transfer still has a driver, so it might start a second one.
 func (sim *simulation) recoverTransfers() {
 	for home, s := range sim.shards {
 		for _, rec := range s.Settling(sim.time + 1) {
@@ -438,7 +445,7 @@ func (sim *simulation) run(steps int) (err error) {
 		}
 		sim.drivers = nil
 	}
-	sim.recoverTransfers() // Only unfinished participants remain.
+	sim.recoverTransfers() // All transfers are now decided, so this only finishes them.
 	// Late duplicates must have no effect.
 	for _, m := range sim.duplicates {
 		sim.applyInSlot(m.shard, m.q)
@@ -492,6 +499,8 @@ func (sim *simulation) checkParticipants() error {
 			}
 			for _, shard := range s.Participants(s.recordID(n)) {
 				prepared, finished, dropped := sim.shards[shard].countParticipantRecords(s.recordID(n))
+				// If the transfer committed, each participant must have prepared and finished it
+				// once. If it was aborted, a participant that had prepared it must have dropped it.
 				ok := prepared == 1 && finished == 1 && dropped == 0
 				if homeOutcome == outcomeAborted {
 					ok = prepared <= 1 && finished == 0 && dropped == prepared
@@ -591,8 +600,8 @@ func (sim *simulation) checkPayments() error {
 	return nil
 }
 
-// checkBalances sums the legs of all successful requests across all shards, and compares the sums
-// with the accounts' balances.
+// checkBalances adds up the legs of all successful requests in all shards, by account. It compares
+// each sum with the account's balance.
 func (sim *simulation) checkBalances() error {
 	balances, counted := map[string]int64{}, map[ID]bool{}
 	add := func(legs []LegView) {
@@ -649,8 +658,8 @@ func (sim *simulation) checkBalances() error {
 	return nil
 }
 
-// checkStatements checks that every statement entry refers to a transfer with a leg for that
-// account, in whichever shard.
+// checkStatements checks that every entry in an account's statement refers to a transfer that has a
+// leg for that account. The transfer can be in any shard.
 func (sim *simulation) checkStatements() error {
 	for _, s := range sim.shards {
 		for n := 1; n < len(s.accounts); n++ {
@@ -705,8 +714,8 @@ func (sim *simulation) checkDailySpending() error {
 	return nil
 }
 
-// checkAuthorized checks that a transfer has the requested legs, that they sum to zero, and that
-// the caller may debit the accounts.
+// checkAuthorized checks that a transfer has the requested legs, that the legs sum to zero, and
+// that the caller is allowed to debit the paying accounts.
 func (sim *simulation) checkAuthorized(request *clientRequest, transfer Transfer) error {
 	sum := int64(0)
 	move, isMove := request.q.Action.(*Move)

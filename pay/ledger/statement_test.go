@@ -14,8 +14,9 @@ import (
 
 const statementLines = 5*markInterval + 3
 
-// longStatementState returns a ledger with one transfer per minute between the accounts float and
-// debt. Transfer n has the amount n, except that every third one moves 1 in the opposite direction.
+// longStatementState returns a ledger with one transfer per minute from the account "float" to the
+// account "debt". Transfer n happens n minutes after startTime, and its amount is n. The exception
+// is every third transfer, which moves 1 in the opposite direction.
 func longStatementState(t testing.TB) *State {
 	s := NewState(0, 1)
 	at := sharedlog.Position{Slot: 1, Time: startTime}
@@ -94,12 +95,13 @@ func TestStatementPages(t *testing.T) {
 // entries.
 func TestStatementTimeRanges(t *testing.T) {
 	s := longStatementState(t)
+	// minute returns the time of entry n, plus some nanoseconds.
 	minute := func(n int, nanoseconds int64) int64 { return startTime + int64(n)*60*1e9 + nanoseconds }
 	for _, test := range []struct {
 		from, to    int64
 		after       uint32
 		limit       int
-		first, last int // 0 if no entries are expected
+		first, last int // the first and last entry expected, or 0 if there are none
 		next        uint32
 	}{
 		{from: 0, to: 0, limit: 1000, first: 1, last: statementLines},
@@ -165,6 +167,7 @@ func TestStatementAfterChainRollback(t *testing.T) {
 			move := &Move{Currency: testKRW, Legs: []Leg{{"float", -1}, {"debt", 1}}}
 			chain = append(chain, Request{Privileged: true, Linked: true, Action: move})
 		}
+		// Make the last request fail, by paying an account that does not exist.
 		chain[len(chain)-1].Action.(*Move).Legs[1].Account = "ghost"
 		chain[len(chain)-1].Linked = false
 		at.Slot++

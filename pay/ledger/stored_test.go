@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestStoredHashes pins the hashes that existing ledgers contain. After an upgrade, a retry must
-// still match its fingerprint and be routed to the same shard.
+// TestStoredHashes checks that the hashes that existing ledgers contain do not change. After an
+// upgrade, a retry must still match its fingerprint and be routed to the same shard.
 func TestStoredHashes(t *testing.T) {
 	krw := Currency{'K', 'R', 'W'}
 	move := Move{Currency: krw, Memo: "자전거", Reference: "7", IfVersion: 3,
@@ -21,7 +21,8 @@ func TestStoredHashes(t *testing.T) {
 	held := Hold{Move: Move{Currency: krw, Legs: move.Legs}, Expires: 1_700_000_000_000_000_000}
 	escrow := held
 	escrow.Escrow = true
-	// The offset is the server's default, not part of the client's request.
+	// Because open.Set is 0, the offset counts as the server's default, and the fingerprint omits
+	// it.
 	open := OpenAccount{Currency: krw, Account: "minji", Settings: Settings{Offset: 540}}
 	openForUser := open
 	openForUser.User, openForUser.Account, openForUser.Set = "minji", "acct_minji:KRW", SetOffset
@@ -44,9 +45,12 @@ func TestStoredHashes(t *testing.T) {
 	}
 }
 
-// storedForms has one row for each kind of action that fullAction returns. The columns are the
-// request's flag bits, the encoded action (which follows the key and By in the log), and the
-// fingerprint.
+// storedForms contains the expected encoding of each kind of action, in the order of the kinds,
+// with all fields set by fullAction. Each row has three strings in hex:
+//
+//   - the request's field bits
+//   - the encoded action, which follows Key and By in the log
+//   - the request's fingerprint
 var storedForms = [...][3]string{
 	{"ff808006",
 		"010d4163636f756e74ebb0a5eab0924b5257180783808080808080808001848080808080808080010a55736572ebb0a5eab092a303", "1aad5dd0b71cb349"},
@@ -91,6 +95,7 @@ func TestStoredForms(t *testing.T) {
 			Key: NewKey("ana", "k"), By: "ana", Privileged: true, Linked: true, Action: fullAction(kind(i + 1)),
 		}
 		fingerprint, form := q.Fingerprint(), hex.EncodeToString(q.Append(nil))
+		// Split the encoding at Key and By. By is stored as its length, 3, followed by "ana".
 		bits, action, _ := strings.Cut(form, hex.EncodeToString(append(q.Key[:], "\x03ana"...)))
 		if got := [3]string{bits, action, hex.EncodeToString(fingerprint[:])}; got != want {
 			t.Errorf("%T is stored as %q, want %q", q.Action, got, want)
