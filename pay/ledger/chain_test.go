@@ -126,7 +126,7 @@ func TestChainAcrossShardsIsRejected(t *testing.T) {
 	got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{
 		move(local, true), move(remote, false), // a chain
 		move(local, false),
-		move(remote, false),
+		move(remote, false), // starts a cross-shard transfer
 	})
 	want := []Result{
 		{Rejection: LinkedFailed}, {Rejection: LinkedAcross, Leg: 1},

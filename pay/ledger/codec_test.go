@@ -256,10 +256,20 @@ func TestIDTextForm(t *testing.T) {
 		}
 	})
 	valid := ID{startTime / 1e6, 1, 7}.String()
-	for _, text := range []string{"", "tr_", valid, "tr_" + valid[1:], "tr_" + valid + "0",
-		"tr_" + strings.ToUpper(valid), "TR_" + valid,
-		"tr_" + valid[:19] + "z", "tr_" + valid[:19] + "1", "tr_" + ID{1, 1, 0}.String(), "acct_" + valid,
-		"tr_" + valid[:10] + "\n" + valid[11:]} {
+	for _, text := range []string{
+		"",
+		"tr_",
+		valid,                          // no prefix
+		"tr_" + valid[1:],              // too short
+		"tr_" + valid + "0",            // too long
+		"tr_" + strings.ToUpper(valid), // upper case
+		"TR_" + valid,
+		"tr_" + valid[:19] + "z", // not in the alphabet
+		"tr_" + valid[:19] + "1", // sets an unused bit of the last character
+		"tr_" + ID{Time: 1, Shard: 1, Record: 0}.String(), // record numbers start at 1
+		"acct_" + valid,
+		"tr_" + valid[:10] + "\n" + valid[11:], // base32 decoders skip line breaks
+	} {
 		if id, ok := ParseTransfer(text); ok {
 			t.Errorf("ParseTransfer(%q) = %+v, want it to fail", text, id)
 		}

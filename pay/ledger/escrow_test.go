@@ -68,7 +68,7 @@ func TestEscrowPartlyCapturedByOlderRelease(t *testing.T) {
 		t.Fatalf("a partial capture in the log = %+v, want it accepted", old)
 	}
 	if got := e.writeSlot(e.capture("old", 30)); got.Record != old.Record || !got.Replayed {
-		t.Errorf("its retry = %+v, want a replay of %+v", got, old)
+		t.Errorf("the retry of the old capture = %+v, want a replay of %+v", got, old)
 	}
 	// The remaining amount is now 70. A code of 0 means success.
 	for _, step := range []struct {

@@ -69,6 +69,8 @@ func (p *shardPair) startTransfer(legs ...Leg) Settlement {
 // home is another shard.
 func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
 	p := newShardPair(t)
+	// The daily limit is 100. Paying 60 succeeds, 41 more would exceed the limit, 40 more reaches
+	// it, and 1 more would exceed it. The first leg makes shard 0 the transfer's home.
 	for i, want := range []Code{0, LimitExceeded, 0, LimitExceeded} {
 		amount := []int64{60, 41, 40, 1}[i]
 		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{openLocalPayee(p), amount + 1})
@@ -101,13 +103,14 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 		}
 		p.apply(1, finish)
 	}
-	abort(pay(100, 0), false) // the daily total returns to 0
-	abort(pay(60, 0), true)   // as in an old log, so the total stays at 60
+	const currentLog, oldLog = false, true
+	abort(pay(100, 0), currentLog) // the daily total returns to 0
+	abort(pay(60, 0), oldLog)      // the daily total stays at 60
 	yesterday := pay(40, 0)
 	pay(1, LimitExceeded)
 	p.at.Time += dayNanoseconds
 	pay(100, 0)
-	abort(yesterday, false) // must not reduce today's total
+	abort(yesterday, currentLog) // must not reduce today's total
 	pay(1, LimitExceeded)
 }
 
@@ -342,8 +345,10 @@ func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 			for otherStep := range checkpoints {
 				home, other := checkpoints[homeStep][0].load(), checkpoints[otherStep][1].load()
 				// The home shard changes at step 1 (start) and step 3 (decide). The other shard
-				// changes at step 2 (prepare) and step 4 (finish).
-				consistent := otherStep < 2 // The home shard does not have the transfer yet.
+				// changes at step 2 (prepare) and step 4 (finish). The shards are consistent
+				// unless a step is present without the one before it. The exception is an abort,
+				// which needs no prepare.
+				consistent := otherStep < 2 // for homeStep 0
 				if homeStep == 1 || homeStep == 2 {
 					consistent = otherStep < 4
 				} else if homeStep >= 3 {

@@ -124,7 +124,7 @@ func setupCommands() [][]Request {
 }
 
 func (sc *scenario) randomAccount() string {
-	if sc.choose("odd account", 40) == 0 {
+	if sc.choose("invalid account", 40) == 0 {
 		return pick(sc.choose, "which", "ghost", "@claims.KRW.0", "@transit.KRW.0", "", "acct_zzz")
 	}
 	return pick(sc.choose, "account", sc.accountIDs()...)
@@ -153,7 +153,7 @@ func (sc *scenario) randomAmount() int64 {
 	switch sc.choose("size", 20) {
 	// Draw an amount that is invalid or very large.
 	case 0:
-		return pick(sc.choose, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
+		return pick(sc.choose, "extreme amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
 	// Draw an amount that exceeds some of the limits in setupCommands.
 	case 1:
 		return 900
@@ -176,7 +176,7 @@ func (sc *scenario) amountFrom(account string) int64 {
 	if left := a.PerDay - a.spent[a.dayOf(sc.at.Time)]; a.PerDay > 0 && left > 0 {
 		boundaries = append(boundaries, left, left)
 	}
-	return pick(sc.choose, "which edge", boundaries...) + int64(sc.choose("over", 2))
+	return pick(sc.choose, "which edge", boundaries...) + int64(sc.choose("exceed by one", 2))
 }
 
 // randomCommand returns a single request, or a batch that may contain chains.
@@ -209,9 +209,9 @@ func (sc *scenario) randomCommand() []Request {
 // newOrRetriedRequest returns a new request or repeats an earlier one, sometimes with a different
 // memo.
 func (sc *scenario) newOrRetriedRequest(isFirstInCommand bool) Request {
-	if len(sc.retryable) > 0 && sc.choose("again", 8) == 0 {
+	if len(sc.retryable) > 0 && sc.choose("retry", 8) == 0 {
 		q := pick(sc.choose, "which request", sc.retryable...)
-		if sc.choose("changed", 3) == 0 {
+		if sc.choose("change the memo", 3) == 0 {
 			q = withChangedMemo(q)
 		}
 		return q
@@ -232,7 +232,7 @@ func (sc *scenario) newOrRetriedRequest(isFirstInCommand bool) Request {
 const impossibleVersion = 1 << 30
 
 func (sc *scenario) newRequest(isFirstInCommand bool) Request {
-	q := Request{Privileged: sc.choose("any", 3) > 0, By: sc.randomUser()}
+	q := Request{Privileged: sc.choose("privileged", 3) > 0, By: sc.randomUser()}
 	currency := pick(sc.choose, "currency", testKRW, testKRW, testKRW, testUSD)
 	// There are 20 equally likely choices. Six move money, ten act on an earlier transfer, and the
 	// other four have one case each.
@@ -244,9 +244,9 @@ func (sc *scenario) newRequest(isFirstInCommand bool) Request {
 		open.Settings = Settings{Asset: sc.choose("asset", 4) == 0, Overdraft: sc.choose("overdraft", 4) == 0,
 			PerDay: pick(sc.choose, "per day", 0, 0, int64(300)),
 			Offset: pick(sc.choose, "offset", 0, int16(540), -210)}
-		if sc.choose("by name", 3) == 0 {
-			open.User = pick(sc.choose, "whose", q.By, sc.randomUser())
-			open.Account = UserAccount(open.User, pick(sc.choose, "named", currency, currency, testKRW))
+		if sc.choose("open a wallet", 3) == 0 {
+			open.User = pick(sc.choose, "wallet owner", q.By, sc.randomUser())
+			open.Account = UserAccount(open.User, pick(sc.choose, "wallet currency", currency, currency, testKRW))
 		}
 		q.Action = open
 	case kind == 7:
@@ -264,7 +264,7 @@ func (sc *scenario) newRequest(isFirstInCommand bool) Request {
 		}
 		return Request{Action: &Expire{sc.randomTarget("hold", "claimable")}}
 	case kind == 9:
-		return Request{Action: &UseKey{Fingerprint{byte(sc.choose("print", 3) + 1)}}}
+		return Request{Action: &UseKey{Fingerprint{byte(sc.choose("fingerprint", 3) + 1)}}}
 	default:
 		sc.setRandomFollowUp(&q)
 	}
@@ -280,7 +280,7 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, isFirstInComman
 	from := sc.randomAccount()
 	amount := sc.amountFrom(from)
 	to := sc.compatibleAccount(from)
-	if a := sc.model.accounts[from]; a != nil && sc.choose("odd currency", 20) > 0 {
+	if a := sc.model.accounts[from]; a != nil && sc.choose("wrong currency", 20) > 0 {
 		m.Currency = a.currency
 	}
 	if a := sc.model.accounts[from]; a != nil && sc.choose("owner", 2) == 0 {
@@ -289,7 +289,7 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, isFirstInComman
 	m.Legs = []Leg{{from, -amount}, {to, amount}}
 	m.IfVersion = sc.randomIfVersion(from, isFirstInCommand)
 	expires := pick(sc.choose, "expires", 0, sc.at.Time+3600*1e9, sc.at.Time+2*dayNanoseconds)
-	switch sc.choose("form", 8) {
+	switch sc.choose("kind of move", 8) {
 	case 0, 1:
 		q.Action = &Hold{Move: m, Expires: expires, Escrow: sc.choose("escrow", 3) == 0}
 	case 2, 3:
@@ -346,9 +346,9 @@ func (sc *scenario) randomTarget(kinds ...string) ID {
 	if len(open) > 0 && sc.choose("open", 4) > 0 {
 		found = open
 	}
-	if len(found) == 0 || sc.choose("odd target", 15) == 0 {
+	if len(found) == 0 || sc.choose("invalid target", 15) == 0 {
 		id := ID{Time: startTime / 1e6, Record: uint32(1 + sc.choose("record", int(sc.model.records)+1))}
-		if sc.choose("real", 2) == 0 && id.Record <= sc.model.records {
+		if sc.choose("existing record", 2) == 0 && id.Record <= sc.model.records {
 			return sc.state.recordID(id.Record)
 		}
 		return ID{Time: 1, Shard: uint16(sc.choose("shard", 2)), Record: id.Record + 1<<20}
@@ -359,9 +359,9 @@ func (sc *scenario) randomTarget(kinds ...string) ID {
 
 // setRandomFollowUp sets q's action to a random capture, void, claim or refund.
 func (sc *scenario) setRandomFollowUp(q *Request) {
-	amount := pick(sc.choose, "part", 0, sc.randomAmount(), sc.randomAmount())
+	amount := pick(sc.choose, "partial amount", 0, sc.randomAmount(), sc.randomAmount())
 	memo := pick(sc.choose, "memo", "", "", "thanks")
-	switch sc.choose("act", 9) {
+	switch sc.choose("kind of follow-up", 9) {
 	case 0, 1, 2:
 		c := &Capture{
 			Amount: amount, Memo: memo, Final: sc.choose("final", 3) == 0, Transfer: sc.randomTarget("hold"),

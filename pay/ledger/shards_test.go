@@ -147,7 +147,7 @@ func (sim *simulation) randomAccount() string {
 
 // randomRequest returns a random client request.
 func (sim *simulation) randomRequest() Request {
-	q := Request{Key: NewKey("c", strconv.Itoa(len(sim.requests))), Privileged: sim.choose("any", 3) > 0,
+	q := Request{Key: NewKey("c", strconv.Itoa(len(sim.requests))), Privileged: sim.choose("privileged", 3) > 0,
 		By: pick(sim.choose, "by", "ana", "bo")}
 	amount := int64(1 + sim.choose("amount", 120))
 	from, to := sim.randomAccount(), sim.randomAccount()
@@ -158,7 +158,7 @@ func (sim *simulation) randomRequest() Request {
 	}
 	m := Move{Currency: testKRW, Legs: []Leg{{from, -amount}, {to, amount}}}
 	kind := sim.choose("kind", 17)
-	if sim.hasCaptureInTransit() && sim.choose("end it", 4) == 0 {
+	if sim.hasCaptureInTransit() && sim.choose("void during capture", 4) == 0 {
 		kind = 6 // Void a hold, so that an aborted capture can find its hold closed.
 	}
 	switch kind {
@@ -172,8 +172,8 @@ func (sim *simulation) randomRequest() Request {
 	case 3, 4, 5:
 		c := &Capture{Final: sim.choose("final", 3) == 0, Transfer: sim.randomTarget(recHold)}
 		hold := sim.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]
-		if hold != nil && hold.remaining > 0 && sim.choose("part", 4) > 0 {
-			c.Amount = 1 + int64(sim.choose("of what remains", int(min(hold.remaining, 150))))
+		if hold != nil && hold.remaining > 0 && sim.choose("partial capture", 4) > 0 {
+			c.Amount = 1 + int64(sim.choose("amount to capture", int(min(hold.remaining, 150))))
 		}
 		if c.Amount > 1 && sim.choose("split", 2) == 0 {
 			c.Legs = []Leg{
@@ -193,7 +193,7 @@ func (sim *simulation) randomRequest() Request {
 		settings := Settings{Closed: sim.choose("closed", 3) > 0}
 		q.Action = &ChangeAccount{Account: to, Set: SetClosed, Settings: settings}
 	default:
-		if third := sim.randomAccount(); sim.choose("three", 4) > 0 {
+		if third := sim.randomAccount(); sim.choose("third leg", 4) > 0 {
 			m.Legs = append(m.Legs, Leg{third, 5})
 			m.Legs[sim.choose("side", 2)].Amount -= 5
 		}
@@ -229,7 +229,7 @@ func (sim *simulation) randomTarget(kinds ...recordKind) ID {
 			}
 		}
 	}
-	if len(inTransit) > 0 && sim.choose("moving", 3) > 0 {
+	if len(inTransit) > 0 && sim.choose("prefer in transit", 3) > 0 {
 		ids = inTransit
 	}
 	if len(ids) == 0 {
