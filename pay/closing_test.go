@@ -37,15 +37,15 @@ func TestStatementCursorKeepsItsOrder(t *testing.T) {
 		ana.transfer(transferBody("ana", "bo", 1))
 	}
 	const path = "/accounts/ana/entries?limit=2"
-	oldest := get[statementJSON](ana, path).Next
-	newest := get[statementJSON](ana, path+"&order=newest").Next
-	ana.Get(path+"&cursor="+newest).WantProblem(400, "cursor-invalid")
-	ana.Get(path+"&order=newest&cursor="+oldest).WantProblem(400, "cursor-invalid")
+	oldestFirstCursor := get[statementJSON](ana, path).Next
+	newestFirstCursor := get[statementJSON](ana, path+"&order=newest").Next
+	ana.Get(path+"&cursor="+newestFirstCursor).WantProblem(400, "cursor-invalid")
+	ana.Get(path+"&order=newest&cursor="+oldestFirstCursor).WantProblem(400, "cursor-invalid")
 	for query, want := range map[string]string{
-		"&cursor=" + oldest:              `"items":[{"entry":3,`,
-		"&order=newest&cursor=" + newest: `"items":[{"entry":2,`,
-		"&cursor=2":                      `"items":[{"entry":3,`, // from an older release
-		"&order=newest&cursor=3":         `"items":[{"entry":2,`,
+		"&cursor=" + oldestFirstCursor:              `"items":[{"entry":3,`,
+		"&order=newest&cursor=" + newestFirstCursor: `"items":[{"entry":2,`,
+		"&cursor=2":              `"items":[{"entry":3,`, // from an older release
+		"&order=newest&cursor=3": `"items":[{"entry":2,`,
 	} {
 		if got := ana.Get(path + query).Want(200).Body; !strings.Contains(got, want) {
 			t.Errorf("GET %s = %s, want it to contain %s", path+query, got, want)

@@ -255,9 +255,9 @@ func TestStatementPagesAddUp(t *testing.T) {
 		t.Errorf("pages mismatch (-whole +pages):\n%s", diff)
 	}
 	type entryTime struct{ Time string }
-	third := get[pageOf[entryTime]](ana, "/accounts/ana/entries").Items[2].Time
-	before := get[statementJSON](ana, "/accounts/ana/entries?to="+third)
-	since := get[statementJSON](ana, "/accounts/ana/entries?from="+third)
+	thirdEntryTime := get[pageOf[entryTime]](ana, "/accounts/ana/entries").Items[2].Time
+	before := get[statementJSON](ana, "/accounts/ana/entries?to="+thirdEntryTime)
+	since := get[statementJSON](ana, "/accounts/ana/entries?from="+thirdEntryTime)
 	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening ||
 		since.Closing != full.Closing {
 		t.Errorf("want 2 entries before the third and 4 since, with matching balances:\nbefore %+v\nsince %+v", before, since)
@@ -268,25 +268,25 @@ func TestStatementPagesAddUp(t *testing.T) {
 // invalid once the backup is restored, even when new events reuse its number.
 func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	p, ana := startFunded(t)
-	before := get[pageOf[eventJSON]](ana, "/events").Next
+	cursorBeforeBackup := get[pageOf[eventJSON]](ana, "/events").Next
 	p.stop()
 	backup := filepath.Join(t.TempDir(), "data")
 	must(t, os.CopyFS(backup, os.DirFS(p.env["DATA_DIR"])))
 	p.open()
 	ana.transfer(transferBody("ana", "bo", 1))
-	after := get[pageOf[eventJSON]](ana, "/events").Next
+	cursorAfterBackup := get[pageOf[eventJSON]](ana, "/events").Next
 	p.stop()
 	p.env["DATA_DIR"] = backup
 	p.open()
-	ana.Get("/events?after="+after).WantProblem(400, "cursor-invalid")
+	ana.Get("/events?after="+cursorAfterBackup).WantProblem(400, "cursor-invalid")
 	ana.transfer(transferBody("ana", "bo", 2))
 	ana.transfer(transferBody("ana", "bo", 3))
-	ana.Get("/events?after="+after).WantProblem(400, "cursor-invalid")
-	if e := ana.stream("", "Last-Event-ID", after).Next(); e.Name != "reset" {
-		t.Errorf("a stream from %s begins with %+v, want a reset", after, e)
+	ana.Get("/events?after="+cursorAfterBackup).WantProblem(400, "cursor-invalid")
+	if e := ana.stream("", "Last-Event-ID", cursorAfterBackup).Next(); e.Name != "reset" {
+		t.Errorf("a stream from %s begins with %+v, want a reset", cursorAfterBackup, e)
 	}
-	number, _, _ := strings.Cut(before, "~") // Older releases issued cursors without the suffix.
-	for _, cursor := range []string{before, number} {
+	number, _, _ := strings.Cut(cursorBeforeBackup, "~") // Older releases issued cursors without the suffix.
+	for _, cursor := range []string{cursorBeforeBackup, number} {
 		if page := get[pageOf[eventJSON]](ana, "/events?after="+cursor); len(page.Items) != 2 {
 			t.Errorf("there are %d events after the pre-backup cursor %s, want 2", len(page.Items), cursor)
 		}

@@ -40,7 +40,7 @@ func TestDatesInQueries(t *testing.T) {
 	ana.Post("/accounts", object{"id": "utc", "currency": "KRW", "kind": "asset"}).Want(201)
 	ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "utc_offset": "+09:00"}).Want(201)
 	ana.transfer(transferBody("utc", "seoul", 777))
-	for path, want := range map[string]bool{
+	for path, wantIncluded := range map[string]bool{
 		"/accounts/seoul/entries?from=2100-12-01":           true,
 		"/accounts/seoul/entries?to=2100-12-01":             false,
 		"/accounts/seoul/entries?from=2100-12-01T00:00:00Z": false,
@@ -49,8 +49,8 @@ func TestDatesInQueries(t *testing.T) {
 		"/transfers?from=2100-11-30&to=2100-12-01":          true,
 		"/transfers?from=2100-12-01":                        false,
 	} {
-		if got := ana.Get(path).Want(200).Body; strings.Contains(got, `"amount":"777"`) != want {
-			t.Errorf("GET %s: want the transfer included = %v, got %s", path, want, got)
+		if got := ana.Get(path).Want(200).Body; strings.Contains(got, `"amount":"777"`) != wantIncluded {
+			t.Errorf("GET %s: want the transfer included = %v, got %s", path, wantIncluded, got)
 		}
 	}
 	for _, date := range []string{"2026-02-30", "2026-12", "1969-12-31", "2026-12-01T00:00:00"} {

@@ -64,7 +64,7 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 	// event, it sends its position, or an empty comment (":") if the position is unchanged.
 	for name, test := range map[string]struct {
 		visibleEvery int
-		from         string
+		cursor       string
 		want         string
 	}{
 		"no visible events":          {1000, "0", "id: 21\n\nid: 42\n\nid: 64\n\nid: 85\n\n"},
@@ -78,7 +78,7 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 				source := &busySource{start: time.Now(), visibleEvery: test.visibleEvery}
 				w := httptest.NewRecorder()
 				stream := &eventStream{w: w, rc: http.NewResponseController(w)}
-				stream.run(ctx, source, test.from)
+				stream.run(ctx, source, test.cursor)
 				want, got := strings.Split(test.want, "\n\n"), strings.Split(w.Body.String(), "\n\n")
 				if diff := cmp.Diff(want, got); diff != "" {
 					t.Errorf("stream mismatch (-want +got):\n%s", diff)
