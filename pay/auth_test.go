@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A serviceWithAuth is a testService that requires tokens, and the fake auth service that issues
-// them.
+// A serviceWithAuth is a testService that requires tokens, together with the fake auth service that
+// issues those tokens.
 type serviceWithAuth struct {
 	*testService
 	auth *servetest.Auth
@@ -51,8 +51,8 @@ func (p *serviceWithAuth) fund(owner userClient, id string, amount int) {
 	}
 }
 
-// TestAllWritesCheckRevocations checks that every route that writes is rejected while the list of
-// revoked tokens is unavailable.
+// TestAllWritesCheckRevocations checks that every write route is in RevocationCheckedRoutes. The
+// server rejects requests to those routes while the list of revoked tokens is unavailable.
 func TestAllWritesCheckRevocations(t *testing.T) {
 	s := service(nil, api.Options{})
 	var writes []string
@@ -116,14 +116,15 @@ func TestAuthorization(t *testing.T) {
 		{eve, "POST", "/transfers", transferBody("ana", "eve", 1, "hold", true), 403, "forbidden"},
 		{eve, "POST", "/transfers", claimableBody("ana", "eve", 1), 403, "forbidden"},
 		{eve, "POST", "/transfers", legsBody("eve", 2, "ana", -2), 403, "forbidden"},
-		// Eve's funds are checked first, because balance-overflow would reveal that ana has money.
+		// This transfer would also overflow ana's balance. Eve's funds are checked first, because
+		// the error balance-overflow would reveal that ana has money.
 		{eve, "POST", "/transfers", evePaysAna(maxAmount), 409, "insufficient-funds"},
 		{eve, "PATCH", "/accounts/ana", `{"closed":true}`, 404, "account-unknown"},
 		{eve, "PATCH", "/accounts/nobody", `{"closed":true}`, 404, "account-unknown"},
 		{ana, "PATCH", "/accounts/ana", `{"overdraft":true}`, 403, "forbidden"},
 		{ana, "PATCH", "/accounts/ana", `{"limits":{"per_day":1}}`, 403, "forbidden"},
 		{ana, "PATCH", "/accounts/ana", `{"closed":true}`, 409, "account-not-empty"},
-		// Only the payee, bo, may capture.
+		// Only the payee, bo, is allowed to capture or void the hold.
 		{ana, "POST", "/transfers/" + hold + "/capture", object{}, 403, "forbidden"},
 		{ana, "POST", "/transfers/" + hold + "/void", object{}, 403, "forbidden"},
 		{eve, "POST", "/transfers/" + hold + "/capture", object{}, 404, "transfer-unknown"},
@@ -143,7 +144,7 @@ func TestAuthorization(t *testing.T) {
 		{ana, "POST", "/webhooks/x/resend", object{"event_id": "0-1"}, 403, "scope-missing"},
 		{ana, "POST", "/webhooks/x/test", nil, 403, "scope-missing"},
 		{ana, "DELETE", "/webhooks/x", nil, 403, "scope-missing"},
-		// The embedded testService's clients send no token.
+		// A client from p.testService.as sends no token. The row after it sends a corrupted token.
 		{p.testService.as("ana"), "POST", "/transfers", transferBody("ana", "bo", 1), 401, "unauthenticated"},
 		{userClient{p.client.Bearer(p.auth.Token("ana") + "x"), "ana"}, "POST", "/accounts",
 			object{"currency": "KRW"}, 401, "token-invalid"},
@@ -179,7 +180,7 @@ func TestAuthorization(t *testing.T) {
 	auditor.Get("/accounts/ana/entries").Want(200)
 	bo.Post("/transfers/"+hold+"/capture", object{"amount": won(30)}).Want(201)
 	void := servetest.Decode[transferJSON](bo.Post("/transfers/"+hold+"/void", object{}).Want(201)).ID
-	ana.Get("/transfers/" + void).Want(200) // The void has no leg for ana, but it belongs to ana's hold.
+	ana.Get("/transfers/" + void).Want(200) // visible because the void belongs to ana's hold
 	eve.Get("/transfers/"+void).WantProblem(404, "transfer-unknown")
 	bo.Post("/transfers/"+paid+"/refund", object{"amount": won(5)}).Want(201)
 	bank.Post("/transfers/"+paid+"/refund", object{}).Want(201)
@@ -280,8 +281,9 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 	}
 }
 
-// isVisibleTo is the reference implementation of the rule for which events a user may see. owner
-// maps accounts to users, and visibleSubjects contains the subjects of the user's earlier events.
+// isVisibleTo reports whether a user is allowed to see event e. It is the reference implementation
+// of that rule. The map owner gives the owner of each account. The set visibleSubjects contains the
+// subjects of the earlier events that were visible to the user.
 func isVisibleTo(e map[string]any, user string, owner map[string]string, visibleSubjects map[string]bool) bool {
 	data := e["data"].(map[string]any)
 	legs, isTransfer := data["legs"].([]any)
@@ -297,7 +299,7 @@ func isVisibleTo(e map[string]any, user string, owner map[string]string, visible
 }
 
 // TestUserSeesOnlyOwnEvents generates random traffic. Both pages and streams must return exactly
-// the events that are visible to the user, in the order of the outbox.
+// the events that are visible to the user, in the same order as in the complete feed.
 func TestUserSeesOnlyOwnEvents(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		t.Run(shards, func(t *testing.T) {
@@ -324,7 +326,8 @@ func TestUserSeesOnlyOwnEvents(t *testing.T) {
 						visibleSubjects[fmt.Sprint(e["subject"])] = true
 					}
 				}
-				// Only eve takes no part in the traffic, and no user may see all of it.
+				// Check that the traffic is useful. Every user except eve must see some events, and
+				// no user may see all of them.
 				seesNone, seesAll := len(want) == 0, len(want) == len(allEvents)
 				if seesNone != (user == "eve") || seesAll {
 					t.Fatalf("%s may see %d of %d events, so the random traffic tests nothing",
@@ -422,8 +425,9 @@ func eventIDs(events []map[string]any) (all []string) {
 	return all
 }
 
-// TestEventsSkipManyEventsOfOtherUsers puts 2,700 of ana's events before eve's first one. Pages for
-// eve are empty but advance the cursor, and a stream reaches eve's event.
+// TestEventsSkipManyEventsOfOtherUsers puts 2,700 of ana's events before eve's first event. The
+// first pages for eve must be empty but advance the cursor, and a stream for eve must reach that
+// event.
 func TestEventsSkipManyEventsOfOtherUsers(t *testing.T) {
 	p := startWithAuth(t)
 	ana, eve := p.as("ana"), p.as("eve")
@@ -460,8 +464,8 @@ func TestEventsSkipManyEventsOfOtherUsers(t *testing.T) {
 	}
 }
 
-// TestStreamClosesWhenSessionIsRevoked expects a final bye event. With a valid token, a client can
-// resume after the last event that it received.
+// TestStreamClosesWhenSessionIsRevoked checks that revoking a session closes its stream with a
+// "bye" event. A client with a valid token can then resume after the last event that was received.
 func TestStreamClosesWhenSessionIsRevoked(t *testing.T) {
 	p := startWithAuth(t)
 	ana := p.as("ana")
@@ -480,8 +484,8 @@ func TestStreamClosesWhenSessionIsRevoked(t *testing.T) {
 	}
 }
 
-// TestLimitedKeyNeedsPayScopes checks that a limited key needs pay:write to move money, and one of
-// pay's scopes to read.
+// TestLimitedKeyNeedsPayScopes uses API keys that are limited to one scope. Such a key needs
+// pay:write to move money, and one of pay's scopes to read.
 func TestLimitedKeyNeedsPayScopes(t *testing.T) {
 	p := startWithAuth(t)
 	p.fund(p.as("ana"), "ana", 1000)

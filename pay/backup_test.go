@@ -15,9 +15,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestBackupUnderLoad repeatedly backs up a ledger with four shards during about 1,000 writes per
-// second. Each restored backup must have exact balances, and must replay the responses to requests
-// that were acknowledged before the backup started.
+// TestBackupUnderLoad repeatedly backs up a ledger with four shards while it handles about 1,000
+// writes per second. The balances in each restored backup must add up. The backup must also replay
+// the responses to requests that were acknowledged before it started.
 func TestBackupUnderLoad(t *testing.T) {
 	proc := startProcess(t, 4)
 	var acknowledged atomic.Int64

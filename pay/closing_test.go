@@ -8,6 +8,8 @@ import (
 	"dongne/pay/node"
 )
 
+// TestCloseReceiverOfHold checks that an account cannot be closed while a hold or an escrow can
+// still pay it, even if the hold is in another shard.
 func TestCloseReceiverOfHold(t *testing.T) {
 	if ledger.ShardOf("ana", 5) == ledger.ShardOf("bo", 5) {
 		t.Fatal("the test needs accounts in different shards")
@@ -31,6 +33,8 @@ func TestCloseReceiverOfHold(t *testing.T) {
 	}
 }
 
+// TestStatementCursorKeepsItsOrder checks that a cursor is valid only for the sort order that it
+// was issued for. Older releases issued plain entry numbers, which are valid for both orders.
 func TestStatementCursorKeepsItsOrder(t *testing.T) {
 	_, ana := startFunded(t)
 	for range 3 {

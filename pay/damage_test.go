@@ -24,8 +24,8 @@ func TestRebuildWhileRunning(t *testing.T) {
 	must(t, os.Truncate(filepath.Join(dir, "history", "shard-0", "records"), 0))
 	proc.bank.Get(path).Want(503)
 	proc.AwaitLog(t, "restarting to rebuild the history from the log")
-	// AwaitLog returns each matching line once. This call consumes the line of the first start, and
-	// the next call returns the line of the restart.
+	// The process logs "listening" at its first start and again after the restart. AwaitLog returns
+	// each matching line only once, so skip the first line here.
 	proc.AwaitLog(t, "listening")
 	bank := servetest.NewClient(t, "http://"+proc.AwaitLog(t, "listening").Addr).As("bank")
 	if got := bank.Get(path).Want(200).Body; got != created.Body {
@@ -35,7 +35,8 @@ func TestRebuildWhileRunning(t *testing.T) {
 	proc.verify()
 }
 
-// TestOfflineCommandsCheckAllLogs damages a log that verify and export do not replay.
+// TestOfflineCommandsCheckAllLogs damages the webhook log. The commands verify and export do not
+// replay that log, but they must still report the damage.
 func TestOfflineCommandsCheckAllLogs(t *testing.T) {
 	dir := t.TempDir()
 	proc := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})

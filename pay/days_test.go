@@ -7,9 +7,10 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestDailyLimitUsesAccountsUTCOffset checks that an account's day follows its UTC offset, which
-// defaults to the server's time zone when the account is opened. A process in another time zone
-// must still recognize a retry of that request.
+// TestDailyLimitUsesAccountsUTCOffset checks that the daily limit resets at midnight in the
+// account's UTC offset. The offset defaults to the time zone of the server that opens the account.
+// A server in another time zone must still recognize a retry of the request that opened the
+// account.
 func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	p := start(t)
 	now := time.Date(2100, 1, 1, 14, 30, 0, 0, time.UTC) // 23:30 in Seoul
@@ -30,7 +31,7 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 		ana.transfer(transferBody(id, "old", 10))
 		ana.Post("/transfers", transferBody(id, "old", 1)).WantProblem(409, "limit-exceeded")
 	}
-	p.restart(func() time.Time { return now.Add(time.Hour) }) // a process in UTC
+	p.restart(func() time.Time { return now.Add(time.Hour) }) // one hour later, with a clock in UTC
 	again := ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "limits": limits},
 		"Idempotency-Key", "k").Want(201)
 	if again.Body != first.Body {

@@ -8,6 +8,8 @@ import (
 	"dongne/pay/node"
 )
 
+// TestDeletedUser deletes the user dan in the auth service. Pay must close dan's wallet and void
+// the holds that would pay it. An operator can still pay out what is left.
 func TestDeletedUser(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p := startWithAuth(t, "SHARDS", shards, "CLIENT_ID", "pay", "CLIENT_SECRET", "secret")
@@ -36,7 +38,8 @@ func TestDeletedUser(t *testing.T) {
 		bea.Post("/transfers", transferBody("bea", wallet, 1, "hold", true)).WantProblem(409, "account-closed")
 		bea.Post("/transfers", transferBody(wallet, "bea", 1)).WantProblem(403, "forbidden")
 
-		// The operator can settle everything, also after changing another setting.
+		// The operator can settle dan's open transfers and pay out the balance, even after changing
+		// another setting of the closed wallet.
 		operator.Patch("/accounts/"+wallet, `{"limits":{"per_day":9000}}`).Want(200)
 		operator.Post("/transfers/"+outgoing+"/capture", object{}).Want(201)
 		operator.Post("/transfers/"+unclaimed+"/void", object{}).Want(201)
@@ -53,8 +56,8 @@ func TestDeletedUser(t *testing.T) {
 		operator.transfer(transferBody(wallet, "vault", 100))
 
 		// A repeated deletion event must not close a reopened wallet, and events that occur while
-		// pay is down must not be lost. The user "marker" is deleted last, so once that wallet is
-		// closed, pay has handled both events.
+		// pay is down must not be lost. The user "marker" is deleted after dan, so once marker's
+		// wallet is closed, pay has handled both events.
 		operator.Patch("/accounts/"+wallet, `{"closed":false}`).Want(200)
 		later := bea.transfer(transferBody("bea", wallet, 1, "hold", true)).ID
 		p.stop()

@@ -10,8 +10,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestRejectionDetails checks that a problem's detail names the cause, even if the request omitted
-// the accounts or the amount.
+// TestRejectionDetails checks that a problem's detail names the cause of the rejection. That must
+// also hold for requests that name no account or amount, such as a full refund.
 func TestRejectionDetails(t *testing.T) {
 	_, ana := startFunded(t)
 	ana.openAccount("shut", 0)
@@ -94,7 +94,7 @@ func TestRejectionDetailsAcrossShards(t *testing.T) {
 }
 
 // TestMemoLimitCountsCharacters sends the longest memo and reference that the OpenAPI spec allows,
-// in multibyte characters, within a shard and across shards.
+// using multibyte characters. It sends them in transfers within one shard and between shards.
 func TestMemoLimitCountsCharacters(t *testing.T) {
 	p := start(t, "SHARDS", "4")
 	ana := p.as("ana")
@@ -117,8 +117,8 @@ func TestMemoLimitCountsCharacters(t *testing.T) {
 	}
 }
 
-// TestQueryParameters checks that unknown parameters are rejected instead of ignored, and that
-// unusual times are read correctly.
+// TestQueryParameters checks that unknown parameters are rejected instead of ignored. It also
+// checks two unusual times: the Unix epoch, and a time whose "+" is not escaped.
 func TestQueryParameters(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")

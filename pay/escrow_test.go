@@ -7,7 +7,7 @@ import (
 )
 
 // TestEscrowPermissions checks that the payer can capture an escrow only in full and only for its
-// payee. The payee can void it, or refund it after the capture. Neither user needs a scope.
+// payee. The payee can void the escrow, or refund it after the capture. Neither user needs a scope.
 func TestEscrowPermissions(t *testing.T) {
 	for _, shards := range []string{"1", "2", "5"} {
 		p := startWithAuth(t, "SHARDS", shards)
@@ -48,7 +48,9 @@ func TestEscrowPermissions(t *testing.T) {
 		bank.Post(escrowPath+"/capture", object{"amount": won(30), "final": true}).Want(201)
 		bank.wantPostedHeldAvailable("ana", "910 0 910", "bo", "90 0 90")
 
-		escrowPath = buy() // The payer can capture the amount that an operator has left, but only all of it.
+		// After an operator's partial capture, the payer can capture the remainder, but only in
+		// full.
+		escrowPath = buy()
 		bank.Post(escrowPath+"/capture", object{"amount": won(30)}).Want(201)
 		ana.Post(escrowPath+"/capture", object{"amount": won(30)}).WantProblem(403, "forbidden")
 		ana.Post(escrowPath+"/capture", object{"amount": won(70)}).Want(201)

@@ -29,6 +29,7 @@ func TestEtcdWithUsers(t *testing.T) {
 		output += p.Client(t).Get(path).Body
 	}
 	p.End(t)
+	// The output must show the store's address, with the credentials replaced by "…".
 	if !strings.Contains(output, `"etcds://…@`+cluster.Endpoints()[0]) ||
 		!strings.Contains(output, "history_checkpoint_failing 0") ||
 		!strings.Contains(output, `shared_log_slots{log="shard-0"}`) {

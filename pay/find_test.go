@@ -29,7 +29,8 @@ func (a userClient) findMemos(query string, limit int) (memos string) {
 func TestFindTransfers(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p := startWithAuth(t, "SHARDS", shards)
-		// Within one millisecond, transfers are ordered by shard, so give each its own millisecond.
+		// Transfers that are created in the same millisecond are ordered by shard instead of by
+		// age. To avoid that, this clock gains a millisecond each time it is read.
 		var ahead atomic.Int64
 		p.restart(func() time.Time {
 			return time.Now().Add(time.Duration(ahead.Add(1)) * time.Millisecond)
@@ -41,6 +42,7 @@ func TestFindTransfers(t *testing.T) {
 		p.fund(bo, "bo", 1000)
 		p.fund(bo, "bo-2", 0)
 		p.fund(eve, "eve", 1000)
+		// Each transfer has a one-letter memo, which identifies it in the results.
 		ana.transfer(transferBody("ana", "bo", 10, "memo", "a"))
 		bo.transfer(transferBody("bo", "ana-2", 10, "memo", "b", "reference", "bicycle"))
 		held := ana.transfer(transferBody("ana", "bo-2", 10, "memo", "c", "hold", true, "reference", "bicycle")).ID
@@ -49,6 +51,7 @@ func TestFindTransfers(t *testing.T) {
 		eve.transfer(transferBody("eve", "ana", 10, "memo", "f", "reference", "bicycle"))
 		bo.Post("/transfers/"+held+"/capture", legsBody("bo-2", 9, "eve", 1)).Want(201)
 		for _, limit := range []int{1, 2, 50} {
+			// In each case, want lists the memos of the expected transfers, newest first.
 			for _, test := range []struct {
 				caller      userClient
 				query, want string
@@ -96,6 +99,8 @@ func TestFindTransfers(t *testing.T) {
 	}
 }
 
+// TestTransferCursorKeepsFilters checks that a cursor is valid only with the filters that it was
+// issued for.
 func TestTransferCursorKeepsFilters(t *testing.T) {
 	_, ana := startFunded(t)
 	for _, reference := range []string{"a", "b", "a", "a"} {
@@ -113,10 +118,13 @@ func TestTransferCursorKeepsFilters(t *testing.T) {
 		ana.Get("/transfers?cursor=" + first.Items[0].ID + "&" + filter).Want(200)
 	}
 	first := get[pageOf[transferJSON]](ana, "/transfers?limit=1&from=2020-01-01")
-	// The value of from may change between pages, as it does if a client asks for the last 30 days.
+	// The parameter "from" is allowed to change between pages, as it does if a client always asks
+	// for the last 30 days.
 	ana.Get("/transfers?from=2020-01-02&cursor=" + first.Next).Want(200)
 }
 
+// TestEventsInheritReference checks that the event for a capture, void, refund or expiry has the
+// reference of its hold, unless the request had its own reference.
 func TestEventsInheritReference(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p, ana := startFunded(t, "SHARDS", shards)
@@ -133,6 +141,7 @@ func TestEventsInheritReference(t *testing.T) {
 		hold()
 		p.restart(func() time.Time { return time.Now().Add(30 * time.Minute) })
 		p.client.AwaitReady()
+		// Each string is an event type followed by the event's reference.
 		want := []string{"captured order", "expired order", "held order", "held order",
 			"refunded order", "refunded own", "voided order"}
 		var got []string
@@ -157,6 +166,7 @@ func TestEventsInheritReference(t *testing.T) {
 	}
 }
 
+// TestCaribbeanGuilder checks that pay supports XCG, a recent addition to ISO 4217.
 func TestCaribbeanGuilder(t *testing.T) {
 	ana := start(t).as("ana")
 	ana.Post("/accounts", object{"user": "ana", "currency": "XCG"}).Want(201)
@@ -176,6 +186,7 @@ func TestStatementLines(t *testing.T) {
 		ana.Post("/transfers/"+hold+"/refund", object{"amount": won(30)}).Want(201)
 		claimable := ana.transfer(claimableBody("ana", "chae", 5, "memo", "=1+1")).ID
 		ana.Post("/transfers/"+claimable+"/claim", object{"account": "chae"}).Want(201)
+		// A line is the part of a statement entry that this test compares.
 		type line struct{ Kind, Amount, Memo, Reference, Counterparty string }
 		lines := func(account string) (all []line) {
 			for _, e := range list[entryJSON](ana, "/accounts/"+account+"/entries?order=newest&limit=2") {
@@ -206,6 +217,8 @@ func TestStatementLines(t *testing.T) {
 			t.Errorf("the entries of chae are %+v, want one from ana with the memo =1+1", l)
 		}
 
+		// The CSV statement has a header, the opening balance, four entries and the closing
+		// balance.
 		statement := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00",
 			"Accept", "text/csv").Want(200)
 		rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(statement.Body, "\uFEFF"))).ReadAll()
@@ -243,6 +256,7 @@ func TestTrialBalanceSumsToZeroAtAnyTime(t *testing.T) {
 	between := time.Now().Format(time.RFC3339Nano)
 	ana.transfer(claimableBody("ana", "chae", 200))
 	ana.openAccount("dan", 1)
+	// Each expected string lists the kinds of account with their total balances.
 	for query, want := range map[string]string{
 		"":                                "asset -1501, claims 200, liability 1301",
 		"?at=" + url.QueryEscape(between): "asset -1500, claims 0, liability 1500",
@@ -273,6 +287,8 @@ func TestTransfersByID(t *testing.T) {
 	private := bo.transfer(claimableBody("bo", "eve", 3)).ID
 	ana.Post("/transfers/"+held+"/void", object{}).Want(201)
 
+	// Ana cannot see the private transfer. It must be omitted, like the invalid ID and the
+	// duplicate.
 	ids := strings.Join([]string{held, private, "nonsense", paid, held}, ",")
 	var got []string
 	for _, transfer := range get[pageOf[transferJSON]](ana, "/transfers?ids="+ids).Items {
@@ -281,6 +297,7 @@ func TestTransfersByID(t *testing.T) {
 	if diff := cmp.Diff([]string{held, "voided", paid, "posted"}, got); diff != "" {
 		t.Errorf("transfers mismatch (-want +got):\n%s", diff)
 	}
+	// The limit is 100 IDs.
 	ana.Get("/transfers?ids=" + strings.Repeat("x,", 99) + "x").Want(200)
 	for _, query := range []string{"", paid + ",", paid + "&limit=1", strings.Repeat("x,", 100) + "x"} {
 		ana.Get("/transfers?ids="+query).WantProblem(400, "query-invalid")

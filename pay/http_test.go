@@ -57,7 +57,8 @@ func TestRetriesAreReplayed(t *testing.T) {
 		{"/transfers/" + claimable + "/claim", `{"account":"bo"}`, `{"account":"bo"}`, 201, ""},
 	} {
 		key := "replay " + test.path + test.body
-		// A key cannot contain spaces. The code distinguishes two cases with the same request.
+		// A key cannot contain spaces, so replace them. Append the expected problem code, so that
+		// two cases with the same request get different keys.
 		key = strings.Map(func(r rune) rune {
 			if r <= ' ' {
 				return '_'
@@ -95,7 +96,7 @@ func TestReplayAfterRestart(t *testing.T) {
 	paid := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
 	rejected := ana.Post("/transfers", transferBody("ana", "bo", 4000), "Idempotency-Key", "refused").
 		WantProblem(409, "insufficient-funds")
-	// The rejection is final, although the funds are now available.
+	// Give ana enough funds. The stored rejection must be replayed anyway.
 	ana.transfer(transferBody("bank", "ana", 4000))
 	p.restart(time.Now)
 	again := ana.Post("/transfers", transferBody("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
@@ -110,8 +111,9 @@ func TestReplayAfterRestart(t *testing.T) {
 	ana.wantPostedHeldAvailable("ana", "4600 0 4600", "bo", "400 0 400")
 }
 
-// TestConcurrentRequestsWithSameKey checks that while a request is in flight, another one with the
-// same key gets a 409, or waits for the response if it has ?wait.
+// TestConcurrentRequestsWithSameKey sends requests with the same idempotency key while the first
+// one is still in flight. Each of them must get a 409, unless it has the parameter wait. In that
+// case, it must wait for the first request's response.
 func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	p, ana := startFunded(t)
 	var stalled atomic.Bool
@@ -136,7 +138,8 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		}
 		replies <- reply
 	}
-	for range cap(replies) { // One of them stalls, and the others conflict with it.
+	// Send four requests. One of them stalls, and the other three conflict with it.
+	for range cap(replies) {
 		go send("/transfers")
 	}
 	for range cap(replies) - 1 {
@@ -227,8 +230,8 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	ana.wantPostedHeldAvailable("ana", "8950 0 8950", "chae", "50 0 50", "bank", "10000 0 10000")
 }
 
-// TestRejections triggers each rejection of accounts and transfers, and checks its status and that
-// it has no effect.
+// TestRejections triggers each way in which a request for an account or a transfer can be rejected.
+// It checks the HTTP status, and that the request has no effect.
 func TestRejections(t *testing.T) {
 	clock, elapsed := time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC), atomic.Int64{}
 	p := start(t)
@@ -262,7 +265,7 @@ func TestRejections(t *testing.T) {
 		{"POST", "/transfers", transferBody("ana", "@claims.KRW.0", 1), 404, "account-unknown"},
 		{"POST", "/transfers", transferBody("ana", "shut", 1), 409, "account-closed"},
 		{"POST", "/transfers", transferBody("ana", "dollars", 1), 400, "currency-mismatch"},
-		// 10 of the 990 are held.
+		// Ana's balance is 990, and 10 of that is held, so only 980 is available.
 		{"POST", "/transfers", transferBody("ana", "bo", 981), 409, "insufficient-funds"},
 		{"POST", "/transfers", transferBody("ana", "full", 1), 409, "balance-overflow"},
 		{"POST", "/transfers", transferBody("capped", "bo", 101), 409, "limit-exceeded"},
@@ -303,7 +306,7 @@ func TestRejections(t *testing.T) {
 	expiring := ana.transfer(transferBody("ana", "bo", 10, "hold", true, "expires_at", clock.Add(time.Minute))).ID
 	elapsed.Store(int64(time.Hour))
 	late := ana.Post("/transfers/"+expiring+"/capture", object{})
-	// The code is not-pending if the hold was already released.
+	// If the background task has already released the hold, the code is not-pending.
 	if code := problemOf(late).Code; late.Status != 409 || code != "hold-expired" && code != "not-pending" {
 		t.Errorf("capturing an expired hold = %d %s, want 409 hold-expired or not-pending", late.Status, late.Body)
 	}
@@ -313,9 +316,11 @@ func TestRejections(t *testing.T) {
 // idempotency key stays unused.
 func TestMalformedRequestsAreRejected(t *testing.T) {
 	_, ana := startFunded(t)
+	// amount returns the body of a transfer whose amount is the given JSON text.
 	amount := func(text string) string {
 		return `{"from":"ana","to":"bo","amount":{"amount":` + text + `,"currency":"KRW"}}`
 	}
+	// In a testCase, detail is a substring of the expected problem detail.
 	type testCase struct {
 		path, body   string
 		status       int
@@ -411,12 +416,14 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 		{"/transfers?wait=1", amount("1"), 400, "query-invalid", "wait"},
 		{"/transfers?wait=31s", amount("1"), 400, "query-invalid", "wait"},
 	}
+	// These amounts are not canonical integers, or are out of range.
 	for _, text := range []string{`1.0`, `1.5`, `1e3`, `-1e3`, `"1e3"`, `"1.0"`, `"01"`, `"+1"`,
 		`"-0"`, `-0`, `""`, `" 1"`, `"1 "`, `"0x1"`, `"\u0031"`, `"1_000"`, `true`, `null`, `[]`, `{}`,
 		`9223372036854775807`, `"9223372036854775808"`, `"-9223372036854775809"`,
 		`4611686018427387904`, `100000000000000000000000`} {
 		tests = append(tests, testCase{"/transfers", amount(text), 400, "json-value", `"amount.amount"`})
 	}
+	// These amounts are valid integers, but are not positive.
 	for _, text := range []string{`0`, `"0"`, `-1`, `"-4611686018427387903"`} {
 		tests = append(tests, testCase{"/transfers", amount(text), 400, "request-invalid", `"amount.amount"`})
 	}
@@ -433,9 +440,9 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 	ana.wantPostedHeldAvailable("ana", "999 0 999", "bo", "1 0 1")
 }
 
-// TestExpiryInThePastIsRejected checks that a hold or claimable that has already expired is
-// rejected, without affecting the independent items of its batch. A retry of a hold that was
-// created in time gets the original response, even after the hold has expired.
+// TestExpiryInThePastIsRejected checks that a hold or claimable is rejected if its expiry time is
+// in the past. In a batch, that must not affect the items that are not linked to it. If a hold was
+// created in time, its retry must get the original response, even after the hold has expired.
 func TestExpiryInThePastIsRejected(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		p, ana := startFunded(t, "SHARDS", shards)

@@ -22,7 +22,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// An exchange is a request and its response, if one has arrived.
+// An exchange is a request together with its response, if the response has arrived.
 type exchange struct {
 	key, path, body string
 	status          int // 0 until there is a definite response
@@ -65,7 +65,8 @@ func (proc *payProcess) start() {
 }
 
 // send sends a request once and reports whether it got a definite response, which is any response
-// with a status below 500. If the request already had a response, the new one must be equal.
+// with a status below 500. If an earlier attempt also got a definite response, send fails the test
+// unless the two responses are equal.
 func (proc *payProcess) send(request *exchange) bool {
 	reply, err := proc.bank.Try("POST", request.path, request.body, "Idempotency-Key", request.key)
 	if err != nil || reply.Status >= 500 {
@@ -95,8 +96,8 @@ func normalizeResponse(body string) string {
 	return string(text)
 }
 
-// A requestGenerator creates one client's random requests: transfers and holds, and captures, voids
-// and refunds of them.
+// A requestGenerator creates one client's random requests. These are transfers and holds, followed
+// by captures, voids and refunds of the ones that the client has created.
 type requestGenerator struct {
 	name        string
 	rng         *rand.Rand
@@ -104,6 +105,7 @@ type requestGenerator struct {
 	transferIDs []string // the transfers and holds that this client has created
 }
 
+// loadAccounts lists the accounts that the generated requests use. Only "cash" is an asset account.
 var loadAccounts = []string{"cash", "a", "b", "c", "d"}
 
 func (g *requestGenerator) next() *exchange {
@@ -246,6 +248,7 @@ func addLegs(t *testing.T, balances map[string]int64, transfer *ledger.Transfer)
 	}
 }
 
+// unsettledMetric matches a metric that counts at least one unfinished cross-shard transfer.
 var unsettledMetric = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
 
 // settledBalances waits until all cross-shard transfers have settled, and returns the posted

@@ -13,11 +13,12 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// directory is a fake of auth's GET /people route.
+// directory is a fake for the auth service's route GET /people, which looks up users by ID or
+// login.
 type directory struct {
 	mu      sync.Mutex
 	users   map[string]people.Person // by ID
-	status  int                      // if it is not 0, every lookup fails with it
+	status  int                      // if nonzero, every lookup fails with this HTTP status
 	lookups int
 }
 
@@ -77,6 +78,7 @@ func startWithLogins(t *testing.T, shards string) (p *serviceWithAuth, ana userC
 	return p, ana, d
 }
 
+// toUser returns the body of a transfer from ana's account to a user.
 func toUser(user string, amount int) object {
 	return object{"from": "ana", "to_user": user, "amount": won(amount)}
 }
@@ -101,14 +103,17 @@ func TestPayLogin(t *testing.T) {
 	ana.Post("/transfers:batch", object{"items": []object{claimableBody("ana", "@sujin", 1)}}).
 		WantProblem(400, "request-invalid")
 
+	// The user hana exists in auth, but has no account in pay.
 	d.set(0, people.Person{ID: "u_3", Login: "hana", Name: "하나"})
 	ana.Get("/users/@hana").Want(200).WantText(`"name":"하나","accounts":[]`)
 	ana.Get("/users/hana").WantProblem(404, "account-unknown")
 
+	// Delete the user sujin.
 	d.set(0, people.Person{ID: "u_1", Login: "sujin", Gone: true})
 	ana.Post("/transfers", toUser("@sujin", 1)).WantProblem(404, "user-unknown")
 	ana.Post("/transfers", toUser("sujin", 1)).WantProblem(404, "user-unknown")
 
+	// Make the lookups in auth fail, first with 429 and then with 500.
 	d.set(429)
 	ana.Post("/transfers", claimableBody("ana", "@hana", 1)).WantProblem(429, "too-many-lookups")
 	d.set(500)
@@ -117,8 +122,9 @@ func TestPayLogin(t *testing.T) {
 	ana.Get("/users/u_2").Want(200).WantText(`"name":"u_2"`)
 }
 
-// If a name is both one user's ID and another user's login, it refers to the ID. That holds whether
-// auth knows the ID (dan) or only pay does (shop).
+// TestLoginThatEqualsAnID checks that a name without "@" refers to a user ID, even if another user
+// has the same name as a login. It covers an ID that exists in auth ("dan") and an ID that exists
+// only in pay ("shop").
 func TestLoginThatEqualsAnID(t *testing.T) {
 	p, ana, d := startWithLogins(t, "1")
 	p.as("shop").Post("/accounts", object{"id": "till", "currency": "USD"}).Want(201)
@@ -132,6 +138,8 @@ func TestLoginThatEqualsAnID(t *testing.T) {
 	p.as("audit", "pay:read").wantPostedHeldAvailable("acct_u_1:KRW", "1 0 1", "acct_u_2:KRW", "1 0 1")
 }
 
+// TestRetryAfterLoginChangesHands pays a login, and then gives that login to another user. Retries
+// must still get their original responses, even while auth is unavailable.
 func TestRetryAfterLoginChangesHands(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p, ana, d := startWithLogins(t, shards)

@@ -39,14 +39,14 @@ type testService struct {
 	now    func() time.Time
 	client servetest.Client
 	stop   func()
-	people *people.Client // if set, it replaces the client for AUTH_URL
+	people *people.Client // if set, it is used to look up users instead of AUTH_URL
 
 	mu      sync.RWMutex // held for reading during each request
 	handler http.Handler
 }
 
-// start starts a service that runs until the test ends. env contains pairs of variable name and
-// value.
+// start starts a service that runs until the test ends. The arguments env are environment
+// variables, given as a name followed by a value.
 func start(t *testing.T, env ...string) *testService {
 	t.Helper()
 	p := &testService{
@@ -68,7 +68,7 @@ func start(t *testing.T, env ...string) *testService {
 	return p
 }
 
-// startFunded is start, followed by opening two accounts: "ana" with 1000 won and "bo" with none.
+// startFunded starts a service and opens two accounts: "ana" with 1000 won, and "bo" with nothing.
 func startFunded(t *testing.T, env ...string) (p *testService, ana userClient) {
 	t.Helper()
 	p = start(t, env...)
@@ -84,7 +84,7 @@ func (p *testService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.handler.ServeHTTP(w, r)
 }
 
-// getenv returns the settings in env, with pay's defaults.
+// getenv returns a function that looks up a setting in env, and falls back to pay's default.
 func getenv(env map[string]string) func(string) string {
 	return serve.Env(vars, func(name string) string { return env[name] })
 }
@@ -154,8 +154,8 @@ type problem struct {
 
 func problemOf(r *servetest.Reply) problem { return servetest.Decode[problem](r) }
 
-// checkProblem checks that every error response is a problem details object, and that it has an
-// outcome exactly if the request was a write.
+// checkProblem checks that an error response is a problem details object. The object must have an
+// outcome if the request was a write, and must not have one otherwise.
 func checkProblem(r *servetest.Reply) {
 	if r.Status < 400 {
 		return
@@ -172,7 +172,8 @@ func get[T any](a userClient, path string) T {
 	return servetest.Decode[T](a.Get(path).Want(200))
 }
 
-// list returns the items of all pages. The path must have a query.
+// list returns the items of all pages. The path must already have a query string, because list
+// appends "&cursor=".
 func list[T any](a userClient, path string) (items []T) {
 	a.T.Helper()
 	for cursor := ""; ; {
@@ -185,7 +186,7 @@ func list[T any](a userClient, path string) (items []T) {
 	}
 }
 
-// The API's objects as a client reads them.
+// These types are the API's JSON objects, as a client decodes them.
 type (
 	moneyJSON    struct{ Amount, Currency string }
 	transferJSON struct {
@@ -242,7 +243,8 @@ type object = map[string]any
 // won returns an amount in KRW, in the form that a request uses.
 func won(amount any) object { return object{"amount": amount, "currency": "KRW"} }
 
-// transferBody returns the body of a transfer. more has pairs of field name and value.
+// transferBody returns the body of a transfer. The remaining arguments add fields, each given as a
+// name followed by a value, such as "hold", true.
 func transferBody(from, to string, amount any, more ...any) object {
 	body := object{"from": from, "to": to, "amount": won(amount)}
 	for i := 0; i < len(more); i += 2 {
@@ -326,7 +328,7 @@ func (s eventStream) nextEvent() (event eventJSON, position string) {
 	return event, e.ID
 }
 
-// wantBye waits for the end of the stream, whose last event must be bye.
+// wantBye waits for the end of the stream, and checks that its last event is named "bye".
 func (s eventStream) wantBye() {
 	s.t.Helper()
 	if rest := s.Rest(); len(rest) == 0 || rest[len(rest)-1].Name != "bye" {

@@ -21,8 +21,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// batchSummary formats the status and problem code of each item of a batch. A replayed item ends
-// with "again".
+// batchSummary formats the status and problem code of each item of a batch, as in "201, 409
+// insufficient-funds". It adds the word "again" to an item that was replayed.
 func batchSummary(items []batchJSON) string {
 	var all []string
 	for _, r := range items {
@@ -78,6 +78,7 @@ func TestBatchItemsAndChains(t *testing.T) {
 	}
 	ana.wantPostedHeldAvailable("ana", "988 40 948", "bo", "7 0 7")
 
+	// Retry all items except the last, whose rejection is not stored.
 	retried := ana.batch(items[:10], "Idempotency-Key", "b")
 	for i := range retried {
 		if !retried[i].Replayed {
@@ -90,7 +91,7 @@ func TestBatchItemsAndChains(t *testing.T) {
 	}
 	ana.wantPostedHeldAvailable("ana", "988 40 948", "bo", "7 0 7")
 
-	// The key of an item also works for a single request.
+	// Item 0 got the key "b/0". A single request with that key is a retry of the item.
 	single := ana.Post("/transfers", items[0], "Idempotency-Key", "b/0").Want(201)
 	if !isReplay(single) || servetest.Decode[transferJSON](single).ID != results[0].Transfer.ID {
 		t.Errorf("item 0 as a single request returned %v %s, want a replay", single.Header, single.Body)
@@ -108,8 +109,8 @@ func TestBatchItemsAndChains(t *testing.T) {
 	ana.wantPostedHeldAvailable("bo", "1007 0 1007")
 }
 
-// TestEarlyRejectionFailsLinkedItems checks that an item that is rejected before it reaches the log
-// also fails the items linked to it, and that those rejections are final.
+// TestEarlyRejectionFailsLinkedItems sends chains whose last item is rejected before it reaches the
+// log. The other items of the chain must fail too, and a retry must get the same rejections.
 func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	p := start(t, "SHARDS", "4")
 	ana := p.as("ana")
@@ -130,6 +131,8 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	for i := range 8 { // Use enough keys that each shard stores some of them.
 		used := fmt.Sprint("used", i)
 		ana.transfer(transferBody("ana", local, 1), "Idempotency-Key", used)
+		// The last item reuses a key, holds money for an account that does not exist, or is paid
+		// from another shard.
 		for name, test := range map[string]struct {
 			last object
 			want string
@@ -212,8 +215,8 @@ func TestShardsActAsOneLedger(t *testing.T) {
 	}
 }
 
-// TestStatementPagesAddUp checks that entries are numbered, that the balances of each page add up, and that
-// from and to select entries by time.
+// TestStatementPagesAddUp checks that entries are numbered, that the balances of each page add up,
+// and that the parameters "from" and "to" select entries by time.
 func TestStatementPagesAddUp(t *testing.T) {
 	_, ana := startFunded(t)
 	for i := range 5 {
@@ -264,8 +267,9 @@ func TestStatementPagesAddUp(t *testing.T) {
 	}
 }
 
-// TestCursorAfterRestoredBackupIsRejected checks that a cursor that was issued after a backup is
-// invalid once the backup is restored, even when new events reuse its number.
+// TestCursorAfterRestoredBackupIsRejected takes a backup, gets a cursor for a later event, and then
+// restores the backup. The cursor must now be invalid, even after a new event has reused the lost
+// event's number.
 func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	p, ana := startFunded(t)
 	cursorBeforeBackup := get[pageOf[eventJSON]](ana, "/events").Next
@@ -285,7 +289,8 @@ func TestCursorAfterRestoredBackupIsRejected(t *testing.T) {
 	if e := ana.stream("", "Last-Event-ID", cursorAfterBackup).Next(); e.Name != "reset" {
 		t.Errorf("a stream from %s begins with %+v, want a reset", cursorAfterBackup, e)
 	}
-	number, _, _ := strings.Cut(cursorBeforeBackup, "~") // Older releases issued cursors without the suffix.
+	// A cursor is an event number, "~" and a checksum. Older releases issued only the number.
+	number, _, _ := strings.Cut(cursorBeforeBackup, "~")
 	for _, cursor := range []string{cursorBeforeBackup, number} {
 		if page := get[pageOf[eventJSON]](ana, "/events?after="+cursor); len(page.Items) != 2 {
 			t.Errorf("there are %d events after the pre-backup cursor %s, want 2", len(page.Items), cursor)
@@ -304,6 +309,7 @@ func TestEventPagesAndStream(t *testing.T) {
 	}
 	ana.openAccount("ana", 1000)
 	ana.openAccount("bo", 0)
+	// This memo imitates the syntax of Server-Sent Events, and must arrive unchanged.
 	memo := "<script>alert(1)</script>\n\ndata: {}\r\nevent: reset\u2028"
 	ana.transfer(transferBody("ana", "bo", 1, "memo", memo))
 	firstPage := get[pageOf[eventJSON]](ana, "/events?after=0&limit=1")
@@ -422,8 +428,8 @@ func TestWebhookLifecycle(t *testing.T) {
 	ana.Post("/webhooks", body).WantProblem(400, "request-invalid")
 }
 
-// TestWebhookSkipAndResend registers a webhook that rejects one event. Another user skips that
-// event, resends it and lists the attempts.
+// TestWebhookSkipAndResend registers a webhook that rejects the event "0-2", which is event 2 of
+// shard 0. Another user skips that event, resends it and lists the delivery attempts.
 func TestWebhookSkipAndResend(t *testing.T) {
 	deliveries := make(chan string, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -17,10 +17,10 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestPostgresDump takes a pg_dump of a ledger with several shards under load, and restores the
-// dump while the process is still running. That process must stop writing, and must refuse to
-// restart with its old data directory. A process with a new data directory must find a valid
-// ledger.
+// TestPostgresDump runs pg_dump on a ledger with several shards under load, and restores the dump
+// while the pay process is still running. The restore loses the later writes, so that process must
+// stop writing. It must also refuse to restart with its old data directory. A process with a new
+// data directory must find a valid ledger.
 func TestPostgresDump(t *testing.T) {
 	server := postgrestest.Start(t)
 	env := func() []string {

@@ -28,8 +28,8 @@ func TestSpreadsheetStatement(t *testing.T) {
 	}
 }
 
-// In a query for a statement, a date means midnight in the account's UTC offset. In other queries,
-// it means midnight UTC.
+// TestDatesInQueries checks how a date without a time is interpreted. In a query for a statement,
+// it means midnight in the account's UTC offset. In other queries, it means midnight UTC.
 func TestDatesInQueries(t *testing.T) {
 	p := start(t)
 	startTime := time.Now()

@@ -16,18 +16,21 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wantVerifyReport is the output of verify in the version that wrote the stored ledger, without the
-// state hashes.
+// wantVerifyReport is what "pay verify" printed in the version that wrote testdata/aa7bca6.tar.gz.
+// The state hashes are left out.
 const wantVerifyReport = `shard 0: 21 slots, 2 accounts, 5 records, 4 postings, 484 keys
 shard 1: 29 slots, 6 accounts, 1024 records, 2025 postings, 1023 keys
 valid
 `
 
-// withoutHashes removes the state hashes from the output of verify. They depend on ledger.Format.
+// withoutHashes removes the state hashes from the output of "pay verify", because the hashes change
+// with ledger.Format.
 func withoutHashes(report string) string {
 	return regexp.MustCompile(`; state [0-9a-f]{64}`).ReplaceAllString(report, "")
 }
 
+// detailField matches the field "detail" in a JSON body. Within that field, detailValue matches a
+// quoted name or a transfer ID.
 var (
 	detailField = regexp.MustCompile(`"detail":"(\\.|[^"\\])*"`)
 	detailValue = regexp.MustCompile(`\\"[^"]*"|\btr_\w+`)
@@ -40,6 +43,8 @@ func withoutWording(body string) string {
 	})
 }
 
+// childReference matches a transfer's JSON from the field "parent" to the end of the field
+// "reference". Group 1 is everything before the reference.
 var childReference = regexp.MustCompile(`("parent":"[^\]]*\](?:,"memo":"[^"]*")?),"reference":"[^"]*"`)
 
 // withoutChildReferences removes the reference from each event whose transfer has a parent. Earlier
@@ -48,9 +53,10 @@ func withoutChildReferences(events string) string {
 	return childReference.ReplaceAllString(events, "$1")
 }
 
-// TestLedgerOfEarlierVersion opens a ledger that an earlier version wrote. It repeats that
-// version's reads and writes, including writes that would be rejected today, and expects the same
-// responses. Only the wording of errors may differ. The archive has the responses in answers.jsonl.
+// TestLedgerOfEarlierVersion opens a ledger that an earlier version wrote. The archive also
+// contains answers.jsonl, which lists requests and that version's responses. The test repeats the
+// requests, including writes that would be rejected today, and expects the same responses. It
+// ignores the wording of errors, and the changes that are listed in the switch statement below.
 func TestLedgerOfEarlierVersion(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
@@ -78,7 +84,7 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 		case strings.HasPrefix(recorded.Path, "/events"):
 			// Events now replace NUL with U+FFFD.
 			want.Body = strings.ReplaceAll(want.Body, `\u0000`, "\uFFFD")
-			// Cursors now have a suffix.
+			// Cursors now end with "~" and a checksum.
 			got.Body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.Body, `$1"`)
 			want.Body, got.Body = withoutChildReferences(want.Body), withoutChildReferences(got.Body)
 		case strings.Contains(recorded.Path, "/entries"):
@@ -111,7 +117,8 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 	ana.wantPostedHeldAvailable("ana", "92470 3002 89468", "bo", "2611 0 2611")
 }
 
-// TestStoredSnapshot checks that pay replaces an intact or damaged snapshot with a checkpoint.
+// TestStoredSnapshot opens a ledger that contains a snapshot file from an earlier version. Pay must
+// replace the snapshot with a checkpoint, whether the snapshot is intact or damaged.
 func TestStoredSnapshot(t *testing.T) {
 	// Each case truncates the snapshot to the given size, unless the size is -1.
 	for name, size := range map[string]int64{"intact": -1, "truncated state": 5000, "truncated head": 50} {
@@ -133,8 +140,9 @@ func TestStoredSnapshot(t *testing.T) {
 	}
 }
 
-// TestStoredCommands checks that verify and export write what version 69627d4 wrote for its own
-// ledger, which has escrows, an account of a user, UTC offsets, long texts and a snapshot.
+// TestStoredCommands runs verify and export on a ledger that commit 69627d4 wrote, and expects the
+// output that the same commit produced. The ledger has escrows, a user's wallet, UTC offsets, long
+// strings and a snapshot.
 func TestStoredCommands(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}

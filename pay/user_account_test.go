@@ -7,7 +7,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestPayUserByName pays a user's own account, which only that user or an operator can open.
+// TestPayUserByName pays a user's wallet by naming the user. Only that user or an operator can open
+// the wallet.
 func TestPayUserByName(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
 		p := startWithAuth(t, "SHARDS", shards)

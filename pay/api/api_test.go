@@ -92,13 +92,16 @@ func failureOf(t *testing.T, err error) failure {
 	return f
 }
 
-// TestErrorsMapToOutcomes checks that a problem reports a write as applied or not applied only if
-// the error proves it.
+// TestErrorsMapToOutcomes checks the problem that a client gets for each error from a write. The
+// outcome must be "unknown", unless the error proves that the write was or was not applied.
 func TestErrorsMapToOutcomes(t *testing.T) {
 	failed := func(outcome sharedlog.Outcome, err error) error {
 		return fmt.Errorf("secret: %w", &sharedlog.Error{Outcome: outcome, Err: err})
 	}
 	eio := errors.New("secret file: input/output error")
+	// The fields of each failure are the status, the code, the outcome and whether a retry can
+	// succeed. The word "secret" marks internal details, and failureOf checks that no response
+	// contains it.
 	for _, test := range []struct {
 		err  error
 		want failure
@@ -180,7 +183,8 @@ func (emptySource) Events(after string, _ int) ([]outbox.Event, string, error) {
 func (emptySource) End() string                              { return "7" }
 func (emptySource) Wait(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() }
 
-// TestIdleStreamSendsHeartbeats expects a comment every 15 seconds.
+// TestIdleStreamSendsHeartbeats checks that a stream without events sends an empty SSE comment
+// (":") every 15 seconds.
 func TestIdleStreamSendsHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 46*time.Second)

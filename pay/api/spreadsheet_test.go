@@ -43,6 +43,8 @@ func TestSpreadsheetText(t *testing.T) {
 	}
 }
 
+// TestPageUsesSameDecimals checks that the web page and the server agree on which currencies have
+// zero or three decimals.
 func TestPageUsesSameDecimals(t *testing.T) {
 	script, err := os.ReadFile("../../internal/web/shared/money.js")
 	if err != nil {

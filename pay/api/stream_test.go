@@ -15,8 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A busySource has a new event every eventInterval. The reader may see only those whose number is a
-// multiple of visibleEvery. Each call of Events scans at most 10 events.
+// A busySource is an event source that has a new event every eventInterval. An event is visible to
+// the reader only if its number is a multiple of visibleEvery. Each call of Events scans at most 10
+// events.
 type busySource struct {
 	start        time.Time
 	visibleEvery int
