@@ -85,7 +85,8 @@ func (proc *payProcess) checkBackup(b ledgerBackup) {
 			proc.t.Errorf("%s got no definite response from the restored ledger", b.acknowledged[i].path)
 		}
 	}
-	if balances := proc.settledBalances(); balances["cash"] != balances["a"]+balances["b"]+balances["c"]+balances["d"] {
+	balances := proc.settledBalances()
+	if balances["cash"] != balances["a"]+balances["b"]+balances["c"]+balances["d"] {
 		proc.t.Errorf("the balances are %v, want cash to equal the sum of the others", balances)
 	}
 }

@@ -137,7 +137,9 @@ func (g *requestGenerator) next() *exchange {
 // recordResponse remembers the transfer or hold that a request created.
 func (g *requestGenerator) recordResponse(request *exchange) {
 	var t ledger.Transfer
-	if request.status == http.StatusCreated && json.Unmarshal([]byte(request.response), &t) == nil && t.Parent == "" {
+	isCreated := request.status == http.StatusCreated &&
+		json.Unmarshal([]byte(request.response), &t) == nil
+	if isCreated && t.Parent == "" {
 		g.transferIDs = append(g.transferIDs, t.ID)
 	}
 }

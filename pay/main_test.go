@@ -294,7 +294,8 @@ func (a userClient) wantPostedHeldAvailable(want ...string) {
 	a.T.Helper()
 	for i := 0; i < len(want); i += 2 {
 		account := get[accountJSON](a, "/accounts/"+want[i])
-		if got := account.Posted.Amount + " " + account.Held.Amount + " " + account.Available.Amount; got != want[i+1] {
+		got := account.Posted.Amount + " " + account.Held.Amount + " " + account.Available.Amount
+		if got != want[i+1] {
 			a.T.Errorf("the posted, held and available amounts of %s are %s, want %s", want[i], got, want[i+1])
 		}
 	}

@@ -56,9 +56,14 @@ func TestBatchItemsAndChains(t *testing.T) {
 	items := []object{
 		transferBody("ana", "bo", 100),
 		transferBody("ana", "bo", 5000),
+		// The first chain fails at its second item.
 		transferBody("ana", "bo", 10, "linked", true),
-		transferBody("ana", "nobody", 1, "linked", true), transferBody("ana", "bo", 20),
-		transferBody("ana", "bo", 30, "linked", true, "key", "mine"), transferBody("bo", "ana", 130),
+		transferBody("ana", "nobody", 1, "linked", true),
+		transferBody("ana", "bo", 20),
+		// The second chain succeeds.
+		transferBody("ana", "bo", 30, "linked", true, "key", "mine"),
+		transferBody("bo", "ana", 130),
+		// The remaining items are independent. The last one reuses the key "mine".
 		transferBody("ana", "bo", 40, "hold", true),
 		claimableBody("ana", "chae", 5),
 		legsBody("ana", -7, "bo", 7),

@@ -37,7 +37,8 @@ func TestPayUserByName(t *testing.T) {
 			longest: `{"user":"` + longest + `","name":"` + longest + `","accounts":[{"id":"acct_` +
 				longest + `:KRW","currency":"KRW"}]}`,
 		} {
-			if got := strings.TrimSpace(eve.Get("/users/" + path).Want(200).Body); shards == "1" && got != want {
+			got := strings.TrimSpace(eve.Get("/users/" + path).Want(200).Body)
+			if shards == "1" && got != want { // with several shards, the order can differ
 				t.Errorf("GET /users/{user} = %s\nwant %s", got, want)
 			}
 		}
