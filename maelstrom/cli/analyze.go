@@ -28,7 +28,7 @@ func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 		return 0, err
 	}
 	var loaded loadedRun
-	if o.file == "" {
+	if o.historyFile == "" {
 		loaded, err = o.loadFromStore()
 	} else {
 		loaded, err = o.loadFromFile(inv.args)
@@ -55,12 +55,12 @@ func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 
 // analyzeOptions are the options of the analyze command.
 type analyzeOptions struct {
-	run      string // the directory or index of a stored run
-	store    string // the directory for reports
-	file     string // a history to check instead of a stored run
-	workload string
-	models   string // comma-separated consistency models
-	compat   bool
+	run         string // the directory or index of a stored run
+	store       string // the directory for reports
+	historyFile string // a history to check instead of a stored run
+	workload    string
+	models      string // comma-separated consistency models
+	compat      bool
 }
 
 func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
@@ -71,7 +71,7 @@ func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
 			"`RUN` to check: its directory or its index (0 is the oldest run, -1 the newest)")
 	}
 	set.StringVar(&o.store, "store", "store", "`DIRECTORY` for reports")
-	set.StringVar(&o.file, "history", "",
+	set.StringVar(&o.historyFile, "history", "",
 		"check the history in `FILE` (Jepsen's EDN or elle-cli's JSON); requires --workload")
 	for _, name := range []string{"w", "workload"} {
 		set.StringVar(&o.workload, name, "", "`NAME` of the workload that produced the history")
@@ -128,17 +128,17 @@ func (o analyzeOptions) loadFromFile(args []string) (loadedRun, error) {
 		return loadedRun{}, badArgument("--history needs a valid --workload, not %q; available: %s",
 			o.workload, strings.Join(workload.Names(), ", "))
 	}
-	text, err := os.ReadFile(o.file)
+	text, err := os.ReadFile(o.historyFile)
 	if err != nil {
 		return loadedRun{}, badArgument("--history: %w", err)
 	}
 	run := &history.Run{
 		Workload: o.workload,
 		Started:  time.Now(),
-		Settings: []history.Setting{{Name: "history", Value: o.file}},
+		Settings: []history.Setting{{Name: "history", Value: o.historyFile}},
 	}
 	if run.Ops, err = history.Read(text); err != nil {
-		return loadedRun{}, badArgument("--history %s: %w", o.file, err)
+		return loadedRun{}, badArgument("--history %s: %w", o.historyFile, err)
 	}
 	for i := range run.Ops {
 		op := &run.Ops[i]

@@ -99,9 +99,9 @@ func parseCheckOptions(inv invocation) (checkOptions, error) {
 	set := flag.NewFlagSet("check", flag.ContinueOnError)
 	seeds := set.String("seeds", "", "")
 	set.StringVar(&o.store, "store", "store", "")
-	quiet := inv
-	quiet.stdout = io.Discard // checkUsage replaces the list of options
-	args, err := parseInterspersed(set, quiet)
+	withoutOutput := inv
+	withoutOutput.stdout = io.Discard // checkUsage replaces the list of options
+	args, err := parseInterspersed(set, withoutOutput)
 	if errors.Is(err, errHelp) {
 		fmt.Fprintf(inv.stdout, checkUsage, suite.Seeds)
 	}

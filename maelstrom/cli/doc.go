@@ -151,10 +151,10 @@ func (x exchange) score() int {
 	if max(len(x.request), len(x.reply)) > maxExampleBytes {
 		return -length
 	}
-	shape := regexp.MustCompile(`\d+`).ReplaceAllString(x.reply, "0")
+	replyWithoutNumbers := regexp.MustCompile(`\d+`).ReplaceAllString(x.reply, "0")
 	trigrams := map[string]bool{}
-	for i := range len(shape) - 2 {
-		trigrams[shape[i:i+3]] = true
+	for i := range len(replyWithoutNumbers) - 2 {
+		trigrams[replyWithoutNumbers[i:i+3]] = true
 	}
 	return len(trigrams)*2*maxExampleBytes + length
 }

@@ -47,24 +47,24 @@ type mutantGroup struct {
 
 // A tally counts the seeds in which a mutant was found.
 type tally struct {
-	found     int
-	byOwnRule int      // seeds in which the rule that the mutant is designed to break found it
-	undecided int      // seeds with an unknown verdict, for example because the final reads timed out
-	missed    []uint64 // the seeds in which it was not found
+	caught          int
+	caughtByOwnRule int      // seeds in which the rule that the mutant is designed to break found it
+	undecided       int      // seeds with an unknown verdict, for example because the final reads timed out
+	missed          []uint64 // the seeds in which it was not found
 }
 
 func (t *tally) add(seed uint64, r check.Results, rule string) {
 	switch {
 	// Breaking some rules produces only a note, not a False verdict.
 	case r.Strict == check.False, r.Breaks(rule):
-		t.found++
+		t.caught++
 	case isUndecided(r):
 		t.undecided++
 	default:
 		t.missed = append(t.missed, seed)
 	}
 	if r.Breaks(rule) {
-		t.byOwnRule++
+		t.caughtByOwnRule++
 	}
 }
 
@@ -203,9 +203,9 @@ func (g *mutantGroup) printTallies(out io.Writer, s *simulation) (passed bool) {
 	passed = len(g.falseAlarms) == 0
 	for i, m := range g.mutants {
 		t := &g.tallies[i]
-		fmt.Fprintf(out, "  %-24s found in %3d of %d  %s", m.Name, t.found, seeds, m.Wrong)
-		if t.byOwnRule < t.found {
-			fmt.Fprintf(out, "; %d of them by the rule %q", t.byOwnRule, m.Rule)
+		fmt.Fprintf(out, "  %-24s found in %3d of %d  %s", m.Name, t.caught, seeds, m.Wrong)
+		if t.caughtByOwnRule < t.caught {
+			fmt.Fprintf(out, "; %d of them by the rule %q", t.caughtByOwnRule, m.Rule)
 		}
 		if t.undecided > 0 {
 			fmt.Fprintf(out, "; undecided in %d", t.undecided)

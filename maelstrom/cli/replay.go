@@ -47,7 +47,7 @@ func calledAs(args, parent []string, version string) string {
 // -n and --node into one --nodes.
 func (f *rawFlags) givenOptions() (all []string) {
 	f.set.Visit(func(option *flag.Flag) {
-		_, boolean := option.Value.(interface{ IsBoolFlag() bool })
+		_, isBoolean := option.Value.(interface{ IsBoolFlag() bool })
 		repeated, isRepeated := option.Value.(interface{ values() []string })
 		omitted := []string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}
 		switch value := option.Value.String(); {
@@ -56,7 +56,7 @@ func (f *rawFlags) givenOptions() (all []string) {
 			for _, value := range repeated.values() {
 				all = append(all, "--"+option.Name, value)
 			}
-		case !boolean:
+		case !isBoolean:
 			all = append(all, "--"+option.Name, value)
 		case value == "true":
 			all = append(all, "--"+option.Name)

@@ -190,7 +190,7 @@ func (s *simulation) play(o *options) (simulate.Outcome, error) {
 }
 
 // forEachSeed calls try with the options of each seed, concurrently. It stops at the first error.
-func (s *simulation) forEachSeed(parent context.Context, try func(*options) error) error {
+func (s *simulation) forEachSeed(parent context.Context, runSeed func(*options) error) error {
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)
 	var started atomic.Uint64
@@ -202,7 +202,7 @@ func (s *simulation) forEachSeed(parent context.Context, try func(*options) erro
 				if n > s.lastSeed-s.firstSeed {
 					return
 				}
-				if err := try(s.withSeed(s.firstSeed + n)); err != nil {
+				if err := runSeed(s.withSeed(s.firstSeed + n)); err != nil {
 					stop(err)
 				}
 			}

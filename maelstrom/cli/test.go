@@ -147,10 +147,10 @@ func watchInterrupts(
 	interrupted := make(chan struct{})
 	abortCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() {
-		again, stop := signal.NotifyContext(abortCtx, os.Interrupt, syscall.SIGTERM)
+		secondSignal, stop := signal.NotifyContext(abortCtx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		close(interrupted)
-		<-again.Done()
+		<-secondSignal.Done()
 		cancel(errors.New("interrupted twice"))
 	})
 	return interrupted, abortCtx, func() { cancel(nil) }
