@@ -20,8 +20,8 @@ import (
 )
 
 // analyzeCommand checks a stored run again with the current checkers, and rewrites its report. With
-// --history it checks a history from any program instead, and writes a new report into the store,
-// which is the directory for reports.
+// --history, it checks a history file instead, which any program may have written. It then writes a
+// new report into the directory that --store names.
 func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 	o, err := parseAnalyzeOptions(inv)
 	if err != nil {
@@ -100,8 +100,8 @@ func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 	}
 	run, rules, reportOptions, err := report.Read(dir)
 	if err != nil {
-		// The command "maelstrom check" writes a summary to its directory, and the runs to
-		// subdirectories.
+		// The directory may belong to the command "maelstrom check". That command writes only a
+		// summary there, and puts each run in a subdirectory.
 		if inner, _ := fs.Glob(os.DirFS(dir), "*/test.json"); len(inner) > 0 {
 			return loadedRun{}, badArgument(
 				"%s is not a single run; choose one of the runs in it, such as -t %s",
@@ -121,8 +121,8 @@ func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 	return loadedRun{run: run, rules: rules, dir: dir, replay: reportOptions.Replay}, nil
 }
 
-// loadFromFile reads the file of --history. args are the command's arguments, which become the
-// replay command.
+// loadFromFile reads the history file that --history names. It builds the run's replay command from
+// args, the arguments of the analyze command.
 func (o analyzeOptions) loadFromFile(args []string) (loadedRun, error) {
 	if !slices.Contains(workload.Names(), o.workload) {
 		return loadedRun{}, badArgument("--history needs a valid --workload, not %q; available: %s",

@@ -38,7 +38,7 @@ Each check runs %d simulated seeds, and then real processes.
 The exit code is 0 if all checks pass, 1 if one fails, and 2 if the result is unknown.
 `
 
-// storeNames are the stores that the services command can test.
+// storeNames are the storage backends that the services command can test.
 var storeNames = []string{"file", "postgres", "etcd", "dynamodb"}
 
 // checkOptions are the arguments of the check command.
@@ -174,8 +174,8 @@ func runCheckProcesses(ctx context.Context, results []*suite.Result, p *checkPro
 	})
 }
 
-// runConcurrently calls run for all checks concurrently, and returns the error of the first check
-// in the list that failed.
+// runConcurrently calls run for all checks concurrently, and waits for them. If several calls fail,
+// it returns the error of the check that is first in results.
 func runConcurrently(results []*suite.Result, run func(*suite.Result) error) error {
 	errs := make([]error, len(results))
 	var running sync.WaitGroup

@@ -22,7 +22,7 @@ type checkProgress struct {
 
 func (p *checkProgress) println(line string) { p.print(line + "\n") }
 
-// print writes text. On a terminal, it replaces the status line.
+// print writes text. On a terminal, it first erases the status line.
 func (p *checkProgress) print(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -32,8 +32,8 @@ func (p *checkProgress) print(text string) {
 	io.WriteString(p.out, text)
 }
 
-// showStatus prints the status until stop is called: on a terminal as one changing line, and otherwise
-// as a new line every few seconds.
+// showStatus repeatedly prints the string that status returns, until stop is called. On a terminal
+// it updates one line in place. Otherwise it prints a new line every few seconds.
 func (p *checkProgress) showStatus(status func() string) (stop func()) {
 	interval, ending := logProgressInterval, "\n"
 	if p.onTerminal {

@@ -14,7 +14,8 @@ import (
 	"dongne/maelstrom/nodelog"
 )
 
-// The exit codes.
+// These are the program's exit codes. The first three report the verdict. The last two mean that
+// the command line is invalid, and that the command itself failed.
 const (
 	exitValid     = 0
 	exitInvalid   = 1

@@ -14,7 +14,8 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// conclusionLines returns the summary, the verdict and its reasons for the run whose report is in dir.
+// conclusionLines returns the lines that conclude a run: its summary, its verdict and the reasons
+// for the verdict. dir is the directory of the run's report.
 func conclusionLines(dir string, run *history.Run, results check.Results, causes []explain.Cause) []string {
 	lines := append([]string{""}, summarize(run, results)...)
 	lines = append(lines, "", "  "+describeVerdict(results))
@@ -34,7 +35,7 @@ func conclusionLines(dir string, run *history.Run, results check.Results, causes
 	return lines
 }
 
-// describeCauses returns the lines that explain why values are missing, and how to fix that.
+// describeCauses returns the lines that explain why the nodes lost data, and how to fix the nodes.
 func describeCauses(causes []explain.Cause) (lines []string) {
 	for _, c := range causes {
 		lines = append(lines, "  Why: "+c.Text)
@@ -91,8 +92,8 @@ func printFooter(console *console, run *history.Run, results check.Results, repl
 
 // finishRun writes the report of a checked run, prints its conclusion and returns the exit code.
 func (o *options) finishRun(console *console, run *history.Run, results check.Results) (int, error) {
-	// Upstream Maelstrom gives no verdict on a run in which a node has exited, so --compat does not
-	// either.
+	// Upstream Maelstrom gives no verdict on a run in which a node has exited. With --compat, such
+	// a run is therefore reported as aborted.
 	if o.Compat && slices.ContainsFunc(run.Findings, history.Finding.Fatal) {
 		return 0, report.WriteAborted(console.dir, run, errors.New(results.Reasons[0]))
 	}
@@ -100,7 +101,8 @@ func (o *options) finishRun(console *console, run *history.Run, results check.Re
 }
 
 // reportRun writes the report of a checked run, prints its conclusion and returns the exit code.
-// Unlike finishRun, it reports the verdict even if a node has exited.
+// It reports the verdict even if a node has exited, whereas finishRun aborts such a run under
+// --compat.
 func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
 	causes := explain.Causes(run, results)
 	reportOptions := report.Options{Replay: replay, Causes: causes}

@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	// The time between progress lines when the output is not a terminal.
+	// logProgressInterval is the time between progress lines when the output is not a terminal.
 	logProgressInterval = 5 * time.Second
-	eraseLine           = "\r\x1b[K"
+	// eraseLine moves a terminal's cursor to the start of the line, and clears the line.
+	eraseLine = "\r\x1b[K"
 )
 
 // A console prints a run's output, and copies it to a log file. On a terminal it also shows a
@@ -34,7 +35,8 @@ type console struct {
 	nextProgress  time.Duration // when logProgress prints its next line; guarded by mu
 }
 
-// newConsole creates the directory of a run's report, and returns a console that also logs there.
+// newConsole creates a directory for a run's report under store. It returns a console that prints
+// to out, and copies its output to jepsen.log in the new directory.
 func newConsole(out io.Writer, store, workload string) (*console, error) {
 	dir, err := report.Create(store, workload, time.Now())
 	if err != nil {

@@ -142,10 +142,13 @@ type exchange struct{ request, reply string }
 
 const maxExampleBytes = 110 // preferred limit for a request, and for its reply
 
-// score rates an exchange as an example; higher is better. Among exchanges that fit
-// maxExampleBytes, the one with the most varied reply wins, because it shows the most of the
-// format. Variety is the number of distinct three-character sequences, and the longer exchange wins
-// a tie. Among exchanges that do not fit, the shortest wins.
+// score rates how good an example the exchange is. A higher score is better.
+//
+//   - If the request or the reply is longer than maxExampleBytes, the score is negative, and a
+//     shorter exchange is better.
+//   - Otherwise, a more varied reply is better, because it shows more of the format. Variety is the
+//     number of distinct three-character sequences, after every number has been replaced with 0.
+//   - If two replies are equally varied, the longer exchange is better.
 func (x exchange) score() int {
 	length := len(x.request + x.reply)
 	if max(len(x.request), len(x.reply)) > maxExampleBytes {
@@ -156,10 +159,12 @@ func (x exchange) score() int {
 	for i := range len(replyWithoutNumbers) - 2 {
 		trigrams[replyWithoutNumbers[i:i+3]] = true
 	}
+	// The length is at most 2*maxExampleBytes, so it only breaks ties.
 	return len(trigrams)*2*maxExampleBytes + length
 }
 
-// collectExamples simulates a short run, and returns the best example of each type of request.
+// collectExamples simulates a short run of the named workload, and returns the best example of each
+// type of request.
 func collectExamples(name string) (map[string]exchange, error) {
 	nodes := []string{"n1"}
 	s := simulate.Schedule{
@@ -250,7 +255,8 @@ func documentErrors(out io.Writer) {
 	fmt.Fprintln(out)
 	for code := range firstCustomCode {
 		name := history.ErrorName(code)
-		// Skip the unassigned codes. ErrorName gives them the same name as a custom code.
+		// Skip the unassigned codes. ErrorName returns the same generic name for an unassigned code
+		// as for a custom code.
 		if name == history.ErrorName(firstCustomCode) {
 			continue
 		}

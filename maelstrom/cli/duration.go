@@ -11,7 +11,8 @@ import (
 	"dongne/internal/units"
 )
 
-// maxFlagDuration is far above any useful value, and below the limit of a time.Duration.
+// maxFlagDuration is the longest duration that an option accepts. It is far above any useful value,
+// but does not overflow a time.Duration.
 const maxFlagDuration = 100 * 365 * 24 * time.Hour
 
 // A durationFlag is the value of an option that is a duration. It accepts a plain number in its
@@ -29,7 +30,7 @@ func durationVar(set *flag.FlagSet, target *time.Duration, unit time.Duration, n
 // String implements flag.Value.
 func (f durationFlag) String() string {
 	if f.target == nil {
-		return "0" // package flag calls String on a zero value, to omit a default of 0
+		return "0" // package flag calls String on a zero value to decide whether to print the default
 	}
 	return strconv.FormatFloat(float64(*f.target)/float64(f.unit), 'f', -1, 64)
 }

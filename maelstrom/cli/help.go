@@ -44,7 +44,7 @@ func wantsHelp(args []string) bool {
 	return len(args) > 0 && slices.Contains([]string{"-h", "-help", "--help"}, args[0])
 }
 
-// parseFlags reads the options of a command that takes no arguments.
+// parseFlags parses the options of a command that accepts no positional arguments.
 func parseFlags(set *flag.FlagSet, inv invocation) error {
 	if err := parseLeadingFlags(set, inv, inv.args); err != nil {
 		return err
@@ -111,7 +111,8 @@ func describeFlagError(set *flag.FlagSet, err error) string {
 	return fmt.Sprintf("%s %s: %s", withDashes(name), value, requirement)
 }
 
-// printHelp prints a command's examples and options. Long options get two dashes, as in the manual.
+// printHelp prints a command's examples and options. It prints long options with two dashes, as the
+// documentation does, although package flag would print only one.
 func printHelp(set *flag.FlagSet, out io.Writer) {
 	fmt.Fprintf(out, "usage: maelstrom %s [OPTIONS]\n\n%s", set.Name(), usageExamples[set.Name()])
 	shown := flag.NewFlagSet(set.Name(), flag.ContinueOnError)

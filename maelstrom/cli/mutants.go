@@ -30,7 +30,7 @@ To inspect one seed:
 A few mutants get longer runs or more nodes; docs/maelstrom-simulator.md lists them.
 `
 
-// maxMissRate is the fraction of the seeds in which a mutant may go undetected.
+// maxMissRate is the largest fraction of seeds in which the checkers are allowed to miss a mutant.
 const maxMissRate = 0.05
 
 // A mutantGroup is a set of mutants that need the same options and have the same twin. A mutant's
@@ -41,21 +41,23 @@ type mutantGroup struct {
 	mutants []mutant.Mutant
 
 	mu          sync.Mutex
-	tallies     []tally  // by mutant
+	tallies     []tally  // tallies[i] belongs to mutants[i]
 	falseAlarms []string // violations that the checkers reported for the twin
 }
 
-// A tally counts the seeds in which a mutant was found.
+// A tally counts the seeds in which the checkers caught a mutant, and those in which they did not.
 type tally struct {
 	caught          int
-	caughtByOwnRule int      // seeds in which the rule that the mutant is designed to break found it
+	caughtByOwnRule int      // seeds in which the mutant broke the rule that it is designed to break
 	undecided       int      // seeds with an unknown verdict, for example because the final reads timed out
-	missed          []uint64 // the seeds in which it was not found
+	missed          []uint64 // the seeds in which the mutant was not caught
 }
 
+// add records the results of one seed. rule is the rule that the mutant is designed to break.
 func (t *tally) add(seed uint64, r check.Results, rule string) {
 	switch {
-	// Breaking some rules produces only a note, not a False verdict.
+	// For some rules, a violation produces only a note and leaves the verdict unchanged. Such a
+	// note also counts as catching the mutant.
 	case r.Strict == check.False, r.Breaks(rule):
 		t.caught++
 	case isUndecided(r):
@@ -71,7 +73,7 @@ func (t *tally) add(seed uint64, r check.Results, rule string) {
 // isUndecided reports whether a run tested something but has an unknown verdict.
 func isUndecided(r check.Results) bool { return r.Strict == check.Unknown && r.Vacuous == "" }
 
-// mutantsCommand measures how well the checkers find mutants.
+// mutantsCommand measures how often the checkers catch each mutant.
 func mutantsCommand(ctx context.Context, inv invocation) (int, error) {
 	names, options := inv.args, []string(nil)
 	isOption := func(arg string) bool { return strings.HasPrefix(normalizeDashes(arg), "-") }
@@ -104,22 +106,25 @@ func mutantsCommand(ctx context.Context, inv invocation) (int, error) {
 	return code, nil
 }
 
-// exposingOptions returns the options of sim under which a mutant's bug shows in nearly every seed.
+// exposingOptions returns the options for the sim command that expose a mutant's bug in nearly
+// every seed.
 func exposingOptions(m mutant.Mutant) []string {
 	options := []string{"-w", m.Workload, "--nemesis", m.Nemesis, "--swarm=false", "--concurrency", "2n",
 		"--time-limit", "20", "--seeds", "1-20"}
 	if m.Workload == "kafka" {
-		// In a shorter run, clients list committed offsets too rarely to judge them.
+		// In a shorter run, clients list the committed offsets too rarely for the checker to judge
+		// those offsets.
 		return append(options, "--rate", "10", "--time-limit", "60")
 	}
 	switch m.Name {
 	case "counter-stale", "g-set-stale":
-		// Only final reads must be fresh. There is one per node, so more nodes make a stale one
-		// more likely.
+		// Only final reads must be fresh. Each node gets one final read, so more nodes make a stale
+		// final read more likely.
 		return append(options, "--node-count", "10")
 	case "ids-restart", "broadcast-early", "counter-retries", "g-set-once",
 		"bank-debit-first", "bank-spends-holds", "bank-refunds-twice":
-		// These need a fault at the right moment, or a rare sequence of payments.
+		// These mutants need a fault at the right moment, or a rare sequence of payments. A longer
+		// run makes both more likely.
 		return append(options, "--time-limit", "40")
 	}
 	return options
@@ -179,8 +184,8 @@ func (g *mutantGroup) runSeed(plan *options) error {
 }
 
 // falseAlarm returns the violations that the checkers reported for a correct node, or "" if there
-// are none. A note about a broken rule is a false alarm too, because such a note counts as finding
-// a mutant.
+// are none. A note about a broken rule is a false alarm too, because the same note would count as
+// catching a mutant.
 func falseAlarm(r check.Results) string {
 	switch {
 	case r.Strict == check.False, isUndecided(r):

@@ -42,7 +42,8 @@ func badArgument(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", errArguments, fmt.Errorf(format, args...))
 }
 
-// ignoredOptions are upstream Maelstrom's options that have no effect here, each with its type.
+// ignoredOptions lists the options of upstream Maelstrom that are accepted here but have no effect.
+// It maps each option's name to the type of its value.
 var ignoredOptions = map[string]string{
 	"leave-db-running":         "bool",
 	"logging-json":             "bool",
@@ -70,7 +71,8 @@ func isSet(set *flag.FlagSet, names ...string) (found bool) {
 	return found
 }
 
-// declareFlags adds the options that test and sim share.
+// declareFlags adds the options that the commands test and sim share. timeLimit is the default of
+// --time-limit, and kinds are the faults that --nemesis accepts.
 func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Duration, kinds ...string) {
 	f.set, f.faultKinds = set, kinds
 	o.TimeLimit, o.Interval, o.Recovery = timeLimit, 10*time.Second, 10*time.Second
@@ -184,8 +186,9 @@ func parseInterspersed(set *flag.FlagSet, inv invocation) (args []string, err er
 	}
 }
 
-// isSplitValue reports whether a space has split an option's value, as in "--time-limit 10 s" or
-// "--nemesis partition, kill".
+// isSplitValue reports whether value and rest, two consecutive arguments, look like one option
+// value that was typed with a space in it. Examples are "--time-limit 10 s" and "--nemesis
+// partition, kill".
 func isSplitValue(value, rest string) bool {
 	_, err := strconv.ParseFloat(value, 64)
 	isNumberAndUnit := err == nil && slices.Contains([]string{"ms", "s", "m", "h"}, rest)
@@ -250,6 +253,7 @@ func (f *rawFlags) parseNumbers(o *options) error {
 	if o.Latency < 0 {
 		return badArgument("--latency %v: must not be negative", o.Latency)
 	}
+	// The negated comparison also rejects NaN.
 	if !(o.Rate >= 0) {
 		return badArgument("--rate %v: must not be negative", o.Rate)
 	}
@@ -278,6 +282,7 @@ func (f *rawFlags) parseNumbers(o *options) error {
 	return nil
 }
 
+// parseNames validates the options whose values are names from a fixed list, and stores them in o.
 func (f *rawFlags) parseNames(o *options) error {
 	o.Spread = network.Distribution(f.spread)
 	distributions := []network.Distribution{network.Constant, network.Uniform, network.Exponential}

@@ -21,12 +21,18 @@ func selfCommand() string {
 	return calledAs(os.Args, strings.Split(strings.TrimSuffix(string(parent), "\x00"), "\x00"), version)
 }
 
-// calledAs returns the shell command that started this program, without the program's arguments. It
-// takes the command lines of this process and of its parent, and the version of the main module.
+// calledAs returns the shell command that started this program, without the program's arguments.
+// args and parent are the command lines of this process and of its parent process. version is the
+// version of the main module.
 //
 // If the parent is the go command, its command line ends with this program's arguments, and the
-// result is everything before them. Otherwise, an executable in a go-build directory was started by
-// "go run" if the version is "(devel)", as in a checkout, or else by "go tool" in another module.
+// result is everything before those arguments. Otherwise the result depends on the executable:
+//
+//   - An executable outside a go-build directory was started directly.
+//   - An executable in a go-build directory with the version "(devel)" was started by "go run" in a
+//     checkout.
+//   - An executable in a go-build directory with any other version was started by "go tool" in
+//     another module.
 func calledAs(args, parent []string, version string) string {
 	prefixLen := len(parent) - len(args) + 1 // how many of the parent's words were not passed on
 	if prefixLen > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" &&
@@ -43,8 +49,8 @@ func calledAs(args, parent []string, version string) string {
 }
 
 // givenOptions returns the options that were set, as command-line arguments for a replay. It omits
-// the workload and the seeds, which the caller adds, and the number of runs and jobs. It combines
-// -n and --node into one --nodes.
+// the workload and the seeds, because the caller adds them. It also omits --jobs and --test-count,
+// and combines -n and --node into one --nodes.
 func (f *rawFlags) givenOptions() (all []string) {
 	f.set.Visit(func(option *flag.Flag) {
 		_, isBoolean := option.Value.(interface{ IsBoolFlag() bool })

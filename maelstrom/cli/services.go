@@ -85,8 +85,8 @@ func servicesConclusion(o *servicesOptions, outcome services.Outcome) []string {
 	return append(lines, report.Evidence(o.Dir, outcome.History)...)
 }
 
-// flagSet returns the command's flags. They set the fields of o, except for --nemesis, which sets
-// *nemesis.
+// flagSet returns the command's flags. Parsing them sets the fields of o. The exception is
+// --nemesis, whose unparsed value is stored in *nemesis.
 func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 	o.TimeLimit, o.Interval = time.Minute, 5*time.Second
 	o.Recovery, o.Patience = 30*time.Second, 100*time.Millisecond
@@ -160,8 +160,8 @@ func parseServicesOptions(inv invocation) (*servicesOptions, error) {
 	return o, nil
 }
 
-// resolveBinary makes --bin an absolute path. It fails unless the path is an executable or, for
-// market, a directory.
+// resolveBinary makes the value of --bin an absolute path. The path must be a directory if the
+// workload is market, and an executable otherwise.
 func (o *servicesOptions) resolveBinary() error {
 	if o.Binary == "" {
 		return nil
@@ -179,8 +179,9 @@ func (o *servicesOptions) resolveBinary() error {
 	return err
 }
 
-// A storeFlag is the value of --store. It sets either the service's store or the directory for
-// reports, so it may be given twice.
+// A storeFlag is the value of --store. A value from storeNames selects the service's storage
+// backend, and any other value sets the directory for reports. The option can be given twice to set
+// both.
 type storeFlag struct {
 	options *servicesOptions
 	given   []string
@@ -200,6 +201,7 @@ func (s *storeFlag) Set(value string) error {
 	return nil
 }
 
+// values returns every value that was given, so that givenOptions can repeat the option.
 func (s *storeFlag) values() []string { return s.given }
 
 // rejectTypos fails if no store was chosen and a value resembles a store's name. It accepts a value

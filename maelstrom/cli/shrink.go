@@ -21,9 +21,10 @@ import (
 
 const (
 	maxShrinkTime = 10 * time.Second
-	revisionChars = 12 // how many characters of the commit hash the function version returns
-	// smallestDir is the subdirectory of a run that contains the shrunk run. Its name starts with
-	// an underscore, so that "go test ./..." skips the failing test in it.
+	revisionChars = 12 // length of the abbreviated commit hash
+	// smallestDir is the subdirectory of a run's report that contains the shrunk run. That includes
+	// a generated Go test, which fails. The name starts with an underscore, so that "go test ./..."
+	// skips the directory.
 	smallestDir  = "_smallest"
 	scheduleFile = "schedule.json"
 )
@@ -76,8 +77,11 @@ func scheduleCommand(path string) string {
 	return selfCommand() + " sim --schedule " + shellQuote(path)
 }
 
-// writeShrunkRun creates dir and prints how to use its contents. It writes a report with only the
-// relevant messages, schedule.json, and found_test.go, a Go test that fails until the bug is fixed.
+// writeShrunkRun creates dir and prints how to use its contents. It writes three things there:
+//
+//   - a report that shows only the relevant messages
+//   - schedule.json, from which the run can be replayed
+//   - found_test.go, a Go test that fails until the bug is fixed
 func writeShrunkRun(
 	printLine func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome,
 	description []string,
@@ -141,8 +145,8 @@ func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string)
 	return lines
 }
 
-// countLostMessages returns a phrase such as "3 × n1 → n2" for each sender and receiver of the
-// events.
+// countLostMessages counts the events for each pair of sender and receiver. It returns one phrase
+// per pair, such as "3 × n1 → n2".
 func countLostMessages(events []history.Event) (lost []string) {
 	type link struct{ from, to string }
 	count := map[link]int{}

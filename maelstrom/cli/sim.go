@@ -55,7 +55,8 @@ func parseSimulation(inv invocation) (*simulation, error) {
 	var seeds string
 	set := flag.NewFlagSet("sim", flag.ContinueOnError)
 	s.declareFlags(&f, set, 10*time.Second, simulate.Kinds()...)
-	// Override the defaults of the test command. Virtual time makes a heavier load cheap.
+	// The shared flags have the defaults of the test command, so override them. A simulation can
+	// afford a heavier load, because it runs in virtual time.
 	for name, value := range map[string]string{
 		"node-count":       "5",
 		"nemesis-interval": "2",
@@ -86,6 +87,7 @@ func parseSimulation(inv invocation) (*simulation, error) {
 	if s.schedulePath != "" {
 		return &s, s.loadSchedule()
 	}
+	// The broadcast node's default profile would ignore --topology.
 	if s.Mutant == "" && s.Workload == "broadcast" && s.topologySet {
 		s.Args = append([]string{"--profile", "topology"}, s.Args...)
 	}
@@ -170,7 +172,7 @@ func (s *simulation) loadSchedule() error {
 	return nil
 }
 
-// withSeed returns the options of one seed's run.
+// withSeed returns the options for a run with the given seed.
 func (s *simulation) withSeed(seed uint64) *options {
 	o := s.options
 	o.Seed = seed
@@ -189,7 +191,8 @@ func (s *simulation) play(o *options) (simulate.Outcome, error) {
 	return outcome, err
 }
 
-// forEachSeed calls try with the options of each seed, concurrently. It stops at the first error.
+// forEachSeed calls runSeed with the options of each seed, concurrently. It stops at the first
+// error.
 func (s *simulation) forEachSeed(parent context.Context, runSeed func(*options) error) error {
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)

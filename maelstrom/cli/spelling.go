@@ -68,8 +68,9 @@ func normalizeDashes(word string) string {
 	}, word)
 }
 
-// rejectTypographicDash rejects an argument that starts with a typographic dash. Its error suggests
-// the intended option, or the -- that precedes the nodes' arguments.
+// rejectTypographicDash returns an error if word starts with a typographic dash. The error suggests
+// the option that was probably intended. If word consists only of dashes, the error suggests "--",
+// which precedes the nodes' arguments.
 func rejectTypographicDash(word string, options []string) error {
 	normalized := normalizeDashes(word)
 	if !strings.HasPrefix(normalized, "-") || strings.HasPrefix(word, "-") {
@@ -91,7 +92,8 @@ func rejectTypographicDash(word string, options []string) error {
 	return badArgument("%q starts with a typographic dash; type %s instead", word, suggestion)
 }
 
-// withDashes returns an option's name with one dash for a letter, or two for a word.
+// withDashes returns an option's name with its prefix: "-" for a one-letter name, and "--"
+// otherwise.
 func withDashes(name string) string {
 	if len(name) == 1 {
 		return "-" + name

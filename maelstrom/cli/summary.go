@@ -30,7 +30,8 @@ func summarize(run *history.Run, results check.Results) (lines []string) {
 	return lines
 }
 
-// labeled returns an indented line for each text that is not empty. Only the first has the label.
+// labeled returns an indented line for each text that is not empty. Only the first line has the
+// label.
 func labeled(label string, texts ...string) (lines []string) {
 	for _, text := range texts {
 		if text != "" {
@@ -45,8 +46,9 @@ func describeOperations(o check.Outcomes) string {
 	return fmt.Sprintf("%d: %d ok, %d failed, %d unknown", o.OK+o.Failed+o.Unknown, o.OK, o.Failed, o.Unknown)
 }
 
-// messagesPerOperation returns the number of messages between nodes per operation, which the Gossip
-// Glomers challenges 3d and 3e limit. It returns false if there were no operations.
+// messagesPerOperation returns the number of messages between nodes, divided by the number of
+// operations. The Gossip Glomers challenges 3d and 3e set a limit on this figure. The second result
+// is false if there were no operations.
 func messagesPerOperation(results check.Results) (perOp float64, ok bool) {
 	perOp, ok = results.Fields.In("net", "servers").Get("msgs-per-op").(float64)
 	return perOp, ok
@@ -88,6 +90,7 @@ func describePropagation(results check.Results) string {
 	case latencies == nil:
 		return ""
 	}
+	// The keys of latencies are quantiles: "0.5" is the median, and "1" is the maximum.
 	return fmt.Sprintf("median %d ms, maximum %d ms until a value is on every node (stable-latencies)",
 		latencies.Int("0.5"), latencies.Int("1"))
 }
@@ -125,6 +128,7 @@ func describeChallenge(run *history.Run, results check.Results) (lines []string)
 		return []string{"3d and 3e: missed, because some values never reached every node"}
 	}
 	perOp, _ := messagesPerOperation(results)
+	// The keys of latencies are quantiles, and the values are milliseconds.
 	median, worst := latencies.Int("0.5"), latencies.Int("1")
 	for _, target := range []struct {
 		name          string

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxFailuresShown = 5 // failed seeds that are listed or get a report
+	maxFailuresShown = 5 // the most failed seeds that are listed or get a report
 	statusInterval   = 200 * time.Millisecond
 )
 
@@ -34,7 +34,7 @@ type sweep struct {
 	operations, messages int
 	dropped              int
 	simulatedTime        time.Duration
-	// The sum of the trace hashes, which does not depend on the order of the runs.
+	// hash is the sum of the runs' trace hashes. A sum does not depend on the order of the runs.
 	hash   uint64
 	failed int
 }
@@ -83,8 +83,8 @@ func (sw *sweep) total() int {
 	return sw.runs[check.True] + sw.runs[check.False] + sw.runs[check.Unknown]
 }
 
-// runSeed runs one seed. For the first few seeds that fail, it writes a report and prints the
-// replay command.
+// runSeed runs one seed. If the run is one of the sweep's first maxFailuresShown failures, runSeed
+// writes a report and prints the replay command.
 func (sw *sweep) runSeed(o *options) error {
 	outcome, err := sw.play(o)
 	if err != nil {
@@ -110,7 +110,7 @@ func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
 	sw.runs[outcome.Valid]++
-	sw.operations += len(outcome.Ops) / 2 // each has an invocation and a completion
+	sw.operations += len(outcome.Ops) / 2 // each operation has an invocation and a completion
 	sw.messages += outcome.Journal.Servers.Sent
 	sw.dropped += outcome.Journal.Dropped
 	sw.simulatedTime += outcome.Elapsed

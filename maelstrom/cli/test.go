@@ -80,8 +80,8 @@ func checkFaultsSupported(goos string, kinds []string) error {
 	return nil
 }
 
-// nodeProgram returns the executable and the arguments of the nodes: --bin, or this program's
-// built-in node.
+// nodeProgram returns the executable that runs each node, and its arguments. The executable is the
+// value of --bin. Without --bin it is this program, which then runs a built-in node.
 func (o *options) nodeProgram() (path string, args []string, err error) {
 	if o.bin != "" {
 		if path, err = cluster.Program(o.bin); err != nil {
@@ -138,9 +138,9 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 	return o.finishRun(console, run, o.Judge(run))
 }
 
-// watchInterrupts lets the first interrupt signal end a run gracefully, and a second one abort it.
-// The caller's ctx is canceled by the first signal, and watchInterrupts then closes firstInterrupt.
-// A second signal cancels abortCtx. Call stopWatching when the run has ended.
+// watchInterrupts lets the first interrupt signal end a run gracefully, and lets a second signal
+// abort the run. It expects the first signal to cancel ctx, and then closes firstInterrupt. A
+// second signal cancels abortCtx. Call stopWatching when the run has ended.
 func watchInterrupts(
 	ctx context.Context,
 ) (firstInterrupt <-chan struct{}, abortCtx context.Context, stopWatching func()) {
