@@ -210,7 +210,8 @@ func (s *storeFlag) rejectTypos() error {
 	for _, value := range s.given {
 		suggestion := closestName(value, storeNames)
 		_, err := os.Stat(value)
-		if s.options.Store == "" && suggestion != "" && err != nil && !strings.Contains(value, "/") {
+		meansDirectory := err == nil || strings.Contains(value, "/")
+		if s.options.Store == "" && suggestion != "" && !meansDirectory {
 			return badArgument("--store %q: did you mean %s? To write reports to that directory, use ./%[1]s",
 				value, suggestion)
 		}
