@@ -64,7 +64,7 @@ type Status struct {
 type cluster struct {
 	Config
 	startTime  time.Time
-	dir        string // the parent of the nodes' data directories
+	dataDir    string // the parent of the nodes' data directories
 	inbox      chan network.Message
 	stop       chan struct{}
 	allExited  chan struct{} // closed when all nodes have exited for good
@@ -92,8 +92,8 @@ type findingKey struct {
 
 // A findingGroup holds the first maxFindings findings of one node and kind, and counts the rest.
 type findingGroup struct {
-	first []history.Finding
-	more  int
+	findings []history.Finding
+	omitted  int
 }
 
 func (c *cluster) now() time.Duration { return time.Since(c.startTime) }
@@ -113,7 +113,7 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 	c := &cluster{
 		Config:       config,
 		startTime:    time.Now(),
-		dir:          dir,
+		dataDir:      dir,
 		inbox:        make(chan network.Message, 1024),
 		stop:         make(chan struct{}),
 		allExited:    make(chan struct{}),
@@ -228,8 +228,8 @@ func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration)
 	defer c.mu.Unlock()
 	var found []history.Finding
 	for _, f := range c.findings {
-		found = append(found, f.first...)
-		found[len(found)-1].More = f.more
+		found = append(found, f.findings...)
+		found[len(found)-1].More = f.omitted
 	}
 	r := interp.Result(elapsed, c.Network.Journal(), found)
 	r.Started = c.startTime.Add(elapsed - r.Elapsed) // the start of the main phase
@@ -359,12 +359,12 @@ func (c *cluster) addFinding(f history.Finding) {
 		c.findings[key] = &findingGroup{}
 	}
 	group := c.findings[key]
-	if len(group.first) == maxFindings {
-		group.more++
+	if len(group.findings) == maxFindings {
+		group.omitted++
 		return
 	}
-	group.first = append(group.first, f)
-	if len(group.first) > 1 {
+	group.findings = append(group.findings, f)
+	if len(group.findings) > 1 {
 		return
 	}
 	if f.Kind.Legal() {

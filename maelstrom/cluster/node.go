@@ -178,7 +178,7 @@ func (c *cluster) nodeEnv(n *node) ([]string, error) {
 	if !slices.Contains(c.Interpreter.Kinds, "kill") {
 		return os.Environ(), nil
 	}
-	dir := filepath.Join(c.dir, n.name)
+	dir := filepath.Join(c.dataDir, n.name)
 	return append(os.Environ(), "MAELSTROM_NODE_DIR="+dir), os.MkdirAll(dir, 0o755)
 }
 
@@ -244,7 +244,7 @@ func (c *cluster) watchExit(n *node, p *process) {
 		c.markStopped(n)
 	}
 	c.mu.Unlock()
-	if !p.killed.Load() {
+	if !p.exitExpected.Load() {
 		defer c.countExit()
 		c.addFinding(history.Finding{Node: n.name, Kind: history.Exited, Tail: p.lastOutput(),
 			Exit: p.cmd.ProcessState.String(),
@@ -314,7 +314,7 @@ func (c *cluster) detachProcesses(names []string) []*process {
 	var detached []*process
 	for _, name := range names {
 		if n := c.nodes[name]; n.proc != nil {
-			n.proc.killed.Store(true)
+			n.proc.exitExpected.Store(true)
 			detached = append(detached, n.proc)
 			c.markStopped(n)
 		}

@@ -34,16 +34,16 @@ const (
 
 // A process is one incarnation of a node, from its start until it exits or is killed.
 type process struct {
-	cmd        *exec.Cmd
-	group      subprocess.Group
-	stdin      *os.File
-	exited     chan struct{} // closed when the process has exited and its output has been read
-	killed     atomic.Bool   // the harness stopped it, so its exit is expected
-	dumping    atomic.Bool   // it was sent SIGQUIT, so its stdout goes to its log
-	viaShell   bool          // it is run by /bin/sh; see spawn
-	stdoutTail tail
-	stderrTail nodelog.Tail
-	partial    partialLine
+	cmd          *exec.Cmd
+	group        subprocess.Group
+	stdin        *os.File
+	exited       chan struct{} // closed when the process has exited and its output has been read
+	exitExpected atomic.Bool   // the harness stopped it, so its exit is expected
+	dumping      atomic.Bool   // it was sent SIGQUIT, so its stdout goes to its log
+	viaShell     bool          // it is run by /bin/sh; see spawn
+	stdoutTail   tail
+	stderrTail   nodelog.Tail
+	partial      partialLine
 }
 
 // spawn starts a program. It calls onStdout and onStderr with each line of output, without the
@@ -108,7 +108,7 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 				}
 				return
 			}
-			if complete || !p.killed.Load() { // a kill may cut a line short
+			if complete || !p.exitExpected.Load() { // a kill may cut a line short
 				p.stdoutTail.add(line)
 				onStdout(line)
 			}
@@ -192,14 +192,14 @@ func readLines(r io.Reader, f func(line []byte, complete bool)) {
 
 // requestExit closes stdin, so that the process can exit on its own.
 func (p *process) requestExit() {
-	p.killed.Store(true)
+	p.exitExpected.Store(true)
 	p.group.Signal(subprocess.Continue) // it may be paused
 	p.stdin.Close()
 }
 
 // kill kills the process and waits for it to exit. It fails after exitTimeout.
 func (p *process) kill() error {
-	p.killed.Store(true)
+	p.exitExpected.Store(true)
 	p.group.Signal(syscall.SIGKILL)
 	select {
 	case <-p.exited:

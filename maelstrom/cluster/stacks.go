@@ -27,7 +27,7 @@ func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 	// The log is written through this same file handle, so the current offset is the log's size.
 	logSize := func() int64 { offset, _ := log.Seek(0, io.SeekCurrent); return offset }
 	startSize := logSize()
-	p.killed.Store(true)
+	p.exitExpected.Store(true)
 	p.dumping.Store(true)
 	p.group.Signal(syscall.SIGQUIT)
 	for lastSize, waited := startSize, time.Duration(0); ; waited += dumpIdleTime {

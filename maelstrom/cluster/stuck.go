@@ -26,7 +26,7 @@ type unanswered struct {
 	hasReplied      bool // a client has received a reply since init
 	count           int
 	firstAt, lastAt time.Duration // the times of the first and the last request
-	first           *network.Message
+	firstRequest    *network.Message
 }
 
 // recordRequest counts a client's request as unanswered.
@@ -38,7 +38,7 @@ func (c *cluster) recordRequest(m *network.Message) {
 	pending := &n.unanswered
 	pending.lastAt = c.now()
 	if pending.count == 0 {
-		pending.firstAt, pending.first = pending.lastAt, m
+		pending.firstAt, pending.firstRequest = pending.lastAt, m
 	}
 	pending.count++
 }
@@ -168,7 +168,7 @@ func diagnoseStuck(
 	name string, pending unanswered, unhandled string, p *process, log *os.File,
 ) history.Finding {
 	f := history.Finding{Time: pending.firstAt, Node: name, Kind: history.Stuck,
-		Line: fmt.Sprintf("first request without a reply: %.400s", pending.first.Body)}
+		Line: fmt.Sprintf("first request without a reply: %.400s", pending.firstRequest.Body)}
 	output := p.stdoutTail.lines()
 	f.Tail = addPrefix("stdout: ", output[max(0, len(output)-maxStdoutLines):])
 	// Read before the stack dump is added to stderr.
