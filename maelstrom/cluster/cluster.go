@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	maxFindings      = 10 // per node and kind; further findings are only counted
+	maxFindings      = 10 // findings kept per node and kind; further ones are only counted
 	progressInterval = 200 * time.Millisecond
 	maxBatchBytes    = 256 << 10 // the approximate limit of one write to a node's stdin
 )
@@ -67,7 +67,7 @@ type cluster struct {
 	dataDir    string // the parent of the nodes' data directories
 	inbox      chan network.Message
 	stop       chan struct{}
-	allExited  chan struct{} // closed when all nodes have exited for good
+	allExited  chan struct{} // closed when all nodes have exited and none will be restarted
 	pumps      sync.WaitGroup
 	background sync.WaitGroup // goroutines that start nodes or inject faults
 	hintOnce   sync.Once      // logs the hint about a missing init reply only once
@@ -76,7 +76,7 @@ type cluster struct {
 	// The map of nodes is constant after open, but the nodes in it are guarded by mu.
 	nodes        map[string]*node
 	activeFaults map[string]bool    // the kinds of faults that are in effect; guarded by mu
-	cuts         map[string]sim.Cut // the current partition of each kind; guarded by mu
+	cuts         map[string]sim.Cut // the current cut, by kind of partition; guarded by mu
 	exitCount    int                // processes that exited on their own; guarded by mu
 	services     map[string]*pump   // constant after open
 	// initClients has the reply channel of each client that sends init. It is guarded by mu.
@@ -130,9 +130,10 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 		err = c.startNodes(ctx)
 	}
 	c.StuckAfter = cmp.Or(c.StuckAfter, defaultStuckAfter)
-	// The clients that send init take the first numbers, one for each node.
+	// Clients are numbered. Each node gets its init from a client of its own, and those clients
+	// have the first numbers, so the workload's clients come after them.
 	c.Interpreter.FirstClient = len(c.Nodes)
-	if !c.Compat { // upstream never repeats a request
+	if !c.Compat { // upstream Maelstrom never repeats a request
 		c.Interpreter.ShouldRetry = c.shouldRetry
 	}
 	interp := interpreter.New(c.Interpreter)
@@ -188,9 +189,9 @@ func (c *cluster) startNodes(ctx context.Context) error {
 	}
 }
 
-// close stops all nodes and goroutines, and waits for them. It closes each node's stdin, and then
-// waits up to shutdownGrace for the nodes to exit, because many print final output or statistics at
-// that point. It stops waiting early if ctx is done.
+// close stops all nodes and goroutines, and waits for them. It closes each node's stdin and then
+// waits up to shutdownGrace, because many programs print final output or statistics when their
+// stdin is closed. It kills the nodes that are still running after that time, or when ctx is done.
 func (c *cluster) close(ctx context.Context) error {
 	close(c.stop)
 	c.background.Wait() // a node may be starting
@@ -322,8 +323,8 @@ func (c *cluster) reportProgress(status Status, interp *interpreter.Interpreter)
 	c.Progress(status)
 }
 
-// performAction performs one action of the interpreter. It injects a fault in the background, and
-// sends the fault to done afterward.
+// performAction performs one action of the interpreter. If the action is a fault, a new goroutine
+// applies the fault and then sends it to done.
 func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.Fault) {
 	switch {
 	case a.Note != "":

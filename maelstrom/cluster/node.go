@@ -22,17 +22,18 @@ import (
 const (
 	initTimeout   = 30 * time.Second // a JVM on a busy machine starts slowly
 	initHintDelay = 5 * time.Second  // after this time without a reply to init, a hint is logged
-	// maxConcurrentStarts limits how many nodes start at the same time. A hundred Python or Ruby
-	// processes that start together would miss initTimeout.
+	// maxConcurrentStarts limits how many nodes start at the same time. If a hundred Python or Ruby
+	// processes started together, they would not reply to init within initTimeout.
 	maxConcurrentStarts = 16
 )
 
-// flushHint describes the most common beginner's mistake, which is that output to a pipe stays in a
-// buffer.
+// flushHint describes the most common beginner's mistake. Most languages buffer output to a pipe,
+// so the harness receives nothing unless the node flushes its output.
 const flushHint = "Does it flush its output after each message? (Python: print(…, flush=True); Ruby: $stdout.sync = true; C: fflush(stdout); " +
 	"Java: System.out.flush())"
 
-// A node is one node across all its restarts. Its fields are guarded by cluster.mu.
+// A node is the state of one member of the cluster, which outlasts restarts of its process. Its
+// fields are guarded by cluster.mu.
 type node struct {
 	name       string
 	pump       *pump
@@ -42,8 +43,8 @@ type node struct {
 	unanswered unanswered
 }
 
-// startAll starts the nodes concurrently, and waits until each has replied to init. After a node
-// has failed, it starts no further ones.
+// startAll starts the nodes concurrently, and waits until each has replied to init. Once a node has
+// failed to start, startAll starts no more nodes.
 func (c *cluster) startAll(names []string) error {
 	c.mu.Lock()
 	for _, name := range names { // open all endpoints first, because a fast node may send to the others
@@ -59,8 +60,9 @@ func (c *cluster) startAll(names []string) error {
 		starting.Go(func() {
 			semaphore <- true
 			n := c.nodes[name]
-			// A node releases the semaphore on its first output, and not on its reply to init.
-			// Before it replies, it may wait for a node that has not started yet.
+			// A node releases the semaphore on its first output, rather than on its reply to init.
+			// That avoids a deadlock, because the reply might depend on a message from a node that
+			// has not started yet.
 			release := sync.OnceFunc(func() {
 				c.enableDelivery(n)
 				<-semaphore
@@ -82,8 +84,11 @@ func (c *cluster) startAll(names []string) error {
 
 // enableDelivery lets a starting node receive messages from services and other nodes. It is called
 // on the node's first output, or after initHintDelay. Until then, init is the only message on the
-// node's stdin. Maelstrom's official Go library handles each message in its own goroutine
-// (Node.Run), so a node could otherwise handle a second message before init has told it its ID.
+// node's stdin.
+//
+// The delay protects nodes that use Maelstrom's official Go library, whose Node.Run handles each
+// message in its own goroutine. Such a node could otherwise handle a second message before it has
+// learned its ID from init.
 func (c *cluster) enableDelivery(n *node) {
 	c.mu.Lock()
 	c.Network.Listen(n.name)
@@ -154,8 +159,8 @@ func (c *cluster) startNode(n *node, onOutput func()) error {
 	return nil
 }
 
-// sendInit writes init to a node's stdin, ahead of all other messages, and makes p the node's
-// process.
+// sendInit writes the init message to the stdin of p, ahead of all other messages. It also records
+// p as the node's current process.
 func (c *cluster) sendInit(n *node, p *process, client string) {
 	c.mu.Lock()
 	defer c.mu.Unlock() // the lock keeps other writes out, and delays the reply until n.proc is set
@@ -171,9 +176,10 @@ func (c *cluster) sendInit(n *node, p *process, client string) {
 	p.stdin.Write(m.AppendLine(nil))
 }
 
-// nodeEnv returns the environment of a node, which is the harness's own. If the run kills nodes,
-// nodeEnv also creates a data directory that survives restarts, and passes its path in
-// MAELSTROM_NODE_DIR. Without kills, a node's disk writes would cost time and test nothing.
+// nodeEnv returns a node's environment variables, which are inherited from the harness. If the run
+// includes the kill fault, nodeEnv also creates a data directory that survives restarts, and passes
+// its path in MAELSTROM_NODE_DIR. Other runs get no directory, because a node's disk writes would
+// cost time and test nothing.
 func (c *cluster) nodeEnv(n *node) ([]string, error) {
 	if !slices.Contains(c.Interpreter.Kinds, "kill") {
 		return os.Environ(), nil
@@ -254,8 +260,8 @@ func (c *cluster) watchExit(n *node, p *process) {
 	}
 }
 
-// countExit counts a node that exited on its own. It ends the run if that was the last node and the
-// nemesis never restarts nodes.
+// countExit counts a node that exited on its own. It ends the run if all nodes have now exited,
+// unless the run includes the kill fault, which restarts nodes.
 func (c *cluster) countExit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -265,10 +271,11 @@ func (c *cluster) countExit() {
 	}
 }
 
-// applyFault starts or ends a fault. Requests that go unanswered in the meantime do not count
-// against a node.
+// applyFault starts or ends a fault. Requests that get no reply during a fault are not evidence
+// that a node is stuck.
 func (c *cluster) applyFault(f *interpreter.Fault) {
-	// Any fault counts as active while it is applied. It stays active only if f starts it.
+	// The fault counts as active until applyFault returns, even if f ends it. Afterward it is
+	// active only if f started it.
 	c.setFaultActive(f.Kind, true)
 	defer c.setFaultActive(f.Kind, f.Begin)
 	switch f.F {

@@ -38,9 +38,9 @@ type process struct {
 	group        subprocess.Group
 	stdin        *os.File
 	exited       chan struct{} // closed when the process has exited and its output has been read
-	exitExpected atomic.Bool   // the harness stopped it, so its exit is expected
-	dumping      atomic.Bool   // it was sent SIGQUIT, so its stdout goes to its log
-	viaShell     bool          // it is run by /bin/sh; see spawn
+	exitExpected atomic.Bool   // the harness has killed the process or asked it to exit
+	dumping      atomic.Bool   // the process was sent SIGQUIT, so its stdout goes to its log
+	viaShell     bool          // the program is a script without a #! line, which /bin/sh runs
 	stdoutTail   tail
 	stderrTail   nodelog.Tail
 	partial      partialLine
@@ -52,6 +52,7 @@ func spawn(
 	path string, args, env []string, log io.Writer, onStdout, onStderr func(line []byte),
 ) (*process, error) {
 	p := &process{exited: make(chan struct{})}
+	// The three pipes are stdin, stdout and stderr, in that order.
 	var parentEnds, childEnds [3]*os.File
 	for i := range parentEnds {
 		r, w, err := os.Pipe()
@@ -76,8 +77,9 @@ func spawn(
 		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
 		err := start(path, args...)
 		if errors.Is(err, syscall.ENOEXEC) && isText(path) {
-			// A script without a #! line is run by the shell. That matches execvp(3) and the JVM,
-			// on which upstream runs (execve_with_shell_fallback in OpenJDK's childproc.c).
+			// Run a script without a #! line with the shell. execvp(3) does the same, and so does
+			// the JVM, on which upstream Maelstrom runs (see execve_with_shell_fallback in
+			// OpenJDK's childproc.c).
 			p.viaShell = true
 			err = start("/bin/sh", append([]string{path}, args...)...)
 		}
@@ -102,7 +104,8 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 	reading.Go(func() {
 		readLines(io.TeeReader(&drainingReader{File: stdout}, &p.partial), func(line []byte, complete bool) {
 			if p.dumping.Load() {
-				// Skip messages, which the node may still be sending.
+				// Log the stack dump, but skip JSON messages, which the node might still be
+				// sending.
 				if !bytes.HasPrefix(line, []byte("{")) {
 					log.Write(append(line, '\n'))
 				}
@@ -130,16 +133,16 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 	}
 	p.cmd.Wait()
 	if p.dumping.Load() {
-		drain(exitTimeout) // a wrapper shell dies of SIGQUIT while the node is still printing
+		drain(exitTimeout) // SIGQUIT can end a wrapper script while the node is still printing
 	}
 	p.group.Signal(syscall.SIGKILL) // kill any children that it left behind
 	drain(drainTimeout)
 	close(p.exited)
 }
 
-// A drainingReader reads a pipe from a process. After the read deadline, which is set when the
-// process exits, it still returns the data that is already in the pipe, because the reading
-// goroutine may have been delayed.
+// A drainingReader reads a pipe from a process. When the process exits, the pipe gets a read
+// deadline. A busy machine can delay the reading goroutine beyond that deadline, so a
+// drainingReader then still returns the data that is already in the pipe.
 type drainingReader struct {
 	*os.File
 	lateBytes int // bytes read after the deadline
@@ -163,8 +166,8 @@ func (r *drainingReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// readLines calls f with each line of r, without its line ending and truncated to maxLineBytes. The
-// argument complete is false for a last line that has no newline.
+// readLines calls f for each line of r. It removes the line ending, and truncates the line to
+// maxLineBytes. It passes false for complete if the line is the last one and has no newline.
 func readLines(r io.Reader, f func(line []byte, complete bool)) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	var longLine []byte
@@ -269,8 +272,9 @@ func (l *partialLine) bytes() []byte {
 	return bytes.Clone(l.text)
 }
 
-// Program returns the canonical path of a program, as upstream resolves --bin. It fails with advice
-// for the user if the file cannot be executed.
+// Program returns the absolute path of a program, with symbolic links resolved. Upstream Maelstrom
+// resolves --bin in the same way. If the file cannot be executed, the error tells the user what to
+// do.
 func Program(name string) (string, error) {
 	path, err := filepath.Abs(name)
 	if err == nil {
@@ -302,7 +306,7 @@ func Program(name string) (string, error) {
 	return path, checkScript(path)
 }
 
-// checkExtension returns an error unless Windows can execute a file with that extension.
+// checkExtension returns an error unless path has an extension that Windows can execute.
 func checkExtension(path string) error {
 	if slices.Contains([]string{".exe", ".com", ".bat", ".cmd"}, strings.ToLower(filepath.Ext(path))) {
 		return nil
@@ -312,8 +316,8 @@ func checkExtension(path string) error {
 			`--bin C:\Python\python.exe -- C:\node.py`, path)
 }
 
-// isText reports whether a file could be a script, by checking that there is no zero byte near its
-// start. The binary executables of all systems have one there.
+// isText reports whether a file could be a script, which means that there is no zero byte near its
+// start. Binary executables have such a byte on every operating system.
 func isText(path string) bool {
 	head, err := readHead(path)
 	return err == nil && bytes.IndexByte(head, 0) < 0
@@ -330,8 +334,8 @@ func readHead(path string) ([]byte, error) {
 	return head[:n], nil
 }
 
-// checkScript detects a byte order mark or CRLF in a script's first line. Windows editors add them,
-// and the operating system's error would not explain the problem.
+// checkScript returns an error if a script's first line has a byte order mark or ends with CRLF.
+// Windows editors add both, and the operating system's error would not explain the problem.
 func checkScript(path string) error {
 	head, err := readHead(path)
 	if err != nil {

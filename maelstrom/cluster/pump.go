@@ -41,9 +41,9 @@ func (c *cluster) startPump(p *pump) {
 	})
 }
 
-// takeDue appends the messages that are due for a node to batch, one per line. If none is due, it
-// also returns the time at which the next one will be. If the endpoint is a service, takeDue lets
-// the service handle the due messages, and appends nothing.
+// takeDue takes the endpoint's due messages from the network. For a node, it appends them to batch,
+// one per line. For a service, it lets the service handle them and appends nothing. If the returned
+// batch is empty, the second result is the time at which the next message is due.
 func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,8 +66,8 @@ func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 		batch = m.AppendLine(batch)
 	}
 	if len(batch) > 0 {
-		// Due would start the wait for the next message, which would then look late if writing
-		// this batch is slow.
+		// Do not call Network.Due yet. The network would assume that the pump is waiting for the
+		// next message, and would count the time spent writing this batch as delivery lag.
 		return batch, 0
 	}
 	return batch, c.Network.Due(c.now(), p.name)
@@ -83,8 +83,8 @@ func (c *cluster) writeToNode(n *node, batch []byte) {
 	}
 }
 
-// send passes a message to the network. A message to a client is delivered immediately. It fails if
-// the sender or the receiver is not in the network.
+// send passes a message to the network. A message to a client is delivered immediately. send fails
+// if the sender or the receiver is not in the network.
 func (c *cluster) send(m network.Message) error {
 	c.mu.Lock()
 	m, err := c.Network.Send(c.now(), m)
@@ -136,14 +136,16 @@ func (c *cluster) handleLine(n *node, line []byte) {
 	}
 	line = bytes.Clone(line) // the message outlives the read buffer
 	m, finding := network.Inspect(n.name, line, c.Compat, c)
-	// A forwarded request has a finding, but that finding is only a note.
+	// If a node forwards a request under the original sender's name, Inspect sets m.By and returns
+	// a finding. That finding is only a note, so the message is still sent.
 	sendable := finding == nil || m.By != ""
 	if !sendable || history.IsClient(m.Dest) {
 		c.recordNodeOutput(n, m.Dest)
 	}
 	if sendable {
 		if err := c.send(m); err != nil {
-			// The client was closed in the meantime. Inspect now returns a finding for that.
+			// The destination is a client that was closed after the first call to Inspect. A second
+			// call returns the finding for that case.
 			_, finding = network.Inspect(n.name, line, c.Compat, c)
 		}
 	}

@@ -20,9 +20,9 @@ const (
 	dumpIdleTime    = time.Second     // a dump is complete after this long without new output
 )
 
-// dumpStacks sends SIGQUIT, on which Go and Java programs print their stacks, and returns the
-// output that follows in the log. Most programs then exit. A JVM keeps running and may keep
-// printing, so dumpStacks stops waiting after timeout.
+// dumpStacks sends SIGQUIT, which makes Go and Java programs print their stacks. It returns the
+// output that is then added to the log. Most programs exit after the signal. A JVM keeps running
+// and might keep printing, so dumpStacks stops waiting after timeout.
 func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 	// The log is written through this same file handle, so the current offset is the log's size.
 	logSize := func() int64 { offset, _ := log.Seek(0, io.SeekCurrent); return offset }
@@ -49,14 +49,16 @@ func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
 }
 
 var (
-	// threadHeader matches the line that starts a thread's stack in Go, Java or Python. It captures
-	// the state in Go and Java.
+	// threadHeader matches the line that starts a thread's stack in Go, Java or Python. Group 1 is
+	// the state of a goroutine, and group 2 is the state of a Java thread.
 	threadHeader = regexp.MustCompile(
 		`^(?:goroutine \d+ .*\[([^\],]+)|   java\.lang\.Thread\.State: (.+)|(?:Current t|T)hread 0x\w+ .*:$)`)
-	// javaFrame matches a frame of a Java stack. It does not match the JDK's own frames, which name
-	// a module before the file.
-	javaFrame   = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`)
+	// javaFrame matches a frame of a Java stack, and captures the method and its file:line. It does
+	// not match the JDK's own frames, which name a module before the file.
+	javaFrame = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`)
+	// pythonFrame captures the file, the line number and the function.
 	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+) in (\S+)$`)
+	// goMainFrame captures a function of package main, and goLocation captures its file:line.
 	goMainFrame = regexp.MustCompile(`^(main\.\S+)\(.*\)$`)
 	goLocation  = regexp.MustCompile(`^\t(\S+:\d+)`)
 )

@@ -43,8 +43,8 @@ func (c *cluster) recordRequest(m *network.Message) {
 	pending.count++
 }
 
-// recordNodeOutput resets a node's unanswered requests, because it has sent something to a client,
-// whether valid or not.
+// recordNodeOutput resets a node's unanswered requests. It is called when the node prints a message
+// for a client, or a line that is not a valid message.
 func (c *cluster) recordNodeOutput(n *node, client string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -61,7 +61,7 @@ func (c *cluster) recordClientReply(client string) {
 }
 
 // setFaultActive records whether a kind of fault is in effect. It also resets all nodes' unanswered
-// requests, which the fault may explain.
+// requests, because the fault might be the reason why they got no reply.
 func (c *cluster) setFaultActive(kind string, active bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,8 +86,9 @@ func (c *cluster) unansweredBy(name string) (unanswered, *process) {
 	return n.unanswered, n.proc
 }
 
-// shouldRetry implements interpreter.Config.ShouldRetry. A node gets further requests until it
-// replies, counts as stuck, or turns out to send replies that cannot be delivered.
+// shouldRetry implements interpreter.Config.ShouldRetry. It reports whether the named node should
+// be sent a request again. Retries continue until the node replies, counts as stuck, or is found to
+// send replies that cannot be delivered.
 func (c *cluster) shouldRetry(name string) bool {
 	pending, p := c.unansweredBy(name)
 	return p != nil && pending.lastAt-pending.firstAt < c.StuckAfter &&
@@ -95,7 +96,7 @@ func (c *cluster) shouldRetry(name string) bool {
 }
 
 // findUndeliveredReply returns a finding if a node's reply lacks a newline or is addressed to the
-// node itself. It returns nil if the node may just be slow or stuck.
+// node itself. Otherwise it returns nil, and the node is probably slow or stuck.
 func findUndeliveredReply(name string, pending unanswered, p *process) *history.Finding {
 	unterminated, output := network.CheckUnterminated(name, p.partial.bytes()), p.stdoutTail.lines()
 	if unterminated != nil || pending.hasReplied || len(output) == 0 {
@@ -136,9 +137,9 @@ func (c *cluster) reportSilentNodes(ops []history.Op) {
 	dumps.Wait()
 }
 
-// unhandledTypes returns the operation types that have timed out on a node since its last reply,
-// which suggests a missing handler. It returns "" if the node has ever replied to one of these
-// types, or has never replied at all.
+// unhandledTypes returns the types of operations for which a node seems to have no handler,
+// separated by commas. These are the types that have timed out since the node's last reply. It
+// returns "" if the node has ever replied to one of these types, or has never replied at all.
 func unhandledTypes(ops []history.Op, node string) string {
 	repliedTo := map[string]bool{}
 	var timedOut []string
@@ -159,7 +160,7 @@ func unhandledTypes(ops []history.Op, node string) string {
 	return strings.Join(slices.Compact(timedOut), ", ")
 }
 
-// maxStdoutLines is how many lines of its stdout a finding about a stuck node shows.
+// maxStdoutLines is the number of stdout lines that are shown in a finding about a stuck node.
 const maxStdoutLines = 4
 
 // diagnoseStuck returns the finding about a stuck node. It sends SIGQUIT, which terminates most
@@ -171,7 +172,7 @@ func diagnoseStuck(
 		Line: fmt.Sprintf("first request without a reply: %.400s", pending.firstRequest.Body)}
 	output := p.stdoutTail.lines()
 	f.Tail = addPrefix("stdout: ", output[max(0, len(output)-maxStdoutLines):])
-	// Read before the stack dump is added to stderr.
+	// Read the end of stderr now, because the stack dump is about to be appended to it.
 	f.Tail = append(f.Tail, nodelog.Excerpt(p.stderrTail.Lines())...)
 	loggedException := nodelog.HasTrace(f.Tail)
 	dump := p.dumpStacks(log, dumpTimeout)
