@@ -252,11 +252,15 @@ func (c *cluster) watchExit(n *node, p *process) {
 	c.mu.Unlock()
 	if !p.exitExpected.Load() {
 		defer c.countExit()
-		c.addFinding(history.Finding{Node: n.name, Kind: history.Exited, Tail: p.lastOutput(),
+		c.addFinding(history.Finding{
+			Node: n.name,
+			Kind: history.Exited,
+			Tail: p.lastOutput(),
 			Exit: p.cmd.ProcessState.String(),
 			Text: fmt.Sprintf(
 				"%s exited unexpectedly: %v. A node must keep running until the harness stops it.",
-				n.name, p.cmd.ProcessState)})
+				n.name, p.cmd.ProcessState),
+		})
 	}
 }
 
