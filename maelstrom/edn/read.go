@@ -14,12 +14,12 @@ import (
 // become strings, lists and sets become arrays, and maps become objects. The tag of a tagged value
 // is dropped.
 type Reader struct {
-	text        []byte
-	pos         int  // the offset of the next unread byte
-	isJSON      bool // in JSON a colon is a separator, and in EDN it starts a keyword
-	outerCloser byte // the closing bracket of the vector or list around all values, or 0
-	line        int  // the line number at linePos
-	linePos     int  // the offset up to which line feeds have been counted
+	text                []byte
+	pos                 int  // the offset of the next unread byte
+	isJSON              bool // in JSON a colon is a separator, and in EDN it starts a keyword
+	outerClosingBracket byte // the closing bracket of the vector or list around all values, or 0
+	line                int  // the line number at linePos
+	linePos             int  // the offset up to which line feeds have been counted
 }
 
 // NewReader returns a reader of the values in text. If text is a single vector or list, the reader
@@ -29,7 +29,7 @@ func NewReader(text []byte) *Reader {
 	r := &Reader{text: text, line: 1}
 	r.skipSeparators()
 	if r.pos < len(text) && (text[r.pos] == '[' || text[r.pos] == '(') {
-		r.outerCloser = closingBracket[text[r.pos]]
+		r.outerClosingBracket = closingBracket[text[r.pos]]
 		r.pos++
 		r.skipSeparators()
 	}
@@ -46,16 +46,16 @@ var closingBracket = map[byte]byte{'[': ']', '(': ')', '{': '}'}
 func (r *Reader) Next() (value json.RawMessage, line int, err error) {
 	r.skipSeparators()
 	line = r.Line()
-	if r.outerCloser != 0 && r.pos < len(r.text) && r.text[r.pos] == r.outerCloser {
+	if r.outerClosingBracket != 0 && r.pos < len(r.text) && r.text[r.pos] == r.outerClosingBracket {
 		r.pos++
-		r.outerCloser = 0
+		r.outerClosingBracket = 0
 		r.skipSeparators()
 		if r.pos < len(r.text) {
 			return nil, line, r.errorf(
 				"unexpected text after the closing bracket of the top-level vector or list")
 		}
 	}
-	if r.pos == len(r.text) && r.outerCloser == 0 {
+	if r.pos == len(r.text) && r.outerClosingBracket == 0 {
 		return nil, line, io.EOF
 	}
 	value, err = r.appendValue(nil, 0)
