@@ -11,7 +11,8 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// Canonical returns the same text for two JSON values if and only if Clojure considers them equal:
+// Canonical returns a canonical form of a JSON value. Two values have the same canonical form if
+// and only if Clojure, the language of upstream Maelstrom, considers them equal:
 //   - The order of an object's members does not matter.
 //   - Integers have any number of digits, and other numbers are compared as float64. An integer
 //     never equals a float.
@@ -51,7 +52,8 @@ func Decode(text []byte) (value any, err error) {
 	return value, err
 }
 
-// isCanonical recognizes the most common canonical values without decoding them.
+// isCanonical reports whether value is an ASCII string without escapes or a non-negative integer.
+// Such values are common, and are canonical without being decoded.
 func isCanonical(value []byte) bool {
 	switch value[0] {
 	case '"':

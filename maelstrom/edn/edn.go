@@ -20,7 +20,7 @@ import (
 )
 
 type (
-	// A Keyword is written with a colon, and as a plain string in JSON.
+	// A Keyword is written with a leading colon in EDN, and as a plain string in JSON.
 	Keyword string
 	// A Map keeps the order of its pairs. In JSON its keys are strings.
 	Map []Pair
@@ -30,11 +30,12 @@ type (
 	Vector []any
 	// A Set holds distinct values. In JSON it is an array.
 	Set []any
-	// Raw is JSON text, and must be valid. nil is null.
+	// Raw is JSON text, which must be valid. A nil Raw stands for null.
 	Raw []byte
 )
 
-// Of returns a map from alternating keywords and values. It panics if a keyword is not a string.
+// Of builds a Map from alternating keys and values. Each key must be a string, and becomes a
+// Keyword. Of panics if a key has another type.
 func Of(keysAndValues ...any) Map {
 	m := make(Map, 0, len(keysAndValues)/2)
 	for pair := range slices.Chunk(keysAndValues, 2) {
@@ -53,7 +54,8 @@ func (m Map) Get(key string) any {
 	return nil
 }
 
-// In returns the map that the path of keywords leads to, or nil if there is none.
+// In returns a nested map. It looks up each keyword of path in turn, and returns nil if one of the
+// values is missing or is not a Map.
 func (m Map) In(path ...string) Map {
 	for _, key := range path {
 		m, _ = m.Get(key).(Map)
@@ -61,8 +63,9 @@ func (m Map) In(path ...string) Map {
 	return m
 }
 
-// Int looks up the pair whose key fmt.Sprint formats as the given string. It returns the integer
-// part of the pair's value, or 0 if there is no such number.
+// Int returns the integer part of the number that is stored under key, or 0 if there is no such
+// number. The map's keys are formatted with fmt.Sprint for the comparison, so "0.5" finds the
+// numeric key 0.5.
 func (m Map) Int(key string) int {
 	for _, p := range m {
 		if fmt.Sprint(p.Key) == key {
@@ -73,7 +76,7 @@ func (m Map) Int(key string) int {
 	return 0
 }
 
-// With returns the map with a pair appended, whose key is a Keyword.
+// With appends a pair to the map and returns the result. The key is stored as a Keyword.
 func (m Map) With(key string, value any) Map { return append(m, Pair{Keyword(key), value}) }
 
 // Append appends the value in EDN, on one line. It panics on an unsupported type.
@@ -142,6 +145,8 @@ func appendMap(b []byte, m Map, indent int) []byte {
 	return appendPairs(b, m, indent+1, ",\n"+strings.Repeat(" ", indent+1))
 }
 
+// appendPairs appends a map with separator between its pairs. indent is the column at which the
+// keys start, or -1 to write everything on one line.
 func appendPairs(b []byte, m Map, indent int, separator string) []byte {
 	b = append(b, '{')
 	for i, p := range m {

@@ -23,8 +23,8 @@ type Reader struct {
 }
 
 // NewReader returns a reader of the values in text. If text is a single vector or list, the reader
-// returns its elements. The text is read as JSON if the first value starts with a brace and a
-// double quote, ignoring white space, and otherwise as EDN.
+// returns its elements. The format is JSON if the first value starts with a brace and a double
+// quote, ignoring white space between them. Otherwise the format is EDN.
 func NewReader(text []byte) *Reader {
 	r := &Reader{text: text, line: 1}
 	r.skipSeparators()
@@ -118,7 +118,8 @@ func (r *Reader) appendValue(b []byte, depth int) ([]byte, error) {
 // appendCollection reads the rest of a vector, list, set or map, after its opening bracket, and
 // appends it as JSON.
 func (r *Reader) appendCollection(b []byte, closer byte, isMap bool, depth int) ([]byte, error) {
-	// The separator before item n is separators[n%2]. In a map, the odd items are the values.
+	// Items are numbered from 0, and the separator before item n is separators[n%2]. In a map, the
+	// odd items are the values, so a colon precedes them.
 	brackets, separators := "[]", ",,"
 	if isMap {
 		brackets, separators = "{}", ",:"
@@ -147,8 +148,8 @@ func (r *Reader) appendCollection(b []byte, closer byte, isMap bool, depth int) 
 	}
 }
 
-// appendTagged reads and appends a value that starts with #, which is a set, a symbolic value such
-// as ##NaN, or a tagged value. It drops the tag.
+// appendTagged reads and appends a value that starts with #. Such a value is a set, a symbolic
+// value such as ##NaN, or a tagged value. The tag of a tagged value is dropped.
 func (r *Reader) appendTagged(b []byte, depth int) ([]byte, error) {
 	r.pos++
 	switch rest := r.text[r.pos:]; {
@@ -165,8 +166,8 @@ func (r *Reader) appendTagged(b []byte, depth int) ([]byte, error) {
 	return r.appendValue(b, depth+1)
 }
 
-// appendString reads a string and appends it as JSON. It escapes control characters, because
-// Clojure writes most of them unescaped.
+// appendString reads a string and appends it as JSON. Clojure writes most control characters
+// unescaped, which JSON forbids, so appendString escapes them.
 func (r *Reader) appendString(b []byte) ([]byte, error) {
 	start, text := r.pos, []byte{'"'}
 	for r.pos++; r.pos < len(r.text) && r.text[r.pos] != '"'; r.pos++ {
