@@ -173,7 +173,9 @@ func appendSequence(b []byte, open string, items []any, end byte, indent int) []
 		return append(b, line...)
 	}
 	indent += len(open)
-	return append(appendItems(append(b, open...), items, indent, "\n"+strings.Repeat(" ", indent)), end)
+	b = append(b, open...)
+	b = appendItems(b, items, indent, "\n"+strings.Repeat(" ", indent))
+	return append(b, end)
 }
 
 func appendItems(b []byte, items []any, indent int, separator string) []byte {
