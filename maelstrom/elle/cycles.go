@@ -89,7 +89,7 @@ func (r rwRule) nextState(state int32, e *edge) (int32, bool) {
 // has already found implies that type.
 func (a *analysis) findCycles() {
 	g := newGraph(a.txns, a.edges)
-	covered := map[string]bool{}
+	impliedTypes := map[string]bool{}
 	if !g.hasCycle(a.needsRealtime()) {
 		return
 	}
@@ -97,7 +97,7 @@ func (a *analysis) findCycles() {
 	for _, order := range []Kind{0, Process, Realtime} {
 		for _, c := range cycleClasses {
 			name := c.name + suffixes[order]
-			if covered[name] || !a.forbidden[name] || order == Process && a.needsRealtime() {
+			if impliedTypes[name] || !a.forbidden[name] || order == Process && a.needsRealtime() {
 				continue
 			}
 			cycle, gaveUp := g.shortestCycle(c, order)
@@ -105,7 +105,7 @@ func (a *analysis) findCycles() {
 			if cycle == nil {
 				// If the search gave up, report that a cycle exists, but only if no other cycle was
 				// found.
-				if !gaveUp || len(covered) > 0 {
+				if !gaveUp || len(impliedTypes) > 0 {
 					continue
 				}
 				if order != 0 {
@@ -114,8 +114,8 @@ func (a *analysis) findCycles() {
 				anomaly.Type = c.model + "-cycle-exists"
 			}
 			a.addAnomaly(anomaly)
-			for implied := range implies.impliedBy(name) {
-				covered[implied] = true
+			for implied := range generalizations.impliedBy(name) {
+				impliedTypes[implied] = true
 			}
 		}
 	}
@@ -147,7 +147,7 @@ type cycleFinder struct {
 	*graph
 	cycleClass
 	allowed   Kind
-	scc       *components // the components under the allowed edges, which prune the search
+	pruning   *components // the components under the allowed edges, which prune the search
 	stepsLeft int
 	seen      []int32 // by search node, the ID of the last search that visited it
 	parent    []visit // by search node, the node and the edge from which it was reached
@@ -164,10 +164,10 @@ type cycleFinder struct {
 // for a path from a transaction to one that completed before it was invoked.
 func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bool) {
 	f := &cycleFinder{graph: g, cycleClass: c, allowed: c.allowedKinds | order, stepsLeft: maxSearchSteps}
-	ruleSCC := g.findComponents(f.allowed, c.rw == rwSingle || c.rw == rwNonadjacent)
-	f.scc = ruleSCC
-	if ruleSCC.statesPerTxn > 1 {
-		f.scc = g.findComponents(f.allowed, false)
+	ruleComponents := g.findComponents(f.allowed, c.rw == rwSingle || c.rw == rwNonadjacent)
+	f.pruning = ruleComponents
+	if ruleComponents.statesPerTxn > 1 {
+		f.pruning = g.findComponents(f.allowed, false)
 	}
 	f.seen = make([]int32, numStates*len(g.txns))
 	f.parent = make([]visit, numStates*len(g.txns))
@@ -178,14 +178,14 @@ func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bo
 	}
 	for i := range g.edges {
 		e := &g.edges[i]
-		if e.kind&required != 0 && e.kind&^f.allowed == 0 && ruleSCC.isOnCycle(e) {
+		if e.kind&required != 0 && e.kind&^f.allowed == 0 && ruleComponents.isOnCycle(e) {
 			exists = true
 			f.searchThroughEdge(i)
 		}
 	}
 	for v := range g.txns {
-		component := ruleSCC.componentOf[int32(v)*ruleSCC.statesPerTxn]
-		if order == Realtime && ruleSCC.minCompletion[component] < g.txns[v].Invoked {
+		component := ruleComponents.componentOf[int32(v)*ruleComponents.statesPerTxn]
+		if order == Realtime && ruleComponents.minCompletion[component] < g.txns[v].Invoked {
 			exists = true
 			f.searchRealtimeCycle(int32(v))
 		}
@@ -215,8 +215,8 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 	if !ok {
 		return
 	}
-	component := f.scc.componentOf[e.from]
-	inComponent := func(v int32) bool { return f.scc.componentOf[v] == component }
+	component := f.pruning.componentOf[e.from]
+	inComponent := func(v int32) bool { return f.pruning.componentOf[v] == component }
 	path := f.shortestPath(e.to, state, inComponent, func(v, state int32) bool {
 		// Edge e closes the cycle. If e is an RW edge, rwNonadjacent forbids a path that ends with
 		// another one.
@@ -232,7 +232,7 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 // v was invoked. A real-time edge closes the cycle, which is stored if it is shorter than f.best.
 func (f *cycleFinder) searchRealtimeCycle(v int32) {
 	invoked := f.txns[v].Invoked
-	reachesEarlier := func(v int32) bool { return f.scc.minCompletion[f.scc.componentOf[v]] < invoked }
+	reachesEarlier := func(v int32) bool { return f.pruning.minCompletion[f.pruning.componentOf[v]] < invoked }
 	path := f.shortestPath(v, stateNoRW, reachesEarlier, func(u, state int32) bool {
 		return f.completion(u) < invoked && f.hasRequiredRW(state)
 	})
@@ -269,7 +269,7 @@ func (f *cycleFinder) shortestPath(
 	queue, next := []int32{start}, []int32(nil)
 	for length := 1; length <= maxLength && len(queue) > 0 && f.stepsLeft > 0; length++ {
 		for _, node := range queue {
-			for i := f.first[node/numStates]; i < f.first[node/numStates+1]; i++ {
+			for i := f.firstEdge[node/numStates]; i < f.firstEdge[node/numStates+1]; i++ {
 				f.stepsLeft--
 				e := &f.edges[i]
 				if e.kind&^f.allowed != 0 || !mayVisit(e.to) {

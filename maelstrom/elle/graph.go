@@ -42,21 +42,21 @@ type edge struct {
 
 // A graph is a dependency graph. Its edges are sorted by their source transaction.
 type graph struct {
-	txns  []Txn
-	first []int32 // the edges of v are edges[first[v]:first[v+1]]
-	edges []edge
+	txns      []Txn
+	firstEdge []int32 // the edges of v are edges[first[v]:first[v+1]]
+	edges     []edge
 }
 
 // newGraph groups the edges by source with a counting sort.
 func newGraph(txns []Txn, edges []edge) *graph {
-	g := &graph{txns: txns, first: make([]int32, len(txns)+1), edges: make([]edge, len(edges))}
+	g := &graph{txns: txns, firstEdge: make([]int32, len(txns)+1), edges: make([]edge, len(edges))}
 	for _, e := range edges {
-		g.first[e.from+1]++
+		g.firstEdge[e.from+1]++
 	}
 	for v := range txns {
-		g.first[v+1] += g.first[v]
+		g.firstEdge[v+1] += g.firstEdge[v]
 	}
-	nextSlot := slices.Clone(g.first)
+	nextSlot := slices.Clone(g.firstEdge)
 	for _, e := range edges {
 		g.edges[nextSlot[e.from]] = e
 		nextSlot[e.from]++
@@ -136,7 +136,7 @@ func (t *tarjan) push(state int32) {
 	t.componentOf[state] = noComponent
 	t.stateMinCompletion[state] = t.completion(v)
 	t.stack = append(t.stack, state)
-	t.path = append(t.path, visit{state, t.first[v]})
+	t.path = append(t.path, visit{state, t.firstEdge[v]})
 }
 
 // search does a depth-first search from root, with t.path in place of recursion.
@@ -145,7 +145,7 @@ func (t *tarjan) search(root int32) {
 	for len(t.path) > 0 {
 		top := &t.path[len(t.path)-1]
 		state := top.state
-		if top.edge == t.first[state/t.statesPerTxn+1] {
+		if top.edge == t.firstEdge[state/t.statesPerTxn+1] {
 			// All edges of this state are done, so return to its parent.
 			t.path = t.path[:len(t.path)-1]
 			if t.lowLink[state] == t.index[state] {

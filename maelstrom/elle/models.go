@@ -42,8 +42,8 @@ var aliases = map[string]string{
 	"strong-PL-2":           "strong-read-committed",
 }
 
-// weaker maps each model to the weaker models that it directly implies.
-var weaker = relation{
+// weakerModels maps each model to the weaker models that it directly implies.
+var weakerModels = relation{
 	"read-committed":                    "read-uncommitted",
 	"cursor-stability":                  "read-committed",
 	"monotonic-view":                    "read-committed",
@@ -100,8 +100,8 @@ var forbids = relation{
 	"strict-serializable":               "G2-realtime PL-SS-cycle-exists",
 }
 
-// implies maps each anomaly to the more general anomalies of which it is a special case.
-var implies = relation{
+// generalizations maps each anomaly to the more general anomalies of which it is a special case.
+var generalizations = relation{
 	"G0":                          "G1c G0-process",
 	"G0-process":                  "G1c-process G0-realtime",
 	"G0-realtime":                 "G1c-realtime",
@@ -167,7 +167,7 @@ func (r relation) implying(names map[string]bool) map[string]bool {
 // Models returns the sorted names of all models that Check supports.
 func Models() []string {
 	all := map[string]bool{}
-	for name, others := range weaker {
+	for name, others := range weakerModels {
 		all[name] = true
 		for _, other := range strings.Fields(others) {
 			all[other] = true
@@ -193,27 +193,27 @@ func Forbidden(models ...string) (map[string]bool, error) {
 		}
 	}
 	direct := map[string]bool{}
-	for model := range weaker.impliedBy(names...) {
+	for model := range weakerModels.impliedBy(names...) {
 		for _, anomaly := range strings.Fields(forbids[model]) {
 			direct[anomaly] = true
 		}
 	}
-	return implies.implying(direct), nil
+	return generalizations.implying(direct), nil
 }
 
 // RuledOut returns the models that the anomalies violate, split into the weakest ones and the rest.
 func RuledOut(anomalies ...string) (weakest, others []string) {
-	present, violated := implies.impliedBy(anomalies...), map[string]bool{}
+	present, violated := generalizations.impliedBy(anomalies...), map[string]bool{}
 	isPresent := func(anomaly string) bool { return present[anomaly] }
 	for model, forbidden := range forbids {
 		if slices.ContainsFunc(strings.Fields(forbidden), isPresent) {
 			violated[model] = true
 		}
 	}
-	violated = weaker.implying(violated)
+	violated = weakerModels.implying(violated)
 	isViolated := func(model string) bool { return violated[model] }
 	for _, model := range slices.Sorted(maps.Keys(violated)) {
-		if slices.ContainsFunc(strings.Fields(weaker[model]), isViolated) {
+		if slices.ContainsFunc(strings.Fields(weakerModels[model]), isViolated) {
 			others = append(others, model)
 		} else {
 			weakest = append(weakest, model)

@@ -86,7 +86,7 @@ func (r *reachability) sortTopologically() {
 		for ; numCompleted < r.completedBefore[v]; numCompleted++ {
 			visit(r.byCompletion[numCompleted])
 		}
-		for i := reverseGraph.first[v]; i < reverseGraph.first[v+1]; i++ {
+		for i := reverseGraph.firstEdge[v]; i < reverseGraph.firstEdge[v+1]; i++ {
 			visit(reverseGraph.edges[i].to)
 		}
 		r.position[v] = int32(len(r.order))
@@ -122,18 +122,18 @@ func (r *reachability) computeAncestors(block []chunk) {
 	// Propagate the bits in topological order. The graph does not store real-time edges. Instead,
 	// each node inherits from prefixBits the bits of all nodes that completed before its
 	// invocation. The entries prefixBits[first] to prefixBits[filled] are up to date.
-	filled := int32(len(r.byCompletion))
+	lastFilled := int32(len(r.byCompletion))
 	for _, v := range r.order[from:to] {
 		if r.rank[v] >= 0 {
-			filled = min(filled, r.rank[v])
+			lastFilled = min(lastFilled, r.rank[v])
 		}
 	}
-	first := filled // no node in byCompletion[:first] is in the range
+	first := lastFilled // no node in byCompletion[:first] is in the range
 	r.prefixBits[first] = 0
 	for _, v := range r.order[from:to] {
-		for ; filled < r.completedBefore[v]; filled++ {
-			u := r.byCompletion[filled]
-			r.prefixBits[filled+1] = r.prefixBits[filled] | r.ownBits[u] | r.ancestors[u]
+		for ; lastFilled < r.completedBefore[v]; lastFilled++ {
+			u := r.byCompletion[lastFilled]
+			r.prefixBits[lastFilled+1] = r.prefixBits[lastFilled] | r.ownBits[u] | r.ancestors[u]
 		}
 		if r.completedBefore[v] > first {
 			r.ancestors[v] |= r.prefixBits[r.completedBefore[v]]
@@ -142,7 +142,7 @@ func (r *reachability) computeAncestors(block []chunk) {
 		if out == 0 {
 			continue
 		}
-		for i := r.first[v]; i < r.first[v+1]; i++ {
+		for i := r.firstEdge[v]; i < r.firstEdge[v+1]; i++ {
 			if u := r.edges[i].to; r.position[u] < to {
 				r.ancestors[u] |= out
 			}

@@ -126,14 +126,14 @@ func (a *analysis) checkLostUpdates() {
 			if _, writes := a.nextWrite(At{t, i}); !writes {
 				continue
 			}
-			s := readVersion{key: op.Key, size: len(op.Found), null: a.readResult(*op) == nil}
-			if s.size > 0 {
-				s.last = op.Found[s.size-1]
+			observed := readVersion{key: op.Key, size: len(op.Found), null: a.readResult(*op) == nil}
+			if observed.size > 0 {
+				observed.last = op.Found[observed.size-1]
 			}
-			if other, twice := firstReader[s]; twice {
+			if other, twice := firstReader[observed]; twice {
 				a.addAnomaly(Anomaly{Type: "lost-update", At: []At{other, {t, i}}})
 			} else {
-				firstReader[s] = At{t, i}
+				firstReader[observed] = At{t, i}
 			}
 		}
 	}
