@@ -10,7 +10,7 @@ import (
 type cycleClass struct {
 	name string // the type of anomaly, without -process or -realtime
 	// model is the consistency model that such a cycle violates. If the search gives up before it
-	// finds the cycle, the anomaly is reported as MODEL-cycle-exists, as in Elle.
+	// finds the cycle, the anomaly's type is this name followed by "-cycle-exists", as in Elle.
 	model string
 	// allowedKinds are the kinds of edges that the cycle may have.
 	allowedKinds Kind
@@ -41,8 +41,9 @@ var cycleClasses = []cycleClass{
 	{"G2-item", "PL-3", WW | WR | RW, RW, rwAtLeastOne},
 }
 
-// strongModels maps a model to the stronger variant that a cycle violates if it needs process or
-// real-time edges.
+// strongModels gives the model that a cycle violates if the cycle includes process or real-time
+// edges. The outer key is the kind of those edges. The inner key is the model that the same class
+// of cycle violates without them.
 var strongModels = map[Kind]map[string]string{
 	Process: {
 		"PL-1":  "strong-session-PL-1",
@@ -60,11 +61,12 @@ var strongModels = map[Kind]map[string]string{
 
 var suffixes = map[Kind]string{0: "", Process: "-process", Realtime: "-realtime"}
 
-// To apply an rwRule, a search keeps one of these states for each path. The state summarizes the RW
-// edges on the path so far.
+// To apply an rwRule, a search keeps one of the following states for each path. The state
+// summarizes the RW edges on the path so far. Only the rule rwNonadjacent uses stateEarlierRW.
+// Under the other rules, a path stays in stateLastRW after its first RW edge.
 const (
 	stateNoRW      = iota
-	stateLastRW    // the last edge was RW; for rules other than rwNonadjacent: some edge was RW
+	stateLastRW    // the last edge of the path is an RW edge
 	stateEarlierRW // the path has an RW edge, but not as its last edge
 	numStates
 )
@@ -85,8 +87,8 @@ func (r rwRule) nextState(state int32, e *edge) (int32, bool) {
 	return state, true
 }
 
-// findCycles records a shortest cycle for each forbidden type of anomaly, unless an anomaly that it
-// has already found implies that type.
+// findCycles records a shortest cycle for each forbidden type of anomaly. It skips the types that
+// are implied by an anomaly that it has already found.
 func (a *analysis) findCycles() {
 	g := newGraph(a.txns, a.edges)
 	impliedTypes := map[string]bool{}
@@ -121,15 +123,16 @@ func (a *analysis) findCycles() {
 	}
 }
 
-// hasCycle reports whether the graph has any cycle, optionally including real-time order. Most
-// histories have none, and need no further search.
+// hasCycle reports whether the graph has any cycle. If realtime is true, real-time order counts as
+// edges too. Most histories have no cycle, and need no further search.
 func (g *graph) hasCycle(realtime bool) bool {
+	// math.MaxUint8 has every bit set, so it allows all kinds of edges.
 	all := g.findComponents(math.MaxUint8, false)
 	return slices.Contains(all.cyclic, true) || realtime && hasRealtimeCycle(g, all)
 }
 
-// hasRealtimeCycle reports whether a transaction has a path to one that completed before it was
-// invoked.
+// hasRealtimeCycle reports whether some transaction T has a path to a transaction that completed
+// before T was invoked.
 func hasRealtimeCycle(g *graph, c *components) bool {
 	for v := range g.txns {
 		if c.minCompletion[c.componentOf[v]] < g.txns[v].Invoked {
@@ -147,21 +150,25 @@ type cycleFinder struct {
 	*graph
 	cycleClass
 	allowed   Kind
-	pruning   *components // the components under the allowed edges, which prune the search
+	pruning   *components // the components of the graph of allowed edges; they limit the search
 	stepsLeft int
-	seen      []int32 // by search node, the ID of the last search that visited it
-	parent    []visit // by search node, the node and the edge from which it was reached
-	searchID  int32
-	best      []Step
+	// seen and parent are indexed by search node, which is txn*numStates + state. seen has the ID
+	// of the last search that visited the node. parent has the node and the edge from which that
+	// search reached it.
+	seen     []int32
+	parent   []visit
+	searchID int32
+	best     []Step
 }
 
-// shortestCycle returns a shortest cycle of class c. If order is Process or Realtime, the cycle may
-// also have edges of that kind. gaveUp reports that a cycle exists but that the search ran out of
-// steps.
+// shortestCycle returns a shortest cycle of class c. If order is Process or Realtime, the cycle is
+// also allowed to have edges of that kind. gaveUp reports that a cycle exists, but that the search
+// has used up maxSearchSteps.
 //
-// A shortest cycle has at most one real-time edge. Given two such edges a → b and c → d, either a
-// precedes d or c precedes b, and that edge makes a shorter cycle. It is therefore enough to search
-// for a path from a transaction to one that completed before it was invoked.
+// A shortest cycle has at most one real-time edge. If a cycle has two, a → b and c → d, then either
+// a precedes d or c precedes b in real time, and that third edge makes a shorter cycle. It is
+// therefore enough to search for a path from a transaction T to a transaction that completed before
+// T was invoked.
 func (g *graph) shortestCycle(c cycleClass, order Kind) (cycle []Step, gaveUp bool) {
 	f := &cycleFinder{graph: g, cycleClass: c, allowed: c.allowedKinds | order, stepsLeft: maxSearchSteps}
 	ruleComponents := g.findComponents(f.allowed, c.rw == rwSingle || c.rw == rwNonadjacent)
@@ -218,8 +225,8 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 	component := f.pruning.componentOf[e.from]
 	inComponent := func(v int32) bool { return f.pruning.componentOf[v] == component }
 	path := f.shortestPath(e.to, state, inComponent, func(v, state int32) bool {
-		// Edge e closes the cycle. If e is an RW edge, rwNonadjacent forbids a path that ends with
-		// another one.
+		// Edge e closes the cycle, so it follows the path's last edge. Under rwNonadjacent, these
+		// two edges must not both be RW edges.
 		return v == e.from && f.hasRequiredRW(state) &&
 			(f.rw != rwNonadjacent || e.kind&RW == 0 || state == stateEarlierRW)
 	})

@@ -14,7 +14,7 @@ const (
 	marginTop   = 34
 	letterWidth = 7.3 // the width of a character in a 12 px monospace font
 	boxGap      = 8
-	labelWidth  = 90 // the maximum distance that an arrow's label extends beyond the boxes
+	labelWidth  = 90 // how far an arrow's label can extend to the right of the boxes
 )
 
 // An arrow is the label and color of one kind of step.
@@ -38,7 +38,8 @@ func (b box) centerX() float64 { return b.x + b.width/2 }
 func (x Explainer) Draw(a Anomaly) []byte {
 	var rows, steps strings.Builder
 	boxes := map[At]box{}
-	var left, width float64 // the x of the first column of boxes, and the width of the widest row
+	// The x coordinate of the first column of boxes, and the width of the widest row.
+	var left, width float64
 	for i, t := range a.txns() {
 		label := fmt.Sprintf("T%d  %s", i+1, x.Where(t))
 		left = max(left, marginLeft+float64(utf8.RuneCountInString(label)+1)*letterWidth)
@@ -83,6 +84,8 @@ func drawStep(b *strings.Builder, s Step, from, to box, last bool) {
 	path := fmt.Sprintf("M%.1f %.1fC%.1f %.1f %.1f %.1f %.1f %.1f", x1, y1, x1, y1+30, x2, y2-30, x2, y2)
 	x, y := (x1+x2)/2+6, (y1+y2)/2+4
 	if last {
+		// The arrow goes down from its source, left to x = side, and up to a point above its
+		// target.
 		const side, down, up = 20, 24, 30
 		path = fmt.Sprintf("M%.1f %.1fv%dH%dV%.1fH%.1fV%.1f", x1, y1, down, side, y2-up, x2, y2)
 		x, y = side+6, y1+down-6

@@ -10,14 +10,14 @@
 // # Limitations
 //
 // For lists, reads reveal the order of all relevant versions, so the verdicts on serializability
-// are exact. For registers, and for snapshot isolation with values that were never read, the
-// problem is NP-complete. Every reported anomaly is then real, but about 2 in 1,000 invalid
-// histories may pass.
+// are exact. The problem is NP-complete in two cases: for registers, and for snapshot isolation if
+// some values were never read. In these cases every reported anomaly is real, but the checker
+// misses about 2 in 1,000 invalid histories.
 //
 // Weaker models are checked only against the order that reads reveal. For example, a dirty write
-// (G0) of registers is found only if one of the transactions reads between its own writes. Without
-// such a read, no checker can detect it: a later read returns either the last value or an older
-// one, and the model "read uncommitted" allows both.
+// (G0) of registers is found only if one of the transactions reads between its own writes. No
+// checker can detect the dirty write without such a read. A later read returns either the last
+// value or an older one, and the model "read uncommitted" allows both.
 package elle
 
 import (
@@ -34,7 +34,7 @@ type Txn struct {
 	Done    int // the position of the completion, if Outcome is OK
 }
 
-// An Op is a micro-operation of a transaction.
+// An Op is a micro-operation, which is one read or write within a transaction.
 type Op struct {
 	Write bool // a write to a register or an append to a list; false for a read
 	Key   int
@@ -45,7 +45,8 @@ type Op struct {
 // An Outcome says whether a transaction committed.
 type Outcome uint8
 
-// A transaction committed, or aborted, or its outcome is unknown.
+// OK means that the transaction committed, and Failed means that it aborted. Unknown means that
+// either could have happened.
 const (
 	OK Outcome = iota
 	Failed
@@ -83,7 +84,8 @@ type Anomaly struct {
 // transaction.
 type At struct{ Txn, Op int }
 
-// A Step is an edge of the dependency graph. It says that From's transaction precedes To's.
+// A Step is an edge of the dependency graph. The transaction of From precedes the transaction of
+// To.
 type Step struct {
 	Kind     Kind
 	From, To At // Op is -1 for Process and Realtime steps
@@ -162,7 +164,8 @@ type keyOps struct {
 
 type version struct{ key, value int }
 
-// A write is the micro-operation that wrote a version, and its index in keyOps.writes.
+// A write identifies the micro-operation that wrote a version. Its number is the index of that
+// micro-operation in keyOps.writes.
 type write struct {
 	At
 	number int
@@ -170,8 +173,8 @@ type write struct {
 
 const maxExamples = 3 // per type of anomaly
 
-// addAnomaly records an anomaly, unless there are already maxExamples of its type, or one of its
-// type in the same transaction.
+// addAnomaly records an anomaly. It skips the anomaly if maxExamples of the same type are already
+// recorded, or if one of the same type is recorded for the same transaction.
 func (a *analysis) addAnomaly(anomaly Anomaly) {
 	sameType := 0
 	for _, other := range a.anomalies {
@@ -233,7 +236,8 @@ func (a *analysis) addEdge(kind Kind, from, to At) {
 }
 
 // addProcessEdges orders the committed transactions of each process, if the models require process
-// order. It does nothing if they require real-time order, which implies process order.
+// order. It does nothing if the models require real-time order, because real-time order implies
+// process order.
 func (a *analysis) addProcessEdges() {
 	if a.needsRealtime() || !a.forbidden["G0-process"] {
 		return
@@ -251,8 +255,8 @@ func (a *analysis) addProcessEdges() {
 	}
 }
 
-// needsRealtime reports whether the models require a transaction to follow all transactions that
-// completed before it was invoked.
+// needsRealtime reports whether the models require real-time order. In that order, a transaction T
+// follows every transaction that completed before T was invoked.
 func (a *analysis) needsRealtime() bool { return a.forbidden["G0-realtime"] }
 
 func (a *analysis) result() Result {

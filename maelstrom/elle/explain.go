@@ -32,8 +32,8 @@ type Explainer struct {
 	Where     func(txn int) string // describes a transaction, for example "n1 at 0.2 s"
 }
 
-// Explain describes an anomaly, without a final period. It calls the transactions T1, T2 and so on,
-// in the order in which it mentions them.
+// Explain describes an anomaly in text that has no final period. The text names the transactions
+// T1, T2 and so on, in order of first mention.
 func (x Explainer) Explain(a Anomaly) string {
 	e := &explanation{Explainer: x}
 	name := a.Type
@@ -52,8 +52,8 @@ func (x Explainer) Explain(a Anomaly) string {
 	return name + ": " + strings.Join(steps, ". ") + ". No order of these transactions explains this"
 }
 
-// Details returns the text of Explain, followed by a line with the micro-operations of each
-// transaction.
+// Details returns the text of Explain, followed by one line per transaction. Each line lists that
+// transaction's micro-operations.
 func (x Explainer) Details(a Anomaly) string {
 	var b strings.Builder
 	b.WriteString(x.Explain(a) + ".\n\n")
@@ -221,8 +221,8 @@ func (e *explanation) describeNonCycle(a Anomaly) string {
 	return "the anomaly involves " + txn
 }
 
-// formatEarlierOps lists the micro-operations that precede at in its transaction and use the same
-// key.
+// formatEarlierOps lists the earlier micro-operations of the given one's transaction that use the
+// same key.
 func (e *explanation) formatEarlierOps(at At) (text string) {
 	for _, op := range e.Txns[at.Txn].Ops[:at.Op] {
 		if op.Key == e.op(at).Key {

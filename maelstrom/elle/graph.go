@@ -8,16 +8,16 @@ import (
 // A Kind is the type of a dependency, the reason why one transaction precedes another.
 type Kind uint8
 
-// The kinds of dependencies from a transaction A to a transaction B. The combination RW|Realtime is
-// an RW dependency in which only real-time order shows that B's write came after the version that A
-// read.
+// These are the kinds of dependencies from a transaction A to a transaction B. They are bits, which
+// can be combined. For example, RW|Realtime is an RW dependency in which only real-time order shows
+// that B's write came after the version that A read.
 const (
 	WW       Kind = 1 << iota // B overwrote or appended to A's write
 	WR                        // B read A's write
 	RW                        // B overwrote or appended to the version that A read
 	Process                   // one process ran A and then B
 	Realtime                  // A completed before B was invoked
-	Derived                   // with WW or RW, the version order was inferred from other dependencies
+	Derived                   // added to WW or RW if the version order was inferred from other dependencies
 )
 
 // String returns Elle's name for the kind.
@@ -43,7 +43,7 @@ type edge struct {
 // A graph is a dependency graph. Its edges are sorted by their source transaction.
 type graph struct {
 	txns      []Txn
-	firstEdge []int32 // the edges of v are edges[first[v]:first[v+1]]
+	firstEdge []int32 // transaction v has edges[firstEdge[v]:firstEdge[v+1]]
 	edges     []edge
 }
 
@@ -64,8 +64,8 @@ func newGraph(txns []Txn, edges []edge) *graph {
 	return g
 }
 
-// completion returns the position at which transaction v committed, or math.MaxInt if it is not
-// known to have committed.
+// completion returns the position in the history at which transaction v committed, or math.MaxInt
+// if v is not known to have committed.
 func (g *graph) completion(v int32) int {
 	if g.txns[v].Outcome == OK {
 		return g.txns[v].Done
@@ -112,7 +112,7 @@ type tarjan struct {
 	*graph
 	*components
 	allowed Kind
-	index   []int32 // by state, the order of discovery from 1, or 0 if it is unvisited
+	index   []int32 // by state, its number in order of discovery, starting at 1; 0 if it is unvisited
 	lowLink []int32
 	// stateMinCompletion has, for each state, the earliest completion among the transactions that
 	// the state is known to reach.
@@ -169,8 +169,8 @@ func (t *tarjan) search(root int32) {
 	}
 }
 
-// followEdge returns the state that e leads to. It returns false if the kind of e is not allowed,
-// or if e would be the second RW edge in a row where that is forbidden.
+// followEdge returns the state that e leads to. It returns false if the kind of e is not allowed.
+// It also returns false if RW edges must not be adjacent and e would be the second one in a row.
 func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	if e.kind&^t.allowed != 0 {
 		return 0, false
@@ -184,8 +184,8 @@ func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	return 2*e.to + 1, state%2 == 0
 }
 
-// mergeSuccessor handles an edge from state to its successor. It updates the low link and the
-// earliest reachable completion of state with those of the successor.
+// mergeSuccessor handles an edge from state to successor. It lowers the state's low link and
+// earliest reachable completion to the successor's values, if those are smaller.
 func (t *tarjan) mergeSuccessor(state, successor int32) {
 	if c := t.componentOf[successor]; c != noComponent {
 		t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.components.minCompletion[c])

@@ -2,9 +2,10 @@ package elle
 
 import "slices"
 
-// A read precedes every write to its key that no read has observed. maxUnreadWrites limits how many
-// of these unread writes get such edges, because without a limit the graph could have an edge for
-// every pair of transactions. The earliest writes reveal the most anomalies, so those are used.
+// If no read has observed a write, then every read of that key precedes the write, and needs an
+// edge to it. The graph could therefore have an edge for every pair of transactions. To prevent
+// that, only the first maxUnreadWrites unread writes of a key get such edges. The earliest writes
+// reveal the most anomalies.
 const maxUnreadWrites = 64
 
 // addListEdges infers the version order of a list from its reads, and adds the resulting
@@ -76,8 +77,8 @@ func (a *analysis) longestRead(k *keyOps) (list []int) {
 }
 
 // checkDirtyUpdate records a dirty-update anomaly if a committed append follows the failed one,
-// with only appends of unknown outcome between them. later holds the values after the failed
-// append.
+// with only appends of unknown outcome between them. The argument later lists the values that
+// follow the failed append's value.
 func (a *analysis) checkDirtyUpdate(later []int, k *keyOps, failed At) {
 	for _, value := range later {
 		w, known := a.writes[version{k.key, value}]
@@ -92,8 +93,8 @@ func (a *analysis) checkDirtyUpdate(later []int, k *keyOps, failed At) {
 }
 
 // addListReadEdges orders each read after the last append that it observed (WR), and before the
-// next append (RW). longest is the longest list that was read, appends has the append of each of
-// its elements, and unread has the appends that no read observed.
+// next append (RW). longest is the longest list that was read, and appends[i] is the
+// micro-operation that appended longest[i]. unread lists the appends that no read observed.
 func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []At) {
 	next := make([]At, len(appends)+1) // next[i] is the first valid append at index i or later
 	next[len(appends)] = At{Txn: -1}

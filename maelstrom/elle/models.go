@@ -12,8 +12,8 @@ import (
 // others. The tables here are shorter, but equivalent for every model and anomaly
 // (testdata/models.txt). They differ from Elle's in these ways:
 //   - Models have descriptive names, and Adya's names are aliases. Elle does the opposite.
-//   - Entries that follow from others are omitted, for example that serializable forbids G1.
-//   - Elle has GSIb in one table and G-SIb in the other. Both are G-SIb here.
+//   - Entries that follow from others are omitted. An example is "serializable forbids G1".
+//   - Elle spells one anomaly both GSIb and G-SIb. It is always G-SIb here.
 //   - garbage-read is new. Elle gives no verdict if a list has a value that was never written, and
 //     overlooks such a value in a register.
 
@@ -75,7 +75,8 @@ var weakerModels = relation{
 	"PRAM":                              "monotonic-reads monotonic-writes read-your-writes",
 }
 
-// forbids maps each model to the anomalies that it forbids and that no weaker model forbids.
+// forbids maps each model to the anomalies that it forbids in addition to those that its weaker
+// models forbid.
 var forbids = relation{
 	"read-uncommitted":                  "G0 duplicate-elements cyclic-versions PL-1-cycle-exists garbage-read",
 	"read-committed":                    "G1 PL-2-cycle-exists",
@@ -142,6 +143,7 @@ func (r relation) impliedBy(names ...string) map[string]bool {
 	for todo := names; len(todo) > 0; todo = todo[1:] {
 		if !all[todo[0]] {
 			all[todo[0]] = true
+			// The three-index slice keeps append from writing to the caller's array.
 			todo = append(todo[:len(todo):len(todo)], strings.Fields(r[todo[0]])...)
 		}
 	}

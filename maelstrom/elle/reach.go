@@ -9,21 +9,22 @@ import (
 // block of writers at a time, and represents a set of them as a bit mask.
 type reachability struct {
 	eventGraph
-	// Each writer has one bit for its snapshot and one for its commit, commitShift bits higher.
-	// commitShift is 0 if the snapshot and the commit are the same node.
+	// commitShift is the distance between a writer's two bits in a mask. The lower bit stands for
+	// the writer's snapshot, and the higher bit for its commit. commitShift is 0 if the snapshot
+	// and the commit are the same node.
 	commitShift     int
 	committed       []bool  // by node, whether the outcome is OK or a read observed one of its writes
 	order           []int32 // the nodes in topological order
 	position        []int32 // each node's index in order
 	byCompletion    []int32 // the OK nodes in order of completion; empty without real-time order
 	rank            []int32 // each node's index in byCompletion, or -1
-	completedBefore []int32 // by node, how many of byCompletion completed before its invocation
+	completedBefore []int32 // by node, how many nodes of byCompletion completed before it was invoked
 	// ownBits has each node's own bit, if the node is a writer in the current block.
 	ownBits    []uint64
 	ancestors  []uint64 // by node, the bits of the writers that precede it
 	prefixBits []uint64 // at index n, the bits of byCompletion[:n] and their ancestors
-	lastRange  [2]int32 // the range of order that the previous block changed
-	// newOrderings counts the pairs of versions that deriveEdges has newly ordered.
+	lastRange  [2]int32 // the index range within r.order that the previous block changed
+	// newOrderings counts the pairs of versions whose order deriveEdges has newly inferred.
 	newOrderings int
 }
 
@@ -67,9 +68,9 @@ func newReachability(g eventGraph, realtime bool) *reachability {
 	return r
 }
 
-// sortTopologically fills in order and position. It visits the nodes in order of invocation, and
-// places each one directly after its last predecessor. This keeps the operations on one key close
-// together.
+// sortTopologically fills in r.order and r.position. It visits the nodes in order of invocation,
+// and places each one directly after its last predecessor. This keeps the operations on one key
+// close together, so computeAncestors has only a short range to scan.
 func (r *reachability) sortTopologically() {
 	reversed := slices.Clone(r.edges)
 	for i := range reversed {
@@ -120,8 +121,8 @@ func (r *reachability) computeAncestors(block []chunk) {
 	}
 	r.lastRange = [2]int32{from, to}
 	// Propagate the bits in topological order. The graph does not store real-time edges. Instead,
-	// each node inherits from prefixBits the bits of all nodes that completed before its
-	// invocation. The entries prefixBits[first] to prefixBits[filled] are up to date.
+	// each node gets from prefixBits the bits of all nodes that completed before it was invoked.
+	// The entries from prefixBits[first] to prefixBits[lastFilled] are up to date.
 	lastFilled := int32(len(r.byCompletion))
 	for _, v := range r.order[from:to] {
 		if r.rank[v] >= 0 {

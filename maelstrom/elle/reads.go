@@ -30,9 +30,9 @@ func (a *analysis) checkDuplicates(at At) {
 	}
 }
 
-// checkObservedWrite examines a write whose value a read observed. It records an aborted read
-// (G1a), a future read or an intermediate read (G1b) if the read should not have observed it.
-// isLast reports whether the value is the last element of the read's result.
+// checkObservedWrite examines a write whose value a read observed. If the read should not have
+// observed that value, it records an aborted read (G1a), a future read or an intermediate read
+// (G1b). isLast is true if the value is the last element of the read's result.
 func (a *analysis) checkObservedWrite(read, written At, isLast bool) {
 	switch {
 	case !a.mayHaveCommitted(written):
@@ -62,7 +62,7 @@ func (a *analysis) nextWrite(at At) (At, bool) {
 // operations on the key.
 func (a *analysis) checkInternal(k *keyOps, at At) {
 	var expected []int // the suffix that the read must have, or nil if any result is valid
-	exact := false     // expected is the complete list
+	exact := false     // expected is the complete result, and not only a suffix
 	for _, op := range a.txns[at.Txn].Ops[:at.Op] {
 		switch {
 		case op.Key != k.key:
@@ -91,7 +91,8 @@ func (a *analysis) readResult(read Op) []int {
 }
 
 // findDuplicate returns a value that occurs more than once in list. It compares each value with the
-// previous ones in a small window, and sorts a longer list first so that duplicates are adjacent.
+// 32 values before it. A list that is longer than that is sorted first, so that duplicates are
+// adjacent.
 func findDuplicate(list []int) (value int, twice bool) {
 	const window = 32
 	if len(list) > window {
@@ -108,6 +109,7 @@ func findDuplicate(list []int) (value int, twice bool) {
 // checkLostUpdates finds pairs of transactions that read the same version of a key and then both
 // wrote to it.
 func (a *analysis) checkLostUpdates() {
+	// A readVersion identifies the result of a read by its key, its length and its last element.
 	type readVersion struct {
 		key, size, last int
 		null            bool

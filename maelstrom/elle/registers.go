@@ -22,14 +22,14 @@ type register struct {
 // uses these rules:
 //   - Every value follows the initial null.
 //   - If a transaction reads v and then writes w, then w follows v.
-//   - If a transaction writes v and then reads another transaction's w, then w follows v. Reading
-//     another transaction's write between two own writes is therefore a dirty write (G0).
-//   - With real-time order, a value follows those whose writers completed before its writer was
+//   - If a transaction writes v and then reads another transaction's w, then w follows v. If it
+//     then writes to the key again, the result is a dirty write (G0).
+//   - With real-time order, w follows v if the writer of v completed before the writer of w was
 //     invoked.
 //
 // The third rule assumes that a transaction reads its own write or a later one, as Adya's
-// definition of a history requires. A system that violates this may still order its writes
-// correctly, so the rule applies only if a.readsOwnWrites is set.
+// definition of a history requires. A system that violates this assumption might still order its
+// writes correctly, so the rule applies only if a.readsOwnWrites is set.
 func (a *analysis) addRegisterEdges(k *keyOps) {
 	r := a.newRegister(k)
 	a.registers = append(a.registers, r)
@@ -78,7 +78,8 @@ func (a *analysis) previousWrite(read At) (own At, wrote bool) {
 }
 
 // observesOwnWrites reports whether transactions read their own writes to registers. That is the
-// case if at least one did, and none read a value that must be older than its own write.
+// case if at least one transaction read its own write, and no transaction read a value that must be
+// older than its own write.
 func (a *analysis) observesOwnWrites() (observed bool) {
 	for _, k := range a.orderedKeys {
 		for _, at := range k.reads {
@@ -97,9 +98,11 @@ func (a *analysis) observesOwnWrites() (observed bool) {
 	return observed
 }
 
-// isOlderWrite reports whether the first write must precede the second, ownWrite. That is the case
-// if its transaction committed before the transaction of ownWrite was invoked, or if that
-// transaction had read or written the value before ownWrite.
+// isOlderWrite reports whether the write at written must precede the write at ownWrite. Let T be
+// the transaction of ownWrite. The other write is older in either of these cases:
+//
+//   - Its transaction committed before T was invoked.
+//   - T had already read or written its value before ownWrite.
 func (a *analysis) isOlderWrite(written, ownWrite At) bool {
 	if w := &a.txns[written.Txn]; w.Outcome == OK && w.Done < a.txns[ownWrite.Txn].Invoked {
 		return true
@@ -177,8 +180,9 @@ func (a *analysis) addInitialReadEdges(r *register) {
 }
 
 // addRealtimeOverwriteEdges orders the readers of version v before the writes that were invoked
-// after v's writer completed. It stops at the first write that was invoked after one of these
-// writes had completed, because real-time order implies the remaining edges.
+// after v's writer completed. It visits those writes in order of invocation, and stops at the first
+// one that was invoked after an already visited write had completed. Real-time order implies the
+// edges to all remaining writes.
 func (a *analysis) addRealtimeOverwriteEdges(r *register, v int) {
 	if r.writers[v].Txn < 0 || a.txns[r.writers[v].Txn].Outcome != OK || len(r.readers[v+1]) == 0 {
 		return

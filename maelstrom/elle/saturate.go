@@ -7,28 +7,28 @@ import (
 
 // Reads do not reveal the complete version order. They show little about a register, and nothing
 // about the unread appends of a list. If the model requires a total order of transactions, more can
-// be inferred. Take two versions v and w of a key. If the writer of v precedes a writer or a reader
-// of w, then v precedes w, so every reader of v precedes the writer of w. Saturation repeats this
-// step until it finds nothing new (as in Biswas and Enea, "On the Complexity of Checking
-// Transactional Consistency", 2019).
+// be inferred. Take two versions v and w of a key. If the writer of v precedes the writer of w or a
+// reader of w, then v precedes w. Every reader of v must then precede the writer of w. Saturation
+// repeats this inference until it finds nothing new (as in Biswas and Enea, "On the Complexity of
+// Checking Transactional Consistency", 2019).
 //
 // Under snapshot isolation, a transaction has two events in the order: its snapshot and its commit.
 // A WW or WR edge leads from a commit to a snapshot, and an RW edge leads from a snapshot to a
 // commit (as in Zhang et al., "Viper: A Fast Snapshot Isolation Checker", 2023).
 
 const (
-	maxRounds = 20 // rounds of inference; no history has needed more
+	maxRounds = 20 // limits the rounds of inference; no known history needs more
 	blockSize = 64 // the bits in a mask of writers
 )
 
 // An orderRule describes a model that requires a total order of transactions.
 type orderRule struct {
 	name      string // the model; a violation is reported as NAME-cycle-exists
-	order     Kind   // Process or Realtime if the total order must respect that order, or else 0
-	snapshots bool   // a transaction may read from a snapshot that precedes its commit
+	order     Kind   // Process or Realtime if the total order must respect such edges, or else 0
+	snapshots bool   // a transaction is allowed to read from a snapshot that precedes its commit
 }
 
-// orderRules lists the strongest model first. The columns are the fields name, order and snapshots.
+// orderRules lists the strongest model first.
 var orderRules = []orderRule{
 	{"PL-SS", Realtime, false},
 	{"strong-snapshot-isolation", Realtime, true},
@@ -122,6 +122,8 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	for i := range edges {
 		e := &edges[i]
 		e.from, e.to = 2*e.from, 2*e.to
+		// An RW edge leads from a snapshot to a commit, and other edges from a commit to a
+		// snapshot.
 		if e.kind&RW != 0 {
 			e.to++
 		} else {
@@ -138,7 +140,8 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 	return eventGraph{newGraph(txns, edges), 2}
 }
 
-// toTxnCycle converts a cycle of events to a cycle of transactions.
+// toTxnCycle converts a cycle of events to a cycle of transactions. It drops the steps of kind 0,
+// which lead from a transaction's snapshot to its own commit.
 func (g eventGraph) toTxnCycle(cycle []Step) (steps []Step) {
 	for _, s := range cycle {
 		if s.Kind != 0 {
@@ -199,13 +202,13 @@ func (r *register) committedVersions(reach *reachability) (versions []int) {
 	return versions
 }
 
-// deriveEdges infers the order of the chunk's versions from their ancestors, and adds WW and RW
-// edges for each newly ordered pair.
+// deriveEdges infers the order of the chunk's versions from reach.ancestors. For each pair of
+// versions whose order was not known before, it adds WW and RW edges.
 func (a *analysis) deriveEdges(reach *reachability, c chunk) {
 	// Bit j of later[i] is set if version j of the chunk follows version i.
 	later := make([]uint64, len(c.versions))
-	// A version precedes w if its writer precedes w's commit, or commits before the snapshot of a
-	// read of w.
+	// Version v precedes version w if v's writer precedes the commit of w's writer. It also
+	// precedes w if v's writer commits before the snapshot of a transaction that reads w.
 	for j, w := range c.versions {
 		earlier := reach.ancestors[reach.commit(c.writers[w])]
 		for _, at := range c.readers[w+1] {

@@ -6,13 +6,15 @@ import (
 	"slices"
 )
 
-// Upstream returns the result that Elle 0.2.2 gives when upstream Maelstrom runs it. txns must hold
-// the micro-operations of the replies, even if they differ from the requests.
+// Upstream returns the result that Elle 0.2.2 gives when upstream Maelstrom runs it. The
+// micro-operations in txns must be taken from the nodes' replies, even where the replies differ
+// from the requests.
 //
-// For registers, Elle infers only that a value follows the initial null, and follows the value that
-// its transaction read first. Elle overlooks values that were never written, with one exception: it
-// gives no verdict if the longest read of a list has such a value. This function then returns an
-// error.
+// For registers, Elle infers only two things. Every value follows the initial null, and a value
+// that a transaction writes follows the value that the transaction read first.
+//
+// Elle overlooks values that were never written, with one exception. If the longest read of a list
+// has such a value, Elle gives no verdict, and Upstream returns an error.
 func Upstream(txns []Txn, o Options) (Result, error) {
 	a, err := newAnalysis(txns, o)
 	if err != nil {
