@@ -13,7 +13,7 @@ import (
 type value struct {
 	n          int64
 	index      int // its index in scanner.values
-	sent       time.Duration
+	sentAt     time.Duration
 	invocation int    // index of the operation that sent it
 	sentTo     uint64 // the nodes that were sent a message with its number, as a set of nodeBits
 
@@ -58,9 +58,9 @@ const (
 	embeddedJSON  = `""` // JSON inside a string
 )
 
-// columns names the positions in short nested arrays, such as [version, value]. It is indexed by
+// columnNames names the positions in short nested arrays, such as [version, value]. It is indexed by
 // the array's length.
-var columns = [][]string{
+var columnNames = [][]string{
 	1: {"[0/1]"},
 	2: {"[0/2]", "[1/2]"},
 	3: {"[0/3]", "[1/3]", "[2/3]"},
@@ -109,11 +109,11 @@ const (
 // all of them had been sent by a client, and if they include at least 3/5 of all values. numValues
 // is the number of all values.
 func (p *bodyPath) holdsValues(numValues int) certainty {
-	covers := func(p *bodyPath) bool { return p != nil && 5*p.numSeen >= 3*numValues }
+	hasMostValues := func(p *bodyPath) bool { return p != nil && 5*p.numSeen >= 3*numValues }
 	switch {
 	case p.coincidence, 5*p.nonValues >= p.integers: // also if the path has no integers
 		return notValues
-	case p.nonValues == 0 && (covers(p) || covers(p.allColumns)):
+	case p.nonValues == 0 && (hasMostValues(p) || hasMostValues(p.allColumns)):
 		return certainlyValues
 	}
 	return maybeValues
@@ -138,10 +138,10 @@ type scanner struct {
 	byNumber []*value
 	root     bodyPath
 
-	event    int // the event that is being scanned
-	now      time.Duration
-	dest     uint64 // the nodeBit of its receiver
-	mentions int    // the total number of recorded mentions
+	event       int // the event that is being scanned
+	now         time.Duration
+	destBit     uint64 // the nodeBit of its receiver
+	numMentions int    // the total number of recorded mentions
 }
 
 // maxMentions limits the memory use if nodes keep sending each other all their values. Once the
@@ -221,12 +221,12 @@ func (s *scanner) scanObject(b []byte, path *bodyPath) {
 // column gets its own path.
 func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 	allColumns := path.child(arrayElement)
-	length := len(columns)
+	length := len(columnNames)
 	if inArray {
 		length = 0
 		for range rawjson.Elements(b) {
 			length++
-			if length == len(columns) {
+			if length == len(columnNames) {
 				break
 			}
 		}
@@ -234,8 +234,8 @@ func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 	i := 0
 	for element := range rawjson.Elements(b) {
 		elementPath := allColumns
-		if length < len(columns) {
-			elementPath = path.child(columns[length][i])
+		if length < len(columnNames) {
+			elementPath = path.child(columnNames[length][i])
 			elementPath.allColumns = allColumns
 		}
 		s.scan(element, elementPath, true)
@@ -246,11 +246,11 @@ func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 func (s *scanner) scanInteger(n int64, path *bodyPath) {
 	path.integers++
 	v := s.find(n)
-	if v == nil || v.sent > s.now {
+	if v == nil || v.sentAt > s.now {
 		path.nonValues++
 		return
 	}
-	v.sentTo |= s.dest
+	v.sentTo |= s.destBit
 	path.markSeen(v)
 	if path.allColumns != nil {
 		path.allColumns.markSeen(v)
@@ -258,6 +258,6 @@ func (s *scanner) scanInteger(n int64, path *bodyPath) {
 	last := len(v.mentions) - 1
 	if v.toExplain && (last < 0 || v.mentions[last] != mention{s.event, path}) {
 		v.mentions = append(v.mentions, mention{s.event, path})
-		s.mentions++
+		s.numMentions++
 	}
 }

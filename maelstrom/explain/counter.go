@@ -32,7 +32,7 @@ type counterRead struct {
 	node       string
 	value      int64
 	start, end time.Duration
-	done       int // index of its completion
+	completion int // index of its completion
 }
 
 // A wrongSum is a final read that returned a wrong value.
@@ -159,7 +159,7 @@ func (s wrongSum) newFinding(id ID, text, advice string, evidence ...int) findin
 		text:    text,
 		advice:  advice,
 		message: s.firstMessageID(evidence),
-		events:  func() []int { return s.diagramEvents(evidence, s.readEvents(s.done)) },
+		events:  func() []int { return s.diagramEvents(evidence, s.readEvents(s.completion)) },
 	}
 }
 

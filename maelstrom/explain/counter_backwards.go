@@ -92,18 +92,18 @@ func findView(r *register, read counterRead) (view, bool) {
 func (d decrease) explainPartialSum() (finding, bool) {
 	node := d.after.node
 	laterStreams := d.streamsTo(node, d.after.start, d.after.end)
-	for _, first := range d.streamsTo(node, d.before.start, d.before.end) {
-		second := &stream{}
+	for _, earlier := range d.streamsTo(node, d.before.start, d.before.end) {
+		later := &stream{}
 		for _, s := range laterStreams {
-			if s.kind == first.kind && s.field == first.field {
-				second = s
+			if s.messageType == earlier.messageType && s.field == earlier.field {
+				later = s
 			}
 		}
-		if !d.addsUp(d.before, first) || !d.addsUp(d.after, second) {
+		if !d.addsUp(d.before, earlier) || !d.addsUp(d.after, later) {
 			continue
 		}
-		for _, n := range first.received {
-			replied := slices.ContainsFunc(second.received, func(m streamValue) bool {
+		for _, n := range earlier.received {
+			replied := slices.ContainsFunc(later.received, func(m streamValue) bool {
 				return m.from == n.from
 			})
 			event, reason := d.findDropped(&d.events[n.event])
@@ -158,7 +158,7 @@ func (d decrease) newFinding(id ID, text, advice string, evidence ...int) findin
 		"%s returned %d. %s", d.after.node, seconds(d.before.end), d.before.value,
 		seconds(d.after.end), d.after.value, text)
 	events := func() []int {
-		reads := slices.Concat(d.readEvents(d.before.done), d.readEvents(d.after.done))
+		reads := slices.Concat(d.readEvents(d.before.completion), d.readEvents(d.after.completion))
 		return d.diagramEvents(evidence, reads)
 	}
 	return finding{id: id, rank: 1, node: d.after.node, text: text, advice: advice,

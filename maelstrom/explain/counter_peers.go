@@ -17,8 +17,8 @@ const adviceSendTotals = "Have each node periodically send the total of its own 
 // A stream is the sequence of numbers that other nodes sent to a node in one field of one type of
 // message, such as the "delta" of "gossip" messages.
 type stream struct {
-	kind, field       string // kind is the message type, as JSON
-	received, dropped []streamValue
+	messageType, field string // kind is the message type, as JSON
+	received, dropped  []streamValue
 }
 
 // A streamValue is the value of a stream's field in one message.
@@ -49,7 +49,7 @@ func (j *journal) streamsTo(node string, from, to time.Duration) []*stream {
 			}
 			name := [2]string{typeOf(e), string(m.Name)}
 			if byName[name] == nil {
-				byName[name] = &stream{kind: name[0], field: name[1]}
+				byName[name] = &stream{messageType: name[0], field: name[1]}
 				streams = append(streams, byName[name])
 			}
 			byName[name].add(e, streamValue{value, e.Src, e.Time, j.sendEvent(e)})
@@ -129,7 +129,7 @@ func (s wrongSum) explainDeltas(deltas *stream, killedAt time.Duration) []findin
 	}
 	text := fmt.Sprintf("Clients sent the other nodes %s "+
 		"of %d, but %s received %[2]d in %[4]d %[5]s messages and added it every time.",
-		units.Count(sent[delta], "add"), delta, s.node, received[delta], deltas.kind)
+		units.Count(sent[delta], "add"), delta, s.node, received[delta], deltas.messageType)
 	advice := "Give each add a unique ID, and ignore an ID that the node has already applied. " +
 		"A message can arrive twice when its sender retries."
 	return []finding{s.newFinding(CounterAppliedTwice, text, advice)}

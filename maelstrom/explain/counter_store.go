@@ -143,9 +143,9 @@ func (s wrongSum) explainRepeatedWrites(r *register, l *ledger) []finding {
 func (s wrongSum) explainLag(l lag) []finding {
 	r, v := l.register, l.view
 	w := r.writes[l.latest]
-	share := ""
+	partialNote := ""
 	if abs(l.amount) < abs(s.deficit) {
-		share = fmt.Sprintf(" This explains %d of the difference.", abs(l.amount))
+		partialNote = fmt.Sprintf(" This explains %d of the difference.", abs(l.amount))
 	}
 	duringRead := v.at >= s.start
 	if r.isStale(v) && v.latest == l.latest && (duringRead || v.kind == "read") {
@@ -159,12 +159,12 @@ func (s wrongSum) explainLag(l lag) []finding {
 		text := fmt.Sprintf("%s read %s at %s and %s, but %s had written %s at %s. %s allows "+
 			"such stale reads.", s.node, r, seconds(v.at), got, w.node, w.value, seconds(w.at), r.store)
 		advice := storeAdvice(r.store, adviceWriteFirst)
-		return []finding{s.newFinding(CounterStaleRead, text+share, advice, v.reply, v.request, w.request)}
+		return []finding{s.newFinding(CounterStaleRead, text+partialNote, advice, v.reply, v.request, w.request)}
 	}
 	if duringRead {
 		return nil
 	}
 	text := fmt.Sprintf("%s used the value %d that it saw in %s at %s, and did not read the key "+
 		"again. %s wrote %s at %s.", s.node, l.seen, r, seconds(v.at), w.node, w.value, seconds(w.at))
-	return []finding{s.newFinding(CounterNotFetched, text+share, adviceFetch, w.request, v.request, v.reply)}
+	return []finding{s.newFinding(CounterNotFetched, text+partialNote, adviceFetch, w.request, v.request, v.reply)}
 }

@@ -14,13 +14,13 @@ import (
 type absence struct {
 	*journal
 	*value
-	node      string        // the node that lacks the value
-	read      int           // index of the read's completion
-	readStart time.Duration // when that read was invoked
-	readEnd   time.Duration
-	origin    string        // the node to which a client sent the value
-	accepted  time.Duration // when origin acknowledged it; otherwise when the client sent it
-	acked     bool
+	node       string        // the node that lacks the value
+	read       int           // index of the read's completion
+	readStart  time.Duration // when that read was invoked
+	readEnd    time.Duration
+	origin     string        // the node to which a client sent the value
+	acceptedAt time.Duration // when origin acknowledged it; otherwise when the client sent it
+	acked      bool
 
 	// These four lists hold the events in which a message with the value was sent.
 	received  []int // to the node, and arrived before the read
@@ -30,7 +30,7 @@ type absence struct {
 
 	unclear       bool // it is uncertain whether some message contains the value
 	unclearToNode bool // such a message was sent to the node
-	readable      bool // the nodes send values in a format that this package can read
+	knownFormat   bool // the nodes send values in a format that this package can read
 }
 
 // explainValues explains the values that are missing in a broadcast or g-set run.
@@ -51,10 +51,10 @@ func (j *journal) explainValues(missing []check.Missing) []finding {
 	}
 	numValues := j.scanMessages(s)
 	hiddenFormat := j.scanReads(s)
-	readable := s.root.anyHoldsValues(numValues)
+	knownFormat := s.root.anyHoldsValues(numValues)
 	var findings []finding
 	for _, a := range absences {
-		a.readable, a.unclear, a.unclearToNode = readable, hiddenFormat, hiddenFormat
+		a.knownFormat, a.unclear, a.unclearToNode = knownFormat, hiddenFormat, hiddenFormat
 		a.classifyMessages(numValues)
 		if f, ok := a.explain(); ok {
 			findings = append(findings, f)
@@ -108,7 +108,7 @@ func (j *journal) newScanner() *scanner {
 		}
 		n, isInteger := rawjson.Integer(op.Value)
 		if isInteger && 0 <= n && n <= int64(len(j.Ops)) && s.find(n) == nil {
-			s.add(&value{n: n, sent: op.Time, invocation: i, sentTo: j.nodeBit(j.nodeOf(i))})
+			s.add(&value{n: n, sentAt: op.Time, invocation: i, sentTo: j.nodeBit(j.nodeOf(i))})
 		}
 	}
 	return s
@@ -133,17 +133,17 @@ func (s *scanner) findJSON(text []byte) *value {
 func (j *journal) scanMessages(s *scanner) (numValues int) {
 	for i := range j.events {
 		e := &j.events[i]
-		if s.mentions >= maxMentions {
+		if s.numMentions >= maxMentions {
 			j.recordedTo = min(j.recordedTo, e.Time)
 			break
 		}
 		if !e.Received && !history.IsClient(e.Src) && !history.IsClient(e.Dest) {
-			s.dest = j.nodeBit(e.Dest)
+			s.destBit = j.nodeBit(e.Dest)
 			s.scanBody(i, e)
 		}
 	}
 	for _, v := range s.values {
-		if v.sent <= j.recordedTo {
+		if v.sentAt <= j.recordedTo {
 			numValues++
 		}
 	}
@@ -213,17 +213,17 @@ func (j *journal) scanReads(s *scanner) (hiddenFormat bool) {
 // newAbsence collects what the history says about a missing value.
 func (j *journal) newAbsence(m check.Missing, v *value) *absence {
 	a := &absence{
-		journal:   j,
-		value:     v,
-		node:      m.Node,
-		read:      m.Read,
-		readStart: j.invokedAt(m.Read),
-		readEnd:   j.Ops[m.Read].Time,
-		origin:    j.nodeOf(v.invocation),
-		accepted:  v.sent,
+		journal:    j,
+		value:      v,
+		node:       m.Node,
+		read:       m.Read,
+		readStart:  j.invokedAt(m.Read),
+		readEnd:    j.Ops[m.Read].Time,
+		origin:     j.nodeOf(v.invocation),
+		acceptedAt: v.sentAt,
 	}
 	if done := j.partner[v.invocation]; done >= 0 && j.Ops[done].Type == history.OK {
-		a.accepted, a.acked = j.Ops[done].Time, true
+		a.acceptedAt, a.acked = j.Ops[done].Time, true
 	}
 	return a
 }
@@ -235,7 +235,7 @@ func (a *absence) classifyMessages(numValues int) {
 	for _, m := range a.mentions {
 		certainty := m.path.holdsValues(numValues)
 		e := &a.events[m.event]
-		if certainty == maybeValues || m.path.coincidence && !a.readable {
+		if certainty == maybeValues || m.path.coincidence && !a.knownFormat {
 			a.unclear = true
 			a.unclearToNode = a.unclearToNode || e.Dest == a.node
 		}
@@ -261,7 +261,7 @@ func (a *absence) classifyMessages(numValues int) {
 // that went wrong.
 func (a *absence) newFinding(id ID, text, advice string, evidence ...int) finding {
 	events := func() []int {
-		request := a.findRequest(a.origin, a.Ops[a.invocation].F, a.sent, a.n)
+		request := a.findRequest(a.origin, a.Ops[a.invocation].F, a.sentAt, a.n)
 		return a.diagramEvents(evidence, append(a.readEvents(a.read), request))
 	}
 	text = fmt.Sprintf("%s is missing value %d. %s", a.node, a.n, text)

@@ -107,7 +107,7 @@ func (a *absence) explainReturned(done int) (finding, bool) {
 
 // explainReceived explains a value that reached the node, but that it never returned.
 func (a *absence) explainReceived() (finding, bool) {
-	at, hadClause := a.accepted, a.describeOrigin()
+	at, hadClause := a.acceptedAt, a.describeOrigin()
 	source := "that it acknowledges"
 	var evidence []int
 	if a.node != a.origin {
@@ -173,7 +173,7 @@ func (a *absence) explainLost() (finding, bool) {
 
 // explainNeverSent explains a value that no node sent to this one.
 func (a *absence) explainNeverSent() (finding, bool) {
-	if !a.keptValue(a.origin, a.sent) {
+	if !a.keptValue(a.origin, a.sentAt) {
 		return finding{}, false
 	}
 	for _, event := range a.elsewhere {
@@ -192,12 +192,12 @@ func (a *absence) explainNeverSent() (finding, bool) {
 	case a.Journal.Servers.Sent == 0:
 		text := a.describeOrigin() + ", but the nodes never sent each other any messages."
 		return a.newFinding(ValueNotSent, text, adviceSend), true
-	case !a.readable && sentAny && lastSent >= a.sent:
+	case !a.knownFormat && sentAny && lastSent >= a.sentAt:
 		return finding{}, false // the value may be in those messages, in another format
 	}
 	text := a.describeOrigin() + ", but never sent it to another node."
 	advice := adviceSend
-	if a.Workload == "broadcast" && a.wasKilled(a.origin, 0, a.sent) {
+	if a.Workload == "broadcast" && a.wasKilled(a.origin, 0, a.sentAt) {
 		advice += " This node had been restarted, and a restarted node gets no topology message, " +
 			"so it must save the topology if it uses it."
 	}
@@ -212,7 +212,7 @@ func (a *absence) keptValue(node string, since time.Duration) bool {
 // describeOrigin returns a clause about how the value reached its first node.
 func (a *absence) describeOrigin() string {
 	if a.acked {
-		return fmt.Sprintf("%s acknowledged it at %s", a.origin, seconds(a.accepted))
+		return fmt.Sprintf("%s acknowledged it at %s", a.origin, seconds(a.acceptedAt))
 	}
-	return fmt.Sprintf("%s received it from a client at %s", a.origin, seconds(a.sent))
+	return fmt.Sprintf("%s received it from a client at %s", a.origin, seconds(a.sentAt))
 }
