@@ -15,34 +15,34 @@ type value struct {
 	index      int // its index in scanner.values
 	sentAt     time.Duration
 	invocation int    // index of the operation that sent it
-	sentTo     uint64 // the nodes that were sent a message with its number, as a set of nodeBits
+	sentTo     uint64 // the nodes that were sent this integer, as a bit set; see nodeBit
 
 	missingFrom  []string       // the nodes that lack it
-	toExplain    bool           // the scan fills in the next two fields only if this is set
+	toExplain    bool           // the scanner fills in the next two fields only if this is set
 	mentions     []mention      // in the order of their events
 	lastReturned map[string]int // by node, the index of the last read that returned it
 }
 
-// A mention is an occurrence of a value's number in a message between nodes or stores.
+// A mention is an occurrence of a value's integer in a message between nodes or stores.
 type mention struct {
 	event int // the event in which the message was sent
 	path  *bodyPath
 }
 
-// A bodyPath is a location of integers in message bodies. It consists of a message type and a path
-// of fields, such as "gossip", "value". The paths form a tree.
+// A bodyPath is a place in message bodies where integers appear. It consists of a message type
+// followed by field names. An example is the field "value" of "gossip" messages. The paths form a
+// tree.
 //
-// Nodes also send IDs and counts, so a 2 in a message need not be the client's value 2. The
-// integers at a path are not values if many of them had not been sent by any client, or if a node
-// sent one of them before it could have learned that value. Otherwise they are values if most of
-// the clients' values appeared at the path at some time.
+// Nodes also send IDs and counts, so a 2 in a message need not be the client's value 2. The method
+// holdsValues therefore decides from these fields whether the integers at a path are the clients'
+// values.
 type bodyPath struct {
 	children    map[string]*bodyPath
 	allColumns  *bodyPath // for one position of a tuple, the path that combines all positions
-	integers    int       // how many integers appeared here
-	nonValues   int       // how many of them no client had sent yet
-	coincidence bool      // a node put a value here before it could have learned it
-	// seen is a bit set of the values that appeared here, by index.
+	integers    int       // how many integers appeared at this path
+	nonValues   int       // how many of those integers no client had sent yet
+	coincidence bool      // a node put a value at this path before the node could have learned it
+	// seen is a bit set of the values that appeared at this path, indexed by value.index.
 	seen    []uint64
 	numSeen int // the number of set bits in seen
 }
@@ -58,8 +58,9 @@ const (
 	embeddedJSON  = `""` // JSON inside a string
 )
 
-// columnNames names the positions in short nested arrays, such as [version, value]. It is indexed by
-// the array's length.
+// columnNames has the names of the path steps for the positions of a tuple, such as [version,
+// value]. A tuple is a short array inside another array. The outer index is the tuple's length, and
+// the name "[0/2]" means position 0 of 2.
 var columnNames = [][]string{
 	1: {"[0/1]"},
 	2: {"[0/2]", "[1/2]"},
@@ -104,10 +105,14 @@ const (
 	certainlyValues
 )
 
-// holdsValues returns how certain it is that the integers at p are the clients' values. They are
-// not values if at least 1/5 of them had not been sent by a client. They certainly are values if
-// all of them had been sent by a client, and if they include at least 3/5 of all values. numValues
-// is the number of all values.
+// holdsValues returns how certain it is that the integers at p are the clients' values. numValues
+// is the number of values that clients sent.
+//
+//   - They are not values if a node sent one of them before it could have learned that value, or if
+//     at least 1/5 of them had not been sent by a client.
+//   - They certainly are values if clients had sent all of them, and if they include at least 3/5
+//     of all values.
+//   - Otherwise they might be values.
 func (p *bodyPath) holdsValues(numValues int) certainty {
 	hasMostValues := func(p *bodyPath) bool { return p != nil && 5*p.numSeen >= 3*numValues }
 	switch {
@@ -140,12 +145,12 @@ type scanner struct {
 
 	event       int // the event that is being scanned
 	now         time.Duration
-	destBit     uint64 // the nodeBit of its receiver
+	destBit     uint64 // the nodeBit of that message's receiver
 	numMentions int    // the total number of recorded mentions
 }
 
-// maxMentions limits the memory use if nodes keep sending each other all their values. Once the
-// limit is reached, later messages are treated as if the journal had not recorded them.
+// maxMentions limits memory use in a run whose nodes keep sending each other all their values. Once
+// the limit is reached, later messages are treated as if the journal had not recorded them.
 const maxMentions = 1 << 20
 
 func (s *scanner) add(v *value) {
@@ -175,9 +180,9 @@ func (s *scanner) scanBody(i int, e *history.Event) {
 	}
 }
 
-// isStoredCollection reports whether a field of a message to or from a store is an array or object
-// that is being read or written. Single numbers are ignored, because they might be counters and not
-// values.
+// isStoredCollection reports whether m is an array or object that a node reads from a store or
+// writes to it. m is a field of the request or of the reply. A single stored number does not count,
+// because it might be a counter rather than a client's value.
 func isStoredCollection(m rawjson.Member) bool {
 	name := string(m.Name)
 	return (name == "value" || name == "to") && bytes.ContainsAny(m.Value, "[{")
@@ -217,10 +222,11 @@ func (s *scanner) scanObject(b []byte, path *bodyPath) {
 	}
 }
 
-// scanArray scans an array. If it is short and nested in another array, it may be a tuple, so each
-// column gets its own path.
+// scanArray scans an array. A short array inside another array might be a tuple, so each of its
+// positions gets its own path.
 func (s *scanner) scanArray(b []byte, path *bodyPath, inArray bool) {
 	allColumns := path.child(arrayElement)
+	// A length of len(columnNames) means that the array is not a tuple.
 	length := len(columnNames)
 	if inArray {
 		length = 0

@@ -18,8 +18,8 @@ type counter struct {
 	ledgers map[*register]*ledger
 }
 
-// An add is a client's request to add to the counter. If it was neither acknowledged nor rejected
-// with a definite error, its outcome is unknown.
+// An add is a client's request to add to the counter. Its outcome is unknown if neither acked nor
+// rejected is set. rejected means that the node replied with a definite error.
 type add struct {
 	node            string
 	delta           int64
@@ -32,7 +32,7 @@ type counterRead struct {
 	node       string
 	value      int64
 	start, end time.Duration
-	completion int // index of its completion
+	completion int // the index of its completion in the history
 }
 
 // A wrongSum is a final read that returned a wrong value.
@@ -80,8 +80,8 @@ func (j *journal) listAdds() []add {
 	return adds
 }
 
-// readAt returns the read that completed at index done, or false if that is not a successful
-// read of an integer.
+// readAt returns the read whose completion has the given index in the history. It returns false
+// unless that entry is a successful read of an integer.
 func (j *journal) readAt(done int) (counterRead, bool) {
 	op := &j.Ops[done]
 	value, isInteger := rawjson.Integer(op.Value)
@@ -110,20 +110,21 @@ func (c *counter) countAdds(match func(add) bool) map[int64]int {
 	return counts
 }
 
-// explain returns the causes of a wrong sum. There can be several, each for a part of the error.
+// explain returns the causes of a wrong sum. There can be several causes, each of which explains a
+// part of the deficit.
 func (s wrongSum) explain() []finding {
 	switch {
 	case s.recordedTo < s.end:
-		return nil // the messages are incomplete
+		return nil // the journal stopped recording before the read ended
 	case len(s.registers) > 0:
 		return s.explainStore()
 	}
 	return s.explainPeers()
 }
 
-// findSurplus compares how often each delta was applied with how often clients sent it. It returns
-// the delta that was repeated most often. ok is false unless the repeats add up to at least the
-// amount by which the read is wrong, in the same direction.
+// findSurplus looks for adds that were applied more often than clients sent them. Both maps count
+// adds by delta. It returns the delta with the most extra applications. ok is true only if the
+// extra applications are enough to explain the wrong read, in both size and direction.
 func (s wrongSum) findSurplus(applied, sent map[int64]int) (example int64, ok bool) {
 	var surplus int64
 	maxExtra := 0
@@ -143,9 +144,9 @@ func (s wrongSum) findSurplus(applied, sent map[int64]int) (example int64, ok bo
 	return example, sameSign(surplus, -s.deficit) && abs(surplus) >= abs(s.deficit)
 }
 
-// newFinding returns a finding whose text starts with a sentence on how wrong the read is. The
-// evidence lists the events in which the relevant messages were sent, starting with the message
-// that went wrong.
+// newFinding returns a finding about the wrong sum. It prefixes text with a sentence that says how
+// far off the read is. evidence lists the events in which the relevant messages were sent, starting
+// with the message that went wrong.
 func (s wrongSum) newFinding(id ID, text, advice string, evidence ...int) finding {
 	direction := "low"
 	if s.deficit < 0 {

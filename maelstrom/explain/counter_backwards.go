@@ -13,7 +13,7 @@ type decrease struct {
 	before, after counterRead
 }
 
-// maxDecreases bounds the work for a counter that goes backwards all the time.
+// maxDecreases limits the work for a counter that goes backwards all the time.
 const maxDecreases = 100
 
 // explainDecreases explains the reads of a g-counter that went backwards.
@@ -31,8 +31,8 @@ func (c *counter) explainDecreases() []finding {
 	return findings
 }
 
-// listDecreases returns up to maxDecreases decreases. It includes only those whose two reads went
-// to the same node, and ended before the journal stopped recording.
+// listDecreases returns up to maxDecreases decreases. It includes a decrease only if both reads
+// went to the same node, and both ended before the journal stopped recording.
 func (c *counter) listDecreases() []decrease {
 	var decreases []decrease
 	previous := map[int]counterRead{} // by process
@@ -49,9 +49,9 @@ func (c *counter) listDecreases() []decrease {
 	return decreases
 }
 
-// explainOverwrite looks for a register whose values both reads returned, and for the plain write
-// (not a cas) that lowered it. lww-kv is excluded, because its reads can go backwards without any
-// write.
+// explainOverwrite explains a decrease that a write caused. It looks for a register from which both
+// reads got their results, and then for the plain write (not a cas) that lowered the register. It
+// skips lww-kv, because reads of that store can go backwards without any write.
 func (d decrease) explainOverwrite() (finding, bool) {
 	for _, r := range d.registers {
 		_, readBefore := findView(r, d.before)
@@ -72,8 +72,8 @@ func (d decrease) explainOverwrite() (finding, bool) {
 	return finding{}, false
 }
 
-// findView returns the view of the register that the node obtained while it served the read, and
-// whose value it returned to the client.
+// findView returns the view of the register from which a read got its result. The node must have
+// obtained that view while it served the read, and the view's value must equal the result.
 func findView(r *register, read counterRead) (view, bool) {
 	for _, v := range slices.Backward(r.viewsUntil(read.node, read.end)) {
 		if v.at < read.start {
@@ -87,8 +87,9 @@ func findView(r *register, read counterRead) (view, bool) {
 }
 
 // explainPartialSum handles nodes that serve a read by asking the other nodes for their totals. It
-// looks for a stream whose numbers both reads added up, and for a node that contributed to the
-// first read but was unreachable during the second.
+// looks for the stream that carries those totals, which is a stream that adds up to the result of
+// both reads. It then looks for a node that contributed to the first read but was unreachable
+// during the second.
 func (d decrease) explainPartialSum() (finding, bool) {
 	node := d.after.node
 	laterStreams := d.streamsTo(node, d.after.start, d.after.end)
@@ -122,16 +123,18 @@ func (d decrease) explainPartialSum() (finding, bool) {
 	return finding{}, false
 }
 
-// addsUp reports whether a read returned the node's own adds plus the numbers that it received.
+// addsUp reports whether the result of a read could be the sum of the node's own adds and the
+// totals that the node received.
 func (c *counter) addsUp(read counterRead, totals *stream) bool {
 	own := read.value - sumSince(totals.received, 0)
 	possible := c.sumAdds(func(a add) bool { return a.node == read.node && a.start <= read.end })
 	return c.ackedBefore(read.node, read.start) <= own && own <= possible
 }
 
-// findDropped takes a peer's reply during the first read, and looks for the same kind of request or
-// reply that a fault dropped during the second read. It returns that event and the reason, or -1 if
-// there is none.
+// findDropped looks for a message that a fault dropped during the second read. The argument is a
+// peer's reply during the first read. The dropped message must be the same type of reply from that
+// peer, or the corresponding request to it. findDropped returns the event in which the message was
+// sent and the reason for its loss. The event is -1 if there is no such message.
 func (d decrease) findDropped(reply *history.Event) (event int, reason string) {
 	requestID, requestType := bodyField(reply, "in_reply_to"), ""
 	for i := d.firstEventAt(d.before.start); i < len(d.events) && d.events[i].Time <= d.after.end; i++ {
@@ -150,9 +153,9 @@ func (d decrease) findDropped(reply *history.Event) (event int, reason string) {
 	return -1, ""
 }
 
-// newFinding returns a finding whose text starts with a sentence about the two reads. The finding
-// gets rank 1, so that a wrong final read with the same cause, which has rank 0, is preferred as
-// the example.
+// newFinding returns a finding about the decrease. It prefixes text with a sentence about the two
+// reads. The finding gets rank 1, because a wrong final read (rank 0) is a better example of the
+// same cause.
 func (d decrease) newFinding(id ID, text, advice string, evidence ...int) finding {
 	text = fmt.Sprintf("The counter went backwards on %s: a read at %s returned %d, and a read at "+
 		"%s returned %d. %s", d.after.node, seconds(d.before.end), d.before.value,

@@ -8,8 +8,9 @@ import (
 
 // A ledger interprets the writes to a register as adds. Each write has a base, which is the value
 // that its writer started from. The write's delta is the written value minus the base. If the
-// register no longer held the base at the time of the write, the write loses the adds that came in
-// between. The register's value is always the sum of the deltas minus the sum of the losses.
+// register no longer held the base at the time of the write, the write erases the adds that were
+// made after the writer read the base. Their sum is the write's loss. The register's value is
+// always the sum of the deltas minus the sum of the losses.
 type ledger struct {
 	entries []entry       // one for each write
 	applied map[int64]int // the number of writes, by delta
@@ -71,16 +72,20 @@ func (c *counter) newLedger(r *register) *ledger {
 	return l
 }
 
-// findBase sets the base of a plain write, which unlike a cas does not state it. A node may handle
-// several adds concurrently, so findBase looks for a pending add and a view whose sum is the
-// written value. If there are none, it uses the node's last view. It is given the node's adds that
-// no write has accounted for, and returns the ones that remain.
+// findBase sets the base of a plain write. A cas states its base in the field "from", but the base
+// of a plain write must be inferred. A node can handle several adds concurrently, so findBase looks
+// for a pending add and a view whose sum is the written value. If there is no such pair, it uses
+// the node's last view.
+//
+// adds lists the node's adds that have not been matched with a write. findBase returns the ones
+// that are still unmatched.
 func (c *counter) findBase(e *entry, r *register, adds []add) []add {
 	sentAt := c.events[e.request].Time
 	for len(adds) > 0 && adds[0].end < sentAt {
 		adds = adds[1:]
 	}
 	views := r.viewsUntil(e.node, e.at)
+	// Ignore the views that the store returned after the node had sent the write.
 	for len(views) > 0 && views[len(views)-1].reply > e.request {
 		views = views[:len(views)-1]
 	}

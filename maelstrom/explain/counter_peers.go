@@ -17,7 +17,7 @@ const adviceSendTotals = "Have each node periodically send the total of its own 
 // A stream is the sequence of numbers that other nodes sent to a node in one field of one type of
 // message, such as the "delta" of "gossip" messages.
 type stream struct {
-	messageType, field string // kind is the message type, as JSON
+	messageType, field string // messageType is JSON, with its quotes
 	received, dropped  []streamValue
 }
 
@@ -66,7 +66,7 @@ func (s *stream) add(e *history.Event, n streamValue) {
 	}
 }
 
-// sumSince returns the sum of the numbers at or after the given time.
+// sumSince returns the sum of the numbers whose time is from or later.
 func sumSince(numbers []streamValue, from time.Duration) (sum int64) {
 	for _, n := range numbers {
 		if n.at >= from {
@@ -76,9 +76,9 @@ func sumSince(numbers []streamValue, from time.Duration) (sum int64) {
 	return sum
 }
 
-// explainPeers explains a wrong sum if the nodes use no store. It looks for a stream whose numbers,
-// plus the node's own adds, equal the sum that the node returned. That stream must be the one that
-// carries the other nodes' deltas.
+// explainPeers explains a wrong sum in a run whose nodes use no store. It first needs the stream
+// that carries the other nodes' deltas. It recognizes that stream because its numbers and the
+// node's own adds add up to the result of the read.
 func (s wrongSum) explainPeers() []finding {
 	killedAt, _ := s.lastKill(s.node, 0, s.start) // 0 if it was never killed
 	own := s.sumAdds(func(a add) bool { return a.node == s.node && a.acked && a.end >= killedAt })
@@ -100,8 +100,8 @@ func (s wrongSum) explainPeers() []finding {
 	return nil
 }
 
-// explainDeltas explains the wrong sum of a node that has added up the given stream since it was
-// last killed, at killedAt.
+// explainDeltas explains the wrong sum of a node that adds up the numbers of the given stream.
+// killedAt is when the node was last killed and lost its sum, or 0 if it was never killed.
 func (s wrongSum) explainDeltas(deltas *stream, killedAt time.Duration) []finding {
 	var findings []finding
 	forgotten := s.ackedBefore(s.node, killedAt) +
@@ -148,7 +148,7 @@ func (s wrongSum) explainDroppedDeltas(dropped []streamValue) finding {
 	return s.newFinding(CounterDropped, text, adviceSendTotals, first.event)
 }
 
-// ackedBefore returns the sum of the adds that a node acknowledged before a time.
+// ackedBefore returns the sum of the adds that a node acknowledged before the given time.
 func (c *counter) ackedBefore(node string, at time.Duration) int64 {
 	return c.sumAdds(func(a add) bool { return a.node == node && a.acked && a.end < at })
 }

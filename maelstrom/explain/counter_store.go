@@ -12,11 +12,12 @@ type lag struct {
 	view     view
 	seen     int64 // the value of the view
 	latest   int   // index of the register's latest write
-	amount   int64
+	// amount is the value of the latest write minus seen.
+	amount int64
 }
 
-// explainStore explains a wrong sum of nodes that keep the counter in a store, either in one key or
-// in several keys that a read adds up.
+// explainStore explains a wrong sum in a run whose nodes keep the counter in a store. The counter
+// can be in one key, or in several keys that a read adds up.
 func (s wrongSum) explainStore() []finding {
 	lags := s.listLags()
 	var seen, totalLag int64
@@ -42,7 +43,7 @@ func (s wrongSum) explainStore() []finding {
 	return s.explainLag(largest)
 }
 
-// listLags returns a lag for each register of integers that the node has seen.
+// listLags returns a lag for each register that holds an integer and of which the node has a view.
 func (s wrongSum) listLags() []lag {
 	var lags []lag
 	for _, r := range s.registers {
@@ -60,8 +61,8 @@ func (s wrongSum) listLags() []lag {
 	return lags
 }
 
-// explainRegister explains a wrong sum that is the value of a single register, by examining the
-// writes to that register.
+// explainRegister explains a wrong sum that equals the value of a single register. It looks for the
+// cause in the writes to that register.
 func (s wrongSum) explainRegister(viewLag lag) []finding {
 	r := viewLag.register
 	l := s.ledgerOf(r)
@@ -85,8 +86,8 @@ func (s wrongSum) explainRegister(viewLag lag) []finding {
 	return findings
 }
 
-// explainOverwrites explains the adds that plain writes overwrote. If their sum differs from the
-// amount by which the read is wrong, it also explains the difference.
+// explainOverwrites explains a wrong sum by the adds that plain writes overwrote. If those adds do
+// not account for the entire deficit, the text also explains the rest.
 func (s wrongSum) explainOverwrites(viewLag lag, l *ledger) []finding {
 	r := viewLag.register
 	example, count := -1, 0

@@ -1,10 +1,10 @@
-// Package explain finds the cause of a failed run: a node that exited, a value that a node lacks,
-// or a counter that is wrong. It is pure, and it uses only what the harness recorded: operations,
-// faults and messages, in whatever format the nodes chose.
+// Package explain finds the cause of a failed run in which a node exited, a node lacks a value, or
+// a counter is wrong. It does no I/O, and uses only the operations, faults and messages that the
+// harness recorded. The messages can have any format that the nodes chose.
 //
-// A wrong explanation is worse than none. Each [ID] lists the facts that must hold, and the cause
-// is reported only if the run shows all of them. mutants_test.go lists the true causes of every
-// mutant and rejects any other.
+// A wrong explanation is worse than none. The comment on each [ID] lists the facts that must hold,
+// and the cause is reported only if the run shows all of them. mutants_test.go lists the true
+// causes for every mutant, and fails if any other cause is reported.
 //
 // Start with [Causes]. values.go explains missing values, and counter.go explains counters.
 package explain
@@ -21,74 +21,82 @@ import (
 type ID string
 
 // NodeExited means that a node's process exited without being killed. No other cause is reported
-// with it, because any other failure may follow from the exit.
+// with this one, because the exit might have caused every other failure.
 const NodeExited ID = "node-exited"
 
-// The causes of a value that is missing from a broadcast or g-set node. Some causes claim that a
-// certain message was not sent. They are reported only if all messages up to the read were
-// recorded, and if it is clear which of them contain the value. The kafka workload is not
-// explained, because its messages are 1, 2, 3 and so on, and cannot be told apart from its offsets.
+// These are the reasons why a value can be missing from a broadcast or g-set node. Some of them
+// claim that a certain message was not sent. Such a cause is reported only if all messages up to
+// the read were recorded, and if it is clear which messages contain the value.
+//
+// The kafka workload gets no explanations. Its values are 1, 2, 3 and so on, so they cannot be told
+// apart from its offsets.
 const (
-	// ValueDropped means that the value was sent to the node, that a fault accounts for the loss of
-	// every such message, and that the last sender kept the value, so it could have retried.
+	// ValueDropped means that the value was sent to the node, but faults dropped every such
+	// message. The last sender still had the value, so it could have retried.
 	ValueDropped ID = "value-dropped"
-	// ValueForgotten means that the node had the value, was killed, and neither received nor
-	// returned it afterwards. No node in the run lost a value without being killed.
+	// ValueForgotten means that the node had the value and was then killed. It neither received nor
+	// returned the value afterward. In addition, no node in the run lost a value without being
+	// killed.
 	ValueForgotten ID = "value-forgotten"
 	// ValueDiscarded means that the node returned the value in one read but not in the next, and
 	// was not killed in between.
 	ValueDiscarded ID = "value-discarded"
-	// ValueNotReturned means that the node received the value well before the read and was not
-	// killed since. It is not waiting for a dropped value that it may have to deliver first.
+	// ValueNotReturned means that the node received the value well before the read, and has not
+	// been killed since. In addition, faults kept no other value from the node, so it cannot be
+	// holding this value back in order to deliver values in sequence.
 	ValueNotReturned ID = "value-not-returned"
-	// ValueWrongType means that the read has the value as a string or a floating-point number.
+	// ValueWrongType means that the read returned the value as a string or a floating-point number.
 	ValueWrongType ID = "value-wrong-type"
-	// ValueNotForwarded means that the value reached other nodes but was never sent to this one.
-	// No message with it was lost, and every node that received it kept it and was not killed.
+	// ValueNotForwarded means that the value reached other nodes but was never sent to this one. No
+	// message with the value was lost. Every node that received the value still had it and was not
+	// killed.
 	ValueNotForwarded ID = "value-not-forwarded"
-	// ValueNotSent means that the node that got the value from a client kept it and was not killed,
-	// but never sent it to another node. The nodes use no store.
+	// ValueNotSent means that a node got the value from a client but never sent it to another node.
+	// That node still had the value and was not killed. The nodes use no store.
 	ValueNotSent ID = "value-not-sent"
-	// ValueOverwritten means that the value was in one key of a store, that a node that had not
-	// seen the value removed it with a plain write, and that the node that lacks the value then
-	// read the key.
+	// ValueOverwritten means that the value was in one key of a store, and a plain write removed
+	// it. The writer had not seen the value. The node that lacks the value read the key after that
+	// write.
 	ValueOverwritten ID = "value-overwritten"
-	// ValueStaleRead means that the value is in one key of seq-kv or lww-kv, and that the node's
-	// last read of the key came after the write but returned an older version.
+	// ValueStaleRead means that the value is in one key of seq-kv or lww-kv. The node last read
+	// that key after the value was written, but got an older version.
 	ValueStaleRead ID = "value-stale-read"
-	// ValueNotFetched means that the value is in one key of a store, that the node did not read the
-	// key after the write, and that the value was never sent to the node.
+	// ValueNotFetched means that the value is in one key of a store, but the node did not read that
+	// key after the value was written. The value was never sent to the node either.
 	ValueNotFetched ID = "value-not-fetched"
 )
 
-// The causes of a wrong counter. Below, "the error" is the difference between the returned sum and
-// the correct one. Each cause must account for its direction and its size.
+// These are the reasons why a counter can be wrong. The deficit is the correct sum minus the
+// returned sum. Each cause must account for both the sign and the size of the deficit.
 const (
-	// CounterOverwritten means that the node returned the value of a key to which every
-	// acknowledged add was written once, and that plain writes replaced values that their writers
-	// had not seen. For a counter that went backwards, such a write lowered the key.
+	// CounterOverwritten means that plain writes to a key replaced values that their writers had
+	// not seen. The node returned that key's value, and every acknowledged add was written to the
+	// key once. If the counter went backwards, one of those writes lowered the key's value.
 	CounterOverwritten ID = "counter-overwritten"
-	// CounterStaleRead means that the node returned what it last read from seq-kv or lww-kv, and
-	// that the newer values in the store make up the error, or the part that was not overwritten.
+	// CounterStaleRead means that the node returned the value that it last read from seq-kv or
+	// lww-kv, but the store had newer values. Those account for the deficit, or for the part of it
+	// that overwritten adds do not explain.
 	CounterStaleRead ID = "counter-stale-read"
-	// CounterNotFetched is like CounterStaleRead, but the node used a value that it had seen
-	// earlier, and did not read the key again for the client's request.
+	// CounterNotFetched means that the node returned a value that it had seen in a store earlier,
+	// and did not read the key again for the client's request. The newer values in the store
+	// account for the deficit, as they do for CounterStaleRead.
 	CounterNotFetched ID = "counter-not-fetched"
-	// CounterAppliedTwice means that the node returned the sum of the writes to a key, or of the
-	// deltas that it received, and that these contain some delta more often than clients sent it.
-	// The surplus covers the error.
+	// CounterAppliedTwice means that some delta was applied more often than clients sent it, and
+	// the extra applications account for the deficit. The node returned either the sum of the
+	// writes to a key, or the sum of the deltas that it received.
 	CounterAppliedTwice ID = "counter-applied-twice"
 	// CounterNotShared means that the nodes sent no messages to each other or to a store, and that
 	// the node returned exactly the sum of its own adds.
 	CounterNotShared ID = "counter-not-shared"
 	// CounterDropped means that the node returned the sum of its own adds and the deltas that it
-	// received, and that the deltas that faults dropped make up the error.
+	// received. The deltas that faults dropped account for the deficit.
 	CounterDropped ID = "counter-dropped"
 	// CounterForgotten means that the nodes use no store, and that the node returned the sum of the
 	// adds and deltas that it received since it was killed.
 	CounterForgotten ID = "counter-forgotten"
-	// CounterPartialSum means that the counter went backwards because a node adds up the replies of
-	// the other nodes, and a fault dropped the request to one of them or its reply.
+	// CounterPartialSum means that the counter went backwards on a node that adds up the other
+	// nodes' totals for each read. A fault dropped the request for one of those totals, or the
+	// reply.
 	CounterPartialSum ID = "counter-partial-sum"
 )
 
@@ -98,7 +106,7 @@ type Cause struct {
 	Text   string // what happened in the example
 	More   string // a sentence about other failures with the same cause; may be empty
 	Advice string // what to change
-	// Events are the journal events that show the example, as ascending indexes.
+	// Events lists the events that show the example, as ascending indexes into Journal.Events.
 	Events []int
 	// Message is the ID of the message that went wrong, or -1 if there is none.
 	Message int64
@@ -117,7 +125,7 @@ type finding struct {
 	text    string
 	advice  string
 	message int64
-	events  func() []int // computes Cause.Events, which only the example needs
+	events  func() []int // computes Cause.Events; it is called only for the chosen example
 }
 
 // Causes returns the causes of a failed run, the most frequent first. It returns none if the run
@@ -141,8 +149,9 @@ func Causes(run *history.Run, results check.Results) []Cause {
 	return nil
 }
 
-// hidesMessages reports whether a finding means that the journal may not show what a node tried to
-// send, or that the node did not process what it received.
+// hidesMessages reports whether a finding makes the recorded messages unreliable as evidence. After
+// such a finding, the journal might lack messages that a node tried to send, or the node might not
+// have processed the messages that it received.
 func hidesMessages(f history.Finding) bool {
 	return !f.Kind.Legal() && f.Kind != history.BadReply
 }

@@ -14,20 +14,20 @@ import (
 // events, and -1 stands for none.
 type journal struct {
 	*history.Run
-	partner    []int // the result of history.Completions
+	partner    []int // by index in Ops, the index of the matching invocation or completion, or -1
 	events     []history.Event
 	deliveries []delivery // by message ID
 	faults     []fault
 	maxLatency time.Duration            // the highest latency of a message between nodes or stores
-	recordedTo time.Duration            // when the recording ends; Elapsed if it is complete
+	recordedTo time.Duration            // when recording stopped, or Run.Elapsed if every message was recorded
 	lastSent   map[string]time.Duration // when each node last sent to a node or a store
 
 	registers       []*register
 	writesByRequest map[int]writeRef // by the event in which the request was sent
 }
 
-// A delivery holds the indexes of a message's send event and receive event. Each is stored plus
-// one, so that the zero value means none.
+// A delivery holds the indexes of a message's send event and receive event. Each field holds the
+// index plus one, so that 0 means that there is no such event.
 type delivery struct{ sent, received int32 }
 
 // A fault is a history.Fault with its targets decoded.
@@ -75,15 +75,17 @@ func (j *journal) indexEvent(i int) {
 // sendEvent returns the event in which the message of e was sent.
 func (j *journal) sendEvent(e *history.Event) int { return int(j.deliveries[e.ID].sent) - 1 }
 
-// receiveEvent returns the event in which the message of e was first received, if it was.
+// receiveEvent returns the event in which the message of e was first received. arrived is false if
+// the message was never received.
 func (j *journal) receiveEvent(e *history.Event) (event int, arrived bool) {
 	event = int(j.deliveries[e.ID].received) - 1
 	return event, event >= 0
 }
 
 // dropReason returns a clause that names the fault that dropped the message sent in e. It returns
-// false if the message arrived, or if no fault accounts for its loss: it may have been in flight
-// when the run ended. A pause only delays messages.
+// false if the message arrived. It also returns false if no fault accounts for the loss, because
+// the message might have been in flight when the run ended. A pause does not count, because it only
+// delays messages.
 func (j *journal) dropReason(e *history.Event) (clause string, dropped bool) {
 	if _, arrived := j.receiveEvent(e); arrived {
 		return "", false
@@ -104,8 +106,8 @@ func (j *journal) dropReason(e *history.Event) (clause string, dropped bool) {
 	return "", false
 }
 
-// lastKill returns when a node was last killed. killed is false unless the node was down at some
-// time between from and to.
+// lastKill returns the time of the last kill that left the node down at some point between from and
+// to. killed is false if there is no such kill.
 func (j *journal) lastKill(node string, from, to time.Duration) (at time.Duration, killed bool) {
 	for _, f := range slices.Backward(j.faults) {
 		if f.Name == "kill" && slices.Contains(f.Nodes, node) && f.To > from && f.From < to {
@@ -137,7 +139,8 @@ func (j *journal) invokedAt(i int) time.Duration {
 	return j.Ops[i].Time
 }
 
-// firstEventAt returns the first event at or after a time, or len(j.events).
+// firstEventAt returns the first event at or after the given time, or len(j.events) if there is
+// none.
 func (j *journal) firstEventAt(at time.Duration) int {
 	first, _ := slices.BinarySearchFunc(j.events, at, func(e history.Event, at time.Duration) int {
 		return cmp.Compare(e.Time, at)
@@ -180,8 +183,8 @@ func (j *journal) readEvents(done int) []int {
 }
 
 // diagramEvents returns the send and receive events of the messages that a cause's diagram shows.
-// These are the first maxShownMessages messages of the evidence, and all of the given messages of
-// clients. Both lists consist of send events.
+// Both arguments are lists of send events. The diagram shows the first maxShownMessages messages in
+// evidence, and all messages in clients.
 func (j *journal) diagramEvents(evidence, clients []int) []int {
 	var events []int
 	for _, i := range slices.Concat(evidence[:min(len(evidence), maxShownMessages)], clients) {
@@ -211,7 +214,8 @@ func bodyField(e *history.Event, name string) string { return string(rawjson.Get
 // typeOf returns the type of a message as JSON, with its quotes.
 func typeOf(e *history.Event) string { return cmp.Or(bodyField(e, "type"), "null") }
 
-// isProtocolField reports whether Maelstrom's protocol defines the field, so that it holds no data.
+// isProtocolField reports whether Maelstrom's protocol defines the named field. Such a field holds
+// none of the clients' data.
 func isProtocolField(name []byte) bool {
 	return string(name) == "type" || string(name) == "msg_id" || string(name) == "in_reply_to"
 }

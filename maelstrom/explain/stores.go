@@ -9,7 +9,8 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// The key-value stores. Package network defines what each may return.
+// These are the names of the built-in key-value stores. Package network implements them, and
+// defines which results each one is allowed to return.
 const (
 	seqKV = "seq-kv"
 	lwwKV = "lww-kv"
@@ -25,13 +26,13 @@ type register struct {
 	views      map[string][]view // by node, in order
 }
 
-// String returns `key "sum" in seq-kv`.
+// String describes the register, for example as `key "sum" in seq-kv`.
 func (r *register) String() string { return "key " + r.key + " in " + r.store }
 
 // An exchange is a request to a store and its reply.
 type exchange struct {
 	request, reply int           // the events in which they were sent
-	at             time.Duration // of the reply
+	at             time.Duration // when the reply was sent
 }
 
 // A write is a write or cas that the store applied.
@@ -119,7 +120,7 @@ func (j *journal) recordReply(r *register, request *history.Event, event int) {
 	}
 }
 
-// viewsUntil returns a node's views up to and including a time.
+// viewsUntil returns a node's views from the start of the run up to and including the given time.
 func (r *register) viewsUntil(node string, at time.Duration) []view {
 	views := r.views[node]
 	end, _ := slices.BinarySearchFunc(views, at, func(v view, at time.Duration) int {
@@ -131,7 +132,7 @@ func (r *register) viewsUntil(node string, at time.Duration) []view {
 	return views[:end]
 }
 
-// lastView returns a node's last view up to a time, if it has one.
+// lastView returns a node's last view at or before the given time, if it has one.
 func (r *register) lastView(node string, at time.Duration) (view, bool) {
 	views := r.viewsUntil(node, at)
 	if len(views) == 0 {
@@ -140,7 +141,7 @@ func (r *register) lastView(node string, at time.Duration) (view, bool) {
 	return views[len(views)-1], true
 }
 
-// latestWrite returns the index of the last write up to a time, or -1.
+// latestWrite returns the index of the last write at or before the given time, or -1.
 func (r *register) latestWrite(at time.Duration) int {
 	for i, w := range slices.Backward(r.writes) {
 		if w.at <= at {
@@ -151,8 +152,8 @@ func (r *register) latestWrite(at time.Duration) int {
 }
 
 // isStale reports whether the store certainly had a different value at the moment when it returned
-// the view. It ignores a write that repeats an earlier value. seq-kv may order such a write in the
-// past, so it might not have changed the current value.
+// the view. It ignores a write that repeats an earlier value. seq-kv is allowed to apply such a
+// write to a past state, so the write might not have changed the current value.
 func (r *register) isStale(v view) bool {
 	for i := v.latest; i >= 0 && r.store != linKV; i-- {
 		value := r.writes[i].value

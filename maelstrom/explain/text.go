@@ -30,8 +30,8 @@ func storeAdvice(store, advice string) string {
 	return advice
 }
 
-// moreValues counts the other missing values of a group. The count is a lower bound, because some
-// values are not examined or have no certain cause.
+// moreValues returns Cause.More for a group of missing values. The sentence says "at least",
+// because some missing values are not examined or have no certain cause.
 func moreValues(group []finding, _ finding) string {
 	if len(group) == 1 {
 		return ""
@@ -40,7 +40,8 @@ func moreValues(group []finding, _ finding) string {
 		formatTimes(len(group)), joinNodes(nodesOf(group)))
 }
 
-// moreNodes names the other nodes of a group.
+// moreNodes returns Cause.More for a group of wrong counter reads. The sentence names the affected
+// nodes other than the example's node.
 func moreNodes(group []finding, example finding) string {
 	others := slices.DeleteFunc(nodesOf(group), func(node string) bool { return node == example.node })
 	if len(others) == 0 {
@@ -70,7 +71,8 @@ func formatTimes(n int) string {
 
 const maxListed = 8
 
-// joinNodes returns "n0, n1 and n2". It shortens a list of more than maxListed nodes.
+// joinNodes formats a list of nodes, such as "n0, n1 and n2". It shortens a list of more than
+// maxListed nodes.
 func joinNodes(nodes []string) string {
 	if len(nodes) > maxListed {
 		rest := fmt.Sprintf("%d other nodes", len(nodes)-maxListed+1)

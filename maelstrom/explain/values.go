@@ -19,17 +19,17 @@ type absence struct {
 	readStart  time.Duration // when that read was invoked
 	readEnd    time.Duration
 	origin     string        // the node to which a client sent the value
-	acceptedAt time.Duration // when origin acknowledged it; otherwise when the client sent it
+	acceptedAt time.Duration // when origin acknowledged the value; if it did not, when the client sent it
 	acked      bool
 
 	// These four lists hold the events in which a message with the value was sent.
-	received  []int // to the node, and arrived before the read
-	late      []int // to the node, and arrived later
-	lost      []int // to the node, and never arrived
-	elsewhere []int // to other nodes and to stores
+	received  []int // messages to node that arrived before the read
+	late      []int // messages to node that arrived after the read had started
+	lost      []int // messages to node that never arrived
+	elsewhere []int // messages to other nodes and to stores
 
 	unclear       bool // it is uncertain whether some message contains the value
-	unclearToNode bool // such a message was sent to the node
+	unclearToNode bool // one of those uncertain messages was sent to node
 	knownFormat   bool // the nodes send values in a format that this package can read
 }
 
@@ -65,7 +65,8 @@ func (j *journal) explainValues(missing []check.Missing) []finding {
 
 // dropDoubtful removes the findings for which the rest of the run offers another explanation.
 func dropDoubtful(findings []finding, absences []*absence) []finding {
-	// A node that delivers in order holds back everything after a value that was dropped.
+	// A node that delivers values in order holds back every value after one that was dropped. That
+	// could be why it did not return a value that it had received.
 	hasGap := map[string]bool{}
 	for _, a := range absences {
 		if len(a.lost) > 0 && len(a.received) == 0 {
@@ -75,7 +76,8 @@ func dropDoubtful(findings []finding, absences []*absence) []finding {
 	findings = slices.DeleteFunc(findings, func(f finding) bool {
 		return f.id == ValueNotReturned && hasGap[f.node]
 	})
-	// If nodes lose values while they run, a kill may be a coincidence.
+	// If some node loses values without being killed, then a kill might not be the reason for any
+	// loss.
 	losesValues := slices.ContainsFunc(findings, func(f finding) bool {
 		return f.id == ValueNotReturned || f.id == ValueDiscarded
 	})
@@ -84,7 +86,7 @@ func dropDoubtful(findings []finding, absences []*absence) []finding {
 	})
 }
 
-// maxExamined bounds the work for a run in which nearly everything is missing.
+// maxExamined limits the work for a run in which nearly every value is missing.
 const maxExamined = 2000
 
 // sample returns at most maxExamined of the missing values, evenly spaced.
@@ -114,7 +116,8 @@ func (j *journal) newScanner() *scanner {
 	return s
 }
 
-// nodeBit returns the bit of a node in a set of nodes. In a large cluster, nodes share bits.
+// nodeBit returns the bit that stands for a node in a 64-bit set of nodes. In a larger cluster,
+// several nodes share a bit. The stores, which are not in j.Nodes, use bit 0.
 func (j *journal) nodeBit(node string) uint64 {
 	return 1 << ((slices.Index(j.Nodes, node) + 1) % 64)
 }
@@ -128,8 +131,9 @@ func (s *scanner) findJSON(text []byte) *value {
 	return s.find(n)
 }
 
-// scanMessages finds the values to explain in the messages between nodes and stores. It returns how
-// many values clients had sent by the time of the last message that it scanned.
+// scanMessages scans the messages between nodes and stores, and records the mentions of the values
+// whose toExplain is set. It returns how many values clients had sent by the time of the last
+// message that it scanned.
 func (j *journal) scanMessages(s *scanner) (numValues int) {
 	for i := range j.events {
 		e := &j.events[i]
@@ -153,15 +157,16 @@ func (j *journal) scanMessages(s *scanner) (numValues int) {
 	return numValues
 }
 
-// excludeCoincidences marks the paths at which a node sent a value's number before it could have
-// learned the value. The numbers at such a path must be something else, such as IDs. It reports
-// whether it marked any path, because another pass may then find more.
+// excludeCoincidences marks each path at which a node sent a value's integer before the node could
+// have learned that value. The integers at such a path must be something else, such as IDs. It
+// reports whether it marked any path, because another pass might then find more.
 func (j *journal) excludeCoincidences(s *scanner, numValues int) (marked bool) {
 	for _, v := range s.values {
 		if len(v.mentions) == 0 {
 			continue
 		}
-		// By node, the event in which it learned the value.
+		// learned maps each node to the event in which it learned the value. The node that got the
+		// value from a client has -1, which precedes all events.
 		learned := map[string]int{j.nodeOf(v.invocation): -1}
 		for _, m := range v.mentions {
 			e := &j.events[m.event]
@@ -182,10 +187,10 @@ func (j *journal) excludeCoincidences(s *scanner, numValues int) (marked bool) {
 	return marked
 }
 
-// scanReads records the last read in which each node returned each value to explain. It reports
-// whether a node returned a value that did not appear in any message to that node. The nodes must
-// then be sending values in an encoded form, such as ranges, so the absence of a number from a
-// message proves nothing.
+// scanReads fills in lastReturned for the values whose toExplain is set. It reports whether any
+// node returned a value that did not appear in any message to that node. The nodes must then be
+// sending values in an encoded form, such as ranges, so it proves nothing that a message lacks a
+// value's integer.
 func (j *journal) scanReads(s *scanner) (hiddenFormat bool) {
 	for i, op := range j.ClientOps() {
 		if op.F != "read" || op.Type != history.OK {
@@ -210,7 +215,7 @@ func (j *journal) scanReads(s *scanner) (hiddenFormat bool) {
 	return hiddenFormat
 }
 
-// newAbsence collects what the history says about a missing value.
+// newAbsence collects the facts about a missing value from the history.
 func (j *journal) newAbsence(m check.Missing, v *value) *absence {
 	a := &absence{
 		journal:    j,
@@ -256,9 +261,9 @@ func (a *absence) classifyMessages(numValues int) {
 	}
 }
 
-// newFinding returns a finding whose text starts with a sentence that names the missing value. The
-// evidence lists the events in which the relevant messages were sent, starting with the message
-// that went wrong.
+// newFinding returns a finding about the absence. It prefixes text with a sentence that names the
+// missing value. evidence lists the events in which the relevant messages were sent, starting with
+// the message that went wrong.
 func (a *absence) newFinding(id ID, text, advice string, evidence ...int) finding {
 	events := func() []int {
 		request := a.findRequest(a.origin, a.Ops[a.invocation].F, a.sentAt, a.n)

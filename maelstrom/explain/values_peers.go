@@ -23,7 +23,7 @@ const (
 		"instead of replacing them, and that a read returns all of them."
 )
 
-// processingTime is how long a node may take to make a received value visible to reads.
+// processingTime is how long a node is allowed to take to make a received value visible to reads.
 const processingTime = 100 * time.Millisecond
 
 // explain returns the cause of the absence, or false if the facts do not establish one.
@@ -67,8 +67,9 @@ func (a *absence) listNonIntegers() (elements []string) {
 	return elements
 }
 
-// explainWrongType looks for the value among elements that are not integers. If it finds none, the
-// value may still be inside one of them, so no other cause is certain.
+// explainWrongType looks for the value among the elements of the read that are not integers. If no
+// element matches, it returns false. The caller then tries no other cause, because the value might
+// be nested inside one of the elements.
 func (a *absence) explainWrongType(elements []string) (finding, bool) {
 	for _, element := range elements {
 		n, err := strconv.ParseFloat(strings.Trim(element, `"`), 64)
@@ -86,7 +87,7 @@ func (a *absence) explainWrongType(elements []string) (finding, bool) {
 }
 
 // explainReturned explains a value that the node had returned in earlier reads. done is the index
-// of the completion of the last such read.
+// in the history at which the last such read completed.
 func (a *absence) explainReturned(done int) (finding, bool) {
 	returnedAt := a.Ops[done].Time
 	for i := done + 1; i < len(a.Ops); i++ {
@@ -105,7 +106,7 @@ func (a *absence) explainReturned(done int) (finding, bool) {
 	return finding{}, false
 }
 
-// explainReceived explains a value that reached the node, but that it never returned.
+// explainReceived explains a value that the node received but never returned.
 func (a *absence) explainReceived() (finding, bool) {
 	at, hadClause := a.acceptedAt, a.describeOrigin()
 	source := "that it acknowledges"
@@ -130,7 +131,7 @@ func (a *absence) explainReceived() (finding, bool) {
 }
 
 // explainKill explains a value that the node lost because it was killed between from and to.
-// hadClause starts the explanation, and says how we know that the node had the value.
+// hadClause is the start of the explanation, and states the evidence that the node had the value.
 func (a *absence) explainKill(hadClause string, from, to time.Duration, evidence ...int) (finding, bool) {
 	killedAt, _ := a.lastKill(a.node, from, to)
 	receivedAgain := slices.ContainsFunc(a.received, func(event int) bool {
@@ -171,7 +172,7 @@ func (a *absence) explainLost() (finding, bool) {
 	return f, true
 }
 
-// explainNeverSent explains a value that no node sent to this one.
+// explainNeverSent explains a value that was never sent to the node that lacks it.
 func (a *absence) explainNeverSent() (finding, bool) {
 	if !a.keptValue(a.origin, a.sentAt) {
 		return finding{}, false
@@ -204,7 +205,8 @@ func (a *absence) explainNeverSent() (finding, bool) {
 	return a.newFinding(ValueNotSent, text, advice), true
 }
 
-// keptValue reports whether a node that had the value at some time still had it at the read.
+// keptValue reports whether a node that had the value at the time since still had it when the read
+// started.
 func (a *absence) keptValue(node string, since time.Duration) bool {
 	return !slices.Contains(a.missingFrom, node) && !a.wasKilled(node, since, a.readStart)
 }

@@ -40,8 +40,8 @@ func (s storedAbsence) contains(x exchange) bool {
 	return inRequest || inReply
 }
 
-// wasReadWithout reports whether the node's last view of the register is from after the value was
-// written, and lacks it.
+// wasReadWithout reports whether the node last saw the register after the value had been written to
+// it, but saw a version without the value.
 func (s storedAbsence) wasReadWithout() bool {
 	v, ok := s.register.lastView(s.node, s.readEnd)
 	return ok && v.latest >= s.first && !s.contains(v.exchange)
@@ -73,7 +73,8 @@ func (s storedAbsence) explainRead() (finding, bool) {
 	return s.newFinding(ValueStaleRead, text, advice, v.reply, v.request, w.request), true
 }
 
-// lackedValue reports whether the writer's last view before a write lacked the value.
+// lackedValue reports whether the node that made the write w had last seen a version of the
+// register without the value.
 func (s storedAbsence) lackedValue(w write) bool {
 	for _, v := range slices.Backward(s.register.views[w.node]) {
 		if v.reply < w.request {
