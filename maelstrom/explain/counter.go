@@ -85,7 +85,13 @@ func (j *journal) listAdds() []add {
 func (j *journal) readAt(done int) (counterRead, bool) {
 	op := &j.Ops[done]
 	value, isInteger := rawjson.Integer(op.Value)
-	read := counterRead{j.nodeOf(done), value, j.invokedAt(done), op.Time, done}
+	read := counterRead{
+		node:       j.nodeOf(done),
+		value:      value,
+		start:      j.invokedAt(done),
+		end:        op.Time,
+		completion: done,
+	}
 	return read, op.F == "read" && op.Type == history.OK && isInteger
 }
 

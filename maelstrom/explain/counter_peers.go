@@ -52,7 +52,7 @@ func (j *journal) streamsTo(node string, from, to time.Duration) []*stream {
 				byName[name] = &stream{messageType: name[0], field: name[1]}
 				streams = append(streams, byName[name])
 			}
-			byName[name].add(e, streamValue{value, e.Src, e.Time, j.sendEvent(e)})
+			byName[name].add(e, streamValue{value: value, from: e.Src, at: e.Time, event: j.sendEvent(e)})
 		}
 	}
 	return streams

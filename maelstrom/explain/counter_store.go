@@ -55,7 +55,7 @@ func (s wrongSum) listLags() []lag {
 		seen, seenInteger := parseCount(v.value)
 		stored, storedInteger := parseCount(r.writes[latest].value)
 		if seenInteger && storedInteger {
-			lags = append(lags, lag{r, v, seen, latest, stored - seen})
+			lags = append(lags, lag{register: r, view: v, seen: seen, latest: latest, amount: stored - seen})
 		}
 	}
 	return lags

@@ -95,7 +95,7 @@ const codeKeyDoesNotExist = "20"
 // recordReply adds a store's reply, and the request that caused it, to a register.
 func (j *journal) recordReply(r *register, request *history.Event, event int) {
 	reply := &j.events[event]
-	v := view{exchange: exchange{j.sendEvent(request), event, reply.Time}}
+	v := view{exchange: exchange{request: j.sendEvent(request), reply: event, at: reply.Time}}
 	v.kind, _ = rawjson.Text(rawjson.Get(request.Body, "type"))
 	switch kind := typeOf(reply); {
 	case kind == `"read_ok"`:
