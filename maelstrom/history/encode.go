@@ -54,9 +54,9 @@ func (op *Op) EDN() edn.Map {
 // microOps are the names of the micro-operations in transactions and in Kafka's sends and polls.
 var microOps = []string{"r", "w", "append", "send", "poll"}
 
-// ednValue returns the operation's value in the form that Jepsen writes, and that Elle and elle-cli
-// expect. The names of micro-operations become keywords, as in [[:r 9 nil] [:append 9 1]]. The
-// standard keys of an echo reply become keywords too.
+// ednValue returns the operation's value in the form that Jepsen writes, which is also the form
+// that Elle and elle-cli expect. The names of micro-operations become keywords, as in [[:r 9 nil]
+// [:append 9 1]]. The standard keys of an echo reply become keywords too.
 func (op *Op) ednValue() any {
 	switch {
 	case op.F == "echo" && op.Type == OK && bytes.HasPrefix(op.Value, []byte("{")):
@@ -124,7 +124,7 @@ func nemesisValue(value json.RawMessage) any {
 		return edn.Vector{edn.Keyword(word), edn.Raw(pair[1])}
 	}
 	var cut edn.Map
-	for m := range rawjson.Members(pair[1]) { // keeps the order of the receivers
+	for m := range rawjson.Members(pair[1]) { // unlike the map, the JSON keeps the order of the receivers
 		senders := edn.Set{}
 		for _, name := range isolated[string(m.Name)] {
 			senders = append(senders, name)

@@ -33,16 +33,18 @@ func (t Type) String() string { return typeNames[t] }
 // invocation and a completion, both of type Info.
 const Nemesis = -1
 
-// An Op is one entry of the history, an invocation or a completion. Its fields follow Jepsen's.
+// An Op is one entry of the history, and is either an invocation or a completion. Its fields
+// correspond to the keys of an operation in Jepsen.
 type Op struct {
 	Index   int
 	Time    time.Duration // since the start of the run
 	Type    Type
-	Process int             // a client process, or Nemesis; a client's invocation and completion share it
+	Process int             // a client process, or Nemesis; the same in an invocation and its completion
 	F       string          // the function, such as "read", "broadcast" or "start-partition"
 	Value   json.RawMessage // compact JSON, where nil means null
 	Error   Error
-	// CustomCode is the code of an error reply that the protocol has no name for, and otherwise 0.
+	// CustomCode is the code of an error reply, if the protocol has no name for that code.
+	// Otherwise it is 0.
 	CustomCode int64
 	// Exception is set if the client itself failed, for example on a reply that the workload does
 	// not recognize.
@@ -57,8 +59,8 @@ type Error struct {
 	Text string
 }
 
-// errorCodes maps the protocol's error codes to their name and to whether they are definite. A
-// definite error guarantees that the operation did not take effect.
+// errorCodes maps each of the protocol's error codes to its name, and says whether the error is
+// definite. A definite error guarantees that the operation did not take effect.
 var errorCodes = map[int]struct {
 	name     string
 	definite bool
@@ -104,8 +106,8 @@ func (e Error) Definite() bool {
 }
 
 // Completions pairs invocations with completions. If ops[i] is an invocation, element i of the
-// result is the index of its completion, and vice versa. It is -1 if the other entry does not
-// exist.
+// result is the index of its completion, and vice versa. The element is -1 if the matching entry
+// does not exist.
 func Completions(ops []Op) []int {
 	partner := make([]int, len(ops))
 	open := map[int]int{} // process → index of its open operation
@@ -161,7 +163,8 @@ func (r *Run) Setting(name string) string {
 	return ""
 }
 
-// A Finding is a protocol violation or other notable behavior of a node, or its unexpected exit.
+// A Finding reports that a node violated the protocol, exited unexpectedly, or did something else
+// that the user should know about.
 type Finding struct {
 	Time time.Duration
 	Node string
@@ -183,7 +186,8 @@ const (
 	BadLine    Kind = "bad-line"    // a line on stdout is not a valid message
 	BadAddress Kind = "bad-address" // a message has the wrong sender or an unknown recipient
 	BadReply   Kind = "bad-reply"   // a reply is not valid for its request
-	// A reply to a closed client; legal, but upstream then ignores the node's output.
+	// LateReply is a reply to a request that has timed out. It is legal, but if the client has been
+	// closed, upstream Maelstrom ignores all further output of the node.
 	LateReply    Kind = "late-reply"
 	HandedOn     Kind = "handed-on"     // a client's request was forwarded with the client as sender; legal
 	Stuck        Kind = "stuck"         // the node is running, but no longer replies to clients
@@ -214,8 +218,8 @@ func (j *Journal) Lost() []Event {
 	return slices.DeleteFunc(slices.Clone(j.Events), func(e Event) bool { return arrived[e.ID] })
 }
 
-// These are the limits of a Journal. For scale, 25 nodes that flood 100 values per second for 30 s
-// produce 130,000 events.
+// These constants limit the number of events in a Journal, and the total size of their bodies. For
+// comparison, 25 nodes that flood 100 values per second for 30 s produce 130,000 events.
 const (
 	MaxEvents    = 250_000
 	MaxBodyBytes = 32 << 20
@@ -234,8 +238,8 @@ type Event struct {
 	Body      json.RawMessage // compact
 }
 
-// IsClient reports whether name belongs to a client. Like upstream, it checks only the first
-// letter.
+// IsClient reports whether name belongs to a client. As in upstream Maelstrom, every name that
+// starts with c does.
 func IsClient(name string) bool { return name != "" && name[0] == 'c' }
 
 // A Fault is a period during which a fault of the nemesis was active.
@@ -246,8 +250,9 @@ type Fault struct {
 	Unfinished bool            // it was never stopped, so To is the end of the run
 }
 
-// Targets lists the nodes that a fault affected. At most one field is set, depending on the form of
-// the fault's value. The comments show the forms. No field is set for any other form.
+// Targets lists the nodes that a fault affected. Fault.Value has one of three forms, each of which
+// sets one field. The comment on each field shows its form. If the value has any other form, no
+// field is set.
 type Targets struct {
 	Word  string              // ["started", "loss"] sets it to "loss"; the fault affects all nodes
 	Nodes []string            // ["killed", [nodes…]]

@@ -13,9 +13,9 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// Read parses a history in Jepsen's format, in EDN or JSON. The operations may follow each other or
-// be elements of one vector. Operations without a time are placed one millisecond apart. Errors
-// include the line number.
+// Read parses a history in Jepsen's format, in EDN or JSON. The operations can be top-level values,
+// or the elements of one vector. An operation without a time gets its index as its time, in
+// milliseconds. Errors include the line number.
 func Read(text []byte) (ops []Op, err error) {
 	r := edn.NewReader(text)
 	open := map[int]int{} // the line of each client process's open invocation
@@ -41,8 +41,9 @@ func Read(text []byte) (ops []Op, err error) {
 	return ops, nil
 }
 
-// trackInvocation adds a client's invocation to open, or removes it on its completion. It fails if
-// a process has two open invocations, or completes an operation that it did not invoke.
+// trackInvocation updates open, which maps each process to the line of its open invocation. An
+// invocation adds an entry, and a completion removes the entry. It fails if a process has two open
+// invocations, or completes an operation that it did not invoke.
 func trackInvocation(open map[int]int, op *Op, line int) error {
 	invokedLine, isOpen := open[op.Process]
 	switch {
@@ -81,7 +82,7 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 		case name == "process" && isInteger && number >= 0:
 			op.Process = int(number)
 		case name == "process":
-			op.Process = Nemesis // any other process counts as the nemesis
+			op.Process = Nemesis // a process that is not a non-negative integer is the nemesis
 		case name == "f":
 			op.F = text
 		case name == "value":
@@ -100,7 +101,7 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 			op.Node = text
 		}
 	}
-	// An unknown type has the index -1, which becomes 255 as a Type.
+	// For an unknown type, slices.Index returned -1, which wraps to 255 in a Type.
 	if int(op.Type) >= len(typeNames) || typeText == "missing" {
 		return Op{}, fmt.Errorf(
 			"the type of an operation must be invoke, ok, fail or info, but it is %.40s", typeText)
@@ -108,8 +109,9 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 	return op, nil
 }
 
-// readError parses an error of the form :name, [:name "text"] or "text". Keywords have already
-// become strings, so a string counts as a name unless it contains a space.
+// readError parses an error whose EDN form was :name, [:name "text"] or "text". The conversion to
+// JSON has turned keywords into strings, so a single string counts as a name unless it contains a
+// space.
 func readError(value json.RawMessage) Error {
 	text, isText := rawjson.Text(value)
 	parts := slices.Collect(rawjson.Elements(value))
