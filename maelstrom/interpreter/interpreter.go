@@ -38,21 +38,23 @@ type Config struct {
 	FirstClient    int             // the number in the name of the first client, such as 3 for c3
 	Rand           *rand.Rand      // source of the random operations
 	Faults         *rand.Rand      // source of the random faults
-	Compat         bool            // allow partitions that cut no link, as upstream does
+	Compat         bool            // keep a random partition even if it cuts no link, as upstream does
 	Script         *Script         // if not nil, replaces the random operations and faults
 	ScriptedFaults []ScriptedFault // if not nil, replaces only the random faults
-	// Clients start no operations during an idle period of length IdleFor. That period starts
-	// IdleAt after the start of the main phase.
+	// Clients start no operations during an idle period. IdleFor is the length of that period, and
+	// IdleAt is its start, measured from the start of the main phase.
 	IdleAt, IdleFor time.Duration
-	// FinalWrites adds writes on every node, and a second recovery, before the final operations.
+	// FinalWrites adds two phases before the final operations. First every worker sends a few
+	// writes, and then the nodes get a second recovery period.
 	FinalWrites bool
-	// ShouldRetry reports whether to send a node another request after a worker's last request has
-	// timed out. Retries distinguish a slow node from a stuck one. If it is nil, there are no
-	// retries.
+	// ShouldRetry is called when a worker's last request of the run has timed out. It reports
+	// whether to send the node another request. Retries distinguish a slow node from a stuck one.
+	// If ShouldRetry is nil, there are no retries.
 	ShouldRetry func(node string) bool
 }
 
-// An Action is an instruction for the driver. Exactly one field is set.
+// An Action is an instruction for the driver, which is the code that calls the Interpreter. Exactly
+// one field is set.
 type Action struct {
 	Open, Close string // the name of a client to add to or remove from the network
 	Send        *network.Message
@@ -69,7 +71,7 @@ const (
 	phaseDrain                    // pending operations of the main phase complete
 	phaseHealing                  // the nemesis ends all faults
 	phaseRecovery                 // the nodes get time to recover
-	phaseFinalWrites              // see Config.FinalWrites
+	phaseFinalWrites              // workers check that the nodes accept writes again
 	phaseFinal                    // workers run their final operations
 	phaseDone
 )
@@ -101,7 +103,7 @@ type Interpreter struct {
 }
 
 // A worker runs one operation at a time against one node. The setup requests are sent by temporary
-// workers, which have the number setupWorkerNumber.
+// workers, whose number field is setupWorkerNumber.
 type worker struct {
 	number       int
 	process      int
@@ -158,8 +160,8 @@ func New(c Config) *Interpreter {
 	return p
 }
 
-// setupTimeout is how long a client waits for the reply to the setup request. It is long, because
-// the run cannot start without the replies.
+// setupTimeout is how long a client waits for the reply to the setup request. The timeout is
+// generous, because a single missing reply aborts the run.
 const setupTimeout = 15 * time.Second
 
 // Start starts the run by sending the workload's setup request, if it has one, to every node.
@@ -273,12 +275,12 @@ func (p *Interpreter) advance(now time.Duration) {
 	p.advance(now)
 }
 
-// maxFinalDuration limits how long the final phase starts new operations. Their replies may arrive
-// later.
+// maxFinalDuration limits how long workers start new operations in the final phase. The phase lasts
+// longer if replies are still outstanding.
 const maxFinalDuration = 10 * time.Second
 
-// finalRetryPeriod limits how long a worker keeps retrying after its last request has timed out.
-// See Config.ShouldRetry.
+// finalRetryPeriod limits the retries that Config.ShouldRetry requests. It counts from the start of
+// the drain phase or of the final phase.
 const finalRetryPeriod = 20 * time.Second
 
 // runFinalPhase invokes the operations that Workload.Finish generates, and ends the run when all
@@ -403,9 +405,9 @@ func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocati
 	}
 }
 
-// continueOp passes a reply, or nil at the start, to Workload.NextExchange, which implements
-// operations with several requests. It then sends the next request or completes the operation. It
-// returns an error if the reply is invalid.
+// continueOp advances an operation that consists of several requests. It passes the latest reply to
+// Workload.NextExchange, and then sends the next request or completes the operation. reply is nil
+// at the start of the operation. It returns an error if the reply is invalid.
 func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMessage) error {
 	next, value, err := p.Workload.NextExchange(w.identity(), w.invocation, reply)
 	op := w.newOp(history.OK, value)
@@ -581,8 +583,9 @@ func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
 	p.maybeRetry(now, w)
 }
 
-// maybeRetry invokes another operation if the request that timed out was the worker's last one and
-// Config.ShouldRetry agrees. It does not retry in a final phase that Workload.Finish controls.
+// maybeRetry invokes another operation after a timeout, if the request that timed out was the
+// worker's last one of the run and Config.ShouldRetry returns true. It never retries a final
+// operation that Workload.Finish generated.
 func (p *Interpreter) maybeRetry(now time.Duration, w *worker) {
 	inv := p.Workload.Final
 	hasFinalOp := inv.F != ""
@@ -613,8 +616,9 @@ func (p *Interpreter) completeWithError(
 	p.complete(now, w, op)
 }
 
-// complete records a completion. As in Jepsen, a worker becomes a new logical process after an
-// indeterminate operation, because that operation may still take effect.
+// complete records a completion. After an indeterminate operation, the worker gets a new process
+// number, as in Jepsen. That operation might still take effect, and a process must not run two
+// operations at a time.
 func (p *Interpreter) complete(now time.Duration, w *worker, op history.Op) {
 	p.record(now, op)
 	if p.phase == phaseFinalWrites {
@@ -688,8 +692,8 @@ func (p *Interpreter) Progress(now time.Duration) Progress {
 func (p *Interpreter) History() []history.Op { return p.ops }
 
 // Result returns the record of a run that ended at the given time. The driver passes in the
-// network's journal and its own findings. Result shifts their times to count from the start of the
-// main phase.
+// network's journal and the findings that the driver collected. Result shifts the times of all
+// events and findings, so that they count from the start of the main phase.
 func (p *Interpreter) Result(
 	end time.Duration, journal history.Journal, findings []history.Finding,
 ) *history.Run {

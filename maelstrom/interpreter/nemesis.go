@@ -14,8 +14,9 @@ import (
 // A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its
 // kind.
 type Fault struct {
-	// F is the name of the operation in the history: "kill" or its opposite "start", "pause" or
-	// "resume", and "start-KIND" or "stop-KIND" for every other kind.
+	// F is the name of the operation in the history. A kill starts with "kill" and ends with
+	// "start". A pause starts with "pause" and ends with "resume". Every other kind starts with
+	// "start-KIND" and ends with "stop-KIND".
 	F     string
 	Kind  string // "partition", "kill", "pause", …
 	Begin bool   // true if the operation starts a fault, and false if it ends faults
@@ -24,9 +25,9 @@ type Fault struct {
 	Nodes []string        `json:",omitempty"` // for kill, pause and clock: the affected nodes
 	Value json.RawMessage // the value of the completion in the history
 
-	// These set the severity of the other kinds. Probability is the chance that a message is
-	// affected. Delay is the extra latency of a message or a disk write, or how far a clock jumps
-	// ahead.
+	// Probability and Delay set the severity of faults other than partitions, kills and pauses.
+	// Probability is the chance that a message is affected. Delay is the extra latency of a message
+	// or a disk write, or how far a clock jumps ahead.
 	Probability float64       `json:",omitempty"`
 	Delay       time.Duration `json:",omitempty"`
 }
@@ -211,10 +212,11 @@ func (n *nemesis) randomPartition() sim.Cut {
 	}
 }
 
-// randomStorePartition separates some nodes from all services. Each of these nodes loses its
-// requests, the replies to them, or both. A node that gets no reply cannot tell which was lost, so
-// it does not know whether its write was applied.
+// randomStorePartition separates some nodes from all services. For each of these nodes, the
+// partition drops its requests, the replies to them, or both. A node that gets no reply cannot tell
+// which message was dropped, so it does not know whether its write was applied.
 func (n *nemesis) randomStorePartition() sim.Cut {
+	// The third choice, 2, drops both.
 	const requestsOnly, repliesOnly, choices = 0, 1, 3
 	c := sim.Cut{}
 	for _, node := range n.randomTargets() {

@@ -11,8 +11,8 @@ import (
 )
 
 // A Script lists the faults and operations of a run. A run without a script picks them at random,
-// and [Interpreter.Performed] returns them as a Script afterward. Times count from the start of the
-// main phase.
+// and [Interpreter.Performed] returns those choices as a Script afterward. Times count from the
+// start of the main phase.
 type Script struct {
 	Faults []ScriptedFault // sorted by time
 	Ops    []ScriptedOp    // sorted by time
@@ -60,7 +60,8 @@ func (p *Interpreter) nextScriptedOpAt() time.Duration {
 	return network.Never
 }
 
-// recordFault remembers the start or end of a fault in the main phase, for Performed.
+// recordFault remembers when a fault started or ended, so that Performed can return it. It ignores
+// faults outside the main phase.
 func (p *Interpreter) recordFault(at time.Duration, f Fault) {
 	if p.phase != phaseMain {
 		return

@@ -10,7 +10,7 @@ import (
 // still accept writes after all faults have ended.
 
 const (
-	// wantedWrites is how many writes of each worker must succeed before it stops.
+	// wantedWrites is the number of successful writes after which a worker stops.
 	wantedWrites = 2
 	// maxWriteAttempts is how many writes a worker tries at most. It is generous, because a correct
 	// node of the bank workload rejects many random requests.
