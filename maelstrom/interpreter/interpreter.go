@@ -479,10 +479,14 @@ func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 				w.timedOutIDs = slices.DeleteFunc(w.timedOutIDs, func(id int64) bool {
 					return id == *head.InReplyTo
 				})
-				p.findings = append(p.findings, history.Finding{Time: now, Node: w.node,
-					Kind: history.LateReply, Line: fmt.Sprintf("%.1000s", m.Body),
+				p.findings = append(p.findings, history.Finding{
+					Time: now,
+					Node: w.node,
+					Kind: history.LateReply,
+					Line: fmt.Sprintf("%.1000s", m.Body),
 					Text: fmt.Sprintf("%s replied to client %s after the request had timed out.",
-						w.node, w.client)})
+						w.node, w.client),
+				})
 			}
 			return
 		}
@@ -682,10 +686,16 @@ type Progress struct {
 
 // Progress returns the current progress of the run.
 func (p *Interpreter) Progress(now time.Duration) Progress {
-	return Progress{Elapsed: max(0, now-p.mainStart), Invoked: p.invoked, OK: p.completed[history.OK],
-		Failed: p.completed[history.Fail], Unsure: p.completed[history.Info],
-		Phase: [...]string{"setup", "running", "draining", "healing", "recovering", "final writes",
-			"final reads", "done"}[p.phase]}
+	return Progress{
+		Elapsed: max(0, now-p.mainStart),
+		Invoked: p.invoked,
+		OK:      p.completed[history.OK],
+		Failed:  p.completed[history.Fail],
+		Unsure:  p.completed[history.Info],
+		Phase: [...]string{
+			"setup", "running", "draining", "healing", "recovering", "final writes", "final reads", "done",
+		}[p.phase],
+	}
 }
 
 // History returns the operations so far.
@@ -697,9 +707,14 @@ func (p *Interpreter) History() []history.Op { return p.ops }
 func (p *Interpreter) Result(
 	end time.Duration, journal history.Journal, findings []history.Finding,
 ) *history.Run {
-	r := &history.Run{Nodes: p.Nodes, Ops: p.ops, Journal: journal,
-		Findings: slices.Concat(p.findings, findings),
-		Elapsed:  end - p.mainStart, Interrupted: p.interrupted}
+	r := &history.Run{
+		Nodes:       p.Nodes,
+		Ops:         p.ops,
+		Journal:     journal,
+		Findings:    slices.Concat(p.findings, findings),
+		Elapsed:     end - p.mainStart,
+		Interrupted: p.interrupted,
+	}
 	for i := range r.Journal.Events {
 		r.Journal.Events[i].Time -= p.mainStart
 	}
