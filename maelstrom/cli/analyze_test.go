@@ -39,7 +39,7 @@ func TestAnalyze(t *testing.T) {
 // A history from another program is checked against the requested consistency models. A malformed
 // one is rejected.
 func TestAnalyzeForeignHistory(t *testing.T) {
-	const skew = `[{:type :invoke, :value [[:r :x nil] [:append :y 1]], :process 0}
+	const writeSkew = `[{:type :invoke, :value [[:r :x nil] [:append :y 1]], :process 0}
  {:type :invoke, :value [[:r :y nil] [:append :x 1]], :process 1}
  {:type :ok, :value [[:r :x []] [:append :y 1]], :process 0}
  {:type :ok, :value [[:r :y []] [:append :x 1]], :process 1}
@@ -50,13 +50,13 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 		code          int
 		want          string
 	}{
-		{skew, "-w txn-list-append", exitInvalid,
+		{writeSkew, "-w txn-list-append", exitInvalid,
 			`G2-item (write skew): T1 (process 1 at 0.001 s) read [] from key "y", so it missed the 1 that T2 (process 0 at 0 s)`},
-		{skew, "-w txn-list-append --consistency-models snapshot-isolation", exitValid, "VALID"},
-		{skew, "-w txn-list-append --consistency-models snapshot", exitArguments,
+		{writeSkew, "-w txn-list-append --consistency-models snapshot-isolation", exitValid, "VALID"},
+		{writeSkew, "-w txn-list-append --consistency-models snapshot", exitArguments,
 			`unknown consistency model "snapshot"`},
-		{skew, "", exitArguments, "--history needs a valid --workload"},
-		{skew[:200], "-w txn-list-append", exitArguments,
+		{writeSkew, "", exitArguments, "--history needs a valid --workload"},
+		{writeSkew[:200], "-w txn-list-append", exitArguments,
 			"history.edn: line 4: unexpected end of input in the middle of a value"},
 	} {
 		file := filepath.Join(t.TempDir(), "history.edn")

@@ -167,14 +167,14 @@ func TestRunFailsIfNodeDoesNotStart(t *testing.T) {
 
 func TestInterrupted(t *testing.T) {
 	program := nodeProgram(t)
-	runInterrupted := func(mode string, when func(*network.Message) bool) (*history.Run, error) {
+	runInterrupted := func(mode string, interruptAt func(*network.Message) bool) (*history.Run, error) {
 		c, _ := echoConfig(t, program, mode)
 		c.Interpreter.TimeLimit = time.Hour
 		interrupt := make(chan struct{})
 		once := sync.OnceFunc(func() { close(interrupt) })
 		c.Interrupt = interrupt
 		c.Taken = func(m *network.Message) {
-			if when(m) {
+			if interruptAt(m) {
 				once()
 			}
 		}
@@ -280,9 +280,9 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	if _, err := p.stdin.Write(m.AppendLine(nil)); err != nil {
 		t.Fatal(err)
 	}
-	why := p.diagnoseMissingInit(replies)
-	if !strings.Contains(why, "the reply arrived only after the node's stdin was closed") {
-		t.Errorf("diagnoseMissingInit() of a node that never flushes = %q, want a hint about flushing", why)
+	diagnosis := p.diagnoseMissingInit(replies)
+	if !strings.Contains(diagnosis, "the reply arrived only after the node's stdin was closed") {
+		t.Errorf("diagnoseMissingInit() of a node that never flushes = %q, want a hint about flushing", diagnosis)
 	}
 }
 

@@ -36,7 +36,7 @@ main.handle({{0x15e8, 0x2}})
 
 rax    0xca
 `
-	const javaDump = `Found one Java-level deadlock:
+	const javaDeadlockDump = `Found one Java-level deadlock:
 =============================
 "main":
   waiting to lock monitor 0x00007f58
@@ -51,7 +51,7 @@ Found 1 deadlock.
 
 Heap
 `
-	const javaWait = `Full thread dump OpenJDK 64-Bit Server VM (17.0.15):
+	const javaWaitingDump = `Full thread dump OpenJDK 64-Bit Server VM (17.0.15):
 
 "main" #1 prio=5 os_prio=0 waiting on condition  [0x00007f99]
    java.lang.Thread.State: WAITING (parking)
@@ -77,11 +77,11 @@ Heap
 		"  File \"/src/node.py\", line 19 in <module>\n"
 	const withoutStacks = "1\n2\n3\n4\n5\n6\n7\n  File \"node.py\", line 8 in send\n  File \"node.py\", line 17\n"
 	for dump, want := range map[string][]string{
-		pythonDump: {"1 × thread: handle node.py:10", "1 × thread: <module> node.py:19"},
-		javaWait:   {"1 × WAITING (parking): Echo.handle Echo.java:11 ← Echo.main Echo.java:16"},
+		pythonDump:      {"1 × thread: handle node.py:10", "1 × thread: <module> node.py:19"},
+		javaWaitingDump: {"1 × WAITING (parking): Echo.handle Echo.java:11 ← Echo.main Echo.java:16"},
 		goDump: {"1 × sync.Mutex.Lock: main.(*server).send node.go:23 ← main.handle node.go:40",
 			"2 × chan receive: main.handle node.go:49"},
-		javaDump: {`"main":`, "\tat Echo.main(Echo.java:31)",
+		javaDeadlockDump: {`"main":`, "\tat Echo.main(Echo.java:31)",
 			"\t- waiting to lock <0x000000069ec1ae38> (a java.lang.Object)"},
 		withoutStacks: {"2", "3", "4", "5", "6", "7",
 			"  File \"node.py\", line 8 in send", "  File \"node.py\", line 17"},

@@ -63,12 +63,12 @@ func BenchmarkCheck(b *testing.B) {
 	}
 }
 
-func benchmark(b *testing.B, name string, txns []Txn, registers bool, model string, valid bool) {
+func benchmark(b *testing.B, name string, txns []Txn, registers bool, model string, wantValid bool) {
 	b.Run(name, func(b *testing.B) {
 		for b.Loop() {
 			r, err := Check(txns, Options{Registers: registers, Models: []string{model}})
-			if err != nil || (len(r.Bad) == 0) != valid {
-				b.Fatalf("Check = %v, %v, want valid = %v", r.Bad, err, valid)
+			if err != nil || (len(r.Bad) == 0) != wantValid {
+				b.Fatalf("Check = %v, %v, want valid = %v", r.Bad, err, wantValid)
 			}
 		}
 	})
