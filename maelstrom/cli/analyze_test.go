@@ -11,7 +11,7 @@ import (
 )
 
 // For every workload, analyze prints the same conclusion and writes the same files as the run did.
-// Checking only history.edn or only history.jsonl gives the same verdict.
+// With --history, it reaches the same verdict from either history.edn or history.jsonl alone.
 func TestAnalyze(t *testing.T) {
 	for _, name := range workload.Names() {
 		store := t.TempDir()
@@ -39,6 +39,7 @@ func TestAnalyze(t *testing.T) {
 // A history from another program is checked against the requested consistency models. A malformed
 // one is rejected.
 func TestAnalyzeForeignHistory(t *testing.T) {
+	// The first two transactions each read the key that the other appends to, and miss that append.
 	const writeSkew = `[{:type :invoke, :value [[:r :x nil] [:append :y 1]], :process 0}
  {:type :invoke, :value [[:r :y nil] [:append :x 1]], :process 1}
  {:type :ok, :value [[:r :x []] [:append :y 1]], :process 0}
@@ -86,7 +87,8 @@ func TestAnalyzeConvertsHistoryOfFirstRelease(t *testing.T) {
 	}
 }
 
-// A valid run shows its error replies, and a custom error code survives being stored.
+// The summary of a valid run shows its error replies. A custom error code is still shown when the
+// stored run is analyzed again.
 func TestErrorRepliesOfValidRun(t *testing.T) {
 	const want = "\n  errors       1 × error 1001: my log is damaged\n"
 	store := runWithStore(t, exitValid, "analyze -w unique-ids --history testdata/custom-code.jsonl", want)

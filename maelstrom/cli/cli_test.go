@@ -146,7 +146,8 @@ func TestServeShowsStoredRuns(t *testing.T) {
 	}
 }
 
-// Each archive has a run, a schedule, a recording and a node's disk from a released version.
+// Each archive in testdata is named after a released commit, and holds files that this release
+// wrote: a run, a schedule, a recording and a node's data directory.
 func TestFilesOfReleasedVersionsStillOpen(t *testing.T) {
 	for _, commit := range []string{"aa7bca6", "69627d4"} {
 		dir := servetest.Stored(t, "testdata/"+commit+".tar.gz")
@@ -155,6 +156,8 @@ func TestFilesOfReleasedVersionsStillOpen(t *testing.T) {
 		runWithStore(t, exitInvalid, "sim --schedule "+dir+"/schedule", reason)
 		runCommand(t, exitValid, "node replay "+dir+"/recording.jsonl", "5 calls with the same outputs")
 
+		// Start a node on the old data directory, and send it init and a read. The getenv function
+		// returns that directory for MAELSTROM_NODE_DIR.
 		in, requests := io.Pipe()
 		replies, out := io.Pipe()
 		go func() {

@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+// wrongDashes matches a long option with one dash, or a one-letter option with two dashes.
 var wrongDashes = regexp.MustCompile(`\s(-[a-z][a-z-]+|--[a-z]\s)`)
 
 func TestEveryCommandHasItsOwnUsage(t *testing.T) {
@@ -17,8 +18,8 @@ func TestEveryCommandHasItsOwnUsage(t *testing.T) {
 	}
 }
 
-// The help omits ignored options and long aliases. An unknown option prints one line, without the
-// help.
+// The help omits ignored options and long aliases. The error for an unknown option is one line, and
+// does not include the help.
 func TestHelpOmitsIgnoredOptionsAndErrorsOmitHelp(t *testing.T) {
 	for _, command := range []string{"test", "sim", "serve", "analyze", "services"} {
 		text := runCommand(t, exitValid, command+" -h", "usage: maelstrom "+command, "  --store ")

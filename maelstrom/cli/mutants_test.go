@@ -12,8 +12,8 @@ import (
 	"dongne/maelstrom/check"
 )
 
-// The command finds mutants, lists the seeds that miss one, and reports a false alarm about a
-// correct program.
+// The mutants command reports the mutants that the checkers catch, the seeds in which they miss a
+// mutant, and false alarms about a correct program.
 func TestMutantsReportsFindsMissesAndFalseAlarms(t *testing.T) {
 	runCommand(t, exitValid, "mutants echo-other ids-nameless --seeds 1-3",
 		"the correct node passes 3 of 3 seeds", "echo-other", "ids-nameless", "found in   3 of 3")
@@ -23,9 +23,9 @@ func TestMutantsReportsFindsMissesAndFalseAlarms(t *testing.T) {
 		"the correct node passes 0 of 2 seeds", "FALSE ALARM: seed 1: availability is too low")
 }
 
-// Mutants that need rare timing must be found in every default seed, so that "maelstrom mutants"
-// without arguments stays well below maxMissRate. If DONGNE_SEEDS is set, the test runs that full
-// command too.
+// Mutants that need rare timing must be caught in every default seed, so that "maelstrom mutants"
+// without arguments stays well below maxMissRate. If DONGNE_SEEDS is set, the test also runs the
+// command without arguments.
 func TestMutantsAreFoundInDefaultSeeds(t *testing.T) {
 	text := runCommand(t, exitValid, "mutants counter-stale counter-retries bank-spends-holds")
 	if strings.Contains(text, "missed") {
@@ -58,7 +58,8 @@ func TestConclusionExplainsEachMutant(t *testing.T) {
 	runWithStore(t, exitValid, "sim --mutant broadcast-twice --compat", "Without --compat it would be invalid")
 }
 
-// A mutant's failure is found, reduced and replayed: as a schedule, and by the generated Go test.
+// The command sim --shrink finds a failing run of a mutant and reduces it. The reduced run fails
+// again when its schedule is replayed, and so does the generated Go test.
 func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
 	store := runWithStore(t, exitInvalid, "sim --seeds 1-4 --mutant broadcast-four-tries --shrink",
 		"Smallest failing run", " partition: ", "request to ", "final read", " --mutant broadcast-four-tries ")
@@ -73,8 +74,8 @@ func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
 	}
 }
 
-// A note about a broken rule counts as finding a mutant, so the same note about a correct node is a
-// false alarm.
+// A note about a broken rule counts as catching a mutant, so the same note about a correct node is
+// a false alarm.
 func TestFalseAlarmIncludesNotes(t *testing.T) {
 	if got := falseAlarm(check.Results{Strict: check.True}); got != "" {
 		t.Errorf("a valid run has the false alarm %q", got)

@@ -29,7 +29,8 @@ func mustParseServices(t *testing.T, args ...string) *servicesOptions {
 	return o
 }
 
-// The "Again:" line yields the same options as the original command line.
+// A run prints a replay command after "Again:". Parsing that command gives the same options as
+// parsing the original command line.
 func TestServicesReplayCommandHasSameOptions(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "ana's pay")
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\n"), 0o755); err != nil {
@@ -39,6 +40,7 @@ func TestServicesReplayCommandHasSameOptions(t *testing.T) {
 		--time-limit 2m --rate 12.5 --nemesis kill,pause --nemesis-interval 1500ms --recovery 9
 		--patience 0.25 --seed 4 --store dynamodb`)
 	allOptions = append(allOptions, "--store", "my reports", "--bin", binary)
+	// Check that allOptions includes every option of the command.
 	new(servicesOptions).flagSet(new(string)).VisitAll(func(f *flag.Flag) {
 		if !slices.Contains(allOptions, withDashes(f.Name)) {
 			t.Errorf("add %s to this test", withDashes(f.Name))
@@ -76,6 +78,7 @@ func TestServicesRejectsMistypedStore(t *testing.T) {
 	if err := os.Mkdir("files", 0o755); err != nil {
 		t.Fatal(err)
 	}
+	// These values are accepted as the directory for reports.
 	for line, want := range map[string]string{
 		"--store reports":            "reports",
 		"--store ./postgres":         "./postgres",

@@ -32,6 +32,7 @@ func TestEditDistance(t *testing.T) {
 }
 
 func TestTyposGetSuggestions(t *testing.T) {
+	// Many of these command lines have a typographic dash in place of a hyphen.
 	for line, want := range map[string]string{
 		"test -w echo –-nemesis partition":                          "type --nemesis instead",
 		"test -w echo —nemesis partition":                           "type --nemesis instead",

@@ -18,7 +18,9 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// echoConfig configures an echo run with two nodes and 40 operations, or fewer on a busy machine.
+// echoConfig configures an echo run with two nodes and about 40 operations, or fewer on a busy
+// machine. mode is the node program's only argument, which selects the behavior of the node in
+// testdata. The second result collects the run's log.
 func echoConfig(t testing.TB, program, mode string) (Config, *lineLog) {
 	t.Helper()
 	load, err := workload.New("echo", workload.Options{})
@@ -62,8 +64,9 @@ func (l *lineLog) add(line string) {
 	l.all = append(l.all, line)
 }
 
-// A node gets no message after init until it has printed something, or initHintDelay has passed.
-// The time limit is for a node that prints nothing until another node has sent it a message.
+// A node gets no message after init until it has printed something, or until initHintDelay has
+// passed. The second condition is needed for a node that prints nothing before another node has
+// sent it a message.
 func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 	config, _ := echoConfig(t, "", "")
 	n := &node{name: "n0", pump: &pump{name: "n0", wake: make(chan struct{}, 1)}, proc: &process{}}
@@ -80,6 +83,8 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 	if batch, _ := c.takeDue(n.pump, nil); len(batch) == 0 {
 		t.Error("after enableDelivery, takeDue() returned nothing, want n1's message")
 	}
+	// Start the node again. This time it prints nothing, and replies to init only after its pump
+	// has been woken.
 	synctest.Test(t, func(t *testing.T) {
 		config.Network.Start("n0")
 		n.pump.wake, c.stop = make(chan struct{}, 1), make(chan struct{})
@@ -97,6 +102,7 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 		if batch, _ := c.takeDue(n.pump, nil); len(batch) == 0 {
 			t.Error("after initHintDelay without output, takeDue() returned nothing, want n1's message")
 		}
+		// A node whose last output lacks a newline fails to start.
 		p := &process{exited: make(chan struct{})}
 		if _, err := p.partial.Write([]byte("{}\n" + `{"src":"n0"}`)); err != nil {
 			t.Fatal(err)
@@ -182,6 +188,7 @@ func TestProtocolViolationsAreFindings(t *testing.T) {
 				Config: config, inbox: make(chan network.Message, 1), findings: map[findingKey]*findingGroup{},
 			}
 			c.Network.Open("n0")
+			// Client c1 has been closed, and client c2 is open.
 			for _, a := range []interpreter.Action{{Open: "c1"}, {Close: "c1"}, {Open: "c2"}} {
 				c.performAction(a, nil)
 			}

@@ -71,7 +71,8 @@ func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
 		t.Errorf("got %d invocations and %d ok completions, want the same positive number",
 			invoked, countOps(r.Ops, history.OK))
 	}
-	want := history.Count{Sent: 4 + 2*invoked, Received: 4 + 2*invoked} // two inits and their replies
+	// Each of the 2 inits and each operation has a request and a reply.
+	want := history.Count{Sent: 4 + 2*invoked, Received: 4 + 2*invoked}
 	if r.Journal.All != want || r.Journal.Clients != want ||
 		len(sent.all) != want.Sent || len(taken.all) != want.Received {
 		t.Errorf("the journal counts %+v, and the callbacks saw %d sent and %d received; want %+v",
@@ -167,6 +168,8 @@ func TestRunFailsIfNodeDoesNotStart(t *testing.T) {
 
 func TestInterrupted(t *testing.T) {
 	program := nodeProgram(t)
+	// runInterrupted interrupts the run when the first message that satisfies interruptAt is
+	// delivered.
 	runInterrupted := func(mode string, interruptAt func(*network.Message) bool) (*history.Run, error) {
 		c, _ := echoConfig(t, program, mode)
 		c.Interpreter.TimeLimit = time.Hour
@@ -204,7 +207,8 @@ func TestInterrupted(t *testing.T) {
 }
 
 // A killed node keeps its data directory, gets a new init, and serves requests again. A paused node
-// continues.
+// continues when it is resumed. The node in this test counts its requests on disk and replies with
+// the count, so the count must keep growing across restarts.
 func TestNodesRecoverFromKillAndPause(t *testing.T) {
 	c, _ := echoConfig(t, nodeProgram(t), "counts-on-disk")
 	addSetupAndFinalRequests(&c)
@@ -270,6 +274,7 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 		}
 	}
 
+	// This node keeps its reply to init in a buffer until it exits.
 	replies, ignore := make(chan network.Message, 1), func([]byte) {}
 	p, err := spawn(program, []string{"never-flushes"}, os.Environ(), io.Discard,
 		func([]byte) { replies <- network.Message{} }, ignore)

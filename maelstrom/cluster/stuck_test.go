@@ -19,6 +19,7 @@ func TestRetryAndStuckDetection(t *testing.T) {
 	request := func(c *cluster, n *node) {
 		c.recordRequest(&network.Message{Src: "c5", Dest: n.name, Body: json.RawMessage(`{}`)})
 	}
+	// wait moves the cluster's clock forward by StuckAfter.
 	wait := func(c *cluster, n *node) { c.startTime = c.startTime.Add(-limit) }
 	reply := func(c *cluster, n *node) { c.recordNodeOutput(n, "") }
 	otherNodeReplies := func(c *cluster, _ *node) { c.recordClientReply("c5") }

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// serialHistory returns n transactions that execute serially, while up to 20 are open at a time. As
-// in the workloads, a transaction has up to 4 micro-operations and a key gets 16 writes. Every
-// fourth transaction is read-only, and its micro-operation j reads the state from lag(j)
-// transactions earlier.
+// serialHistory returns n transactions that take effect one after another, although up to 20
+// overlap in time. As in the workloads, a transaction has up to 4 micro-operations and a key gets
+// 16 writes. Every fourth transaction is read-only. Its j-th micro-operation reads the state as it
+// was lag(j) transactions earlier.
 func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 	rng := rand.New(rand.NewPCG(1, 1))
 	values := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
@@ -56,6 +56,7 @@ func BenchmarkCheck(b *testing.B) {
 		skewed := serialHistory(100_000, registers, func(j int) int { return 10 * j })
 		for _, model := range []string{"strict-serializable", "serializable", "snapshot-isolation"} {
 			name := map[bool]string{false: "lists-", true: "registers-"}[registers] + model
+			// The last argument says whether the history is valid under the model.
 			benchmark(b, name, fresh, registers, model, true)
 			benchmark(b, name+"-stale", stale, registers, model, model != DefaultModel)
 			benchmark(b, name+"-skewed", skewed, registers, model, false)

@@ -14,7 +14,7 @@ type weakStore uint8
 const (
 	direct   weakStore = iota // writes apply immediately, so transactions overwrite each other
 	buffered                  // writes apply on commit, and a transaction does not read its own writes
-	stale                     // like buffered, but own writes are visible and other reads may be stale
+	stale                     // writes apply on commit, a transaction reads its own writes, and other reads can be stale
 	numWeakStores
 )
 

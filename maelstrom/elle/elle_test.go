@@ -57,8 +57,9 @@ func parseOp(word string) Op {
 	return op
 }
 
-// strongSI lists the anomalies under the two strong variants of snapshot isolation. Test cases
-// append it to their own list.
+// strongSI names the two anomalies that the strong variants of snapshot isolation report when
+// saturation finds a cycle. It starts with a space, so that test cases can append it to their own
+// list.
 const strongSI = " strong-session-snapshot-isolation-cycle-exists strong-snapshot-isolation-cycle-exists"
 
 // Check must find exactly the listed anomalies in each history, under every model that forbids
@@ -279,9 +280,10 @@ func TestUpstreamAnomaliesOfLists(t *testing.T) {
 	}
 }
 
-// checkUnderAllModels runs check under every model. The history must be invalid exactly if the
-// model forbids one of the space-separated types. Across all models, check must report those types
-// and no others.
+// checkUnderAllModels runs check on the history under every model. types lists the history's
+// anomalies, separated by spaces. Under each model, the history must be invalid if and only if the
+// model forbids one of those anomalies. Taken together, the runs must report exactly those
+// anomalies.
 func checkUnderAllModels(
 	t *testing.T, name string, check func([]Txn, Options) (Result, error), txns []string, o Options, types string,
 ) {

@@ -10,7 +10,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// loadModels reads testdata/models.txt, and returns the anomalies that each model forbids.
+// loadModels reads testdata/models.txt, and returns the anomalies that each model forbids. An
+// unindented line of that file lists the names of one model. The indented lines after it list the
+// anomalies that the model forbids. An indented line that starts with "as" instead lists other
+// models, whose anomalies this model forbids too.
 func loadModels(t *testing.T) map[string]map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile("testdata/models.txt")
@@ -57,8 +60,8 @@ func TestForbidden(t *testing.T) {
 	}
 }
 
-// RuledOut must return all models that forbid an anomaly, with the weakest ones in its first
-// result.
+// RuledOut must return all models that forbid an anomaly. Its first result must hold the weakest of
+// those models.
 func TestRuledOut(t *testing.T) {
 	models := loadModels(t)
 	for anomaly := range models[DefaultModel] {

@@ -15,8 +15,8 @@ type oracle struct {
 	txns      []Txn
 	registers bool
 	order     Kind // Process or Realtime if that order must be respected, or else 0
-	// If snapshots is set, a transaction may read from an older state, as long as the keys that it
-	// writes have not changed since (snapshot isolation).
+	// If snapshots is set, a transaction is allowed to read from an older state, as long as the
+	// keys that it writes have not changed since that state (snapshot isolation).
 	snapshots bool
 }
 
@@ -31,8 +31,8 @@ type state struct {
 }
 
 // hasValidOrder reports whether the remaining transactions have an order in which every read
-// returns its recorded result. The order must include all OK transactions, and may include those
-// with an unknown outcome. done has a bit for each transaction that is already placed, and past
+// returns its recorded result. The order must include all OK transactions. Transactions with an
+// unknown outcome are optional. Bit i of done is set if transaction i is already placed, and past
 // holds the states so far.
 func (o *oracle) hasValidOrder(done uint, past []state) bool {
 	okRemains := false
@@ -104,7 +104,7 @@ func (o *oracle) execute(t Txn, snapshot, current database) (database, bool) {
 }
 
 // randomHistory returns the history of a database that executes each transaction atomically. With
-// staleReads, a transaction may read the state from up to three transactions earlier. The last
+// staleReads, a transaction reads a random state that is up to three transactions old. The last
 // transaction sometimes reads all keys.
 func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 	past := make([]database, 1)
@@ -156,7 +156,7 @@ func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 	return txns
 }
 
-// mutateHistory makes one random change, which may make the history invalid.
+// mutateHistory makes one random change, which might make the history invalid.
 func mutateHistory(rng *rand.Rand, txns []Txn) {
 	t := &txns[rng.IntN(len(txns))]
 	firstRead := func(t *Txn) *Op {

@@ -8,8 +8,8 @@ import (
 	"dongne/maelstrom/check"
 )
 
-// storeCall returns script lines in which a node sends seq-kv a request for the key "sum", which gets
-// its reply 2 ms later.
+// storeCall returns two lines for parseScript. In the first, a node sends seq-kv a request for the
+// key "sum" at the time ms. In the second, seq-kv replies 2 ms later.
 func storeCall(ms int, node, request, reply string) string {
 	return fmt.Sprintf("%d %s>seq-kv {%s,\"key\":\"sum\",\"msg_id\":%[1]d}\n", ms, node, request) +
 		fmt.Sprintf("%d seq-kv>%s {%s,\"in_reply_to\":%d}\n", ms+2, node, reply, ms)
@@ -27,9 +27,9 @@ func casLines(ms int, node string, from, to int) string {
 	return storeCall(ms, node, fmt.Sprintf(`"type":"cas","from":%d,"to":%d`, from, to), `"type":"cas_ok"`)
 }
 
-// In each case, n1's final read returns the given value, which is too low by the deficit. The
-// script uses the notation of parseScript. A case without a cause expects no explanation, and a
-// fact is a text that the explanation must contain.
+// Each case runs its script, which uses the notation of parseScript. n1's final read then returns
+// value, and the correct sum is value plus deficit. want is the expected cause, or "" if no cause
+// must be reported. fact is a string that the cause's text must contain.
 func TestCausesOfWrongSum(t *testing.T) {
 	addSeven := "1 n0 add 7\n" + writeLines(10, "n0", 7)
 	// n0 adds 1 and n2 adds 2, both to 0. n0 writes last.
@@ -226,7 +226,7 @@ func TestCausesOfDecreasingCounter(t *testing.T) {
 }
 
 // A lost reply does not prove that a retry caused the repeated writes, so the explanation must not
-// mention it.
+// mention the lost reply.
 func TestRepeatedWritesDoNotBlameLostReply(t *testing.T) {
 	run := parseScript(t, "g-counter", "1 n0 add 2\n1 start-loss n0\n"+
 		strings.Replace(casLines(2, "n0", 0, 2), "seq-kv>n0", "seq-kv>n0!", 1)+
@@ -246,6 +246,7 @@ func TestDroppedMessageCausesPartialSum(t *testing.T) {
 		30 n0>n1! {"type":"get","msg_id":7}
 		`
 	for _, c := range []struct {
+		// message is a script line that a partition drops during the second read.
 		name, message string
 		want          ID
 		fact          string

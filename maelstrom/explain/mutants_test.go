@@ -130,7 +130,8 @@ var trueCauses = map[string][]ID{
 // explainedWorkloads are the workloads that have explanations other than NodeExited.
 var explainedWorkloads = []string{"broadcast", "g-set", "g-counter", "pn-counter"}
 
-// maxSeeds is how many seeds may be needed until each true cause of a mutant has been reported.
+// maxSeeds limits how many seeds the test tries until each true cause of a mutant has been
+// reported.
 const maxSeeds = 20
 
 // rareCauses are further true causes of a mutant's failures. They are allowed but not required,
@@ -140,8 +141,9 @@ var rareCauses = map[string]ID{
 	"broadcast-forgetful": ValueForgotten, // no read comes between forgetting a value and a kill
 }
 
-// In the run with seed 12, the last write repeats an old value, and seq-kv orders that write in the
-// past. The final reads return the value from before the write, but they are not stale.
+// In the run with seed 12, the last write repeats an old value, and seq-kv applies that write to a
+// past state, so it does not change the current value. The final reads return the value from before
+// the write, but they are not stale.
 func TestWriteWithoutEffectIsNotBlamedOnStaleRead(t *testing.T) {
 	m, _ := mutant.Find("counter-read-then-write")
 	for _, cause := range causesOf(t, m.Workload, m.Spec, 12, "pause") {
@@ -183,7 +185,8 @@ func TestMutants(t *testing.T) {
 					if m.Nemesis == "" {
 						play(seed, "partition")
 					}
-					// Only the built-in node stores its state on disk.
+					// Kill nodes only if the mutant is derived from the workload's built-in node,
+					// because only that node stores its state on disk.
 					if m.Nemesis == "" && m.Twin.Name == m.Workload {
 						play(seed, "kill")
 					}

@@ -89,8 +89,8 @@ func addNemesisOp(run *history.Run, at time.Duration, f string, nodes []string) 
 	run.Ops = append(run.Ops, op, op)
 }
 
-// wantCause fails unless the run has exactly one cause with the given ID, or none if id is empty.
-// The cause's text must contain each of the facts.
+// wantCause checks that the run has exactly one cause, and that the cause has the given ID and
+// contains each of the facts in its text. If id is empty, the run must have no cause.
 func wantCause(t *testing.T, name string, run *history.Run, m check.Missing, id ID, facts ...string) {
 	t.Helper()
 	causes := Causes(run, check.Results{Strict: check.False, Missing: []check.Missing{m}})
@@ -108,7 +108,8 @@ func wantCause(t *testing.T, name string, run *history.Run, m check.Missing, id 
 	}
 }
 
-// missingFromLastRead returns a check.Missing for the value and the node's last read.
+// missingFromLastRead returns a check.Missing that says that the node's last read lacks the given
+// value. For a counter, the value is the deficit of the read.
 func missingFromLastRead(run *history.Run, node, value string) check.Missing {
 	m := check.Missing{Node: node, Value: json.RawMessage(value), Read: -1}
 	for i, op := range run.Ops {

@@ -19,19 +19,21 @@ const prelude = `1 n1 broadcast 5
 4 n1>n2 {"type":"gossip","value":6}
 `
 
+// dropped is a script in which a partition drops the message that sends the value 2 to n0.
 const dropped = `9 start-partition n0 n1
 	10 n1 broadcast 2
 	12 n1>n0! {"type":"gossip","value":2}
 	15 stop-partition
 	`
 
+// received is a script in which n0 receives the value 2.
 const received = `10 n1 broadcast 2
 	12 n1>n0 {"type":"gossip","value":2}
 	`
 
-// In each case, n0's last read lacks the value 2. The script uses the notation of parseScript. A
-// case without a cause expects no explanation, and a fact is a text that the explanation must
-// contain.
+// Each case runs its script, which uses the notation of parseScript. n0's last read then lacks the
+// value 2. want is the expected cause, or "" if no cause must be reported. fact is a string that
+// the cause's text must contain.
 func TestCausesOfMissingValue(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
@@ -177,8 +179,9 @@ func TestCountIsNotMistakenForValue(t *testing.T) {
 }
 
 // Values are found in any message format, and other numbers are not mistaken for them. In each
-// case, body is the format in which the values 3 and 4 are sent, and last is a message that a
-// partition drops and that may contain the missing value 2.
+// case, n1 first sends the values 3 and 4 to n2, using the format string body. It then sends n0 the
+// message last, which a partition drops. The cause is ValueDropped if last contains the missing
+// value 2, ValueNotSent if it does not, and "" if that is unclear.
 func TestValuesAreFoundInAnyBodyFormat(t *testing.T) {
 	for _, c := range []struct {
 		name, body, last string
@@ -265,6 +268,8 @@ func TestSilentNodeDidNotSendValue(t *testing.T) {
 }
 
 func TestCausesOfValueInStore(t *testing.T) {
+	// In the script stored, n2 sees that the key does not exist, and then n1 writes the value 2 to
+	// it. In the script read, n0 reads a version without the value.
 	const stored = `1 n2>seq-kv {"type":"read","key":"set","msg_id":1}
 		3 seq-kv>n2 {"type":"error","code":20,"in_reply_to":1}
 		5 n1 add 2
@@ -307,7 +312,8 @@ func TestCausesOfValueInStore(t *testing.T) {
 	}
 }
 
-// A counter in a store takes on the same numbers as the values, but must not be mistaken for them.
+// A counter in a store passes through the same numbers as the clients' values, but must not be
+// mistaken for those values.
 func TestStoredCounterIsNotMistakenForValue(t *testing.T) {
 	run := parseScript(t, "broadcast", "1 n1 broadcast 0\n"+casLines(2, "n1", 0, 1)+
 		"10 n1 broadcast 1\n"+casLines(12, "n1", 1, 2)+"500 n0 read []")

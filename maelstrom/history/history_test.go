@@ -148,7 +148,8 @@ func randomOp(rng *rand.Rand, i int) Op {
 	return op
 }
 
-// randomValue returns compact JSON with edge cases that a node could send.
+// randomValue returns compact JSON with edge cases that a node could send. Arrays and objects are
+// nested at most depth levels deep.
 func randomValue(rng *rand.Rand, depth int) json.RawMessage {
 	switch rng.IntN(3 + min(depth, 2)) {
 	case 3:
@@ -165,6 +166,8 @@ func randomValue(rng *rand.Rand, depth int) json.RawMessage {
 func pick(rng *rand.Rand, choices ...string) string { return choices[rng.IntN(len(choices))] }
 
 func TestCompletions(t *testing.T) {
+	// want[i] is the index of the entry that matches sampleOps[i]. For example, entry 2 completes
+	// entry 0.
 	want := []int{2, 4, 0, 5, 1, 3, 8, 9, 6, 7, 11, 10, 13, 12}
 	if diff := cmp.Diff(want, Completions(sampleOps)); diff != "" {
 		t.Errorf("Completions mismatch (-want +got):\n%s", diff)

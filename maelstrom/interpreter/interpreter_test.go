@@ -35,8 +35,8 @@ type event struct {
 
 const replyDelay = 10 * time.Millisecond
 
-// runToEnd drives a run until it is done. The respond function plays the nodes: it returns the body
-// of a reply without in_reply_to, or "" for no reply.
+// runToEnd drives a run until it is done. The respond function stands in for the nodes. It returns
+// the body of a reply without in_reply_to, or "" for no reply.
 func runToEnd(t *testing.T, c Config, respond func(m network.Message, head network.Head) string) *testDriver {
 	t.Helper()
 	w := &testDriver{t: t, interp: New(withSeeds(c)), openClients: map[string]bool{}}
@@ -263,9 +263,9 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 	errorReply := func(code int) string {
 		return fmt.Sprintf(`{"type":"error","code":%d,"text":"because","more":1}`, code)
 	}
-	// In each case, every request of type f gets the given reply, where "" means no reply. The
-	// other fields are the expected completion type, its error, and parts of the expected exception
-	// and finding, where "" means that none is expected.
+	// In each case, every request of type f gets the given reply, or no reply if that is "". want
+	// and err are the expected type and error of the completion. exception and finding are
+	// substrings of the expected exception and finding. If one of them is "", none is expected.
 	for _, c := range []struct {
 		name, workload, f, reply string
 		want                     history.Type
@@ -393,6 +393,7 @@ func TestStrayRepliesCompleteNothing(t *testing.T) {
 	if len(ops) != 1 || len(findings) != 4 {
 		t.Fatalf("%d ops, findings %+v; want the invocation, and four findings", len(ops), findings)
 	}
+	// Findings 0 and 3 must quote the ID of the request that was never sent.
 	for i, id := range map[int]string{0: "7", 3: "9223372036854775808"} {
 		want := `"in_reply_to" is ` + id + `, but the client's latest "msg_id" is`
 		if !strings.Contains(findings[i].Text, want) {
@@ -401,7 +402,8 @@ func TestStrayRepliesCompleteNothing(t *testing.T) {
 	}
 }
 
-// A client that is reused after a timeout receives the late reply, which becomes one finding.
+// If a client is reused after a timeout, it receives the late reply. Each late reply becomes one
+// finding.
 func TestLateReplyIsReportedOnce(t *testing.T) {
 	c := newConfig(t, "unique-ids")
 	c.Timeout = replyDelay / 2

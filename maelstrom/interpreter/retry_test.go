@@ -16,6 +16,8 @@ func TestLastRequestIsRetried(t *testing.T) {
 		c := newConfig(t, name)
 		c.TimeLimit = time.Second
 		maxRequests := int(finalRetryPeriod/c.Timeout) + 1
+		// Each key is the number of retries that ShouldRetry allows, and its value is the number of
+		// requests that n1 must then get.
 		for retries, want := range map[int]int{0: 1, 2: 3, math.MaxInt: maxRequests} {
 			c.ShouldRetry = func(string) bool { retries--; return retries >= 0 }
 			w := runToEnd(t, c, func(m network.Message, head network.Head) string {
