@@ -81,8 +81,8 @@ func TestAnalyzeConvertsHistoryOfFirstRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	runCommand(t, exitValid, "analyze --consistency-models read-uncommitted -t "+dir)
-	if text := readRunFiles(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") ||
-		strings.Contains(text, `["`) {
+	text := readRunFiles(t, dir)["history.edn"]
+	if !strings.Contains(text, ":value [[:r ") || strings.Contains(text, `["`) {
 		t.Errorf("history.edn does not use keywords for reads and writes:\n%.500s", text)
 	}
 }

@@ -10,27 +10,44 @@ func TestCalledAs(t *testing.T) {
 		version      string
 		want         string
 	}{
-		{[]string{"maelstrom", "test"}, []string{"bash"}, "v1.2.3", "maelstrom"},
-		{[]string{"mael", "test"}, []string{""}, "", "mael"},
-		{[]string{"../my bin/maelstrom", "test"}, []string{"-bash"}, "(devel)", "'../my bin/maelstrom'"},
+		// The program was started directly.
+		{args: []string{"maelstrom", "test"}, parent: []string{"bash"}, version: "v1.2.3", want: "maelstrom"},
+		{args: []string{"mael", "test"}, parent: []string{""}, want: "mael"},
 		{
-			[]string{built, "test", "-w", "echo"},
-			[]string{"go", "run", "./maelstrom", "test", "-w", "echo"},
-			"(devel)", "go run ./maelstrom",
+			args:    []string{"../my bin/maelstrom", "test"},
+			parent:  []string{"-bash"},
+			version: "(devel)",
+			want:    "'../my bin/maelstrom'",
+		},
+		// The parent is the go command, and passed its last arguments on.
+		{
+			args:    []string{built, "test", "-w", "echo"},
+			parent:  []string{"go", "run", "./maelstrom", "test", "-w", "echo"},
+			version: "(devel)",
+			want:    "go run ./maelstrom",
 		},
 		{
-			[]string{built, "test"},
-			[]string{"/usr/local/go/bin/go", "run", "-race", ".", "test"},
-			"(devel)", "go run -race .",
+			args:    []string{built, "test"},
+			parent:  []string{"/usr/local/go/bin/go", "run", "-race", ".", "test"},
+			version: "(devel)",
+			want:    "go run -race .",
 		},
 		{
-			[]string{"cache/maelstrom", "test"},
-			[]string{"go", "tool", "-modfile=my tools.mod", "maelstrom", "test"},
-			"v0.0.0", "go tool '-modfile=my tools.mod' maelstrom",
+			args:    []string{"cache/maelstrom", "test"},
+			parent:  []string{"go", "tool", "-modfile=my tools.mod", "maelstrom", "test"},
+			version: "v0.0.0",
+			want:    "go tool '-modfile=my tools.mod' maelstrom",
 		},
-		{[]string{"bin/maelstrom", "test"}, []string{"go", "generate"}, "v0.0.0", "bin/maelstrom"},
-		{[]string{built, "test"}, []string{""}, "(devel)", "go run ./maelstrom"},
-		{[]string{built, "test"}, []string{""}, "v0.0.0", "go tool maelstrom"},
+		// The parent is the go command, but has different arguments.
+		{
+			args:    []string{"bin/maelstrom", "test"},
+			parent:  []string{"go", "generate"},
+			version: "v0.0.0",
+			want:    "bin/maelstrom",
+		},
+		// The parent is unknown, so the version decides.
+		{args: []string{built, "test"}, parent: []string{""}, version: "(devel)", want: "go run ./maelstrom"},
+		{args: []string{built, "test"}, parent: []string{""}, version: "v0.0.0", want: "go tool maelstrom"},
 	} {
 		if got := calledAs(c.args, c.parent, c.version); got != c.want {
 			t.Errorf("calledAs(%q, %q, %s) = %s, want %s", c.args, c.parent, c.version, got, c.want)

@@ -13,8 +13,12 @@ func TestEditDistance(t *testing.T) {
 		a, b string
 		want int
 	}{
-		{"", "", 0}, {"", "abc", 3}, {"test", "tset", 1}, {"kitten", "sitting", 3}, {"ca", "abc", 3},
-		{"–x", "-x", 1},
+		{"", "", 0},
+		{"", "abc", 3},
+		{"test", "tset", 1}, // one swap
+		{"kitten", "sitting", 3},
+		{"ca", "abc", 3}, // a swapped pair cannot be edited again
+		{"–x", "-x", 1},  // a multi-byte dash is one character
 	} {
 		if got := editDistance(c.a, c.b); got != c.want {
 			t.Errorf("editDistance(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
@@ -78,8 +82,11 @@ func TestPauseIsRejectedOnWindows(t *testing.T) {
 	if err := checkFaultsSupported("windows", []string{"kill", "pause"}); !errors.Is(err, errArguments) {
 		t.Errorf("checkFaultsSupported(windows, pause) = %v, want errArguments", err)
 	}
-	if err := errors.Join(checkFaultsSupported("windows", []string{"kill"}),
-		checkFaultsSupported("linux", []string{"pause"})); err != nil {
+	err := errors.Join(
+		checkFaultsSupported("windows", []string{"kill"}),
+		checkFaultsSupported("linux", []string{"pause"}),
+	)
+	if err != nil {
 		t.Error(err)
 	}
 }

@@ -204,7 +204,9 @@ func TestProtocolViolationsAreFindings(t *testing.T) {
 			f := c.findings[findingKey{"n0", want}]
 			if f == nil || len(f.findings) != wantKept || f.omitted != wantMore ||
 				len(c.inbox) != wantReplies || len(log.all) != 1 {
-				t.Errorf("%s, compat %v: got findings %+v, %d replies, log %q; want %d findings and %d more, %d replies, 1 log line", line, compat, f, len(c.inbox), log.all, wantKept, wantMore, wantReplies)
+				t.Errorf("%s, compat %v: got findings %+v, %d replies, log %q; "+
+					"want %d findings and %d more, %d replies, 1 log line",
+					line, compat, f, len(c.inbox), log.all, wantKept, wantMore, wantReplies)
 			}
 		}
 	}

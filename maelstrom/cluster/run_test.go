@@ -80,7 +80,9 @@ func TestRunRecordsOperationsMessagesAndLogs(t *testing.T) {
 	}
 	if r.Elapsed < c.Interpreter.TimeLimit || statuses == 0 ||
 		len(stderr.all) != 4 || !strings.HasPrefix(stderr.all[0], "n") {
-		t.Errorf("got elapsed %v, %d statuses, stderr %q; want the time limit, some statuses, 4 lines with node names", r.Elapsed, statuses, stderr.all)
+		t.Errorf("got elapsed %v, %d statuses, stderr %q; "+
+			"want the time limit, some statuses, 4 lines with node names",
+			r.Elapsed, statuses, stderr.all)
 	}
 	for _, name := range c.Nodes {
 		log, err := os.ReadFile(filepath.Join(c.Dir, "node-logs", name+".log"))
@@ -234,7 +236,8 @@ func TestNodesRecoverFromKillAndPause(t *testing.T) {
 			var n int
 			fmt.Sscan(body.Echo, &n)
 			if n <= lastCount[op.Node] {
-				t.Errorf("%s returned the count %d after %d, want it to grow because its directory survives", op.Node, n, lastCount[op.Node])
+				t.Errorf("%s returned the count %d after %d, want it to grow because its directory survives",
+					op.Node, n, lastCount[op.Node])
 			}
 			lastCount[op.Node] = n
 		}

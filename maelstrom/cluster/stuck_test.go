@@ -68,7 +68,12 @@ func TestUnhandledTypes(t *testing.T) {
 	}
 	for want, histories := range map[string][][]history.Op{
 		"read": {{timedOut("read"), done("add"), timedOut("read"), timedOut("read")}},
-		"":     {{}, {timedOut("read")}, {done("read"), timedOut("read")}, {done("add"), timedOut("read"), timedOut("add")}},
+		"": {
+			{},                               // no requests
+			{timedOut("read")},               // the node has never replied
+			{done("read"), timedOut("read")}, // it handles read
+			{done("add"), timedOut("read"), timedOut("add")}, // a type that it handles also times out
+		},
 	} {
 		for _, ops := range histories {
 			if got := unhandledTypes(ops, "n0"); got != want {
@@ -102,9 +107,9 @@ func TestExplainStuck(t *testing.T) {
 		loggedException bool
 		want, without   string
 	}{
-		{"", true, "logged an exception", "SIGQUIT"},
-		{"timer fired\n", false, "SIGQUIT", "stack traces are"},
-		{stacks, false, "stack traces are", "SIGQUIT"},
+		{loggedException: true, want: "logged an exception", without: "SIGQUIT"},
+		{dump: "timer fired\n", want: "SIGQUIT", without: "stack traces are"},
+		{dump: stacks, want: "stack traces are", without: "SIGQUIT"},
 	} {
 		got := explainStuck("n0", unanswered{hasReplied: true}, "", c.dump, c.loggedException)
 		if !strings.Contains(got, c.want) || strings.Contains(got, c.without) {

@@ -58,9 +58,8 @@ func TestAppendIndentedSplitsLongMaps(t *testing.T) {
 	}
 	wideMap := Map{}.With("element", long[:12]).With("more", long[:12])
 	text := strings.TrimSpace(strings.Repeat("1000 ", 12))
-	line := "{:element [" + text + "],\n   :more [" + text + "]}"
-	want = "{:all [" + strings.ReplaceAll(line, "\n   ", "\n        ") + "\n       " +
-		strings.ReplaceAll(line, "\n   ", "\n        ") + "]}"
+	wantWideMap := "{:element [" + text + "],\n        :more [" + text + "]}"
+	want = "{:all [" + wantWideMap + "\n       " + wantWideMap + "]}"
 	got := string(AppendIndented(nil, Map{}.With("all", Vector{wideMap, wideMap})))
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("AppendIndented of maps in a vector mismatch (-want +got):\n%s", diff)

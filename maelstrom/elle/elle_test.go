@@ -339,8 +339,8 @@ func TestExplain(t *testing.T) {
 	if got := registers.Explain(dirty.Anomalies[0]); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
-	if svg := string(explainer.Draw(r.Anomalies[0])); strings.Count(svg, "marker-end") != 2 ||
-		!strings.Contains(svg, "r 120 []") {
+	svg := string(explainer.Draw(r.Anomalies[0]))
+	if strings.Count(svg, "marker-end") != 2 || !strings.Contains(svg, "r 120 []") {
 		t.Errorf("Draw = %s, want two arrows and the read r 120 []", svg)
 	}
 }

@@ -166,8 +166,9 @@ func TestInterruptCompletesPendingOperations(t *testing.T) {
 		})
 		w.drive(respondOK)
 		ops, mainStart := w.interp.History(), w.interp.mainStart
-		if last := ops[len(ops)-1]; !w.interp.interrupted || last.Type == history.Invoke ||
-			last.Time+mainStart > at+replyDelay {
+		last := ops[len(ops)-1]
+		endedLate := last.Time+mainStart > at+replyDelay
+		if !w.interp.interrupted || last.Type == history.Invoke || endedLate {
 			t.Errorf("after Interrupt() at %v, the history ends with %+v, want a prompt completion", at, last)
 		}
 		for i, done := range history.Completions(ops) {
@@ -188,7 +189,8 @@ func TestPhasesFollowSchedule(t *testing.T) {
 	w := runToEnd(t, c, respondOK)
 	ops, findings, mainStart := w.interp.History(), w.interp.findings, w.interp.mainStart
 	if len(findings) > 0 || mainStart != replyDelay {
-		t.Errorf("got findings %v and a main phase from %v, want no findings and a start after replyDelay", findings, mainStart)
+		t.Errorf("got findings %v and a main phase from %v, want no findings and a start after replyDelay",
+			findings, mainStart)
 	}
 	if ops[0].Time != 0 || ops[0].F != "start-partition" || ops[0].Process != history.Nemesis {
 		t.Errorf("the history begins with %+v, want the first fault at 0", ops[0])
@@ -216,7 +218,9 @@ func TestPhasesFollowSchedule(t *testing.T) {
 		t.Errorf("got %d operations in 20 s at 10 per second, want 170 to 230", mainOps)
 	}
 	if lastMain >= c.TimeLimit || healed < c.TimeLimit || firstFinal != healed+c.Recovery {
-		t.Errorf("last operation at %v, healed at %v, final reads at %v; want healing after the time limit, and final reads after the recovery", lastMain, healed, firstFinal)
+		t.Errorf("last operation at %v, healed at %v, final reads at %v; "+
+			"want healing after the time limit, and final reads after the recovery",
+			lastMain, healed, firstFinal)
 	}
 	if diff := cmp.Diff(map[string]int{"n0": 1, "n1": 1, "n2": 1}, reads); diff != "" {
 		t.Errorf("final reads mismatch (-want +got):\n%s", diff)
@@ -272,41 +276,98 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 		err                      history.Error
 		exception, finding       string
 	}{
-		{"timeout of a write", "broadcast", "broadcast", "", history.Info,
-			history.Error{Name: "net-timeout"}, "", ""},
-		{"timeout of a read", "broadcast", "read", "", history.Fail, history.Error{Name: "net-timeout"}, "", ""},
-		{"timeout of an id", "unique-ids", "generate", "", history.Info,
-			history.Error{Name: "net-timeout"}, "", ""},
-		{"definite error", "broadcast", "broadcast", errorReply(11), history.Fail,
-			history.Error{Name: "temporarily-unavailable", Text: "because"}, "", ""},
-		{"indefinite error", "broadcast", "broadcast", errorReply(13), history.Info,
-			history.Error{Name: "crash", Text: "because"}, "", ""},
-		{"indefinite error of a read", "broadcast", "read", errorReply(0), history.Fail,
-			history.Error{Name: "timeout", Text: "because"}, "", ""},
-		{"custom code", "broadcast", "broadcast", errorReply(1001), history.Info,
-			history.Error{Name: "unknown", Text: "because"}, "", ""},
-		{"custom code beyond int64", "broadcast", "broadcast",
-			`{"type":"error","code":9223372036854775808}`, history.Info, history.Error{Name: "unknown"}, "", ""},
-		{"no code", "broadcast", "broadcast", `{"type":"error","text":"x"}`, history.Info,
-			history.Error{}, "without an integer code", `integer "code"`},
-		{"wrong type", "broadcast", "read", `{"type":"raed_ok","messages":[]}`, history.Info,
-			history.Error{Text: `indeterminate: the reply to read has type "raed_ok", but it must have type "read_ok"`}, "raed_ok", "raed_ok"},
-		{"missing field", "broadcast", "read", `{"type":"read_ok"}`, history.Info,
-			history.Error{Text: `indeterminate: read_ok is missing the field "messages"`},
-			"is missing", "is missing"},
-		{"field is not an array", "broadcast", "read", `{"type":"read_ok","messages":{}}`, history.Info,
-			history.Error{Text: `indeterminate: the field "messages" of read_ok must be an array, not {}`},
-			"array", "array"},
-		{"extra field", "broadcast", "broadcast", `{"type":"broadcast_ok","ok":true}`, history.Info,
-			history.Error{Text: `indeterminate: broadcast_ok has an unexpected field "ok"; remove it from the reply`}, `"ok"`, `"ok"`},
-		{"timeout of a counter's read", "g-counter", "read", "", history.Info,
-			history.Error{Name: "net-timeout"}, "net-timeout", ""},
-		{"definite error of a counter", "pn-counter", "read", errorReply(11), history.Info,
-			history.Error{Name: "temporarily-unavailable", Text: "because"},
-			"temporarily-unavailable: because", ""},
-		{"field is not an integer", "pn-counter", "read", `{"type":"read_ok","value":1.5}`, history.Info,
-			history.Error{Text: `indeterminate: the field "value" of read_ok must be an integer, not 1.5`},
-			"integer", "integer"},
+		{
+			name: "timeout of a write", workload: "broadcast", f: "broadcast",
+			want: history.Info, err: history.Error{Name: "net-timeout"},
+		},
+		{
+			name: "timeout of a read", workload: "broadcast", f: "read",
+			want: history.Fail, err: history.Error{Name: "net-timeout"},
+		},
+		{
+			name: "timeout of an id", workload: "unique-ids", f: "generate",
+			want: history.Info, err: history.Error{Name: "net-timeout"},
+		},
+		{
+			name: "definite error", workload: "broadcast", f: "broadcast", reply: errorReply(11),
+			want: history.Fail, err: history.Error{Name: "temporarily-unavailable", Text: "because"},
+		},
+		{
+			name: "indefinite error", workload: "broadcast", f: "broadcast", reply: errorReply(13),
+			want: history.Info, err: history.Error{Name: "crash", Text: "because"},
+		},
+		{
+			name: "indefinite error of a read", workload: "broadcast", f: "read", reply: errorReply(0),
+			want: history.Fail, err: history.Error{Name: "timeout", Text: "because"},
+		},
+		{
+			name: "custom code", workload: "broadcast", f: "broadcast", reply: errorReply(1001),
+			want: history.Info, err: history.Error{Name: "unknown", Text: "because"},
+		},
+		{
+			name: "custom code beyond int64", workload: "broadcast", f: "broadcast",
+			reply: `{"type":"error","code":9223372036854775808}`,
+			want:  history.Info, err: history.Error{Name: "unknown"},
+		},
+		{
+			name: "no code", workload: "broadcast", f: "broadcast",
+			reply:     `{"type":"error","text":"x"}`,
+			want:      history.Info,
+			exception: "without an integer code", finding: `integer "code"`,
+		},
+		{
+			name: "wrong type", workload: "broadcast", f: "read",
+			reply: `{"type":"raed_ok","messages":[]}`,
+			want:  history.Info,
+			err: history.Error{
+				Text: `indeterminate: the reply to read has type "raed_ok", but it must have type "read_ok"`,
+			},
+			exception: "raed_ok", finding: "raed_ok",
+		},
+		{
+			name: "missing field", workload: "broadcast", f: "read",
+			reply:     `{"type":"read_ok"}`,
+			want:      history.Info,
+			err:       history.Error{Text: `indeterminate: read_ok is missing the field "messages"`},
+			exception: "is missing", finding: "is missing",
+		},
+		{
+			name: "field is not an array", workload: "broadcast", f: "read",
+			reply: `{"type":"read_ok","messages":{}}`,
+			want:  history.Info,
+			err: history.Error{
+				Text: `indeterminate: the field "messages" of read_ok must be an array, not {}`,
+			},
+			exception: "array", finding: "array",
+		},
+		{
+			name: "extra field", workload: "broadcast", f: "broadcast",
+			reply: `{"type":"broadcast_ok","ok":true}`,
+			want:  history.Info,
+			err: history.Error{
+				Text: `indeterminate: broadcast_ok has an unexpected field "ok"; remove it from the reply`,
+			},
+			exception: `"ok"`, finding: `"ok"`,
+		},
+		{
+			name: "timeout of a counter's read", workload: "g-counter", f: "read",
+			want: history.Info, err: history.Error{Name: "net-timeout"},
+			exception: "net-timeout",
+		},
+		{
+			name: "definite error of a counter", workload: "pn-counter", f: "read", reply: errorReply(11),
+			want: history.Info, err: history.Error{Name: "temporarily-unavailable", Text: "because"},
+			exception: "temporarily-unavailable: because",
+		},
+		{
+			name: "field is not an integer", workload: "pn-counter", f: "read",
+			reply: `{"type":"read_ok","value":1.5}`,
+			want:  history.Info,
+			err: history.Error{
+				Text: `indeterminate: the field "value" of read_ok must be an integer, not 1.5`,
+			},
+			exception: "integer", finding: "integer",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := newConfig(t, c.workload)
@@ -382,10 +443,13 @@ func TestStrayRepliesCompleteNothing(t *testing.T) {
 	p.Start(0)
 	p.Step(0)
 	p.workers[0].msgID = 5 // as if the client had sent earlier requests
-	for _, body := range []string{`{"type":"echo_ok","echo":1,"in_reply_to":4}`,
-		`{"type":"echo_ok","echo":1,"in_reply_to":7}`, `{"type":"echo_ok","echo":1}`,
-		`{"type":"echo_ok","echo":1,"in_reply_to":"1"}`,
-		`{"type":"echo_ok","echo":1,"in_reply_to":9223372036854775808}`} {
+	for _, body := range []string{
+		`{"type":"echo_ok","echo":1,"in_reply_to":4}`,                   // an older request; no finding
+		`{"type":"echo_ok","echo":1,"in_reply_to":7}`,                   // finding 0
+		`{"type":"echo_ok","echo":1}`,                                   // finding 1
+		`{"type":"echo_ok","echo":1,"in_reply_to":"1"}`,                 // finding 2
+		`{"type":"echo_ok","echo":1,"in_reply_to":9223372036854775808}`, // finding 3
+	} {
 		p.Receive(1, network.Message{Src: "n0", Dest: "c0", Body: json.RawMessage(body)})
 	}
 	p.Receive(1, network.Message{Src: "n0", Dest: "c7", Body: json.RawMessage(`{}`)})
@@ -416,7 +480,8 @@ func TestLateReplyIsReportedOnce(t *testing.T) {
 		}
 	}
 	if timedOut := len(ops) / 2; late < timedOut-c.Concurrency || late > timedOut || late == 0 {
-		t.Errorf("%d requests timed out, but %d replies were reported as late; want about the same number", timedOut, late)
+		t.Errorf("%d requests timed out, but %d replies were reported as late; want about the same number",
+			timedOut, late)
 	}
 }
 
