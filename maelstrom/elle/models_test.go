@@ -11,9 +11,9 @@ import (
 )
 
 // loadModels reads testdata/models.txt, and returns the anomalies that each model forbids. An
-// unindented line of that file lists the names of one model. The indented lines after it list the
-// anomalies that the model forbids. An indented line that starts with "as" instead lists other
-// models, whose anomalies this model forbids too.
+// unindented line of that file names one or more models that forbid the same anomalies. The
+// indented lines after it list those anomalies. An indented line that starts with "as" instead
+// names other models, whose anomalies are forbidden too.
 func loadModels(t *testing.T) map[string]map[string]bool {
 	t.Helper()
 	text, err := os.ReadFile("testdata/models.txt")
