@@ -244,8 +244,7 @@ func (f *cycleFinder) searchRealtimeCycle(v int32) {
 		return f.completion(u) < invoked && f.hasRequiredRW(state)
 	})
 	if path != nil {
-		last := path[len(path)-1].To.Txn
-		f.best = append(path, Step{Kind: Realtime, From: At{Txn: last, Op: -1}, To: At{Txn: int(v), Op: -1}})
+		f.best = append(path, Step{Realtime, At{path[len(path)-1].To.Txn, -1}, At{int(v), -1}})
 	}
 }
 

@@ -232,11 +232,7 @@ func (a *analysis) addEdge(kind Kind, from, to At) {
 		a.hasSelfEdge = true
 		return
 	}
-	a.edges = append(a.edges, edge{
-		from: int32(from.Txn), fromOp: int32(from.Op),
-		to: int32(to.Txn), toOp: int32(to.Op),
-		kind: kind,
-	})
+	a.edges = append(a.edges, edge{int32(from.Txn), int32(to.Txn), int32(from.Op), int32(to.Op), kind})
 }
 
 // addProcessEdges orders the committed transactions of each process, if the models require process

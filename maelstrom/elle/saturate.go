@@ -30,13 +30,13 @@ type orderRule struct {
 
 // orderRules lists the strongest model first.
 var orderRules = []orderRule{
-	{name: "PL-SS", order: Realtime},
-	{name: "strong-snapshot-isolation", order: Realtime, snapshots: true},
-	{name: "strong-session-serializable", order: Process},
-	{name: "strong-session-snapshot-isolation", order: Process, snapshots: true},
-	{name: "PL-3"},
-	{name: "PL-2.99"},
-	{name: "PL-SI", snapshots: true},
+	{"PL-SS", Realtime, false},
+	{"strong-snapshot-isolation", Realtime, true},
+	{"strong-session-serializable", Process, false},
+	{"strong-session-snapshot-isolation", Process, true},
+	{"PL-3", 0, false},
+	{"PL-2.99", 0, false},
+	{"PL-SI", 0, true},
 }
 
 // saturate infers more dependencies, and records an anomaly if they form a cycle. It does nothing
@@ -116,7 +116,7 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 		}
 	}
 	if !r.snapshots {
-		return eventGraph{graph: newGraph(a.txns, edges), nodesPerTxn: 1}
+		return eventGraph{newGraph(a.txns, edges), 1}
 	}
 	// Node 2t is the snapshot of transaction t, and node 2t+1 is its commit.
 	for i := range edges {
@@ -137,7 +137,7 @@ func (a *analysis) newEventGraph(r orderRule) eventGraph {
 		txns = append(txns, Txn{Outcome: Unknown, Invoked: t.Invoked},
 			Txn{Outcome: t.Outcome, Invoked: t.Invoked, Done: t.Done})
 	}
-	return eventGraph{graph: newGraph(txns, edges), nodesPerTxn: 2}
+	return eventGraph{newGraph(txns, edges), 2}
 }
 
 // toTxnCycle converts a cycle of events to a cycle of transactions. It drops the steps of kind 0,

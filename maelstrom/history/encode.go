@@ -204,7 +204,7 @@ func ReadJSON(r io.Reader) ([]Op, error) {
 		}
 		op.Type = Type(t)
 		if len(stored.Error) == 2 {
-			op.Error = Error{Name: stored.Error[0], Text: stored.Error[1]}
+			op.Error = Error{stored.Error[0], stored.Error[1]}
 		}
 		ops = append(ops, op)
 	}

@@ -65,17 +65,17 @@ var errorCodes = map[int]struct {
 	name     string
 	definite bool
 }{
-	0:  {name: "timeout"},
-	1:  {name: "node-not-found", definite: true},
-	10: {name: "not-supported", definite: true},
-	11: {name: "temporarily-unavailable", definite: true},
-	12: {name: "malformed-request", definite: true},
-	13: {name: "crash"},
-	14: {name: "abort", definite: true},
-	20: {name: "key-does-not-exist", definite: true},
-	21: {name: "key-already-exists", definite: true},
-	22: {name: "precondition-failed", definite: true},
-	30: {name: "txn-conflict", definite: true},
+	0:  {"timeout", false},
+	1:  {"node-not-found", true},
+	10: {"not-supported", true},
+	11: {"temporarily-unavailable", true},
+	12: {"malformed-request", true},
+	13: {"crash", false},
+	14: {"abort", true},
+	20: {"key-does-not-exist", true},
+	21: {"key-already-exists", true},
+	22: {"precondition-failed", true},
+	30: {"txn-conflict", true},
 }
 
 // ErrorName returns the Name of the error with the given code, or "unknown".

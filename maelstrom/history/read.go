@@ -118,7 +118,7 @@ func readError(value json.RawMessage) Error {
 	if len(parts) == 2 {
 		name, _ := rawjson.Text(parts[0])
 		message, _ := rawjson.Text(parts[1])
-		return Error{Name: name, Text: message}
+		return Error{name, message}
 	}
 	switch {
 	case !isText:
