@@ -244,6 +244,7 @@ func (f *cycleFinder) searchRealtimeCycle(v int32) {
 		return f.completion(u) < invoked && f.hasRequiredRW(state)
 	})
 	if path != nil {
+		// The closing step leads from the path's last transaction back to v. Its Op indexes are -1.
 		f.best = append(path, Step{Realtime, At{path[len(path)-1].To.Txn, -1}, At{int(v), -1}})
 	}
 }

@@ -28,7 +28,7 @@ type orderRule struct {
 	snapshots bool   // a transaction is allowed to read from a snapshot that precedes its commit
 }
 
-// orderRules lists the strongest model first.
+// orderRules lists the strongest model first. The columns are the fields name, order and snapshots.
 var orderRules = []orderRule{
 	{"PL-SS", Realtime, false},
 	{"strong-snapshot-isolation", Realtime, true},
