@@ -168,8 +168,8 @@ var unixTimeSyntax = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 // period. The calendar's zone deliberately has no effect. This differs from OpenSearch 3.5, which
 // shifts a Unix time by the zone's offset.
 func parseUnixTime(text string, unit time.Duration) (time.Time, time.Duration, error) {
-	whole, fraction, _ := strings.Cut(text, ".")
-	n, err := strconv.ParseInt(whole, 10, 64)
+	integer, fraction, _ := strings.Cut(text, ".")
+	n, err := strconv.ParseInt(integer, 10, 64)
 	t := time.Unix(n, 0)
 	if unit == time.Millisecond {
 		t = time.UnixMilli(n)
@@ -178,7 +178,7 @@ func parseUnixTime(text string, unit time.Duration) (time.Time, time.Duration, e
 		return t, unit, err
 	}
 	// Trimming the digits from whole leaves its sign, which applies to the fraction too.
-	part, _ := strconv.ParseFloat(strings.TrimRight(whole, "0123456789")+"0."+fraction, 64)
+	part, _ := strconv.ParseFloat(strings.TrimRight(integer, "0123456789")+"0."+fraction, 64)
 	return t.Add(time.Duration(math.Round(part * float64(unit)))), 1, err
 }
 

@@ -149,15 +149,15 @@ type typeCheck struct {
 
 // selectLines selects the lines in which the field has a value of an accepted type or, if passing
 // is false, a value of another type. A string that contains only a number counts as a number too.
-func (c typeCheck) selectLines(passing bool) *query.Node {
+func (c typeCheck) selectLines(accepted bool) *query.Node {
 	test := func(v value) bool {
 		switch v.kind {
 		case line.String:
-			return passing == (c.strings || isNumber(v.text))
+			return accepted == (c.strings || isNumber(v.text))
 		case line.Number:
-			return passing == c.numbers
+			return accepted == c.numbers
 		case line.True, line.False:
-			return passing == c.booleans
+			return accepted == c.booleans
 		}
 		return false
 	}

@@ -163,12 +163,12 @@ func (p *parser) equalTest(f field, text string) *fieldTest {
 
 // matchPatterns returns the condition of a prefix, wildcard or regexp query. One pattern is for the
 // tokens of text fields, and the other is for keywords.
-func (p *parser) matchPatterns(f field, text, keyword *pattern) (*condition, error) {
+func (p *parser) matchPatterns(f field, forTokens, forKeywords *pattern) (*condition, error) {
 	return p.matchField(f, &fieldTest{
-		text:              func(s string) bool { return anyToken(s, text.MatchString) },
-		textCandidates:    func(s selector) *query.Node { return s.substring(text.literal) },
-		keyword:           keyword.MatchString,
-		keywordCandidates: func(s selector) *query.Node { return s.substring(keyword.literal) },
+		text:              func(s string) bool { return anyToken(s, forTokens.MatchString) },
+		textCandidates:    func(s selector) *query.Node { return s.substring(forTokens.literal) },
+		keyword:           forKeywords.MatchString,
+		keywordCandidates: func(s selector) *query.Node { return s.substring(forKeywords.literal) },
 	})
 }
 
@@ -180,9 +180,9 @@ func (p *parser) matchExists(name string) (*condition, error) {
 	if isTimeField(name) || name == indexField || name == "_id" || name == "*" {
 		return matchAll(), p.countClauses(1)
 	}
-	f, members := field{name: name}, name+".*"
-	p.fieldNames = append(p.fieldNames, name, members)
-	isField := func(path string) bool { return f.includes(path, "") || matchGlob(members, path) }
+	f, memberPattern := field{name: name}, name+".*"
+	p.fieldNames = append(p.fieldNames, name, memberPattern)
+	isField := func(path string) bool { return f.includes(path, "") || matchGlob(memberPattern, path) }
 	isKeyword := func(path string) bool { return f.includes(path, keywordSuffix) }
 	return anyOf(
 		matchValues(isField, value.exists, everyLine()),

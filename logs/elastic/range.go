@@ -64,9 +64,9 @@ func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*con
 	if f.isPattern() {
 		return nil, parseError("a range needs the name of one field, not [%s]", f.name)
 	}
-	dates, err := r.span(c)
+	dates, datesErr := r.span(c)
 	if comparesTime(f.name, cmp.Or(r.low.text, r.high.text)) || isTimeField(f.name) && c.format != "" {
-		return matchSpan(dates), cmp.Or(err, p.countClauses(1))
+		return matchSpan(dates), cmp.Or(datesErr, p.countClauses(1))
 	}
 	containsToken := func(token string) bool { return tokenRange.contains(token, strings.Compare) }
 	t := &fieldTest{
@@ -75,7 +75,7 @@ func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*con
 		keyword:           func(s string) bool { return r.contains(s, strings.Compare) },
 		keywordCandidates: selector.anyString,
 	}
-	if err == nil {
+	if datesErr == nil {
 		t.date = dates.contains
 	}
 	lowIsValid := isNumber(r.low.text) == r.low.set // a number, or not set

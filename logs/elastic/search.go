@@ -192,7 +192,7 @@ func (h *handlers) scanIntoBucket(
 
 // neededValues reports for each value of a line whether a scan reads it. The store leaves the
 // other values blank, so most lines become identical and are decoded only once.
-func (s *search) neededValues(raw []byte) (needed []bool, level bool) {
+func (s *search) neededValues(raw []byte) (needed []bool, needsLevel bool) {
 	cells, _ := line.Scan(raw, nil) // the store accepts only valid lines
 	needed = make([]bool, len(cells))
 	for i, path := range line.Paths(raw, cells) {
