@@ -11,10 +11,12 @@ const (
 	maxAggregations     = 50 // in one search, including nested aggregations and their filters
 	maxAggregationDepth = 10
 
-	maxResponseBuckets  = 65_535   // OpenSearch's default for search.max_buckets
-	maxAggregationBytes = 64 << 20 // for one search's buckets and values, using the estimates below
-	bucketBytes         = 100      // the estimated size of a bucket, and of each collector in it
-	entryBytes          = 32       // the estimated size of a map entry, without the text of its key
+	maxResponseBuckets = 65_535 // OpenSearch's default for search.max_buckets
+	// maxAggregationBytes limits the memory for the buckets and values of one search. The memory is
+	// estimated with the next two constants.
+	maxAggregationBytes = 64 << 20
+	bucketBytes         = 100 // the estimated size of a bucket, and of each collector in it
+	entryBytes          = 32  // the estimated size of a map entry, without the text of its key
 )
 
 // An aggregation is a named aggregation of a request.
@@ -45,10 +47,11 @@ type aggregationState struct {
 	typedKeys       bool
 	bytes           int
 	responseBuckets int
-	err             error // collectors stop adding buckets once it is set
+	err             error // Once err is set, collectors stop adding buckets.
 }
 
-// reserve accounts for memory, and sets the error if the search exceeds its limit.
+// reserve adds to the estimated memory of the search, and sets s.err if the total exceeds
+// maxAggregationBytes.
 func (s *aggregationState) reserve(bytes int) {
 	s.bytes += bytes
 	if s.bytes > maxAggregationBytes && s.err == nil {
@@ -64,6 +67,8 @@ type bucket struct {
 	collectors   []collector // parallel to aggregations
 }
 
+// newBucket returns an empty bucket with a collector for each nested aggregation. It reserves
+// memory for the bucket, plus keyBytes for the bucket's key.
 func (s *aggregationState) newBucket(aggregations []*aggregation, keyBytes int) *bucket {
 	s.reserve(keyBytes + bucketBytes*(1+len(aggregations)))
 	b := &bucket{aggregations: aggregations}
@@ -92,7 +97,7 @@ func (b *bucket) result(state *aggregationState) map[string]any {
 	return b.addResults(map[string]any{"doc_count": b.count}, state)
 }
 
-// addResults adds the results of the nested aggregations to an object, and returns it.
+// addResults adds the results of the nested aggregations to a JSON object, and returns the object.
 func (b *bucket) addResults(object map[string]any, state *aggregationState) map[string]any {
 	for i, a := range b.aggregations {
 		if state.err != nil {
@@ -175,8 +180,8 @@ func (p *parser) parseDefinition(
 	return nil, parseError("aggs: [%s] is not supported", kind)
 }
 
-// useField records that an aggregation reads a field. It fails if the name is empty or contains *.
-// The field _id is allowed only in value_count.
+// useField records that an aggregation of the given kind reads the named field. It fails if the
+// name is empty or contains *. Only a value_count aggregation may read the field _id.
 func (p *parser) useField(kind, name string) error {
 	if name == "" {
 		return parseError("%s: a field is required", kind)

@@ -26,7 +26,7 @@ const (
 	midDigit   // joins two digits, like ,
 	midEither  // joins two letters or two digits, like .
 	extender   // belongs to the previous character, like a combining accent
-	standalone // is a token by itself: Han, Hiragana and emoji
+	standalone // is always a one-character token: Han, Hiragana and emoji
 	unspaced   // belongs to a script without spaces, like Thai; each run is one token
 )
 
@@ -50,6 +50,7 @@ func classify(r rune) wordClass {
 		return separator
 	case r >= '가' && r <= '힣':
 		return letter
+	// Cf is the category of invisible format characters. U+200B is the zero-width space.
 	case unicode.IsMark(r), unicode.Is(unicode.Cf, r) && r != '\u200b':
 		return extender
 	case unicode.IsDigit(r):
@@ -68,8 +69,8 @@ func classify(r rune) wordClass {
 	return letter
 }
 
-// isEmoji reports whether a character is in the main blocks of emoji. Package unicode has no table
-// for them.
+// isEmoji reports whether a character is in one of the main Unicode blocks of emoji. Package
+// unicode has no table for emoji.
 func isEmoji(r rune) bool { return r >= 0x2600 && r <= 0x27bf || r >= 0x1f300 && r <= 0x1faff }
 
 // analyze returns the tokens of a text.
@@ -85,7 +86,7 @@ func analyze(text string) iter.Seq[string] {
 	}
 }
 
-// anyToken reports whether a token of a text passes a test.
+// anyToken reports whether at least one token of the text passes the test.
 func anyToken(text string, test func(string) bool) bool {
 	for token := range analyze(text) {
 		if test(token) {
@@ -119,6 +120,7 @@ func nextSegment(text string) (length int, isToken bool) {
 	return length, isToken
 }
 
+// firstClass returns the class of the text's first character, and that character's size in bytes.
 func firstClass(text string) (class wordClass, size int) {
 	r, size := utf8.DecodeRuneInString(text)
 	return classify(r), size

@@ -19,7 +19,7 @@ func intersection(nodes ...*query.Node) *query.Node {
 	return query.Join(query.And, slices.DeleteFunc(nodes, isEveryLine)...)
 }
 
-// union selects the lines that any node selects. It needs at least one node.
+// union selects the lines that at least one of the nodes selects. nodes must not be empty.
 func union(nodes ...*query.Node) *query.Node {
 	if slices.ContainsFunc(nodes, isEveryLine) {
 		return everyLine()
@@ -27,8 +27,8 @@ func union(nodes ...*query.Node) *query.Node {
 	return query.Join(query.Or, nodes...)
 }
 
-// A selector is the path of the values that an index query tests. If it is empty, the query tests
-// all values except timestamps.
+// A selector is the path of the field that an index query tests. With the empty selector, the query
+// tests all values except timestamps.
 type selector string
 
 // term selects the lines that match a term of package query. If the term exceeds a limit of that
@@ -45,7 +45,7 @@ func (s selector) term(term string) *query.Node {
 	return parsed.Root
 }
 
-// ofKind selects the lines with a value of one of the kinds.
+// ofKind selects the lines in which the field has a value of one of the given kinds.
 func (s selector) ofKind(kinds ...line.Kind) *query.Node {
 	return query.Satisfies(string(s), func(kind line.Kind, _ []byte) bool {
 		return slices.Contains(kinds, kind)
@@ -57,8 +57,9 @@ func (s selector) anyString() *query.Node { return s.ofKind(line.String) }
 func (s selector) equal(text string) *query.Node { return query.Equals(string(s), text) }
 
 // token selects the lines that have the given token of the standard analyzer. A token normally
-// consists of one or more whole words of the store's index. In scripts without spaces, it can be
-// part of a word, so it is searched as a substring.
+// consists of one or more whole words of the store's index. A token can also be only part of a
+// word, if its script has no spaces or if the analyzer split it at maxTokenRunes. Such a token is
+// searched for as a substring.
 func (s selector) token(token string) *query.Node {
 	class, _ := firstClass(token)
 	if class == standalone || class == katakana || class == unspaced || len(token) >= maxTokenRunes {
@@ -90,9 +91,11 @@ func splitWords(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return !line.IsWordRune(r) })
 }
 
-// matchValues returns the condition that a value passes a test, in any field whose path include
-// accepts. The condition is exact, because the store runs the same test on its columns. hint is an
-// index query that narrows the search, and must select at least the lines that match.
+// matchValues returns a condition that matches a document if at least one of its values passes the
+// test. Only the fields for whose path include returns true are tested. The condition is exact,
+// because the store runs the same test on its columns.
+//
+// hint is an index query that narrows the search. It must select at least the lines that match.
 func matchValues(include func(path string) bool, test func(value) bool, hint *query.Node) *condition {
 	inStore := query.Satisfies("", func(kind line.Kind, text []byte) bool {
 		return test(value{kind: kind, text: string(text)})

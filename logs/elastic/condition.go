@@ -16,7 +16,8 @@ type condition struct {
 	readsTime  bool        // the result of matches depends on the document's time
 }
 
-// matchingTimes returns the elements of times at which a document matches. It may overwrite d.time.
+// matchingTimes tests the document with each of the given times as its time, and returns the times
+// with which it matches. It can overwrite d.time.
 func (c *condition) matchingTimes(d *document, times []int64) []int64 {
 	if !c.readsTime {
 		if c.matches(d) {
@@ -113,7 +114,8 @@ func not(c *condition) *condition {
 	return negated
 }
 
-// A boolQuery is Lucene's BooleanQuery.
+// A boolQuery combines conditions like Lucene's BooleanQuery. A document must match every condition
+// in must, none in mustNot, and at least minShould of those in should.
 type boolQuery struct {
 	must, should, mustNot []*condition
 	minShould             int

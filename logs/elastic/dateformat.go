@@ -31,7 +31,8 @@ var patternParts = []patternPart{
 	{"-", "-"}, {"/", "/"}, {".", "."}, {":", ":"}, {",", ","}, {" ", " "}, {"T", "T"},
 }
 
-// goLayout translates a pattern such as yyyy-MM-dd HH:mm. It returns false if it is not supported.
+// goLayout translates a Java date pattern, such as yyyy-MM-dd HH:mm, to a Go layout. It returns
+// false if the pattern is not supported.
 func goLayout(pattern string) (layout string, ok bool) {
 	var b strings.Builder
 	for pattern != "" {
@@ -50,7 +51,8 @@ func goLayout(pattern string) (layout string, ok bool) {
 // A timeFormatter formats Unix nanoseconds.
 type timeFormatter func(ns int64) string
 
-// formatter returns the formatter for the first of the calendar's formats.
+// formatter returns a formatter for c.format. If c.format lists several formats, separated by ||,
+// the first one is used.
 func (c calendar) formatter() (timeFormatter, error) {
 	format, _, _ := strings.Cut(c.format, "||")
 	switch format {

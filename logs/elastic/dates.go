@@ -67,7 +67,8 @@ func (c calendar) withOptions(format, zone string) (calendar, error) {
 }
 
 // parse returns the period that a date denotes. For example, now/d is a day, and 2026-12-21T10:30
-// is a minute. The bounds gte and lt are at the start of the period, and gt and lte are at its end.
+// is a minute. In a range query, gte and lt compare with the start of the period, and gt and lte
+// compare with its end.
 //
 // See "Date math" in Elasticsearch's reference, and "Missing date components" and "Date math and
 // rounding" on the page about the range query.
@@ -105,8 +106,8 @@ func unixNano(t time.Time) int64 {
 	return t.UnixNano()
 }
 
-// isoLayouts are the forms of strict_date_optional_time. Go's parser accepts a fraction after the
-// seconds even if the layout has none.
+// isoLayouts are the Go layouts that Elasticsearch's format strict_date_optional_time accepts. Go's
+// parser accepts a fraction after the seconds even if the layout has none.
 var isoLayouts = []string{
 	"2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05",
 	"2006-01-02T15:04Z07:00", "2006-01-02T15:04", "2006-01-02T15Z07:00", "2006-01-02T15",
@@ -148,8 +149,8 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if isNumber {
 		return parseUnixTime(text, time.Millisecond)
 	}
-	// The remaining forms, such as 15m, are accepted because /search accepts them. OpenSearch
-	// rejects them.
+	// OpenSearch rejects the remaining forms, such as 15m for "15 minutes ago". They are accepted
+	// here because the service's own /search route accepts them.
 	if ago, ok := parseDuration(strings.TrimPrefix(text, "-")); ok && ago > 0 {
 		return c.now.Add(-ago), 1, nil
 	}
@@ -177,20 +178,23 @@ func parseUnixTime(text string, unit time.Duration) (time.Time, time.Duration, e
 	if fraction == "" {
 		return t, unit, err
 	}
-	// Trimming the digits from whole leaves its sign, which applies to the fraction too.
+	// Parse the fraction as "0.5" or "-0.5". Trimming the digits from the integer part leaves only
+	// its sign, which also applies to the fraction.
 	part, _ := strconv.ParseFloat(strings.TrimRight(integer, "0123456789")+"0."+fraction, 64)
 	return t.Add(time.Duration(math.Round(part * float64(unit)))), 1, err
 }
 
 var fractionSyntax = regexp.MustCompile(`:\d\d[.,](\d+)`)
 
-// precision returns the duration of the smallest unit in a date, such as a minute for 10:30. It is
-// at most a day, because a date without a month or a day means January or the first day.
+// precision returns the duration of the smallest unit in a date, such as a minute for 10:30. The
+// result is at most a day, because a date such as 2026-12 means the first day of that month, not
+// the entire month.
 func precision(layout, text string) time.Duration {
 	if fraction := fractionSyntax.FindStringSubmatch(text); fraction != nil {
 		digits := min(max(len(fraction[1]), 3), 9)
 		return time.Duration(math.Pow10(9 - digits))
 	}
+	// In a Go layout, 05 stands for seconds, 04 for minutes and 15 for hours.
 	switch {
 	case strings.Contains(layout, "05"):
 		return time.Second
@@ -241,7 +245,8 @@ func cutDateStep(steps string) (step dateStep, rest string, err error) {
 	return step, steps[len(parts[0]):], nil
 }
 
-// apply applies the step to a time. roundUp selects the last instant of a unit, not the first.
+// apply applies the step to a time. A rounding step, such as /d, returns the first instant of the
+// unit, or the last instant if roundUp is true.
 func (s dateStep) apply(t time.Time, roundUp bool) time.Time {
 	switch {
 	case !s.round:
@@ -291,6 +296,7 @@ func startOfUnit(t time.Time, unit byte) time.Time {
 	case 'M':
 		date = 1
 	case 'w':
+		// Go back to Monday. Weekday counts from Sunday.
 		date -= (int(t.Weekday()) + 6) % 7
 	case 's':
 		return t.Truncate(time.Second)
@@ -310,6 +316,7 @@ func startOfUnit(t time.Time, unit byte) time.Time {
 func parseDuration(text string) (time.Duration, bool) {
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		n, err := strconv.Atoi(days)
+		// The limit is about 100 years, so that the duration cannot overflow.
 		return time.Duration(n) * day, err == nil && n > -36500 && n < 36500
 	}
 	d, err := time.ParseDuration(text)

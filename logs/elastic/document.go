@@ -13,7 +13,8 @@ const (
 	defaultIndex = "logs" // for lines that were sent without an index
 
 	keywordSuffix = ".keyword"
-	// Longer strings are not in the keyword subfield, as in OpenSearch's dynamic mapping.
+	// ignoreAbove is the length of the longest string that has a keyword subfield. It is the value
+	// of ignore_above in OpenSearch's dynamic mapping.
 	ignoreAbove = 256
 
 	maxLayoutBytes = 256 << 10 // the total size of the keys in one document's cache of layouts
@@ -32,7 +33,8 @@ type document struct {
 	layoutBytes int
 }
 
-// A layout describes all lines that have the same keys in the same order.
+// A layout maps paths to values. All lines that have the same keys in the same order share one
+// layout.
 type layout struct {
 	paths  []string
 	bounds map[string][2]int // for each path, the start and end of its values in document.values
@@ -62,7 +64,8 @@ func (d *document) load(time int64, raw []byte) {
 	}
 }
 
-// findLayout returns the layout of a line. Most lines share a few layouts, so it caches them.
+// findLayout returns the layout of a line. Most lines share a few layouts, so the layouts are
+// cached.
 func (d *document) findLayout(raw []byte) *layout {
 	d.skeleton = d.skeleton[:0]
 	end := uint32(0)
@@ -153,10 +156,10 @@ func (v value) hasKeyword() bool {
 // isTimeField reports whether a field name is @timestamp or one of its aliases.
 func isTimeField(name string) bool { return slices.Contains(line.TimeFields, name) }
 
-// comparesTime reports whether a query that compares the named field with the given text is about
-// the line's time. That is always true for @timestamp. An alias such as "time" or "ts" may instead
-// hold a duration, or a Unix time in another unit. If the text is a number, it is therefore
-// compared with the value that is stored in the alias.
+// comparesTime reports whether a query that compares the named field with the given text should use
+// the line's time. It always should for @timestamp. An alias such as "time" or "ts" might hold a
+// duration instead, or a Unix time in another unit. A text that is a number is therefore compared
+// with the value that is stored in the alias, not with the line's time.
 func comparesTime(name, text string) bool {
 	return name == line.TimeFields[0] || isTimeField(name) && !isNumber(text)
 }

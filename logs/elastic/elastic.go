@@ -1,7 +1,8 @@
 // Package elastic implements a subset of Elasticsearch's search API, for Elasticsearch and
-// OpenSearch clients and for Grafana. A request gets the result that OpenSearch gives with its
-// dynamic mapping, or a 400 error that names the unsupported feature. docs/logs-elasticsearch.md
-// lists the exceptions, and opensearch_test.go compares the two products.
+// OpenSearch clients and for Grafana. Each request gets either the result that OpenSearch would
+// return with its dynamic mapping, or a 400 error that names the unsupported feature.
+// docs/logs-elasticsearch.md lists the exceptions, and opensearch_test.go compares this package
+// with OpenSearch.
 //
 // Start with [Routes]. A request passes through three steps:
 //
@@ -51,8 +52,9 @@ type handlers struct {
 	heldBytes atomic.Int64
 }
 
-// Routes returns the handlers for _search, _count, _msearch, _field_caps, _mapping and scrolls.
-// If a request has the path value "index", its handler searches only those indices.
+// Routes returns the handlers for _search, _count, _msearch, _field_caps, _mapping and scrolls. If
+// a request has the path value "index", which is a list of index names, the handler searches only
+// the listed indices.
 func Routes(engine Engine) map[string]serve.Handler { return routes(engine, time.Now) }
 
 func routes(engine Engine, now func() time.Time) map[string]serve.Handler {

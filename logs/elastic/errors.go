@@ -34,7 +34,8 @@ func illegalArgument(format string, args ...any) error {
 var errTimeout = &requestError{http.StatusServiceUnavailable, "timeout_exception",
 	"the search exceeded its time limit; use a shorter time range or a more selective query"}
 
-// toRequestError returns the client's view of an error. It returns nil for an internal error.
+// toRequestError converts err to the error that the client receives. It returns nil if err is nil
+// or is an internal error.
 func toRequestError(err error) *requestError {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):

@@ -16,7 +16,8 @@ type field struct {
 
 func (f field) isPattern() bool { return strings.Contains(f.name, "*") }
 
-// isText reports whether the name refers to one field, and not to a keyword subfield.
+// isText reports whether the name refers to exactly one field. It returns false for a pattern and
+// for a keyword subfield.
 func (f field) isText() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
 
 // includes reports whether the field's name matches the given path followed by suffix, which is ""
@@ -37,18 +38,19 @@ func (f field) selector(suffix string) selector {
 	return selector(strings.TrimSuffix(f.name, suffix))
 }
 
-// A fieldTest describes which values of a field match, for each type. The tests for numbers and
-// dates are nil if the query's text is not valid for that type.
+// A fieldTest decides which values of a field match. It has one test for each type of value. The
+// test for numbers is nil if the query's text is not a number, and the test for dates is nil if
+// that text is not a date.
 type fieldTest struct {
 	text    func(string) bool // tests the tokens of a string
 	keyword func(string) bool
 	number  func(token string) bool
-	date    func(ns int64) bool // replaces text for strings that are dates
-	boolean string              // "true" or "false", or "" if neither matches
+	date    func(ns int64) bool // if set, it is used instead of the text test for dates
+	boolean string              // the boolean that matches: "true", "false", or "" for neither
 
-	// allTokens is for queries that require several tokens, which may be in different elements of
-	// an array. Each of these tests must accept a token of the field. The text function is then
-	// used only to select candidates.
+	// allTokens is set for queries that require several tokens, which can be in different elements
+	// of an array. Each of these tests must accept at least one token of the field. The test in the
+	// field text is then used only to select candidates.
 	allTokens []func(string) bool
 
 	// These functions return index queries that select at least the lines that can pass the text
@@ -56,7 +58,7 @@ type fieldTest struct {
 	textCandidates, keywordCandidates func(selector) *query.Node
 }
 
-// matchField returns the condition that a field passes a test.
+// matchField returns a condition that matches the documents in which field f passes the test t.
 func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 	if isTimeField(f.name) && t.number == nil || f.name == indexField || f.name == "_id" {
 		return nil, parseError("this kind of query is not supported on the field [%s]", f.name)
@@ -123,7 +125,8 @@ func (t *fieldTest) matches(v value) bool {
 	return false
 }
 
-// matchesAllTokens reports whether each test in t.allTokens accepts one of a field's values.
+// matchesAllTokens reports whether every test in t.allTokens passes for at least one of the given
+// values.
 func (t *fieldTest) matchesAllTokens(values []value) bool {
 	for _, test := range t.allTokens {
 		passes := func(v value) bool {
@@ -140,15 +143,16 @@ func (t *fieldTest) matchesAllTokens(values []value) bool {
 }
 
 // A typeCheck lists the types of a field that a query or aggregation can work with. A request is
-// rejected if the field has values, but none of those types. Without this check, status:5* on
-// numbers would silently match nothing.
+// rejected if the field has values, but none of those types. Without this check, the query
+// status:5* would silently match nothing if all statuses are numbers.
 type typeCheck struct {
 	path                       string
 	strings, numbers, booleans bool
 }
 
-// selectLines selects the lines in which the field has a value of an accepted type or, if passing
-// is false, a value of another type. A string that contains only a number counts as a number too.
+// selectLines returns an index query. If accepted is true, the query selects the lines in which the
+// field has a value of one of the listed types. Otherwise, it selects the lines in which the field
+// has a value of another type. A string that contains only a number is always accepted.
 func (c typeCheck) selectLines(accepted bool) *query.Node {
 	test := func(v value) bool {
 		switch v.kind {

@@ -12,7 +12,7 @@ import (
 type filters struct {
 	kind            string
 	conditions      []*condition
-	names           []string // parallel to conditions; nil if the request has an array
+	names           []string // parallel to conditions; nil if the filters were given as an array
 	subAggregations []*aggregation
 }
 

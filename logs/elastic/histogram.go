@@ -88,6 +88,7 @@ func (h *histogram) parseInterval(options *histogramOptions) error {
 	return nil
 }
 
+// parseBounds parses the min and max of the option extended_bounds into h.bounds.
 func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 	for _, raw := range slices.DeleteFunc(bounds, isAbsent) {
 		text, err := decodeScalar(raw, "extended_bounds")
@@ -105,7 +106,8 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 		if year := time.Unix(0, s.from).Year(); year < 1800 || year > 2100 {
 			return illegalArgument("extended_bounds: want a year from 1800 to 2100, not [%s]", text)
 		}
-		// startOf subtracts the offset, but OpenSearch does not.
+		// OpenSearch does not apply the offset to the bounds. startOf will subtract the offset, so
+		// add it here to cancel that.
 		h.bounds = append(h.bounds, s.from+h.offset)
 	}
 	if !slices.IsSorted(h.bounds) {
@@ -123,9 +125,9 @@ func (h *histogram) startOf(ns int64) int64 {
 }
 
 // startOfInterval returns the start of the fixed interval that contains ns. That is the latest time
-// at or before ns at which the local time is a multiple of the interval. If a change to daylight
-// saving time skips that multiple, the interval starts at the change. OpenSearch's
-// TimeIntervalRounding does the same.
+// at or before ns at which the local time is a multiple of the interval. If the clocks skip that
+// multiple when daylight saving time starts, the interval starts at the moment when the clocks
+// change. OpenSearch's TimeIntervalRounding does the same.
 func startOfInterval(ns, interval int64, zone *time.Location) int64 {
 	t := time.Unix(0, ns).In(zone)
 	_, offset := t.Zone()
@@ -192,7 +194,8 @@ func (c *histogramCollector) result(state *aggregationState) map[string]any {
 	return map[string]any{"buckets": results}
 }
 
-// addEmptyBuckets fills the gaps between the buckets, and extends them to the bounds.
+// addEmptyBuckets fills the gaps between the buckets with empty buckets. It also adds empty buckets
+// at both ends, up to c.bounds.
 func (c *histogramCollector) addEmptyBuckets(state *aggregationState) {
 	times := slices.AppendSeq(slices.Clone(c.bounds), maps.Keys(c.buckets))
 	if len(times) == 0 {
@@ -204,7 +207,7 @@ func (c *histogramCollector) addEmptyBuckets(state *aggregationState) {
 	// Stop at the limits, because a search that exceeds them will be rejected anyway.
 	for start > first && state.err == nil && len(c.buckets) <= maxResponseBuckets {
 		previous := c.startOf(start - 1)
-		if previous >= start { // at the earliest time that Unix nanoseconds can represent
+		if previous >= start { // Unix nanoseconds cannot represent an earlier time
 			return
 		}
 		start = previous

@@ -46,6 +46,7 @@ func matchIndex(name string) *condition {
 	candidates := query.Satisfies(indexField, func(kind line.Kind, text []byte) bool {
 		return kind == line.String && matchGlob(name, string(text))
 	})
+	// A line without an _index field belongs to the default index.
 	if matchGlob(name, defaultIndex) {
 		candidates = union(candidates, query.Negate(selector(indexField).anyString()))
 	}

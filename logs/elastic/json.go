@@ -26,7 +26,8 @@ func decode(raw []byte, v any, part string) error {
 	return nil
 }
 
-// decodeMember returns the name and value of an object's only member, apart from the ignored names.
+// decodeMember returns the name and value of an object's only member. It first removes the members
+// whose names are listed in ignored.
 func decodeMember(raw []byte, part string, ignored ...string) (string, json.RawMessage, error) {
 	var object map[string]json.RawMessage
 	if err := decode(raw, &object, part); err != nil {
@@ -42,7 +43,8 @@ func decodeMember(raw []byte, part string, ignored ...string) (string, json.RawM
 	return name, object[name], nil
 }
 
-// decodeList returns the elements of an array. Any other value except null is a list of one.
+// decodeList returns the elements of an array. It returns no elements for null, and treats any
+// other value as an array with one element.
 func decodeList(raw json.RawMessage, part string) ([]json.RawMessage, error) {
 	if isAbsent(raw) {
 		return nil, nil
@@ -72,8 +74,8 @@ func isAbsent(raw json.RawMessage) bool { return len(raw) == 0 || string(raw) ==
 
 func isObject(raw json.RawMessage) bool { return len(raw) > 0 && raw[0] == '{' }
 
-// firstPresent returns the first value that is neither missing nor null. It is for members that
-// have several names.
+// firstPresent returns the first value that is neither missing nor null. It is used for options
+// that have alternative names, such as aggs and aggregations.
 func firstPresent(values ...json.RawMessage) json.RawMessage {
 	for _, raw := range values {
 		if !isAbsent(raw) {

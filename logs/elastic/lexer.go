@@ -54,7 +54,8 @@ const (
 
 var rangeBounds = compileAnchored(rangeSyntax)
 
-// lexerRules define the lexemes. The longest match wins, and then the earliest rule.
+// lexerRules define the lexemes. The longest match wins. If two matches have the same length, the
+// earlier rule wins.
 var lexerRules = []struct {
 	kind   lexemeKind
 	syntax *regexp.Regexp

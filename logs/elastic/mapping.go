@@ -9,8 +9,8 @@ import (
 	"dongne/logs/line"
 )
 
-// fieldTypes returns the type of each field of the newest lines, by path. All indices share this
-// mapping.
+// fieldTypes returns the type of each field that occurs in the newest lines, keyed by the field's
+// path. The result is the same for all indices.
 func (h *handlers) fieldTypes(ctx context.Context) (map[string]string, error) {
 	fields, err := h.engine.Fields(ctx)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"dongne/logs/query"
 )
 
-// This file builds the conditions on one field, which the query DSL and query_string share.
+// This file builds conditions on a single field. Both the JSON query DSL and query_string use them.
 
 // maxSlop limits how far the tokens of a phrase may be from their expected positions. It is less
 // than the gap of 100 positions that OpenSearch leaves between the elements of an array, so a
@@ -58,7 +58,8 @@ func (o matchOptions) validate(tokens []string) error {
 	return nil
 }
 
-// addTextTest sets the functions of t that apply to text fields.
+// addTextTest sets t.text and t.textCandidates, and if necessary t.allTokens, so that t searches
+// text fields for the given tokens.
 func (o matchOptions) addTextTest(t *fieldTest, tokens []string) {
 	var tests []func(string) bool
 	var candidates []func(selector) *query.Node
@@ -130,8 +131,9 @@ func (p *parser) matchTerm(f field, text string, ignoreCase bool) (*condition, e
 		t.keyword = func(s string) bool { return lowerASCII(s) == lowerASCII(text) }
 		t.keywordCandidates = func(s selector) *query.Node { return s.substring(text) }
 	}
-	// On a text field, OpenSearch compares the term only with each token. Here, the entire value
-	// matches too, because clients that do not use .keyword expect that.
+	// On a text field, OpenSearch compares the term only with each token. This package also
+	// compares it with the entire value, because clients that omit .keyword expect an equal value
+	// to match.
 	t.text = func(s string) bool { return t.keyword(s) || anyToken(s, t.keyword) }
 	t.textCandidates = func(s selector) *query.Node {
 		return union(s.token(strings.ToLower(text)), t.keywordCandidates(s))
@@ -139,8 +141,8 @@ func (p *parser) matchTerm(f field, text string, ignoreCase bool) (*condition, e
 	return p.matchField(f, t)
 }
 
-// equalTest returns the test for keywords, numbers, dates and booleans that are equal to a text.
-// The caller adds the test for text fields.
+// equalTest returns a test that accepts the keywords, numbers, dates and booleans that are equal to
+// the given text. The caller must add the test for text fields.
 func (p *parser) equalTest(f field, text string) *fieldTest {
 	t := &fieldTest{
 		keyword:           func(s string) bool { return s == text },
@@ -161,8 +163,8 @@ func (p *parser) equalTest(f field, text string) *fieldTest {
 	return t
 }
 
-// matchPatterns returns the condition of a prefix, wildcard or regexp query. One pattern is for the
-// tokens of text fields, and the other is for keywords.
+// matchPatterns returns the condition of a prefix, wildcard or regexp query. The tokens of text
+// fields are matched with forTokens, and keywords with forKeywords.
 func (p *parser) matchPatterns(f field, forTokens, forKeywords *pattern) (*condition, error) {
 	return p.matchField(f, &fieldTest{
 		text:              func(s string) bool { return anyToken(s, forTokens.MatchString) },

@@ -50,6 +50,7 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 		m.percents = append(m.percents, percent)
 	}
 	switch {
+	// Check that the aggregation can use the field. value_count can use any field.
 	case kind == "value_count":
 	case isTimeField(m.field):
 		if kind != "min" && kind != "max" {
@@ -130,7 +131,8 @@ func (c *metricCollector) collect(d *document, times []int64, state *aggregation
 	}
 }
 
-// number converts a number, a boolean, or a string that contains only a number.
+// number returns the value as a float64. It accepts a number, a boolean (as 0 or 1), or a string
+// that contains only a number.
 func (v value) number() (float64, bool) {
 	switch v.kind {
 	case line.True:
@@ -168,8 +170,8 @@ func (c *metricCollector) addDistinct(key termKey, state *aggregationState) {
 	c.distinct[key] = true
 }
 
-// value returns one value of the metric, such as "avg" or the percentile "99". It is not finite if
-// there were no numbers to compute it from.
+// value returns one value of the metric, such as "avg" or the percentile "99". The result is NaN or
+// infinite if it cannot be computed because no numbers were collected.
 func (c *metricCollector) value(name string) float64 {
 	switch name {
 	case "count", "value_count":
@@ -185,7 +187,7 @@ func (c *metricCollector) value(name string) float64 {
 	case "avg":
 		return c.sum / float64(c.count)
 	}
-	percent, _ := strconv.ParseFloat(name, 64) // findMetric has checked it
+	percent, _ := strconv.ParseFloat(name, 64) // findMetric has validated the name
 	return c.sketch.Percentiles([]float64{percent})[0]
 }
 

@@ -15,8 +15,8 @@ type pattern struct {
 	literal string // every match contains this text, ignoring case
 }
 
-// A patternSyntax translates a pattern to Go's syntax. It also returns a literal part of the
-// pattern, which may be empty.
+// A patternSyntax translates a pattern to a regular expression in Go's syntax. It also returns a
+// literal text that every match contains. The literal can be empty.
 type patternSyntax func(text string) (expression, literal string, err error)
 
 func compilePattern(syntax patternSyntax, text string, ignoreCase bool) (*pattern, error) {
@@ -31,8 +31,8 @@ func compilePattern(syntax patternSyntax, text string, ignoreCase bool) (*patter
 	if ignoreCase {
 		flags = "(?si)"
 	}
-	// Validate the expression before it is wrapped, because the added parentheses would make an
-	// invalid one such as a)(b valid.
+	// Validate the expression before it is wrapped in parentheses, because the parentheses could
+	// repair an invalid expression such as a)(b.
 	if _, err := regexp.Compile(expression); err != nil {
 		return nil, parseError("invalid regular expression [%s]: %v", text, err)
 	}
@@ -76,7 +76,7 @@ func wildcardSyntax(text string) (expression, literal string, err error) {
 }
 
 // regexpSyntax translates the regular expressions of Lucene's class RegExp. It rejects the
-// operators that Go lacks, and the forms that Go would read differently.
+// operators that Go lacks, and the expressions that have a different meaning in Go.
 func regexpSyntax(text string) (expression, literal string, err error) {
 	inClass := false
 	previous := rune(0) // the previous character, or 0 if it was escaped
@@ -95,6 +95,7 @@ func regexpSyntax(text string) (expression, literal string, err error) {
 			r = 0
 		case inClass:
 			inClass = r != ']'
+			// Reject a [ inside a class, and a ] directly after [ or ^.
 			supported = r != '[' && (r != ']' || previous != '[' && previous != '^')
 		case r == '[':
 			inClass = true
@@ -103,8 +104,10 @@ func regexpSyntax(text string) (expression, literal string, err error) {
 		case r == '{':
 			supported = unicode.IsDigit(next)
 		case r == '?':
+			// In Go, (? starts flags, and a ? after a repetition makes it non-greedy.
 			supported = !strings.ContainsRune("(*+?}", previous)
 		case r == '|':
+			// Reject an empty alternative on either side.
 			supported = len(expression) > 0 && previous != '(' && previous != '|' &&
 				rest != "" && next != ')'
 		default:

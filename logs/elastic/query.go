@@ -130,8 +130,9 @@ func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
 	return b.condition(), nil
 }
 
-// parseMinShould returns how many should clauses must match. A negative value of
-// minimum_should_match is the number or percentage that may be missing.
+// parseMinShould returns how many of a bool query's "should" clauses must match. If
+// minimum_should_match is negative, it is the number or percentage of clauses that are allowed not
+// to match.
 func parseMinShould(raw json.RawMessage, clauses int) (int, error) {
 	if isAbsent(raw) {
 		return 0, nil
@@ -228,7 +229,8 @@ func (p *parser) matchFullText(
 	return cmp.Or(c, matchNone()), err
 }
 
-// parseFields parses a list of field names with optional boosts. The default is every field.
+// parseFields parses a list of field names, and removes boosts such as ^2. An empty list means
+// every field.
 func parseFields(names []string, lenient bool) []field {
 	if len(names) == 0 {
 		names = []string{"*"}
@@ -355,9 +357,9 @@ func (p *parser) parseRange(f field, raw json.RawMessage) (*condition, error) {
 	return p.matchRange(f, r, r, c)
 }
 
-// parseBound parses one end of a range. The three JSON arguments are its alternative spellings,
-// such as gt, gte and from, and at most one may be present. For the last spelling, include
-// specifies whether the bound is inclusive.
+// parseBound parses one end of a range. The three JSON arguments are the options that can specify
+// that end, such as gt, gte and from. At most one of them may be present. If fromOrTo is the one,
+// include specifies whether the bound is inclusive.
 func parseBound(exclusive, inclusive, fromOrTo json.RawMessage, include bool) (bound, error) {
 	present := slices.DeleteFunc([]json.RawMessage{exclusive, inclusive, fromOrTo}, isAbsent)
 	if len(present) == 0 {

@@ -67,8 +67,8 @@ func (p *parser) parseQueryString(raw json.RawMessage) (*condition, error) {
 	return cmp.Or(c, matchNone()), nil
 }
 
-// parse returns the condition of a query. Like all of the parser's methods, it returns nil if there
-// are no tokens to search for.
+// parse returns the condition of a query. It returns a nil condition if the query has no tokens to
+// search for, and so do the other methods of luceneParser.
 func (l *luceneParser) parse(text string) (*condition, error) {
 	var err error
 	l.lexemes, err = lex(text)
@@ -109,7 +109,7 @@ func (l *luceneParser) nextOf(kinds ...lexemeKind) lexeme {
 	return lexeme{kind: lexEnd}
 }
 
-// A luceneClause is a clause of a query, with its role.
+// A luceneClause is a clause of a query. It is optional unless it is required or prohibited.
 type luceneClause struct {
 	*condition
 	required, prohibited bool
@@ -172,8 +172,8 @@ func combineClauses(clauses []luceneClause) *condition {
 }
 
 // joinPlainTerms joins the next terms into one if only spaces separate them, as Lucene's MultiTerm
-// rule does. They are then analyzed together, and a keyword field must equal the entire joined
-// text.
+// rule does. The joined terms are then analyzed together, and a keyword field must equal the entire
+// joined text.
 func (l *luceneParser) joinPlainTerms() {
 	for l.peek(0) == lexTerm && l.peek(1) == lexTerm {
 		switch l.peek(2) {
@@ -203,6 +203,7 @@ func (l *luceneParser) parseClause(fields []field, depth int) (*condition, error
 		l.nextOf(lexBoost)
 		return c, err
 	}
+	// A boost can come before or after the slop, and is ignored.
 	l.nextOf(lexBoost)
 	slop := l.nextOf(lexSlop).text
 	l.nextOf(lexBoost)
@@ -275,8 +276,9 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 
 func trimDelimiters(text string) string { return text[1 : len(text)-1] }
 
-// patternCondition returns the condition for a pattern. Keywords are matched with the pattern as it
-// is, and the tokens of text fields with its lower-case form.
+// patternCondition returns the condition for a pattern. Keywords are matched with the unchanged
+// pattern. The tokens of text fields are lower case, so they are matched with the pattern in lower
+// case.
 func (l *luceneParser) patternCondition(
 	f field, syntax patternSyntax, text string,
 ) (*condition, error) {
@@ -288,8 +290,9 @@ func (l *luceneParser) patternCondition(
 	return l.matchPatterns(f, forTokens, forKeywords)
 }
 
-// prefixCondition returns the condition for prefix*. With analyze_wildcard, which Grafana sets, the
-// prefix is split into tokens for a text field, and only the last token is a prefix.
+// prefixCondition returns the condition for a term such as abc*. If the option analyze_wildcard is
+// set, as in Grafana's requests, the prefix is split into tokens for a text field. Only the last
+// token is then matched as a prefix.
 func (l *luceneParser) prefixCondition(f field, escaped string) (*condition, error) {
 	prefix, err := unescape(escaped)
 	if err != nil {

@@ -31,7 +31,7 @@ func (r valueRange) contains(text string, compare func(a, b string) int) bool {
 	return true
 }
 
-// span interprets the bounds as dates.
+// span parses the bounds as dates, and returns the time span between them.
 func (r valueRange) span(c calendar) (timeSpan, error) {
 	within := allTime
 	if r.low.set {

@@ -63,8 +63,8 @@ type search struct {
 	fields     []hitField
 }
 
-// ignoredParameters are URL parameters that are accepted but have no effect. The exception is
-// "scroll", whose presence starts a scroll. Only its value, a timeout, is ignored.
+// ignoredParameters are the URL parameters that are accepted but whose values are ignored. Only
+// "scroll" has an effect: its presence starts a scroll. Its value, a timeout, is ignored too.
 var ignoredParameters = []string{
 	"allow_no_indices", "allow_partial_search_results", "batched_reduce_size",
 	"ccs_minimize_roundtrips", "error_trace", "expand_wildcards", "filter_path", "human",
@@ -73,7 +73,8 @@ var ignoredParameters = []string{
 	"request_cache", "routing", "scroll", "search_type", "timeout",
 }
 
-// parseSearch parses a search of some indices. Its errors have the type *requestError.
+// parseSearch parses the URL parameters and the body of a search request. indices is a
+// comma-separated list of index names. All errors have the type *requestError.
 func parseSearch(indices string, parameters url.Values, raw []byte, now time.Time) (*search, error) {
 	body := searchBody{Size: defaultSize}
 	if len(raw) > 0 {

@@ -10,7 +10,8 @@ import (
 	"dongne/logs/store"
 )
 
-// A result is the result of a search. Its exported fields are the start of the response.
+// A result is the result of a search. Its exported fields are encoded as JSON at the start of the
+// response, before the hits.
 type result struct {
 	Took         int64          `json:"took"`
 	TimedOut     bool           `json:"timed_out"` // always false
@@ -25,8 +26,8 @@ type result struct {
 	heldBytes int64
 }
 
-// shards reports the store's coverage in Elasticsearch's terms. Each split counts as a shard, and
-// the lines in memory count as one more.
+// shards reports how much of the store was searched, in Elasticsearch's terms. Each split (a file
+// of stored lines) counts as a shard, and the lines in memory count as one more shard.
 type shards struct {
 	Total      int `json:"total"`
 	Successful int `json:"successful"`
@@ -34,9 +35,9 @@ type shards struct {
 	Failed     int `json:"failed"` // always 0
 }
 
-// checkCoverage records the coverage of a store query, and fails if any lines could not be
-// searched. OpenSearch would return a result that is marked as partial, but clients such as Grafana
-// ignore that mark.
+// checkCoverage sets r.Shards from the coverage of a store query, and fails if any lines could not
+// be searched. OpenSearch would instead return a result that is marked as partial, but clients such
+// as Grafana ignore that mark.
 func (r *result) checkCoverage(c store.Coverage) error {
 	if len(c.Failed) > 0 {
 		reason := fmt.Sprintf("split %s is unreadable: %s; use /search to get the remaining lines",
@@ -50,7 +51,8 @@ func (r *result) checkCoverage(c store.Coverage) error {
 	return nil
 }
 
-// write writes the response. It does not use encoding/json for hits, which would reformat the lines.
+// write writes the response. The hits are encoded by hand, because encoding/json would reformat
+// their lines.
 func (r *result) write(out *bufio.Writer) {
 	head := api.AppendJSON(nil, r)
 	out.Write(head[:len(head)-1]) // without the closing brace

@@ -13,8 +13,10 @@ type scroll struct {
 	Indices    string
 	Parameters url.Values
 	Body       []byte
-	Now        time.Time // the time of the first page, so that date math gives the same range on every page
-	Cursor     string    // the cursor of the last hit so far
+	// Now is the time at which the first page was requested. Every page uses it for date math, so
+	// that all pages have the same time range.
+	Now    time.Time
+	Cursor string // the cursor of the last hit so far
 }
 
 // scroll handles POST /_search/scroll.
@@ -40,7 +42,8 @@ func (h *handlers) scroll(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.scroll, s.start = &state, h.now()
 	s.from, s.after = 0, &pagePosition{cursor: state.Cursor}
-	// Only the first page has a total and aggregations, because they read every matching line.
+	// Only the first page has a total and aggregations, because computing them reads every matching
+	// line.
 	s.trackTotal, s.totalAsInt, s.aggregations = false, false, nil
 	return h.writePage(w, r, s)
 }

@@ -32,8 +32,9 @@ func (h *handlers) runSearch(ctx context.Context, s *search) (*result, error) {
 // release releases the memory that was reserved for a result's hits.
 func (h *handlers) release(r *result) { h.heldBytes.Add(-r.heldBytes) }
 
-// storeQuery returns the query and the time range with which the store selects the given candidates
-// in a span. For an empty span, it returns a query that matches nothing.
+// storeQuery returns the arguments for a store request that selects the given candidates within a
+// time span. For an empty span, it returns a query that matches nothing, with the arbitrary range
+// [0, 1).
 func storeQuery(candidates *query.Node, within timeSpan) (q *query.Query, from, to int64) {
 	if within.isEmpty() {
 		return &query.Query{Root: query.Negate(everyLine())}, 0, 1
@@ -131,9 +132,9 @@ func (h *handlers) aggregate(ctx context.Context, r *result) error {
 	return state.err
 }
 
-// fillBucket adds the lines that match a condition to a bucket. If the bucket has no aggregations
-// except exact filters, the store counts the lines without reading them. Each filter then becomes a
-// separate query, which can use the index.
+// fillBucket adds the lines that match a condition to a bucket. If that condition is exact, and the
+// bucket's only aggregations are filters with exact conditions, the store counts the lines without
+// reading them. Each filter then becomes a separate query, which can use the index.
 func (h *handlers) fillBucket(
 	ctx context.Context, r *result, c *condition, b *bucket, state *aggregationState,
 ) error {
@@ -190,8 +191,9 @@ func (h *handlers) scanIntoBucket(
 	return cmp.Or(err, r.checkCoverage(coverage))
 }
 
-// neededValues reports for each value of a line whether a scan reads it. The store leaves the
-// other values blank, so most lines become identical and are decoded only once.
+// neededValues reports for each value of a line whether the search's conditions or aggregations
+// read it. The store blanks the other values, so most lines become identical and are decoded only
+// once. The line's detected level is never needed.
 func (s *search) neededValues(raw []byte) (needed []bool, needsLevel bool) {
 	cells, _ := line.Scan(raw, nil) // the store accepts only valid lines
 	needed = make([]bool, len(cells))

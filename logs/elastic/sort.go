@@ -88,8 +88,8 @@ func (s *search) addSortKey(name string, raw json.RawMessage) error {
 	return err
 }
 
-// parseSearchAfter parses the sort values of the previous hit. Without a tiebreaker, the search
-// continues after that hit's millisecond.
+// parseSearchAfter parses the sort values of the last hit on the previous page. If the sort has no
+// tiebreaker, the search skips all other lines in that hit's millisecond.
 func (s *search) parseSearchAfter(values []json.RawMessage) error {
 	if len(values) == 0 {
 		return nil

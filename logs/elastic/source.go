@@ -12,7 +12,7 @@ import (
 	"dongne/logs/line"
 )
 
-const maxPatterns = 100 // in one list of _source, and in fields
+const maxPatterns = 100 // limits the wildcard patterns in one list of _source, and the entries in "fields"
 
 // A sourceFilter selects the parts of a line that are in a hit's _source.
 type sourceFilter struct {
@@ -84,8 +84,8 @@ func parsePathSet(raw json.RawMessage) (pathSet, error) {
 	return set, nil
 }
 
-// appendFiltered appends the selected parts of the object or array at a path. It does not reformat
-// their values. raw comes from the store, so it is valid JSON.
+// appendFiltered appends the selected parts of raw, which is the JSON object or array at the given
+// path. It does not reformat the values. raw comes from the store, so it is valid JSON.
 func (f *sourceFilter) appendFiltered(out, raw []byte, path string) []byte {
 	raw = bytes.TrimSpace(raw)
 	decoder := json.NewDecoder(bytes.NewReader(raw))
@@ -139,13 +139,15 @@ func (f *sourceFilter) filterMember(raw json.RawMessage, path string) json.RawMe
 	return filtered
 }
 
-// A hitField is a field whose values each hit lists separately from its _source.
+// A hitField is a field that the request lists in "fields" or a similar option. Each hit returns
+// the field's values in a separate member, next to _source.
 type hitField struct {
 	name   string        // may contain *
 	format timeFormatter // only for the time
 }
 
-// parseHitFields parses lists of names, or of {"field": name, "format": format}.
+// parseHitFields parses lists of fields. Each element is a name, or an object of the form {"field":
+// name, "format": format}.
 func (s *search) parseHitFields(lists ...json.RawMessage) error {
 	var elements []json.RawMessage
 	for _, raw := range lists {

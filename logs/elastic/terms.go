@@ -162,7 +162,7 @@ type termsCollector struct {
 type termBucket struct {
 	*bucket
 	key          termKey
-	lastDocument int64 // so that a document counts once, even if an array repeats the value
+	lastDocument int64 // prevents counting a document twice if an array repeats the value
 }
 
 func (c *termsCollector) collect(d *document, times []int64, state *aggregationState) {
@@ -240,7 +240,8 @@ func (c *termsCollector) result(state *aggregationState) map[string]any {
 	}
 }
 
-// compare orders buckets. A bucket without a value for a metric is last in both directions.
+// compare orders buckets. If the order uses a metric, a bucket for which that metric is NaN comes
+// last, in both ascending and descending order.
 func (t *terms) compare(a, b *termBucket) int {
 	for _, order := range t.order {
 		var result int
