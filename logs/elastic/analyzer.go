@@ -48,7 +48,7 @@ func classify(r rune) wordClass {
 		return connector
 	case r < utf8.RuneSelf:
 		return separator
-	case r >= '가' && r <= '힣':
+	case r >= '가' && r <= '힣': // Hangul syllables
 		return letter
 	// Cf is the category of invisible format characters. U+200B is the zero-width space.
 	case unicode.IsMark(r), unicode.Is(unicode.Cf, r) && r != '\u200b':

@@ -71,7 +71,7 @@ func (d *document) findLayout(raw []byte) *layout {
 	end := uint32(0)
 	for _, cell := range d.cells {
 		d.skeleton = append(d.skeleton, raw[end:cell.Start]...)
-		d.skeleton = append(d.skeleton, 0)
+		d.skeleton = append(d.skeleton, 0) // a zero byte replaces the value
 		end = cell.End
 	}
 	if l := d.layouts[string(d.skeleton)]; l != nil {

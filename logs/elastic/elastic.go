@@ -163,7 +163,11 @@ func readBody(r *http.Request) ([]byte, error) {
 		body, err := io.ReadAll(io.LimitReader(decompressed, maxBodyBytes+1))
 		if len(body) > maxBodyBytes {
 			reason := fmt.Sprintf("the request body exceeds the limit of %d bytes", maxBodyBytes)
-			err = &requestError{http.StatusRequestEntityTooLarge, "content_too_long_exception", reason}
+			err = &requestError{
+				status: http.StatusRequestEntityTooLarge,
+				kind:   "content_too_long_exception",
+				reason: reason,
+			}
 		}
 		return body, err
 	default:

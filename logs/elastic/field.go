@@ -60,7 +60,9 @@ type fieldTest struct {
 
 // matchField returns a condition that matches the documents in which field f passes the test t.
 func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
-	if isTimeField(f.name) && t.number == nil || f.name == indexField || f.name == "_id" {
+	// Only a query for a number can use the stored value of a time field.
+	unsupportedOnTime := isTimeField(f.name) && t.number == nil
+	if unsupportedOnTime || f.name == indexField || f.name == "_id" {
 		return nil, parseError("this kind of query is not supported on the field [%s]", f.name)
 	}
 	if err := p.countClauses(1); err != nil {
@@ -80,7 +82,10 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 	if f.isText() {
 		if !f.lenient {
 			p.requireType(typeCheck{
-				path: f.name, strings: true, numbers: t.number != nil, booleans: t.boolean != "",
+				path:     f.name,
+				strings:  true,
+				numbers:  t.number != nil,
+				booleans: t.boolean != "",
 			})
 		}
 		return c, nil

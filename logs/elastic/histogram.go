@@ -96,7 +96,7 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 			return err
 		}
 		boundCalendar := c
-		if raw[0] != '"' {
+		if raw[0] != '"' { // a JSON number is a Unix time in milliseconds
 			boundCalendar.format = "epoch_millis"
 		}
 		s, err := boundCalendar.parse(text)

@@ -19,7 +19,7 @@ func (h *handlers) fieldTypes(ctx context.Context) (map[string]string, error) {
 	types := map[string]string{line.TimeFields[0]: "date"}
 	for _, f := range fields {
 		switch {
-		case f.Path == indexField:
+		case f.Path == indexField: // metadata is not part of the mapping
 		case isTimeField(f.Path):
 			types[f.Path] = "date"
 		case slices.Contains(f.Kinds, "string"):

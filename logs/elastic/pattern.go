@@ -90,9 +90,9 @@ func regexpSyntax(text string) (expression, literal string, err error) {
 		case r == '\\':
 			rest = rest[nextSize:]
 			translated = `\` + string(next)
-			supported = next < utf8.RuneSelf && !unicode.IsLetter(next) && !unicode.IsDigit(next) ||
-				strings.ContainsRune("dDsSwW", next)
-			r = 0
+			isPunctuation := next < utf8.RuneSelf && !unicode.IsLetter(next) && !unicode.IsDigit(next)
+			supported = isPunctuation || strings.ContainsRune("dDsSwW", next)
+			r = 0 // becomes previous
 		case inClass:
 			inClass = r != ']'
 			// Reject a [ inside a class, and a ] directly after [ or ^.

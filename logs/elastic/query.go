@@ -126,7 +126,12 @@ func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
 		}
 		minShould = 0 // OpenSearch ignores minimum_should_match in this case
 	}
-	b := boolQuery{must: append(must, filter...), should: should, mustNot: mustNot, minShould: minShould}
+	b := boolQuery{
+		must:      append(must, filter...),
+		should:    should,
+		mustNot:   mustNot,
+		minShould: minShould,
+	}
 	return b.condition(), nil
 }
 

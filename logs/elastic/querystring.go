@@ -126,7 +126,7 @@ func (l *luceneParser) parseClauses(fields []field, depth int) (*condition, erro
 	}
 	var clauses []luceneClause
 	for first := true; first || l.peek(0) != lexEnd && l.peek(0) != lexClose; first = false {
-		conjunction := lexEnd
+		conjunction := lexEnd // no conjunction
 		if !first {
 			conjunction = l.nextOf(lexAnd, lexOr).kind
 		}
@@ -138,7 +138,10 @@ func (l *luceneParser) parseClauses(fields []field, depth int) (*condition, erro
 		if err != nil {
 			return nil, err
 		}
-		if len(clauses) > 0 && (conjunction == lexAnd || conjunction == lexOr && l.defaultAnd) {
+		// AND makes the previous clause required. If the default operator is AND, then OR makes the
+		// previous clause optional.
+		changesPrevious := conjunction == lexAnd || conjunction == lexOr && l.defaultAnd
+		if len(clauses) > 0 && changesPrevious {
 			clauses[len(clauses)-1].required = conjunction == lexAnd
 		}
 		required := modifier == lexPlus || conjunction == lexAnd

@@ -65,7 +65,9 @@ func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*con
 		return nil, parseError("a range needs the name of one field, not [%s]", f.name)
 	}
 	dates, datesErr := r.span(c)
-	if comparesTime(f.name, cmp.Or(r.low.text, r.high.text)) || isTimeField(f.name) && c.format != "" {
+	isTimeRange := comparesTime(f.name, cmp.Or(r.low.text, r.high.text)) ||
+		isTimeField(f.name) && c.format != ""
+	if isTimeRange {
 		return matchSpan(dates), cmp.Or(datesErr, p.countClauses(1))
 	}
 	containsToken := func(token string) bool { return tokenRange.contains(token, strings.Compare) }

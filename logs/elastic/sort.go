@@ -71,10 +71,11 @@ func (s *search) addSortKey(name string, raw json.RawMessage) error {
 		return parseError("sort: want asc or desc, not [%s]", options.Order)
 	}
 	if slices.Contains(tiebreakers, name) {
-		s.sortKeys = append(s.sortKeys, sortKey{})
+		s.sortKeys = append(s.sortKeys, sortKey{isTime: false})
 		return nil
 	}
-	if !isTimeField(name) || slices.ContainsFunc(s.sortKeys, func(k sortKey) bool { return k.isTime }) {
+	hasTimeKey := slices.ContainsFunc(s.sortKeys, func(k sortKey) bool { return k.isTime })
+	if !isTimeField(name) || hasTimeKey {
 		return parseError("sort: cannot sort by [%s]; "+
 			"only the time field, optionally followed by _doc, is supported", name)
 	}

@@ -103,7 +103,7 @@ func (p *parser) parseTermsAggregation(raw json.RawMessage, subAggregations []*a
 func missingKey(fieldName, text string) termKey {
 	v := value{kind: line.String, text: text}
 	switch {
-	case strings.HasSuffix(fieldName, keywordSuffix):
+	case strings.HasSuffix(fieldName, keywordSuffix): // a keyword is always a string
 	case isNumber(text) && json.Valid([]byte(text)):
 		v.kind = line.Number
 	case text == "true":
@@ -132,7 +132,11 @@ func (t *terms) parseOrder(raw json.RawMessage) error {
 		if err != nil {
 			return err
 		}
-		order := termOrder{by: by, metricIndex: -1, descending: strings.EqualFold(string(direction), `"desc"`)}
+		order := termOrder{
+			by:          by,
+			metricIndex: -1,
+			descending:  strings.EqualFold(string(direction), `"desc"`),
+		}
 		if !order.descending && !strings.EqualFold(string(direction), `"asc"`) {
 			return parseError("order: want asc or desc, not %s", direction)
 		}
