@@ -134,9 +134,9 @@ func (t *Table) hasTimedRecords(text []byte, clock line.Clock) bool {
 
 // splitsFraction reports whether the separator after the first cell is really the decimal comma of
 // a timestamp, as in 10:00:00,250.
-func splitsFraction(record []byte, first string, clock line.Clock) bool {
+func splitsFraction(record []byte, firstCell string, clock line.Clock) bool {
 	found, ok := clock.LeadingTimestamp(record)
-	return ok && found.End > len(first) && strings.Contains(first, ":")
+	return ok && found.End > len(firstCell) && strings.Contains(firstCell, ":")
 }
 
 // Next returns the length of the first record of text, including its newline. If mayGrow is true,

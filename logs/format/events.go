@@ -194,10 +194,10 @@ func (s *splitter) findStream(name string) *stream {
 
 // flush yields the complete events at the head of the queue. If all is true, it also yields the
 // incomplete ones.
-func (s *splitter) flush(all bool) {
+func (s *splitter) flush(includeOpen bool) {
 	done := 0
 	for _, e := range s.queue {
-		if s.stopped || !all && s.isOpen(e) {
+		if s.stopped || !includeOpen && s.isOpen(e) {
 			break
 		}
 		e.closed = true
