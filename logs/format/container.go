@@ -38,7 +38,7 @@ func (s *splitter) unwrap(text []byte) unwrappedLine {
 }
 
 // unwrapCRI parses "TIME STREAM TAG TEXT", where the tag is P for a partial line and F for a full
-// one. See parseCRILog in Kubernetes' cri-client.
+// one. It returns the zero value for any other text. See parseCRILog in Kubernetes' cri-client.
 func unwrapCRI(text []byte) unwrappedLine {
 	stamp, rest, _ := bytes.Cut(text, []byte(" "))
 	stream, rest, _ := bytes.Cut(rest, []byte(" "))
@@ -55,8 +55,8 @@ func unwrapCRI(text []byte) unwrappedLine {
 	return out
 }
 
-// unwrapDocker parses a line of Docker's json-file driver. The text of a partial line does not end
-// with a newline.
+// unwrapDocker parses a line of Docker's json-file driver, and returns the zero value for any other
+// text. Docker marks a partial line by omitting the newline at the end of its text.
 func (s *splitter) unwrapDocker(raw []byte) unwrappedLine {
 	if !bytes.HasPrefix(raw, []byte(`{"log":"`)) {
 		return unwrappedLine{}
@@ -94,16 +94,17 @@ func (s *splitter) unwrapDocker(raw []byte) unwrappedLine {
 	return out
 }
 
-// minDockerPartBytes is the size of the smallest partial line. Docker splits lines at 16 KiB. Some
-// shippers write the same envelope around whole lines without their newline, and those lines must
-// not be concatenated.
+// minDockerPartBytes is the smallest size at which a text without a newline counts as a partial
+// line. Docker splits lines at 16 KiB, so its partial lines are long. Some log shippers use
+// Docker's envelope but omit the newline of complete lines, and those lines must not be
+// concatenated.
 const minDockerPartBytes = 8 << 10
 
 // maxComposePrefixBytes limits the padded container name in the output of "docker compose logs".
 const maxComposePrefixBytes = 80
 
-// unwrapCompose parses "shop-1  | TEXT", as "docker compose logs" prints it. With --timestamps, the
-// text starts with the runtime's time.
+// unwrapCompose parses "shop-1 | TEXT", which is the output of "docker compose logs". With the flag
+// --timestamps, TEXT starts with the time that the container runtime recorded.
 func unwrapCompose(text []byte) unwrappedLine {
 	bar := bytes.IndexByte(text[:min(len(text), maxComposePrefixBytes)], '|')
 	if bar < 1 || text[bar-1] != ' ' {

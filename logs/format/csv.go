@@ -13,16 +13,17 @@ const (
 	maxTitleRows = 10 // the maximum number of rows above the header, including empty ones
 	sampleRows   = 20 // the number of rows that are checked to decide whether a text is a table
 	sampleBytes  = 256 << 10
-	// maxQuotedBytes limits a quoted value. If no closing quote follows within this length, the
-	// opening quote is an ordinary character.
-	maxQuotedBytes    = 64 << 10
+	// maxQuotedBytes limits the length of a quoted value. If no closing quote follows within this
+	// length, the opening quote is treated as an ordinary character.
+	maxQuotedBytes = 64 << 10
+	// These constants decide whether a cell is a plausible column name.
 	maxNameBytes      = 100
 	invalidNameChars  = ":=\"{}[]\n"
 	invalidFirstChars = "0123456789+-."
 )
 
-// Table is CSV with a header (RFC 4180, or with another separator). Each record is an event whose
-// fields are named by the header.
+// Table describes a CSV file with a header row. The file follows RFC 4180, except that it may use
+// another separator. Each record is an event, and the header provides the names of its fields.
 type Table struct {
 	Head        []byte // the header row
 	Start       int    // the offset of the first record
@@ -79,9 +80,9 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	return r.table
 }
 
-// parseHeader stores the column names. It reports whether the row is a valid header: each cell must
-// be a plausible name or empty, and at least two must be names. For example, pandas leaves the name
-// of its index column empty.
+// parseHeader stores the column names, and reports whether t.Head is a valid header. Each cell must
+// be a plausible name or empty, and at least two cells must be names. Empty cells are allowed
+// because pandas, for example, does not name its index column.
 func (t *Table) parseHeader() bool {
 	names := 0
 	for _, cell := range t.splitRecord(t.Head, 0) {
@@ -108,7 +109,8 @@ func decodeNames(columns []string) []string {
 	return strings.Split(string(names), "\n")
 }
 
-// hasTimedRecords reports whether at least half of the first records have a time and a value for each column.
+// hasTimedRecords reports whether at least half of the first records are usable. A usable record
+// has one cell for each column, and one of its cells is a time.
 func (t *Table) hasTimedRecords(text []byte, clock line.Clock) bool {
 	rows, timed := 0, 0
 	for len(text) > 0 && rows < sampleRows {
@@ -139,8 +141,9 @@ func splitsFraction(record []byte, firstCell string, clock line.Clock) bool {
 	return ok && found.End > len(firstCell) && strings.Contains(firstCell, ":")
 }
 
-// Next returns the length of the first record of text, including its newline. If mayGrow is true,
-// more text may follow, and Next returns 0 for a record that may be incomplete.
+// Next returns the length of the first record of text, including its newline. mayGrow specifies
+// that more text might be appended later. In that case, Next returns 0 if the record might be
+// incomplete.
 func (t *Table) Next(text []byte, mayGrow bool) int {
 	atValueStart := true
 	for i := 0; i < len(text); i++ {
@@ -165,8 +168,9 @@ func (t *Table) Next(text []byte, mayGrow bool) int {
 	return len(text)
 }
 
-// findClosingQuote returns the index of the quote that ends the value at the start of text. It
-// returns 0 if the opening quote is an ordinary character, and -1 if text ends before that is known.
+// findClosingQuote returns the index of the quote that closes the quoted value at the start of
+// text. It returns 0 if the opening quote turns out to be an ordinary character. It returns -1 if
+// text ends too early to decide.
 func (t *Table) findClosingQuote(text []byte) int {
 	within := text[:min(len(text), maxQuotedBytes)]
 	for i := 1; i < len(within); i++ {
@@ -205,6 +209,7 @@ func (t *Table) splitRecord(record []byte, maxCells int) (cells []string) {
 			toSeparator = len(record) - closingQuote
 		}
 		cell := string(record[:closingQuote+toSeparator])
+		// Unquote the cell only if the separator directly follows the closing quote.
 		if closingQuote > 0 && toSeparator <= 1 {
 			cell = strings.ReplaceAll(cell[1:closingQuote], `""`, `"`)
 		}
@@ -255,8 +260,8 @@ func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64
 	return 0, 0, 0
 }
 
-// AmbiguousTime returns the first timestamp of a record whose date is ambiguous. It returns nil if
-// there is none, or if the record has a usable time.
+// AmbiguousTime returns the record's first timestamp in which the order of day, month and year is
+// unknown. It returns nil if there is no such timestamp, or if the record also has a usable time.
 func (t *Table) AmbiguousTime(record []byte, clock line.Clock) []byte {
 	for cell := range bytes.SplitSeq(record, []byte{t.separator}) {
 		cell = bytes.Trim(cell, ` "`)

@@ -11,8 +11,8 @@ import (
 
 const (
 	maxEventLines = 1000
-	maxEventBytes = 256 << 10 // measured in the file, from the start of an event to its last line
-	maxLineBytes  = 512 << 10 // measured in the file, for a line that a container runtime split into parts
+	maxEventBytes = 256 << 10 // from the start of an event to its last line, including envelopes
+	maxLineBytes  = 512 << 10 // for a line that a container runtime split into parts, including envelopes
 	maxStreams    = 64        // the number of container streams that are tracked at the same time
 
 	// maxPause is the longest pause between two lines of an event. It applies only to lines whose
@@ -32,8 +32,9 @@ type Event struct {
 	// Start and End are the offsets of the event in the file. The events of different container
 	// streams can overlap.
 	Start, End int
-	// Time is the time that the container runtime recorded, in Unix ns. If there is none and Text
-	// has no timestamp either, it is the time of the previous event. In all other cases, it is 0.
+	// Time is the time that the container runtime recorded, in Unix ns. If no runtime recorded a
+	// time and Text has no timestamp either, Time is the time of the previous event. In all other
+	// cases, Time is 0.
 	Time int64
 	// Labels are the fields of the container envelope, such as stream.
 	Labels []Field
@@ -66,14 +67,18 @@ func (r *Reader) Events(text []byte, now int64) iter.Seq[Event] {
 	}
 }
 
-// Cut returns the length of a prefix of text that contains only complete events, no matter what is
-// appended to text later. If there is no such prefix, it returns 0, or the length of all complete
-// lines if text is longer than any event can be. If possible, it cuts just before an event with its
-// own timestamp, so that no event is separated from the event whose time it inherits.
+// Cut returns the length of a prefix of text that contains only complete events. An event is
+// complete if no text that is appended later can continue it. If possible, Cut cuts just before an
+// event with its own timestamp, so that no event is separated from the event whose time it
+// inherits.
+//
+// If there is no such prefix, Cut returns 0. If the text is also longer than any event can be, Cut
+// instead returns the length of all its complete lines.
 func (r *Reader) Cut(text []byte, now int64) int {
 	lines := text[:bytes.LastIndexByte(text, '\n')+1]
 	var cut, independentCut, end int
 	consider := func(e Event) bool {
+		// Cut only before an event that does not overlap an earlier one.
 		if e.Start >= end {
 			cut = e.Start
 			if !e.inheritsTime {
@@ -125,14 +130,16 @@ type splitter struct {
 	cells        []line.Cell
 }
 
-// stream is the output of one container stream, or the lines without an envelope.
+// stream holds the state of one container stream. The lines without an envelope form a stream too,
+// whose name is "".
 type stream struct {
 	name  string
 	event *pendingEvent // the last event
 	parts *pendingEvent // a line whose last part has not arrived
 
-	// previous is the text of the last event that may have a timestamp. It is parsed only when a
-	// later event needs that time, and the result then replaces it in previousTime.
+	// previous is the text of the last event that might have a timestamp. That text is parsed only
+	// when a later event needs to inherit its time. The time is then stored in previousTime, and
+	// previous becomes nil.
 	previous     []byte
 	previousTime int64
 }
@@ -177,7 +184,7 @@ func (s *splitter) split() {
 	}
 }
 
-// findStream returns the stream with a name, and creates it if necessary.
+// findStream returns the stream with the given name, and creates the stream if necessary.
 func (s *splitter) findStream(name string) *stream {
 	for _, known := range s.streams {
 		if known.name == name {
@@ -192,8 +199,8 @@ func (s *splitter) findStream(name string) *stream {
 	return created
 }
 
-// flush yields the complete events at the head of the queue. If all is true, it also yields the
-// incomplete ones.
+// flush yields the complete events at the head of the queue. If includeOpen is true, it also yields
+// the events that are still open.
 func (s *splitter) flush(includeOpen bool) {
 	done := 0
 	for _, e := range s.queue {
@@ -213,7 +220,7 @@ func (s *splitter) flush(includeOpen bool) {
 	}
 }
 
-// isOpen reports whether the current line may still be added to an event.
+// isOpen reports whether the event can still be continued by the current line.
 func (s *splitter) isOpen(e *pendingEvent) bool {
 	switch {
 	case e.closed:
@@ -226,8 +233,9 @@ func (s *splitter) isOpen(e *pendingEvent) bool {
 	return e.lines+e.blanks < maxEventLines && s.offset-e.Start <= maxEventBytes
 }
 
-// addJSON adds the JSON objects that start on a line without an envelope, and reports whether there
-// are any. An object may span lines, unless it is part of an event with a timestamp.
+// addJSON adds the JSON objects that start on the current line, which has no envelope, and reports
+// whether there are any. An object can span several lines, except while an event with a timestamp
+// is open.
 func (s *splitter) addJSON(source *stream, text []byte, start int) bool {
 	trimmed := bytes.TrimSpace(text)
 	if len(trimmed) == 0 || trimmed[0] != '{' && trimmed[0] != '[' {
@@ -263,9 +271,9 @@ func (s *splitter) addJSON(source *stream, text []byte, start int) bool {
 	return true
 }
 
-// findObjectsEnd returns the end of the JSON objects at an offset of the file, or that offset if
-// there are none. It remembers how far a failed scan got, because repeating that scan from each of
-// the following lines would take quadratic time.
+// findObjectsEnd returns the offset at which the JSON objects that begin at start end. It returns
+// start if no object begins there. It remembers how far a failed scan got, because repeating that
+// scan from each of the following lines would take quadratic time.
 func (s *splitter) findObjectsEnd(start int) int {
 	if start < s.noJSONBefore {
 		return start
@@ -294,10 +302,10 @@ func IsJSONObjects(text []byte) bool {
 	return ok && length == len(text)
 }
 
-// measureObjects returns the length of the JSON objects that text starts with, up to the end of the
-// line on which an object ends. A line can have several objects, because curl -d removes newlines.
-// If it finds anything other than objects and separators before that, it returns the offset of that
-// text and false.
+// measureObjects returns the length of the JSON objects at the start of text. It stops at the first
+// line break that directly follows an object. A line can have several objects, because curl -d
+// removes newlines. If measureObjects finds anything other than objects and separators first, it
+// returns the offset of that unexpected text, and false.
 func measureObjects(text []byte) (length int, ok bool) {
 	for rest := text; ; {
 		rest = bytes.TrimLeft(rest, JSONSeparators)
@@ -313,8 +321,8 @@ func measureObjects(text []byte) (length int, ok bool) {
 }
 
 // addPart adds a line from a container, or a part of such a line. Until the last part arrives, the
-// earlier parts wait in the queue as a separate event. If the file ends first, that event is
-// yielded as it is.
+// earlier parts wait in the queue as a separate event. If the file ends before the last part, that
+// incomplete event is yielded.
 func (s *splitter) addPart(source *stream, out unwrappedLine, start int) {
 	s.latestTime = out.time
 	parts := source.parts
@@ -355,13 +363,15 @@ func (s *splitter) addLine(source *stream, out unwrappedLine, start int) {
 		}
 		return
 	}
-	// An indented line continues an event even if it has a timestamp, so the search for a timestamp
-	// is skipped. This does not apply if the event is indented too, or after a blank line.
+	// An indented line continues an event even if the line has a timestamp, so do not search it for
+	// one. The exceptions are an event that starts with an indented line itself, and a line that
+	// follows a blank line.
 	var found stamp
 	var ambiguous []byte
 	if !open || !isIndented(out.text) || isIndented(e.Text) || e.blanks > 0 {
 		found, ambiguous = s.reader.findStamp(out.text, s.now)
 	}
+	// An indented object within an event with a timestamp is part of that event's message.
 	isObject := looksLikeObject(trimmed) && (!open || e.stamp == noStamp || !isIndented(out.text))
 	if open && !isObject && s.continuesEvent(e, out.text, found) {
 		e.appendLine(out, s.offset)

@@ -72,7 +72,7 @@ func Names() []string {
 }
 
 // SetTimeLayout sets a strftime layout that is tried before all built-in layouts. An empty string
-// removes it. It fails if the layout is invalid.
+// removes the layout. SetTimeLayout fails if the layout is invalid.
 func (r *Reader) SetTimeLayout(layout string) (err error) {
 	r.layout = nil
 	if layout != "" {
@@ -90,8 +90,8 @@ func (r *Reader) Clock(now int64) line.Clock {
 	return line.Clock{Zone: r.zone, Now: now, Layout: r.layout}
 }
 
-// Read returns the fields of an event, and its time in Unix ns, which is 0 if it has none. now is
-// the time of its arrival.
+// Read returns the fields of an event, and the event's time in Unix ns. The time is 0 if the event
+// has none. now is the event's arrival time.
 func (r *Reader) Read(text []byte, now int64) (fields []Field, ns int64) {
 	clock := r.Clock(now)
 	if r.table != nil {
@@ -134,8 +134,9 @@ func (r *Reader) readFormat(text []byte, clock line.Clock) (fields []Field, ns i
 	return nil, 0
 }
 
-// readLevelColumn returns a level that is the first or second of several tab-separated columns, as
-// in zap's console format. Elsewhere in a text, a lowercase word such as "error" is not a level.
+// readLevelColumn returns a level field if the first or second of several tab-separated columns is
+// a level, as in the console format of the logger zap. This case is special because a lowercase
+// word such as "error" does not otherwise count as a level.
 func readLevelColumn(text []byte) []Field {
 	for range 2 {
 		column, rest, found := bytes.Cut(text, []byte("\t"))
@@ -167,8 +168,8 @@ func Level(fields []Field) string {
 	return ""
 }
 
-// Syslog parses the header of a syslog message, and returns its fields, its time and the text after
-// it.
+// Syslog parses the header of a syslog message. It returns the header's fields, its time, and the
+// text that follows the header. If there is no header, the text is the entire message.
 func Syslog(message []byte, clock line.Clock) (fields []Field, ns int64, text []byte) {
 	for _, f := range append(slices.Clip(formats), priorityOnly) {
 		if f.name != "syslog" || !f.mayMatch(message) {
@@ -237,12 +238,13 @@ func (f *format) parseTime(text []byte, clock line.Clock) (ns int64, ok bool) {
 	if ns, ok := clock.Time(line.String, text); ok {
 		return ns, true
 	}
-	return clock.ParseUserTime(string(text)) // logback's default has only the time of day
+	return clock.ParseUserTime(string(text)) // logback's default format has only a time of day
 }
 
 // parsePairs parses name=value pairs, one of which may be the time.
 func parsePairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
 	for _, m := range pairPattern.FindAllSubmatch(text, -1) {
+		// Group 1 is the name, group 2 is a quoted value, and group 3 is an unquoted value.
 		name, value := string(m[1]), string(m[3])
 		if m[2] != nil {
 			value = string(m[2])

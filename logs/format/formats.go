@@ -108,7 +108,7 @@ var formats = []format{
 		name: "epoch", firstBytes: "-1",
 		pattern: regexp.MustCompile(`^(?:- )?(?P<time>1\d{9}(?:\.\d+)?)[ \t]`),
 	},
-	{ // supercomputer logs, in which an alert has a category in place of the leading "-"
+	{ // supercomputer logs, whose alerts start with a category instead of "-"
 		name: "epoch", firstBytes: "ABCDEFGHIJKLMNOPQRSTUVWXYZ", check: startsWithCapitalsOrDigits,
 		pattern: regexp.MustCompile(`^[A-Z_]+ (?P<time>1\d{9}) \d{4}\.\d\d\.\d\d `),
 	},

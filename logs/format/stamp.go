@@ -12,12 +12,12 @@ type stamp int
 const (
 	noStamp stamp = iota
 	plainStamp
-	labeledStamp // see line.Timestamp.Labeled
+	labeledStamp // follows a word and a colon, as in "Date: ..."
 )
 
-// findStamp returns the kind of timestamp that a line has. If the timestamp is ambiguous, so that
-// Read does not use it, findStamp also returns its text. For most lines, it is much faster than
-// Read.
+// findStamp returns the kind of timestamp that a line has. If the order of the timestamp's day and
+// month is ambiguous, Read cannot use the timestamp, and findStamp also returns its text. For most
+// lines, findStamp is much faster than Read.
 func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte) {
 	text = line.StripColors(text)
 	clock := r.Clock(now)

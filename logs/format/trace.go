@@ -47,13 +47,14 @@ func (e *pendingEvent) startsMessage(text []byte) bool {
 	if isIndented(text) || !messageHeader.Match(line.StripColors(text)) {
 		return false
 	}
-	// java.util.logging writes the time on one line, and "LEVEL: message" on the next. Such a
-	// second line continues an event that has only one line and no level.
+	// java.util.logging writes the time on one line, and "LEVEL: message" on the next. A line of
+	// the second form therefore continues an event that so far has one line and no level.
 	level, _, _ := bytes.Cut(text, []byte(": "))
 	return e.lines > 1 || line.ParseLevel(string(level)) == "" || line.LevelInMessage(e.Text) != ""
 }
 
-// continuesTrace reports whether a line continues an event when neither of them has a timestamp.
+// continuesTrace reports whether a line continues an event, in the case that neither the line nor
+// the event has a timestamp.
 func (s *splitter) continuesTrace(e *pendingEvent, text []byte) bool {
 	switch {
 	case e.trace == goTrace:
@@ -62,7 +63,7 @@ func (s *splitter) continuesTrace(e *pendingEvent, text []byte) bool {
 		return !e.startsMessage(text)
 	case e.trace == pythonException && hasAnyPrefix(text, chainPrefixes):
 		return true
-	case e.blanks > 0: // Ruby has a blank line before the source that failed
+	case e.blanks > 0: // Ruby prints a blank line before the source code that failed
 		return isIndented(text) && line.StartsCrash(e.Text)
 	case isIndented(text) || hasAnyPrefix(text, framePrefixes):
 		return true
@@ -73,7 +74,8 @@ func (s *splitter) continuesTrace(e *pendingEvent, text []byte) bool {
 	return e.lines == 1 && namesException(text) && s.reportsFailure(e)
 }
 
-// after returns the kind of trace that an event ends with after text is added to it.
+// after returns the kind of trace that an event ends with once the given line is appended to it. t
+// is the kind before that line.
 func (t trace) after(text []byte) trace {
 	switch {
 	case hasAnyPrefix(text, []string{"Traceback", `  File "`}):
@@ -125,7 +127,8 @@ func (s *splitter) reportsFailure(e *pendingEvent) bool {
 
 // ownsTraceback reports whether text starts a Python traceback that belongs to the event e. Python
 // prints the same text for an exception that was logged and for one that ends the program. The
-// traceback therefore belongs to e only if e reports a failure, or announces a chained traceback.
+// traceback therefore belongs to e only if e reports a failure or if e announces a chained
+// traceback.
 func (s *splitter) ownsTraceback(e *pendingEvent, text []byte) bool {
 	if e.trace == pythonFrames && isIndented(text) { // the last frame is a syntax error
 		return true
