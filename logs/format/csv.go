@@ -67,6 +67,7 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 				(widestTimed == nil || len(t.columns) > len(widestTimed.columns)) {
 				widestTimed = t
 			}
+			// Prefer the earliest header row, and then the one with the most columns.
 			if firstValid == nil || t.Start < firstValid.Start ||
 				t.Start == firstValid.Start && len(t.columns) > len(firstValid.columns) {
 				firstValid = t
