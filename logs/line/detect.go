@@ -35,21 +35,21 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	}
 	// Text in brackets does not affect the header around it. The variable outside saves the
 	// header's state at an opening bracket, and the closing bracket restores it.
-	var prefix, outside header
+	var prefix, beforeBracket header
 	depth := 0
 	for pos := 0; pos < min(len(text), maxPrefixBytes); {
 		switch text[pos] {
 		case '[', '(', '{', '<':
 			prefix.inSentence = prefix.inSentence && text[pos] == '('
 			if depth == 0 {
-				outside = prefix
+				beforeBracket = prefix
 			}
 			depth++
 			pos++
 			continue
 		case ']', ')', '}', '>':
 			if depth == 1 {
-				prefix = outside
+				prefix = beforeBracket
 			}
 			depth = max(depth-1, 0)
 			pos++

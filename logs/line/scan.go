@@ -297,8 +297,8 @@ func (s *scanner) scanString(i int) (int, error) {
 			s.stringBits |= x
 			// (v-ones)&^v sets the high bit of the first zero byte of v. The last term does the
 			// same for the first byte below a space.
-			quote, slash := x^'"'*ones, x^'\\'*ones
-			stop := ((quote-ones)&^quote | (slash-ones)&^slash | (x-' '*ones)&^x) & highs
+			quote, backslash := x^'"'*ones, x^'\\'*ones
+			stop := ((quote-ones)&^quote | (backslash-ones)&^backslash | (x-' '*ones)&^x) & highs
 			if stop != 0 {
 				i += bits.TrailingZeros64(stop) / 8
 				break

@@ -83,9 +83,9 @@ func indexFold(paths []string, name string) int {
 
 // LineTime returns the time that is written in a line. It uses the first of the stamps that holds a
 // valid time.
-func (clock Clock) LineTime(raw []byte, cells []Cell, stamps []TimeCell) (ns int64, ok bool) {
+func (clock Clock) LineTime(raw []byte, cells []Cell, candidates []TimeCell) (ns int64, ok bool) {
 	var buf [64]byte
-	for _, s := range stamps {
+	for _, s := range candidates {
 		cell := cells[s.Index]
 		ns, ok = clock.Time(cell.Kind, Unescape(raw[cell.Start:cell.End], buf[:]))
 		if !ok {
@@ -160,23 +160,23 @@ func parseDigits(text []byte) int {
 const isoBytes = len("2006-01-02T15:04:05")
 
 // parseISO parses the first isoBytes of text as a date and a time, separated by T or a space.
-func parseISO(text []byte) (m timeParts, ok bool) {
+func parseISO(text []byte) (parts timeParts, ok bool) {
 	if len(text) < isoBytes || text[4] != '-' || text[7] != '-' || text[10] != 'T' && text[10] != ' ' ||
 		text[13] != ':' || text[16] != ':' {
-		return m, false
+		return parts, false
 	}
-	m.year, m.month, m.day = parseDigits(text[:4]), parseDigits(text[5:7]), parseDigits(text[8:10])
-	m.hour, m.minute, m.second = parseDigits(text[11:13]), parseDigits(text[14:16]), parseDigits(text[17:19])
-	return m, m.year > 0 && min(m.month, m.day, m.hour, m.minute, m.second) >= 0
+	parts.year, parts.month, parts.day = parseDigits(text[:4]), parseDigits(text[5:7]), parseDigits(text[8:10])
+	parts.hour, parts.minute, parts.second = parseDigits(text[11:13]), parseDigits(text[14:16]), parseDigits(text[17:19])
+	return parts, parts.year > 0 && min(parts.month, parts.day, parts.hour, parts.minute, parts.second) >= 0
 }
 
 // parseRFC3339 is a faster way to parse the most common timestamps, which have an offset or Z.
 func parseRFC3339(text []byte) (int64, bool) {
-	m, ok := parseISO(text)
+	parts, ok := parseISO(text)
 	if !ok {
 		return 0, false
 	}
-	s := timeScanner{timeParts: m, text: text, pos: isoBytes}
+	s := timeScanner{timeParts: parts, text: text, pos: isoBytes}
 	s.readFraction()
 	if !s.skip("Z") && !s.readOffset() || s.pos < len(text) {
 		return 0, false
