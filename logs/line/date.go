@@ -30,8 +30,8 @@ func (clock Clock) LeadingTimestamp(text []byte) (Timestamp, bool) {
 	return Timestamp{End: s.pos, Time: ns}, ok
 }
 
-// nameStarts describes the first two letters of the names of months and weekdays. It is indexed by
-// the first letter, and each entry is a bit set of the possible second letters.
+// nameStarts is a table of the first two letters of all month and weekday names. Its index is the
+// first letter (0 for a). Each entry is a bit set of the possible second letters (bit 0 for a).
 var nameStarts = func() (table [26]uint32) {
 	for _, name := range slices.Concat(monthNames, weekdayNames) {
 		table[name[0]-'a'] |= 1 << (name[1] - 'a')
@@ -45,12 +45,13 @@ func mayStartDate(text []byte) bool {
 	if len(text) < 2 {
 		return false
 	}
+	// Setting bit 0x20 converts a letter to lower case.
 	first, second := (text[0]|0x20)-'a', (text[1]|0x20)-'a'
 	return isDigit(text[0]) || first < 26 && nameStarts[first]>>second&1 == 1
 }
 
-// dateScanner reads a timestamp and detects its layout. After a method fails, the scanner is not
-// usable.
+// dateScanner reads a timestamp and detects its layout. Its methods can consume text even if they
+// fail, so discard the scanner after a failure.
 type dateScanner struct {
 	timeScanner
 	compact      bool // the date has no separators
@@ -90,7 +91,7 @@ func (s *dateScanner) readDate() bool {
 	case digits == 6: // YYMMDD or DDMMYY, for example
 		s.pos += digits
 		return s.markAmbiguous()
-	case digits == 8 || digits == 14 || digits == 17: // YYYYMMDD, optionally with the time and milliseconds
+	case digits == 8 || digits == 14 || digits == 17: // YYYYMMDD[hhmmss[mmm]]
 		s.compact = true
 		s.readNumber(4, 4, &s.year)
 		s.readNumber(2, 2, &s.month)
@@ -196,17 +197,18 @@ func (s *dateScanner) readSmallNumberFirst() bool {
 	}
 	switch {
 	case s.peek(0) != separator[0]:
-		// Without a year, both numbers must have two digits to be a date, because 1.25 is more
-		// likely a version.
+		// The date has no year. Both numbers must then have two digits, as in 01-02, because a text
+		// such as 1.25 is more likely a version.
 		if s.pos < len("01-02") || !isDigit(s.text[s.pos-len("01-02")]) || !isDigit(s.text[s.pos-2]) {
 			return false
 		}
 	case s.readShortYear(separator):
-		return second >= 1 && second <= 31 && s.markAmbiguous() // the year may also be first
+		return second >= 1 && second <= 31 && s.markAmbiguous() // the year could also be the first number
 	case !s.readYear():
 		return false
 	}
-	// Only the smaller number can be the month, unless both are at most 12.
+	// The smaller number is the month. If both numbers are at most 12 and they differ, either could
+	// be the month.
 	s.month, s.day = min(first, second), max(first, second)
 	s.ambiguous = s.day <= 12 && s.day != s.month
 	return true
@@ -231,6 +233,7 @@ func (s *dateScanner) readTimeOfDay() bool {
 	if s.readMeridiem() {
 		s.skip(" ")
 	}
+	// After a compact date, the time can be hhmmss or hhmmssmmm.
 	if digits := s.countDigits(); s.compact && (digits == 6 || digits == 9) {
 		s.readNumber(2, 2, &s.hour)
 		s.readNumber(2, 2, &s.minute)
@@ -256,6 +259,7 @@ func (s *dateScanner) readTimeOfDay() bool {
 		return false
 	}
 	if s.peek(0) != ':' || !isDigit(s.peek(1)) {
+		// A time without seconds is accepted only with a year and two digits for the minute.
 		return s.year != 0 && padded
 	}
 	s.pos++
@@ -287,7 +291,8 @@ func (s *dateScanner) readMilliseconds() {
 	s.pos = start
 }
 
-// readTrailingYear reads the year of "Mar  4 09:00:01 2026", and a zone after it, if present.
+// readTrailingYear reads a year that follows the time, as in "Mar 4 09:00:01 2026". It also reads a
+// zone after the year. Both are optional.
 func (s *dateScanner) readTrailingYear(clock Clock) {
 	start := s.pos
 	var year int

@@ -33,8 +33,8 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	if found, ok := clock.FindLayout(text); ok {
 		return found, true
 	}
-	// Text in brackets does not affect the header around it. The variable outside saves the
-	// header's state at an opening bracket, and the closing bracket restores it.
+	// Text in brackets does not affect the header around it. An opening bracket therefore saves the
+	// header's state in beforeBracket, and the closing bracket restores the state.
 	var prefix, beforeBracket header
 	depth := 0
 	for pos := 0; pos < min(len(text), maxPrefixBytes); {
@@ -88,8 +88,8 @@ type header struct {
 	fields     int
 	labeled    bool // a field ends with a colon and is not a level
 	timeLabel  bool // the last field is a label such as "Time:"
-	wordSeen   bool // there was a word or a label, so the next ordinary word starts the message
-	inSentence bool // no level or separator has followed an ordinary word
+	wordSeen   bool // a word or a label was seen, so the next ordinary word starts the message
+	inSentence bool // an ordinary word was seen, and no level or separator has followed it yet
 	ended      bool // the message has started
 }
 
@@ -132,12 +132,14 @@ func (h *header) accepts(text []byte, found Timestamp) bool {
 		return false
 	case h.labeled && !h.timeLabel && len(bytes.TrimSpace(rest)) == 0: // "Expires: ..."
 		return false
+	// A timestamp with a colon cannot be a file name or an ID.
 	case bytes.IndexByte(stamp, ':') >= 0:
 		return true
 	case len(rest) > 1 && (rest[0] == '.' || rest[0] == '_') && isLetter(rest[1]): // a file name
 		return false
 	}
-	// A timestamp of only digits may be an ID, unless it is at the start of the line.
+	// A timestamp that consists only of digits could be an ID, so it is accepted only at the start
+	// of the line.
 	return found.Start <= len("[") || parseDigits(stamp) < 0
 }
 

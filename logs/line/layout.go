@@ -69,7 +69,8 @@ func ParseLayout(text string) (*Layout, error) {
 	return layout, nil
 }
 
-// findMissingPart describes a part that a layout needs, or returns "" if the layout is complete.
+// findMissingPart returns the description of a part that the layout needs but lacks, or "" if the
+// layout is complete. parts maps each part that the layout has to its directive.
 func findMissingPart(parts map[string]byte, hasDate bool) string {
 	has := func(part string) bool { return parts[part] != 0 }
 	switch {
@@ -116,7 +117,8 @@ func (clock Clock) FindLayout(text []byte) (Timestamp, bool) {
 	return Timestamp{}, false
 }
 
-// Parse returns the time of a text that consists of a timestamp in the layout.
+// Parse returns the time of a timestamp in this layout. It fails unless the timestamp is the entire
+// text.
 func (l *Layout) Parse(text []byte, clock Clock) (ns int64, ok bool) {
 	ns, n := l.read(text, clock)
 	return ns, n > 0 && n == len(text)
@@ -207,7 +209,7 @@ func (s *timeScanner) readStep(step layoutStep, clock Clock) bool {
 	return true
 }
 
-// readUnix reads the digits of a Unix time since 1990, in any unit.
+// readUnix reads the digits of a Unix time in any unit. It fails for a time before 1990.
 func (s *timeScanner) readUnix() (int64, bool) {
 	digits := s.text[s.pos : s.pos+s.countDigits()]
 	s.pos += len(digits)

@@ -37,9 +37,13 @@ const (
 	messageScale                // the scalar is a message, which may have a level near its start
 )
 
-// commonLevels maps numbers to levels. It has syslog's severities 3 to 7, the levels of pino and
-// bunyan with the custom levels between them, and Monolog's levels. It lacks 0 to 2, which are
-// fatal in syslog but are the least severe levels in most other loggers.
+// commonLevels maps numbers to levels. It has three groups of numbers:
+//
+//   - syslog's severities 3 to 7
+//   - the levels 10 to 60 of pino and bunyan, and the custom levels between them
+//   - Monolog's levels 100 to 600
+//
+// It omits 0 to 2, which are fatal in syslog but are the least severe levels in most other loggers.
 var commonLevels = map[int]string{
 	3: "error", 4: "warn", 5: "info", 6: "info", 7: "debug",
 	10: "trace", 20: "debug", 30: "info", 40: "warn", 50: "error", 60: "fatal",
@@ -48,8 +52,8 @@ var commonLevels = map[int]string{
 	500: "fatal", 550: "fatal", 600: "fatal",
 }
 
-// DefaultSyslogLevel is the level that systemd gives to all output of a service (SyslogLevel= in
-// systemd.exec(5)), so it carries no information about a line.
+// DefaultSyslogLevel is the level that systemd assigns to all output of a service by default (see
+// SyslogLevel= in systemd.exec(5)). This level therefore does not show how severe a line is.
 const DefaultSyslogLevel = "info"
 
 // SyslogLevel returns the level of a syslog priority, which is the facility times 8 plus the
@@ -77,6 +81,7 @@ func (s scale) level(text string) string {
 			}
 		}
 		return levelByWord[string(lower[:len(text)])]
+	// Syslog has 8 severities and 24 facilities, which gives 192 priorities.
 	case s == syslogScale && n < 8, s == priorityScale && n < 192:
 		return SyslogLevel(n)
 	case s == nextcloudScale && n <= 4:
@@ -87,15 +92,15 @@ func (s scale) level(text string) string {
 	return ""
 }
 
-// These lists have lowercase field names. levelRanks has the fields that may hold a level, in order
-// of precedence. syslogFields has the fields that identify a line from syslog, GELF or the systemd
-// journal.
+// These maps are keyed by lowercase field names.
 var (
+	// levelRanks has the fields that can hold a level, in order of precedence.
 	levelRanks = rankNames([]string{
 		"level", "severity", "levelname", "level_name", "log.level", "loglevel", "log_level", "lvl",
 		"error_severity", "severity_text", "priority", "@l", "s",
 	})
 
+	// syslogFields has the fields that identify a line from syslog, GELF or the systemd journal.
 	syslogFields = rankNames([]string{
 		"facility", "syslog_facility", "syslogfacility", "syslog_identifier", "short_message",
 		"__realtime_timestamp",
@@ -159,9 +164,9 @@ func (c LevelCell) Level(raw []byte, cell Cell) string {
 	return c.scale.level(string(text))
 }
 
-// Level returns the level of a line, which is one of Levels, or "" if it has none. candidates is the
-// result of LevelCells. Splits store the level, so a change of the rules must also change
-// currentLevels in package split.
+// Level returns the level of a line, which is one of Levels, or "" if the line has none. candidates
+// is the result of LevelCells. The level is stored in the files of package split. If you change
+// these rules, change that package's constant currentLevels too.
 func Level(raw []byte, cells []Cell, candidates []LevelCell) string {
 	for _, candidate := range candidates {
 		if level := candidate.Level(raw, cells[candidate.Index]); level != "" {

@@ -23,9 +23,9 @@ func MessageIndex(paths []string) int {
 	return -1
 }
 
-// CarriesLine reports whether shippers put an entire log line in the message field with this path.
-// The other message fields must not be parsed, because a field such as body may contain untrusted
-// request data.
+// CarriesLine reports whether path is a message field in which log shippers put an entire log line.
+// Only such fields may be parsed further, because other message fields, such as body, can contain
+// untrusted request data.
 func CarriesLine(path string) bool {
 	return path == "msg" || path == "message" || path == "MESSAGE" || path == "log"
 }
@@ -33,8 +33,8 @@ func CarriesLine(path string) bool {
 // maxLevelPrefixBytes limits the part of a message that is searched for a level.
 const maxLevelPrefixBytes = 200
 
-// crashPatterns match the first line of a crash report. They leave out Go's "panic: ", because that
-// word is a level itself, and means fatal rather than error.
+// crashPatterns match the first line of a crash report. They omit Go's "panic: ", because
+// errorStart uses them, and the word "panic" means the level fatal rather than error.
 const crashPatterns = `fatal error: ` + // Go
 	`|Traceback \(most| +\+ Exception Group Traceback|Fatal Python error: ` +
 	`|  File "[^"\n]*", line \d+(?:\n|$)` + // a syntax error in Python
@@ -48,15 +48,17 @@ var (
 	crashStart = regexp.MustCompile(`^(?:` + crashPatterns + `|panic: )`)
 	errorStart = regexp.MustCompile(`^ ?(?:` + crashPatterns + `|[\w.$]*(?:Exception|Error): )`)
 
-	// pastHeader matches the text before a word that is not in the header of its line.
+	// pastHeader is applied to the text before a word. A match shows that the line's header has
+	// already ended, so the word is not the line's level.
 	pastHeader = regexp.MustCompile(`[ =:]["']|=$` + // a quotation or a value
 		`|(?:^| )(?:/|\w+://)\S*$` + // a URL
 		`|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) ` +
 		`|(?:^| )(?:[A-Z][a-z]*|[a-z]+ [a-z]+) [a-z]+ `) // a sentence
 
-	// twoWords matches two lowercase words, which may be a sentence, or the names of a logger and a
-	// module. A level after them counts only if it is warn or higher. If a line were wrongly taken
-	// for a debug line, a retention rule might delete it early.
+	// twoWords matches two lowercase words. They could be the start of a sentence, or the names of
+	// a logger and a module. A level that follows them counts only if it is warn or higher. Lower
+	// levels are ignored because a retention rule might delete a line early if it were wrongly
+	// classified as debug.
 	twoWords = regexp.MustCompile(`(?:^| )[a-z]+ [a-z]+ `)
 
 	// accessTime matches the text after the user name in an access log line. The web server's

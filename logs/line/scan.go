@@ -3,8 +3,8 @@
 // {"http":{"status":200},"tags":["a","b"]} has one value for http.status and two for tags.
 //
 // Start with [Scan], which only locates the scalars and returns a [Cell] for each. [Paths] returns
-// their paths. The text around the scalars repeats from line to line, so a caller can reuse that
-// result for similar lines. [Clock] finds a line's time, and [Level] finds its level.
+// their paths. Most lines have the same keys as an earlier line, so a caller can cache the result
+// of Paths. [Clock] finds a line's time, and [Level] finds its level.
 //
 // Scan accepts any RFC 8259 object in valid UTF-8. If a key repeats, both values count. Numbers
 // remain text, so they have no limit on size or precision. An escaped lone surrogate is preserved,
@@ -65,7 +65,7 @@ func syntaxError(offset int, format string, args ...any) error {
 }
 
 // Scan checks that raw is one JSON object with only whitespace around it, and appends its scalars
-// to cells in order. The error is an *Error.
+// to cells in order. Any error has the type *Error.
 func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	if len(raw) > MaxBytes {
 		return cells, syntaxError(MaxBytes, "a line may have at most %d bytes, but this line has %d",
@@ -80,6 +80,7 @@ func Scan(raw []byte, cells []Cell) ([]Cell, error) {
 	if end != len(raw) {
 		return s.cells, syntaxError(end, "unexpected data after the object")
 	}
+	// Validate UTF-8 only if a string has a non-ASCII byte.
 	if s.stringBits&highs != 0 && !utf8.Valid(raw) {
 		return s.cells, syntaxError(invalidUTF8Offset(raw), "invalid UTF-8")
 	}
@@ -281,8 +282,8 @@ func (s *scanner) scanNumber(i int) int {
 	return i
 }
 
-// ones has the lowest bit of each byte set, and highs the highest. They are used to test eight
-// bytes at a time.
+// ones has the lowest bit of each byte set, and highs has the highest bit of each byte set. They
+// are used to test eight bytes at a time.
 const (
 	ones  = 0x0101010101010101
 	highs = 0x8080808080808080
@@ -295,8 +296,9 @@ func (s *scanner) scanString(i int) (int, error) {
 		for ; i+8 <= len(s.raw); i += 8 {
 			x := binary.LittleEndian.Uint64(s.raw[i:])
 			s.stringBits |= x
-			// (v-ones)&^v sets the high bit of the first zero byte of v. The last term does the
-			// same for the first byte below a space.
+			// The XORs turn each quote, and each backslash, into a zero byte. For any value v,
+			// (v-ones)&^v sets the high bit of v's first zero byte. The last term similarly marks
+			// the first control character in x.
 			quote, backslash := x^'"'*ones, x^'\\'*ones
 			stop := ((quote-ones)&^quote | (backslash-ones)&^backslash | (x-' '*ones)&^x) & highs
 			if stop != 0 {

@@ -55,7 +55,7 @@ func decodeUnicodeEscape(text []byte) (r rune, n int) {
 	return utf8.RuneError, 6
 }
 
-// hex4 parses the four digits of the \uXXXX at the start of text.
+// hex4 parses the four hexadecimal digits of the \uXXXX at the start of text.
 func hex4(text []byte) (r rune, ok bool) {
 	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
 		return 0, false

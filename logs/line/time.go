@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TimeFields are the top-level fields that are tried first for the time of a line. Their words are
-// not indexed.
+// TimeFields are the top-level fields that are tried first for the time of a line. The search index
+// omits the words in their values.
 var TimeFields = []string{"@timestamp", "time", "timestamp", "ts", "_time"}
 
 // timeNames are all fields that may have the time, in lowercase and in order of precedence. After
@@ -58,9 +58,9 @@ func findRanked(paths []string, ranks map[string]int) (found []int) {
 	return found
 }
 
-// TimeCell identifies a scalar that may have the time of a line. Index is the scalar's index. Some
-// formats have the nanoseconds in a separate scalar. Nanos is the index of that scalar, or -1 if
-// there is none.
+// TimeCell identifies a scalar that might hold the time of a line. Index is the scalar's position
+// among the line's cells. Some formats put the nanoseconds in a second scalar. Nanos is the
+// position of the second scalar, or -1 if there is none.
 type TimeCell struct{ Index, Nanos int }
 
 // TimeCells returns the scalars that may have the time of a line, in order of precedence.
@@ -81,8 +81,8 @@ func indexFold(paths []string, name string) int {
 	return slices.IndexFunc(paths, func(path string) bool { return strings.EqualFold(path, name) })
 }
 
-// LineTime returns the time that is written in a line. It uses the first of the stamps that holds a
-// valid time.
+// LineTime returns the time that is written in a line. candidates is the result of TimeCells, and
+// the first candidate with a valid time is used.
 func (clock Clock) LineTime(raw []byte, cells []Cell, candidates []TimeCell) (ns int64, ok bool) {
 	var buf [64]byte
 	for _, s := range candidates {
@@ -102,8 +102,8 @@ func (clock Clock) LineTime(raw []byte, cells []Cell, candidates []TimeCell) (ns
 	return 0, false
 }
 
-// MaxClockSkew is how far the time of a line may be ahead of its arrival, in ns. Synchronized clocks
-// differ by less.
+// MaxClockSkew is how far the time of a line may be ahead of its arrival time, in ns. The limit is
+// larger than any difference between synchronized clocks.
 const MaxClockSkew = int64(30 * time.Minute)
 
 // minClockTime is the start of 2026 in Unix ns. If the server's clock shows an earlier time, the
@@ -170,7 +170,8 @@ func parseISO(text []byte) (parts timeParts, ok bool) {
 	return parts, parts.year > 0 && min(parts.month, parts.day, parts.hour, parts.minute, parts.second) >= 0
 }
 
-// parseRFC3339 is a faster way to parse the most common timestamps, which have an offset or Z.
+// parseRFC3339 is a fast path for the most common timestamps, which follow RFC 3339 and end with an
+// offset or Z.
 func parseRFC3339(text []byte) (int64, bool) {
 	parts, ok := parseISO(text)
 	if !ok {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Clock supplies what a timestamp may leave out.
+// Clock provides the information that a timestamp can omit, such as its zone and its year.
 type Clock struct {
 	// Zone is the time zone of timestamps without an offset. Nil means UTC.
 	Zone *time.Location
@@ -85,7 +85,7 @@ func (m timeParts) inLatestYear(clock Clock) (int64, bool) {
 	}
 	limit := clock.Now + int64(24*time.Hour)
 	m.year = time.Unix(0, clock.Now).UTC().Year() + 1
-	for range 9 { // February 29 may be eight years ago
+	for range 9 { // the last February 29 can be eight years ago
 		if ns, ok := m.unixNano(clock); ok && ns <= limit {
 			return ns, true
 		}
@@ -98,7 +98,7 @@ func (m timeParts) inLatestYear(clock Clock) (int64, bool) {
 // that does not put the time after clock.Now.
 func (m timeParts) onLatestDay(clock Clock) (int64, bool) {
 	now := time.Unix(0, clock.Now).In(cmp.Or(clock.Zone, time.UTC))
-	for days := 1; days >= -1; days-- { // with an offset, the date may differ from the clock's
+	for days := 1; days >= -1; days-- { // a time with its own offset can fall on tomorrow's date
 		date := now.AddDate(0, 0, days)
 		m.year, m.month, m.day = date.Year(), int(date.Month()), date.Day()
 		if ns, ok := m.unixNano(clock); ok && ns <= clock.Now {
@@ -120,7 +120,8 @@ func isDate(year, month, day int) bool {
 
 // daysSinceEpoch returns the number of days since 1970 in the Gregorian calendar. The formula
 // treats March as the first month of the year, so that the leap day comes last (Howard Hinnant,
-// "chrono-Compatible Low-Level Date Algorithms").
+// "chrono-Compatible Low-Level Date Algorithms"). 719468 is the number of days from March 1 of the
+// year 0 to January 1, 1970.
 func daysSinceEpoch(year, month, day int) int64 {
 	if month <= 2 {
 		year, month = year-1, month+12
@@ -253,6 +254,7 @@ func (s *timeScanner) readName(names []string, into *int) bool {
 
 // readMeridiem reads AM or PM, in English or Korean.
 func (s *timeScanner) readMeridiem() bool {
+	// A longer word, such as "AMQP", is not a meridiem.
 	if isLetter(s.peek(0)) && isLetter(s.peek(2)) {
 		return false
 	}
@@ -288,7 +290,8 @@ func (s *timeScanner) readSuffix(local *time.Location) {
 	}
 }
 
-// atLowercaseName reports whether a name such as pm2, pm-01 or pm.Worker follows.
+// atLowercaseName reports whether the next text only looks like "am" or "pm", and is really a name
+// such as pm2, pm-01 or pm.Worker.
 func (s *timeScanner) atLowercaseName() bool {
 	next := s.peek(2)
 	if next == '.' || next == '-' || next == '_' {
@@ -309,6 +312,7 @@ var zoneHours = map[string]int{
 // abbreviation of the local zone takes precedence over zoneHours.
 func (s *timeScanner) readZone(local *time.Location) bool {
 	if s.readOffset() {
+		// Also consume a zone name after the offset, if the two agree.
 		end := s.pos
 		s.skip(" ")
 		name := s.peekWord()

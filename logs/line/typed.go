@@ -11,8 +11,8 @@ var typedLayouts = []*Layout{
 	MustParseLayout("%R"),
 }
 
-// ParseUserTime parses a time that a user typed. A date alone means the start of that day, and a time of
-// day means the latest such time up to clock.Now.
+// ParseUserTime parses a time that a user typed. A date without a time means the start of that day.
+// A time of day without a date means its latest occurrence at or before clock.Now.
 func (clock Clock) ParseUserTime(text string) (ns int64, ok bool) {
 	if found, ok := clock.LeadingTimestamp([]byte(text)); ok && found.End == len(text) {
 		return found.Time, !found.Ambiguous

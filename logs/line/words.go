@@ -25,7 +25,8 @@ func IsWordRune(r rune) bool {
 const escapeCode = 0x1b
 
 // controlSequenceLength returns the length of the control sequence at the start of text (CSI in
-// ECMA-48, section 5.4). It returns 1 if the escape character starts none.
+// ECMA-48, section 5.4). If the escape character at text[0] does not start a valid sequence, the
+// result is 1.
 func controlSequenceLength(text []byte) int {
 	if len(text) > 1 && text[1] == '[' {
 		for i, c := range text[2:] {
@@ -95,8 +96,9 @@ func NextWord(text []byte, pos int) (start, end int) {
 	return start, end
 }
 
-// SkipTo returns a position between from and i at which NextWord can resume without missing or
-// cutting the word at i. The position from must not be inside a word or a color code.
+// SkipTo lets a caller skip ahead to the word that contains offset i. It returns an offset in the
+// range [from, i] at which NextWord can resume without missing or truncating that word. The offset
+// from must not be inside a word or a color code.
 func SkipTo(text []byte, from, i int) int {
 	if bytes.IndexByte(text[from:i], escapeCode) >= 0 { // i may be inside a color code
 		return from + bytes.LastIndexByte(text[from:i], escapeCode)
@@ -111,7 +113,8 @@ func SkipTo(text []byte, from, i int) int {
 	return i
 }
 
-// Hash returns a case-insensitive hash of a word. Splits store it, so it must never change.
+// Hash returns a case-insensitive hash of a word. The files of package split store these hashes, so
+// the function must never change.
 func Hash(word []byte) uint32 {
 	for _, c := range word {
 		if c >= utf8.RuneSelf {
@@ -156,8 +159,8 @@ func mix(a, b uint64) uint64 {
 // lowerASCII converts the uppercase ASCII letters among eight bytes to lower case.
 func lowerASCII(x uint64) uint64 {
 	low := x &^ highs
-	// The high bit of a byte is set in the first sum if it is at least 'A', and in the second if it
-	// is above 'Z'.
+	// The first sum sets a byte's high bit if the byte is at least 'A'. The second sum sets that
+	// bit if the byte is greater than 'Z'. The two therefore differ only for uppercase letters.
 	capital := (low + (0x80-'A')*ones) ^ (low + (0x7f-'Z')*ones)
 	// Shifting that bit by 2 gives 0x20, the bit for lower case.
 	return x | capital&^x&highs>>2
