@@ -165,9 +165,15 @@ func parseISO(text []byte) (parts timeParts, ok bool) {
 		text[13] != ':' || text[16] != ':' {
 		return parts, false
 	}
-	parts.year, parts.month, parts.day = parseDigits(text[:4]), parseDigits(text[5:7]), parseDigits(text[8:10])
-	parts.hour, parts.minute, parts.second = parseDigits(text[11:13]), parseDigits(text[14:16]), parseDigits(text[17:19])
-	return parts, parts.year > 0 && min(parts.month, parts.day, parts.hour, parts.minute, parts.second) >= 0
+	parts.year = parseDigits(text[:4])
+	parts.month = parseDigits(text[5:7])
+	parts.day = parseDigits(text[8:10])
+	parts.hour = parseDigits(text[11:13])
+	parts.minute = parseDigits(text[14:16])
+	parts.second = parseDigits(text[17:19])
+	// parseDigits returns -1 for a part that is not a number.
+	allNumbers := min(parts.month, parts.day, parts.hour, parts.minute, parts.second) >= 0
+	return parts, parts.year > 0 && allNumbers
 }
 
 // parseRFC3339 is a fast path for the most common timestamps, which follow RFC 3339 and end with an
