@@ -84,16 +84,16 @@ func (m *regexpMatcher) mayMatch(text []byte) bool {
 
 // mayContainFold reports whether text contains the lowercase string lower, ignoring case. It also
 // returns true for text that is not ASCII, where case folding is more complex.
-func mayContainFold(text []byte, lower string) bool {
+func mayContainFold(text []byte, lowercase string) bool {
 	for start, c := range text {
 		if c >= utf8.RuneSelf {
 			return true
 		}
 		n := 0
-		for n < len(lower) && start+n < len(text) && lowerASCII(text[start+n]) == lower[n] {
+		for n < len(lowercase) && start+n < len(text) && lowerASCII(text[start+n]) == lowercase[n] {
 			n++
 		}
-		if n == len(lower) {
+		if n == len(lowercase) {
 			return true
 		}
 	}

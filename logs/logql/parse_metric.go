@@ -16,25 +16,25 @@ var (
 
 // rangeFunctions describes the range aggregations.
 var rangeFunctions = map[string]struct {
-	lines, unwrapped bool // whether it accepts a query without unwrap, and one with unwrap
-	grouping         bool // it accepts a "by" or "without" clause
-	additive         bool // the sum over several series equals the result for their merged samples
+	acceptsLines, acceptsUnwrap bool // whether it accepts a query without unwrap, and one with unwrap
+	acceptsGrouping             bool // it accepts a "by" or "without" clause
+	additive                    bool // the sum over several series equals the result for their merged samples
 }{
-	"count_over_time":    {lines: true, additive: true},
-	"bytes_over_time":    {lines: true, additive: true},
-	"bytes_rate":         {lines: true, additive: true},
-	"rate":               {lines: true, unwrapped: true, additive: true},
-	"absent_over_time":   {lines: true, unwrapped: true},
-	"rate_counter":       {unwrapped: true},
-	"sum_over_time":      {unwrapped: true, grouping: true, additive: true},
-	"avg_over_time":      {unwrapped: true, grouping: true},
-	"min_over_time":      {unwrapped: true, grouping: true},
-	"max_over_time":      {unwrapped: true, grouping: true},
-	"first_over_time":    {unwrapped: true, grouping: true},
-	"last_over_time":     {unwrapped: true, grouping: true},
-	"stddev_over_time":   {unwrapped: true, grouping: true},
-	"stdvar_over_time":   {unwrapped: true, grouping: true},
-	"quantile_over_time": {unwrapped: true, grouping: true},
+	"count_over_time":    {acceptsLines: true, additive: true},
+	"bytes_over_time":    {acceptsLines: true, additive: true},
+	"bytes_rate":         {acceptsLines: true, additive: true},
+	"rate":               {acceptsLines: true, acceptsUnwrap: true, additive: true},
+	"absent_over_time":   {acceptsLines: true, acceptsUnwrap: true},
+	"rate_counter":       {acceptsUnwrap: true},
+	"sum_over_time":      {acceptsUnwrap: true, acceptsGrouping: true, additive: true},
+	"avg_over_time":      {acceptsUnwrap: true, acceptsGrouping: true},
+	"min_over_time":      {acceptsUnwrap: true, acceptsGrouping: true},
+	"max_over_time":      {acceptsUnwrap: true, acceptsGrouping: true},
+	"first_over_time":    {acceptsUnwrap: true, acceptsGrouping: true},
+	"last_over_time":     {acceptsUnwrap: true, acceptsGrouping: true},
+	"stddev_over_time":   {acceptsUnwrap: true, acceptsGrouping: true},
+	"stdvar_over_time":   {acceptsUnwrap: true, acceptsGrouping: true},
+	"quantile_over_time": {acceptsUnwrap: true, acceptsGrouping: true},
 }
 
 // parseBinary parses an expression whose operators have at least the given precedence.
@@ -189,11 +189,11 @@ func (p *parser) parseRangeAggregation(name token) Expr {
 
 	function := rangeFunctions[r.Op]
 	switch {
-	case r.Unwrap == nil && !function.lines:
+	case r.Unwrap == nil && !function.acceptsLines:
 		p.failf(name, "%s needs a value; add | unwrap LABEL to the pipeline", r.Op)
-	case r.Unwrap != nil && !function.unwrapped:
+	case r.Unwrap != nil && !function.acceptsUnwrap:
 		p.failf(name, "%s does not accept unwrap; remove it, or use sum_over_time", r.Op)
-	case r.Grouping != nil && !function.grouping:
+	case r.Grouping != nil && !function.acceptsGrouping:
 		p.failf(name, "%s does not accept by or without; use sum by (...) (%[1]s(...))", r.Op)
 	}
 	return r
