@@ -7,9 +7,12 @@
 //
 // The language is defined by https://grafana.com/docs/loki/latest/query/. For behavior that those
 // pages do not specify, the comments cite files in Loki's pkg/logql. We extend the language in
-// three ways. A selector may match every stream, as {} does. A label that an entry lacks falls back
-// to [Entry.Field]. The grammar accepts a few harmless forms that Loki rejects, such as a trailing
-// comma or a pattern that captures nothing.
+// three ways:
+//
+//   - A selector may match every stream, as {} does.
+//   - If an entry lacks a label, the name is looked up with [Entry.Field].
+//   - The grammar accepts a few harmless forms that Loki rejects, such as a trailing comma or a
+//     pattern that captures nothing.
 //
 // Where Loki's code contradicts its documentation, we follow the documentation: the regular
 // expression of a label filter is always anchored, a comma binds more tightly than "or", and a line
@@ -41,8 +44,8 @@ type RangeAggregation struct {
 	Offset   time.Duration // may be negative
 
 	// Grouping selects the labels that identify a series. If it is nil, all labels identify the
-	// series. The parser also sets it to the grouping of an enclosing sum, if that does not change
-	// the sum's result.
+	// series. If the aggregation has no grouping of its own and is the operand of a sum, the parser
+	// copies the sum's grouping here, unless that would change the sum's result.
 	Grouping *Grouping
 
 	outerLabels []string // labels that the enclosing expressions refer to
@@ -124,8 +127,9 @@ type Matcher struct {
 	instructions int // the estimated size of Regexp; see estimateInstructions
 }
 
-// MayMatch is like Matches, but for use by an index. It also returns true for a value that is too
-// long to test, so that a Pipeline sees the entry and reports the error.
+// MayMatch is like Matches, but is meant for an index. It also returns true if the value is too
+// long to test within maxScannedBytes. The index then passes the entry to a Pipeline, which reports
+// that the limit is exceeded.
 func (m *Matcher) MayMatch(value []byte) bool {
 	return int64(m.instructions)*int64(len(value)) > maxScannedBytes || m.Matches(value)
 }
@@ -136,7 +140,7 @@ func (m *Matcher) Matches(value []byte) bool {
 	switch {
 	case m.Regexp == nil:
 		found = string(value) == m.Value
-	case m.Value == ".*": // Grafana sends this and .+ for a variable that is set to "All".
+	case m.Value == ".*": // Grafana sends .* or .+ for a variable that is set to "All".
 		found = true
 	case m.Value == ".+":
 		found = len(value) > 0

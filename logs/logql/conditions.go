@@ -5,8 +5,9 @@ import "strings"
 // Conditions are facts that are true of every entry that a query keeps. An index can use any of
 // them to skip entries, but only a Pipeline decides which entries match.
 type Conditions struct {
-	// Each matcher in Labels accepts the entry's label with the matcher's name. If the entry has no
-	// such label, the matcher accepts its metadata or field with that name.
+	// Labels lists matchers that an entry must satisfy. Each matcher tests the label that it names.
+	// If the entry has no such label, the matcher tests the entry's metadata or field with that
+	// name.
 	Labels []*Matcher
 
 	// Text has a list for each line filter. The entry's original text contains at least one literal
@@ -17,23 +18,23 @@ type Conditions struct {
 	Numbers   []Comparison
 }
 
-// Comparison is a filter on a number, duration or size. An entry must have the label, and Keeps must
-// accept its value.
+// Comparison is a filter on a number, duration or size. It keeps an entry only if the entry has a
+// label called Name, and Keeps returns true for the label's value.
 type Comparison struct {
 	Name   string
 	Keeps  func(value []byte) bool
-	Parser string // as in Extracted, or "" if no parser precedes the filter
+	Parser string // the preceding parser stage (see Extracted), or "" if there is none
 }
 
-// Literal is a string that is not empty.
+// Literal is a non-empty string that a line filter searches for.
 type Literal struct {
 	Text       string
 	IgnoreCase bool // with Unicode's simple case folding, as in strings.EqualFold
 }
 
-// Extracted is a matcher that follows a parser stage. It accepts either a value that the entry
-// already has, as in Conditions.Labels, or the label that the parser extracts from the original
-// text. It never matches the empty string.
+// Extracted is a matcher that follows a parser stage. The value that satisfies it is either stored
+// with the entry (as a label, metadata or a field), or extracted from the original text by the
+// parser. The matcher never accepts the empty string.
 type Extracted struct {
 	*Matcher
 	Parser string // "json" or "logfmt" (both without expressions), "pattern" or "regexp"
@@ -47,7 +48,8 @@ func (q *LogQuery) Conditions() Conditions {
 	return c
 }
 
-// addLineFilters adds the line filters that precede any change of the text.
+// addLineFilters adds the conditions of the line filters. It stops at the first stage that changes
+// the text, because later filters do not see the original text.
 func (c *Conditions) addLineFilters(stages []stage) {
 	for _, s := range stages {
 		switch s := s.(type) {
@@ -106,6 +108,7 @@ func (c *Conditions) addMatchers(s stage, parser string) {
 		case strings.HasSuffix(s.Name, clashSuffix):
 		case parser == "":
 			c.Labels = append(c.Labels, s)
+		// A matcher that accepts "" also accepts entries without the label, so it is left out.
 		case !s.Matches(nil):
 			c.Extracted = append(c.Extracted, Extracted{s, parser})
 		}

@@ -82,8 +82,8 @@ func (m *regexpMatcher) mayMatch(text []byte) bool {
 	return m.required == nil
 }
 
-// mayContainFold reports whether text contains the lowercase string lower, ignoring case. It also
-// returns true for text that is not ASCII, where case folding is more complex.
+// mayContainFold reports whether text contains the given lowercase string, ignoring case. It also
+// returns true if it reaches a non-ASCII byte, because it does not implement Unicode case folding.
 func mayContainFold(text []byte, lowercase string) bool {
 	for start, c := range text {
 		if c >= utf8.RuneSelf {
@@ -117,6 +117,7 @@ func requiredLiterals(re *syntax.Regexp) []Literal {
 	case syntax.OpCapture, syntax.OpPlus:
 		return requiredLiterals(re.Sub[0])
 	case syntax.OpConcat:
+		// Any one part of a concatenation is required. Choose the part with the longest literals.
 		for _, sub := range re.Sub {
 			if candidate := requiredLiterals(sub); shortestLength(candidate) > shortestLength(literals) {
 				literals = candidate

@@ -23,7 +23,8 @@ func (s lineFormat) run(p *Pipeline) bool {
 // labelFormat is the label_format stage.
 type labelFormat []assignment
 
-// assignment sets a label from a template or, if format is nil, by renaming the source label.
+// assignment is one item of label_format. It sets label to the output of the template format. If
+// format is nil, it instead renames the label source to label.
 type assignment struct {
 	label  []byte
 	format *stageTemplate
@@ -36,8 +37,8 @@ type renderResult struct {
 	err  error
 }
 
-// run applies the assignments in order. As in Loki (log/fmt.go), all templates of one stage are
-// rendered when the first one is reached, so no template sees the result of another.
+// run applies the assignments in order. As in Loki (log/fmt.go), it renders all templates of the
+// stage as soon as it reaches the first template. No template therefore sees the result of another.
 func (s labelFormat) run(p *Pipeline) bool {
 	var pending []renderResult
 	for i, a := range s {
@@ -85,6 +86,7 @@ var controlSequence = regexp.MustCompile(
 	`(?:\x1b\[|\x{9b})[0-?]*[ -/]*[@-~]|\x1b\][^\a\x1b]*\a|\x1b[()][0-9A-B]`)
 
 func (decolorize) run(p *Pipeline) bool {
+	// Every control sequence contains ESC (0x1b) or CSI (0x9b).
 	if bytes.IndexByte(p.text, 0x1b) >= 0 || bytes.IndexByte(p.text, 0x9b) >= 0 {
 		p.text = controlSequence.ReplaceAll(p.text, nil)
 	}

@@ -16,16 +16,16 @@ import (
 const (
 	maxCachedRegexps = 32
 
-	// maxTemplateRegexpSize limits both the bytes and the instructions of a regular expression in a
-	// template. The limit is low because a template can build and compile a different expression
-	// for each line.
+	// maxTemplateRegexpSize limits a regular expression in a template. It applies both to the
+	// length in bytes and to the number of compiled instructions. The limit is low because a
+	// template can build and compile a different expression for each line.
 	maxTemplateRegexpSize = 10_000
 )
 
 // templateFunctions returns the functions that templates can call. They are documented at
 // https://grafana.com/docs/loki/latest/query/template_functions/. Loki takes many of them from the
-// library Sprig, whose lenient conversions we follow. text/template turns a panic, such as a
-// division by zero, into an error.
+// library Sprig, and we convert arguments as leniently as Sprig does. The functions are allowed to
+// panic, for example on a division by zero, because text/template turns a panic into an error.
 func (p *Pipeline) templateFunctions() template.FuncMap {
 	functions := template.FuncMap{
 		meterFunction: p.meter,
@@ -199,7 +199,7 @@ func (p *Pipeline) printf(layout string, args ...any) (string, error) {
 			width += toFloat(digits)
 		}
 		cost := width * float64(values)  // a width applies to each element of a list
-		if strings.Contains(verb, "[") { // an index can repeat an argument
+		if strings.Contains(verb, "[") { // an explicit index, as in %[1]s, can repeat an argument
 			cost += float64(size)
 		}
 		if err := p.chargeStep(cost); err != nil {
@@ -240,9 +240,9 @@ func (p *Pipeline) countMatches(expression, s string) (int, error) {
 	if !p.chargeScan(re.instructions, len(s)) {
 		return 0, p.limitErr
 	}
-	// Finding one match can read all of s, as it does for the expression x*y|x, and the search
-	// cannot be interrupted. Therefore, ask for only a few matches at first, and double that number
-	// in each round. Cancellation is checked between the rounds.
+	// A call of FindAllStringIndex cannot be interrupted, and finding a single match can read all
+	// of s, as it does for the expression x*y|x. Therefore, ask for only a few matches at first,
+	// and double that number in each round. Cancellation is checked between the rounds.
 	limit := 1 + maxScannedBytes/(re.instructions*len(s)+1)
 	for {
 		limit = min(limit, maxTemplateSteps)

@@ -36,7 +36,8 @@ var numberFunctions = template.FuncMap{
 	"duration_seconds": func(s string) (float64, error) { return convertDuration([]byte(s)) },
 }
 
-// toFloat returns 0 for a value that is not a number.
+// toFloat converts a template value to a float. It returns 1 for true, and 0 for any other value
+// that is not a number.
 func toFloat(v any) float64 {
 	if v == true {
 		return 1

@@ -29,7 +29,8 @@ func (p *Pipeline) timeFunctions() template.FuncMap {
 		return cache[name]
 	}
 	parseTime := func(layout, zone, s string) time.Time {
-		t, _ := time.ParseInLocation(layout, s, loadLocation(zone)) // as in Loki, zero if invalid
+		// As in Loki, invalid text gives the zero time.
+		t, _ := time.ParseInLocation(layout, s, loadLocation(zone))
 		return t
 	}
 	return template.FuncMap{
@@ -45,8 +46,8 @@ func (p *Pipeline) timeFunctions() template.FuncMap {
 	}
 }
 
-// formatTime formats a time or Unix seconds. As in Loki, it formats the current time for any other
-// value.
+// formatTime formats a time.Time, or an integer that counts Unix seconds. For a value of any other
+// type, it formats the current time, as Loki does.
 func (p *Pipeline) formatTime(layout string, value any) string {
 	t := p.env.Now
 	switch value := value.(type) {

@@ -11,8 +11,8 @@ type Inputs struct {
 	// nested member are joined with underscores.
 	Names []string
 
-	ReadsJSON bool // a json stage reads the named members of the text, or reports its errors
-	ReadsText bool // another stage reads any part of the text
+	ReadsJSON bool // a json stage reads the JSON members in Names, or can report a syntax error
+	ReadsText bool // the sample can depend on any part of the text
 	KeepsAll  bool // the sample has all labels, metadata and inferred fields, not only the named ones
 }
 
@@ -49,7 +49,7 @@ func (r *RangeAggregation) Inputs() (in Inputs, ok bool) {
 			for _, e := range s {
 				in.Names = append(in.Names, e.memberName())
 			}
-		case dropLabels: // drop changes only the labels that it tests.
+		case dropLabels: // The drop stage affects only the labels that it tests, so it adds no inputs.
 		case keepLabels:
 			for _, m := range s {
 				in.Names = append(in.Names, m.Name)

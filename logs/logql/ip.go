@@ -42,8 +42,8 @@ func (r ipRange) contains(text []byte) bool {
 	return r.first.Compare(a) <= 0 && a.Compare(r.last) <= 0
 }
 
-// matches reports whether text contains an address in the range. It tries to parse each unbroken
-// sequence of the characters that can occur in an IPv4 or IPv6 address, whichever the range has.
+// matches reports whether text contains an address in the range. It finds each run of characters
+// that can occur in an address of the range's family (IPv4 or IPv6), and tries to parse the run.
 func (r ipRange) matches(text []byte) bool {
 	alphabet, separator := "0123456789.", byte('.')
 	if r.prefix.Addr().Is6() || r.first.Is6() {
@@ -67,7 +67,8 @@ func (ipRange) passes() int { return 1 }
 
 func (ipRange) literals() []Literal { return nil }
 
-// ipFilter is a label filter with ip(). As in Loki (log/ip.go), it keeps entries that have an error.
+// ipFilter is a label filter with ip(). As in Loki (log/ip.go), it keeps every entry whose
+// __error__ label is set.
 type ipFilter struct {
 	label     string
 	addresses ipRange

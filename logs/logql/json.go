@@ -27,7 +27,8 @@ func (jsonParser) run(p *Pipeline) bool {
 	return true
 }
 
-// extractObject extracts the members of an object. The prefix of their names is in p.name.
+// extractObject extracts the members of an object as labels. p.name holds the prefix for the
+// labels' names.
 func (p *Pipeline) extractObject(object []byte, depth int) error {
 	if depth > maxJSONDepth {
 		return errJSONTooDeep
@@ -85,7 +86,8 @@ func (p *Pipeline) decodeJSON(value []byte) []byte {
 	return value
 }
 
-// jsonPathParser is the json stage with expressions. If a line lacks a path, its label is empty.
+// jsonPathParser is the json stage with expressions. If a line has no value at an expression's
+// path, the expression's label is set to the empty string.
 type jsonPathParser []jsonExtraction
 
 type jsonExtraction struct {
@@ -93,7 +95,8 @@ type jsonExtraction struct {
 	path  []jsonStep
 }
 
-// jsonStep selects an element of an array if index is not negative, and otherwise a key.
+// jsonStep is one step of a path. If index is -1, the step selects the object member with the given
+// key. Otherwise, it selects the array element at index.
 type jsonStep struct {
 	key   string
 	index int
@@ -115,6 +118,7 @@ func parseJSONPath(expression string) ([]jsonStep, error) {
 		if match == nil {
 			return nil, fmt.Errorf(`invalid JSON path %q; use a form such as a.b[0]["c-d"]`, expression)
 		}
+		// The groups are 1 for .key, 2 for ["key"] and 3 for [0]. Only one of them is not empty.
 		step := jsonStep{key: match[1] + match[2], index: -1}
 		if match[3] != "" {
 			step.index, _ = strconv.Atoi(match[3]) // at most nine digits

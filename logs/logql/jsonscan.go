@@ -15,9 +15,11 @@ var (
 	errInvalidJSON   = errors.New("the line is invalid or incomplete JSON")
 )
 
-// jsonScanner reads the members of a JSON object or array. Like Loki, and unlike encoding/json, it
-// returns the members that precede an error, does not validate nested values, and ignores any text
-// after the end.
+// jsonScanner reads the members of a JSON object or array. It is as lenient as Loki's parser:
+//
+//   - It returns the members that precede a syntax error.
+//   - It does not validate nested values.
+//   - It ignores any text after the closing bracket.
 type jsonScanner struct {
 	text    []byte
 	offset  int
@@ -125,7 +127,8 @@ func endOfValue(text []byte, i int) int {
 	return -1
 }
 
-// endOfString returns the offset after the quote that closes the one at i, or -1.
+// endOfString returns the offset just after the string whose opening quote is at i. It returns -1
+// if the string is not closed.
 func endOfString(text []byte, i int) int {
 	for {
 		n := bytes.IndexByte(text[i+1:], '"')
@@ -143,7 +146,8 @@ func endOfString(text []byte, i int) int {
 	}
 }
 
-// endOfBlock returns the offset after the bracket that closes the one at i, or -1.
+// endOfBlock returns the offset just after the object or array whose opening bracket is at i. It
+// returns -1 if the bracket is not closed.
 func endOfBlock(text []byte, i int) int {
 	depth := 0
 	for i >= 0 && i < len(text) {

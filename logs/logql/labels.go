@@ -92,7 +92,8 @@ func containsName(names []string, name []byte) bool {
 	return false
 }
 
-// getLabel returns the current value of a label, or else of the entry's field with that name.
+// getLabel returns the current value of the named label. If there is no such label, it returns the
+// entry's field with that name.
 func (p *Pipeline) getLabel(name string) ([]byte, bool) {
 	switch name {
 	case errorLabel:
@@ -106,10 +107,11 @@ func (p *Pipeline) getLabel(name string) ([]byte, bool) {
 	if p.entry.Field == nil || p.fieldsHidden {
 		return nil, false
 	}
-	// After a parser has run on an entry with declared labels, do not fall back to the entry's
-	// fields, because Loki has none. Otherwise, json | status="500" would also select logfmt lines,
-	// and the query would then fail on their parser errors. The two exceptions are labels that Loki
-	// adds itself.
+	// If the entry has stream labels, as entries from Loki's clients do, and a parser has run, then
+	// do not fall back to the entry's fields. Loki has no such fields. With the fallback, the query
+	// json | status="500" would also select logfmt lines by their status field, and a metric query
+	// would then fail on those lines' JSON errors. detected_level and service_name remain
+	// available, because Loki adds these labels itself.
 	if p.parsed && len(p.entry.Labels) > 0 && name != "detected_level" && name != "service_name" {
 		return nil, false
 	}
@@ -135,8 +137,9 @@ func (p *Pipeline) setSlot(s *labelSlot, name, value []byte) {
 	s.removed = false
 }
 
-// addExtracted adds a label that a parser has found. If the entry originally had that name, the
-// label gets the clash suffix. If the label was extracted before, it keeps its first value.
+// addExtracted adds a label that a parser has found. If the entry already has a stream label or
+// metadata with that name, the new label's name gets clashSuffix. If the label was extracted
+// before, it keeps its first value.
 func (p *Pipeline) addExtracted(name, value []byte) {
 	s := findSlot(p, name)
 	if s.clashes() {
@@ -192,9 +195,9 @@ func (p *Pipeline) removeSlot(s *labelSlot) {
 	s.Kind, s.Value, s.removed = Metadata, nil, true
 }
 
-// hideField stops lookups of the given name from falling back to Entry.Field. A parser whose labels
-// are named in the query calls it for each label that it did not find, so that an unrelated field
-// is not mistaken for the parser's result.
+// hideField stops lookups of the given name from falling back to Entry.Field. Some parser stages,
+// such as pattern and regexp, list the labels that they extract. They call hideField for each label
+// that they did not find, so that an unrelated field is not mistaken for their result.
 func (p *Pipeline) hideField(name []byte) {
 	if findSlot(p, name) == nil {
 		p.labels = append(p.labels, labelSlot{
@@ -265,8 +268,8 @@ func (p *Pipeline) mayWant(key []byte) bool {
 	return false
 }
 
-// hasAllWanted reports whether every label that the query needs has been extracted. Parsers then stop,
-// as Loki's do, and so do not report errors in the rest of the line.
+// hasAllWanted reports whether every label that the query needs has been extracted. As in Loki, the
+// parsers stop at that point, so they do not report errors in the rest of the line.
 func (p *Pipeline) hasAllWanted() bool { return !p.wantsAll && p.missingLabels == 0 }
 
 // appendLabelName appends key to a partial label name, with an underscore between them. It trims

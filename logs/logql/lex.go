@@ -98,7 +98,8 @@ func lex(query string) ([]token, error) {
 	}
 }
 
-// nextToken returns the token at the start of s. Its source is empty if it is an invalid string.
+// nextToken returns the kind and the source text of the token at the start of s. The source text is
+// empty if the token is an invalid string literal.
 func nextToken(s string) (kind tokenKind, source string) {
 	first, size := utf8.DecodeRuneInString(s)
 	switch {

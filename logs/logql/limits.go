@@ -13,12 +13,14 @@ const (
 	maxScratchBytes = 16 << 20
 
 	// maxScannedBytes limits the time that filters and parsers take, measured in the bytes that
-	// they read. It is needed because a running regular expression cannot be interrupted. In the
-	// worst case, a regular expression makes one pass over the text for each of its instructions.
+	// they read. A timeout would not be enough, because a running regular expression cannot be
+	// interrupted. In the worst case, a regular expression makes one pass over the text for each of
+	// its instructions.
 	maxScannedBytes = 1 << 30
 
-	// maxTemplateSteps limits the time that templates take. A function call and an iteration of a
-	// loop each cost a step, and so does every bytesPerStep of the strings involved.
+	// maxTemplateSteps limits the time that templates take. Each function call and each loop
+	// iteration costs one step. The strings that it handles cost one more step for every
+	// bytesPerStep bytes.
 	maxTemplateSteps = 100_000
 	bytesPerStep     = 128
 )
@@ -42,8 +44,9 @@ func (p *Pipeline) hasFailed() bool {
 	return p.limitErr != nil
 }
 
-// chargeScan adds the given number of passes over a text of the given size to the entry's scanned
-// bytes. It reports whether the entry is still within its limits.
+// chargeScan adds passes times size to the bytes that have been scanned for the entry. size is the
+// length of a text, and passes is how often the text is read. It reports whether the entry is still
+// within its limits.
 func (p *Pipeline) chargeScan(passes, size int) bool {
 	p.scannedBytes += int64(passes) * int64(size)
 	if p.scannedBytes > maxScannedBytes {

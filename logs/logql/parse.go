@@ -105,8 +105,7 @@ func (p *parser) expectKind(kind tokenKind, description string) token {
 func (p *parser) expectLabel() token  { return p.expectKind(nameToken, "a label name") }
 func (p *parser) expectString() token { return p.expectKind(stringToken, "a quoted string") }
 
-// openParen consumes an opening parenthesis, and limits the nesting depth. closeParen consumes the
-// matching one.
+// openParen consumes an opening parenthesis, and fails if parentheses are nested too deeply.
 func (p *parser) openParen() {
 	p.depth++
 	if p.depth > maxNestingDepth {
@@ -115,6 +114,7 @@ func (p *parser) openParen() {
 	p.expect("(")
 }
 
+// closeParen consumes the parenthesis that closes the one from openParen.
 func (p *parser) closeParen() {
 	p.depth--
 	p.expect(")")
@@ -131,7 +131,8 @@ func (p *parser) parseList(closing string, parseItem func()) {
 	}
 }
 
-// parseSigned returns a number token with its optional sign as a part of the text.
+// parseSigned consumes an optional sign and a number token, and returns the token. If the sign is a
+// minus, it is prepended to the token's text.
 func (p *parser) parseSigned(description string) token {
 	sign := p.peek()
 	p.accept("+", "-")

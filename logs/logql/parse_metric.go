@@ -159,6 +159,8 @@ func (p *parser) parseVectorAggregation(name token) Expr {
 	if name.is("sort", "sort_desc") && len(v.Grouping.Labels) > 0 {
 		p.failf(name, "%s does not accept by or without", v.Op)
 	}
+	// Copy the grouping of a sum to an additive operand. The operand then needs to extract only
+	// those labels, and produces fewer series.
 	r, ok := v.Operand.(*RangeAggregation)
 	if ok && v.Op == "sum" && r.Grouping == nil && rangeFunctions[r.Op].additive {
 		r.Grouping = &v.Grouping
@@ -259,14 +261,15 @@ func (p *parser) parseLabelList() []string {
 	return sortedSet(names)
 }
 
-// sortedSet returns the distinct names in the lists, in order.
+// sortedSet returns the distinct names in the lists, sorted.
 func sortedSet(lists ...[]string) []string {
 	names := slices.Concat(lists...)
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// recordOuterLabels sets outerLabels in every range aggregation in e.
+// recordOuterLabels sets outerLabels in every range aggregation in e. names lists the labels that
+// the expressions around e refer to.
 func recordOuterLabels(e Expr, names []string) {
 	switch e := e.(type) {
 	case *RangeAggregation:

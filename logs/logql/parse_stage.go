@@ -27,14 +27,14 @@ func (p *parser) parseMatcher(label token) *Matcher {
 	value := p.expectString()
 	m := &Matcher{Name: label.text, Value: value.text, Negated: op.is("!=", "!~")}
 	if op.is("=~", "!~") {
-		re := p.compileRegexp(value, "^(?s:", ")$") // as in Prometheus 3
+		re := p.compileRegexp(value, "^(?s:", ")$") // . also matches a newline, as in Prometheus 3
 		m.Regexp, m.instructions = re.Regexp, re.instructions
 	}
 	return m
 }
 
-// parseStages appends stages to q. r is the range aggregation that encloses q, or nil if there is
-// none, in which case unwrap is not allowed.
+// parseStages parses stages and appends them to q. r is the range aggregation that encloses q. In a
+// log query, r is nil and unwrap is not allowed.
 func (p *parser) parseStages(q *LogQuery, r *RangeAggregation) {
 	for p.peek().is("|", "|=", "!=", "|~", "!~", "|>", "!>") {
 		op := p.next()

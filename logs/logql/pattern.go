@@ -106,8 +106,9 @@ func newPatternMatcher(text string) (*patternMatcher, error) {
 }
 
 // matches reports whether text matches the pattern, by Loki's rules (log/pattern/pattern.go). Each
-// literal matches at its first occurrence, and the prefix need not be at the start of the text. No
-// capture may be empty, and the pattern must end where the text ends.
+// literal part of the pattern is matched at its first occurrence, and the prefix need not be at the
+// start of the text. Every capture must match at least one byte, and the pattern must end where the
+// text ends.
 func (m *patternMatcher) matches(text []byte) bool {
 	_, rest, found := bytes.Cut(text, m.prefix)
 	if !found {

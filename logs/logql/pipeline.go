@@ -19,10 +19,10 @@ type Entry struct {
 	Labels   []Label // the stream's labels
 	Metadata []Label // structured metadata
 
-	// Field, if not nil, looks up a name that the query uses but that is not a label, is not
-	// metadata, and has not been extracted. Unlike a label, a field does not make a parser add
-	// _extracted to an extracted label with the same name. The value must remain valid until the
-	// pipeline processes the next entry.
+	// Field, if not nil, looks up a field of the entry. The pipeline calls it when the query uses a
+	// name that is not a label, is not metadata, and has not been extracted. If a parser extracts a
+	// label with the same name as a field, the label does not get the suffix _extracted. The value
+	// must remain valid until the pipeline processes the next entry.
 	Field func(name string) (value []byte, ok bool)
 
 	// Inferred lists the fields that appear in results even if the query does not mention them.
@@ -68,13 +68,13 @@ type Pipeline struct {
 	parsed        bool   // json or logfmt has run without expressions
 	errorKind     []byte // the value of __error__
 	errorDetails  []byte
-	errorWanted   bool  // the error is from a parser, and the query asks for such errors
+	errorWanted   bool  // the error is from a parser and must not fail the query; see setParserError
 	limitErr      error // fails the query
 	steps         int   // see chargeStep
 	scannedBytes  int64 // see chargeScan
 
 	// Buffers that are reused for each entry.
-	scratch  []byte // only grows during an entry, so slices of it stay valid
+	scratch  []byte // is only appended to during an entry, so slices of it stay valid
 	name     []byte // the label name that a parser is building
 	rendered []renderResult
 	result   []ResultLabel
@@ -252,8 +252,9 @@ func copyToScratch[T string | []byte](p *Pipeline, text T) []byte {
 
 func (p *Pipeline) scratchFrom(start int) []byte { return slices.Clip(p.scratch[start:]) }
 
-// Labels returns the labels of the entry that Process kept, sorted by name. For a sampler, they are
-// the labels of the series, which have no empty values. They are valid until the next call of Process.
+// Labels returns the labels of the entry that Process kept, sorted by name. If the pipeline comes
+// from NewSampler, they are the labels of the sample's series, and labels with empty values are
+// omitted. The result is valid until the next call of Process.
 func (p *Pipeline) Labels() []ResultLabel {
 	p.result = p.result[:0]
 	r := p.aggregation
@@ -277,8 +278,9 @@ func (p *Pipeline) Labels() []ResultLabel {
 	return p.result
 }
 
-// omits reports whether a label is left out of the series of an aggregation that has no "by"
-// clause.
+// omits reports whether the aggregation leaves a label out of its series. It leaves out empty
+// labels, the unwrapped label, and the labels in a "without" clause. It must not be called for an
+// aggregation with a "by" clause.
 func (r *RangeAggregation) omits(l ResultLabel) bool {
 	return len(l.Value) == 0 ||
 		r.Unwrap != nil && r.Unwrap.Label == string(l.Name) ||

@@ -21,13 +21,14 @@ type stageTemplate struct {
 	tree  *parse.Tree
 	usage labelUsage
 
-	// If the template consists only of text and labels, it is rendered from these pieces, which
-	// does not allocate.
+	// simple is true if the template consists only of text and {{.label}} actions. Such a template
+	// is rendered from pieces, without text/template and without allocating.
 	simple bool
 	pieces []piece
 }
 
-// piece is some text or, if label is not empty, the value of a label.
+// piece is a part of a simple template. It stands for the value of a label if label is not empty,
+// and for the literal text otherwise.
 type piece struct{ text, label string }
 
 func newStageTemplate(source string) (*stageTemplate, error) {
@@ -129,8 +130,8 @@ func insertMeters(pipe *parse.PipeNode) {
 	pipe.Cmds = commands
 }
 
-// mayBeLarge reports whether an argument must be passed through Pipeline.meter. A nested pipeline
-// does not, because insertMeters is called for it separately.
+// mayBeLarge reports whether an argument must be passed through Pipeline.meter. It returns false
+// for a nested pipeline, because insertMeters is called separately for each pipeline.
 func mayBeLarge(argument parse.Node) bool {
 	switch n := argument.(type) {
 	case *parse.NumberNode, *parse.BoolNode, *parse.NilNode, *parse.PipeNode:
@@ -176,7 +177,7 @@ func measure(value any) (size, count int) {
 		size = len(value)
 	case []byte: // from methods such as Time.AppendFormat
 		size, count = len(value), len(value)
-	case *time.Location: // Printing a Location's tables produces a few thousand fields.
+	case *time.Location: // Printing a Location prints its internal tables, a few thousand fields.
 		size, count = 1<<16, 1<<12
 	case []any:
 		for _, element := range value {

@@ -65,7 +65,8 @@ func convertDuration(value []byte) (float64, error) {
 	return d.Seconds(), err
 }
 
-// convertBytes parses a size in the forms that Loki accepts, such as 42, "1,024 kB", 3M and 1.5GiB.
+// convertBytes parses a size in the forms that Loki accepts, such as "42", "1,024 kB", "3M" and
+// "1.5GiB".
 func convertBytes(value []byte) (float64, error) {
 	unit := bytes.TrimLeft(value, "0123456789.,")
 	digits := value[:len(value)-len(unit)]
@@ -94,6 +95,7 @@ func bytesPerUnit(unit []byte) (float64, bool) {
 	if len(unit) == 0 {
 		return 1, true
 	}
+	// The exponent is 1 for kilo, 2 for mega and so on. It is 0 for an unknown prefix.
 	exponent := float64(strings.IndexByte("kmgtpe", lowerASCII(unit[0])) + 1)
 	if len(unit) == 2 && lowerASCII(unit[1]) == 'i' {
 		return math.Pow(1024, exponent), exponent > 0

@@ -36,7 +36,7 @@ func (r *Range) Covers(time int64) bool {
 	return from <= time && time < to && (time-from)%r.steps.Interval < int64(r.Aggregation.Range)
 }
 
-// stepSpan is the steps from first to last, inclusive.
+// stepSpan is a range of steps that includes both first and last.
 type stepSpan struct{ first, last int32 }
 
 // stepsAt returns the steps whose windows contain a time. Covers must be true for that time.
@@ -64,10 +64,10 @@ func (r *Range) NewAccumulator() *Accumulator {
 	return a
 }
 
-// Accumulator receives samples in any order. For most functions it keeps only a summary of each
-// pane, which is a stretch of time that no window starts or ends in. There are at most two panes
-// per step, so memory does not grow with the number of samples. See Li et al., "No Pane, No Gain"
-// (SIGMOD Record, 2005).
+// Accumulator receives samples in any order. For most functions, it keeps only a summary of each
+// pane. A pane is the time between two consecutive window boundaries, so all its samples are in the
+// same windows. There are at most two panes per step, so memory does not grow with the number of
+// samples. See Li et al., "No Pane, No Gain" (SIGMOD Record, 2005).
 type Accumulator struct {
 	parent       *Range
 	keepsSamples bool // the function cannot be computed from summaries
@@ -125,7 +125,7 @@ func (a *Accumulator) addSample(s *seriesData, sample Point) error {
 
 // selectPane sets s.lastPane to the pane for the given steps, and creates that pane if necessary.
 func (a *Accumulator) selectPane(s *seriesData, steps stepSpan) error {
-	if len(s.panes) == 1 { // Many series have only one pane, and need no index.
+	if len(s.panes) == 1 { // The index is created late, because many series have only one pane.
 		s.index = map[stepSpan]int{s.panes[0].steps: 0}
 	}
 	if i, found := s.index[steps]; found {
@@ -169,7 +169,7 @@ func summarize(time int64, value float64) summary {
 	sample := Point{time, value}
 	return summary{
 		count: 1, sum: value, min: value, max: value, first: sample, last: sample,
-		squaredDeviations: math.Abs(0 * value), // NaN unless the value is finite
+		squaredDeviations: math.Abs(0 * value), // 0 for a finite value, and otherwise NaN
 	}
 }
 
@@ -182,8 +182,8 @@ func (s *summary) merge(other summary) {
 		*s = other
 		return
 	}
-	// Chan, Golub and LeVeque, "Updating Formulae and a Pairwise Algorithm for Computing Sample
-	// Variances" (1979).
+	// The formula that combines two variances is from Chan, Golub and LeVeque, "Updating Formulae
+	// and a Pairwise Algorithm for Computing Sample Variances" (1979).
 	delta := other.sum/other.count - s.sum/s.count
 	s.squaredDeviations += other.squaredDeviations + delta*delta*s.count*other.count/(s.count+other.count)
 	s.count += other.count
@@ -211,8 +211,8 @@ func comparePoints(a, b Point) int {
 	return cmp.Compare(a.Value, b.Value)
 }
 
-// statistic returns the named statistic of the samples. The name is that of a vector aggregation,
-// or of a range aggregation without _over_time, such as "avg" for avg_over_time.
+// statistic returns the named statistic of the samples. The name is either a vector aggregation,
+// such as "avg", or a range aggregation with the suffix _over_time removed.
 func (s *summary) statistic(name string) float64 {
 	switch name {
 	case "count":

@@ -111,8 +111,8 @@ func filterByMatch(values, others vector, matching logql.Grouping, wantMatch boo
 	})
 }
 
-// join combines the elements of two vectors whose matching labels are equal. It fails if a match is
-// ambiguous.
+// join pairs the elements of two vectors that have equal values for the labels in expr.Matching,
+// and applies the operator to each pair. It fails if a match is ambiguous.
 func join(expr *logql.Binary, left, right vector) (vector, error) {
 	manySide, oneSide, oneSideName := left, right, "right"
 	if expr.GroupRight {

@@ -31,9 +31,9 @@ type Source interface {
 	// Read passes every sample of r.Aggregation to one of r's accumulators, in any order.
 	Read(r *Range) error
 
-	// Reserve is called before the query uses more memory. It is also called at every step,
-	// possibly with 0, so that the source can cancel the query. An error stops the query.
-	// Accumulators call it from the goroutines that use them.
+	// Reserve is called before the query uses more memory. It is also called at every step, even if
+	// bytes is 0, so that the source can cancel the query. An error stops the query. Reserve must
+	// be safe for concurrent use, because accumulators call it from their own goroutines.
 	Reserve(bytes int) error
 }
 
@@ -47,7 +47,8 @@ type Steps struct {
 // Time returns the time of a step.
 func (s Steps) Time(step int) int64 { return s.Start + int64(step)*s.Interval }
 
-// Series is a set of labels with its values. It has no point at a step without a value.
+// Series is a set of labels with its values. Points omits the steps at which the series has no
+// value.
 type Series struct {
 	Labels Labels
 	Points []Point
@@ -251,7 +252,8 @@ func (e *evaluator) replaceLabel(expr *logql.LabelReplace, labels Labels) (Label
 	if match == nil {
 		return labels, nil
 	}
-	// Each $ can repeat the source, so nested calls could grow a label exponentially.
+	// Each $ in the replacement can insert the entire source value, so nested calls could grow a
+	// label exponentially. Reserve memory for the largest possible result.
 	maxBytes := len(expr.Replacement) + strings.Count(expr.Replacement, "$")*len(source)
 	if err := e.source.Reserve(seriesBytes + len(labels) + maxBytes); err != nil {
 		return "", err

@@ -27,9 +27,10 @@ func (r *Range) reduce(s *seriesData, emit func(step int, value float64)) error 
 
 // slideOverPanes calls emit with the summary of each window that has samples.
 //
-// The window is a queue made of two stacks, so each pane is merged a constant number of times
-// however many windows it is in. See Tangwongsan, Hirzel and Schneider, "Low-Latency Sliding-Window
-// Aggregation in Worst-Case Constant Time" (DEBS 2017), which calls this Two-Stacks.
+// The window is a queue made of two stacks, so each pane is merged a constant number of times,
+// regardless of how many windows contain it. See Tangwongsan, Hirzel and Schneider, "Low-Latency
+// Sliding-Window Aggregation in Worst-Case Constant Time" (DEBS 2017), which calls this algorithm
+// Two-Stacks.
 func slideOverPanes(panes []pane, emit func(step int, window summary)) {
 	// Sort the panes by time. Both ends of a pane's span grow with time, so their sum does too.
 	slices.SortFunc(panes, func(a, b pane) int {
@@ -52,6 +53,7 @@ func slideOverPanes(panes []pane, emit func(step int, window summary)) {
 			back.merge(panes[end].summary)
 			end++
 		}
+		// If the front stack is empty, move all panes of the window to it.
 		if start >= middle {
 			for i := end - 2; i >= start; i-- {
 				panes[i].merge(panes[i+1].summary)
@@ -71,6 +73,7 @@ func (r *Range) reduceSamples(samples []Point, emit func(step int, value float64
 	var start, end int // The window is samples[start:end].
 	var sorted sortedValues
 	for step := 0; step < r.steps.Count; step++ {
+		// Reserving no memory only checks whether the query has been canceled.
 		if err := r.reserve(0); err != nil {
 			return err
 		}
