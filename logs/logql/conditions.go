@@ -104,8 +104,9 @@ func (c *Conditions) addMatchers(s stage, parser string) {
 	case *Matcher:
 		switch {
 		case s.Name == errorLabel || s.Name == errorDetailsLabel:
-		// The entry stores the value under the name without the suffix.
+		// Only the pipeline sets these labels, so an index cannot test them.
 		case strings.HasSuffix(s.Name, clashSuffix):
+			// The entry stores the value under the name without the suffix.
 		case parser == "":
 			c.Labels = append(c.Labels, s)
 		// A matcher that accepts "" also accepts entries without the label, so it is left out.

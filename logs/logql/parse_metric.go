@@ -16,9 +16,10 @@ var (
 
 // rangeFunctions describes the range aggregations.
 var rangeFunctions = map[string]struct {
-	acceptsLines, acceptsUnwrap bool // whether it accepts a query without unwrap, and one with unwrap
-	acceptsGrouping             bool // it accepts a "by" or "without" clause
-	additive                    bool // the sum over several series equals the result for their merged samples
+	acceptsLines    bool // the function accepts a query without unwrap
+	acceptsUnwrap   bool // it accepts a query with unwrap
+	acceptsGrouping bool // it accepts a "by" or "without" clause
+	additive        bool // summing its results for several series equals applying it to all their samples
 }{
 	"count_over_time":    {acceptsLines: true, additive: true},
 	"bytes_over_time":    {acceptsLines: true, additive: true},
