@@ -45,7 +45,7 @@ const sizeSampleLines = 25_000
 
 // newSampleQuery returns the query for the lines in the request's time range that match a selector.
 // The lines are grouped by the given labels, or by stream if there are none.
-func (r *request) newSampleQuery(selector string, by ...string) (sampleQuery, error) {
+func (r *request) newSampleQuery(selector string, groupBy ...string) (sampleQuery, error) {
 	times, err := r.timeRange()
 	if err != nil {
 		return sampleQuery{}, err
@@ -55,8 +55,8 @@ func (r *request) newSampleQuery(selector string, by ...string) (sampleQuery, er
 		return sampleQuery{}, err
 	}
 	s := sampleQuery{aggregation: &logql.RangeAggregation{Op: "count_over_time", Query: q}, times: times}
-	if len(by) > 0 {
-		s.aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(by)))}
+	if len(groupBy) > 0 {
+		s.aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(groupBy)))}
 		return s, nil
 	}
 	s.streamsOnly = true
@@ -66,8 +66,8 @@ func (r *request) newSampleQuery(selector string, by ...string) (sampleQuery, er
 
 // countLines counts the lines that match a selector, grouped as in newSampleQuery. Only the line
 // counts in its result are meaningful.
-func (r *request) countLines(selector string, by ...string) (groupSizes, error) {
-	s, err := r.newSampleQuery(selector, by...)
+func (r *request) countLines(selector string, groupBy ...string) (groupSizes, error) {
+	s, err := r.newSampleQuery(selector, groupBy...)
 	if err != nil {
 		return nil, err
 	}
@@ -77,8 +77,8 @@ func (r *request) countLines(selector string, by ...string) (groupSizes, error) 
 // measureLines is like countLines, but also returns the bytes of each group. Reading a line's text
 // is many times slower than counting the line, so it estimates the bytes from a sample if there are
 // many lines.
-func (r *request) measureLines(selector string, by ...string) (groupSizes, error) {
-	s, err := r.newSampleQuery(selector, by...)
+func (r *request) measureLines(selector string, groupBy ...string) (groupSizes, error) {
+	s, err := r.newSampleQuery(selector, groupBy...)
 	if err != nil {
 		return nil, err
 	}
@@ -238,13 +238,13 @@ func (r *request) indexVolume(w http.ResponseWriter) error {
 		return err
 	}
 	targets := strings.FieldsFunc(r.form.Get("targetLabels"), func(c rune) bool { return c == ',' })
-	by := targets
+	groupBy := targets
 	if len(targets) == 0 {
 		for _, matcher := range q.Selector {
-			by = append(by, matcher.Name)
+			groupBy = append(groupBy, matcher.Name)
 		}
 	}
-	sizes, err := r.measureLines(r.form.Get("query"), by...)
+	sizes, err := r.measureLines(r.form.Get("query"), groupBy...)
 	if err != nil {
 		return err
 	}

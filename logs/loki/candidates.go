@@ -208,8 +208,8 @@ func comparisonCandidates(c logql.Comparison) *query.Node {
 	}
 	// Select every record that has a label or metadata with this name. Its value may be an array,
 	// of which the index has only the elements, so the index cannot test it.
-	isDeclared := memoize(func(blank []byte) bool {
-		view := new(record.Viewer).View(blank)
+	isDeclared := memoize(func(shape []byte) bool {
+		view := new(record.Viewer).View(shape)
 		hasName := func(label record.Label) bool { return string(label.Name) == c.Name }
 		return slices.ContainsFunc(view.Labels, hasName) || slices.ContainsFunc(view.Metadata, hasName)
 	})
