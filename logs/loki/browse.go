@@ -44,7 +44,7 @@ func (g groupSizes) sortedLabels() []metric.Labels {
 const sizeSampleLines = 25_000
 
 // newSampleQuery returns the query for the lines in the request's time range that match a selector.
-// The lines are grouped by the given labels, or by stream if there are none.
+// The lines are grouped by the labels in groupBy, or by stream if groupBy is empty.
 func (r *request) newSampleQuery(selector string, groupBy ...string) (sampleQuery, error) {
 	times, err := r.timeRange()
 	if err != nil {
@@ -64,8 +64,9 @@ func (r *request) newSampleQuery(selector string, groupBy ...string) (sampleQuer
 	return s, err
 }
 
-// countLines counts the lines that match a selector, grouped as in newSampleQuery. Only the line
-// counts in its result are meaningful.
+// countLines counts the lines that match a selector. The lines are grouped by the labels in
+// groupBy, or by stream if groupBy is empty. Only the line counts in the result are meaningful, not
+// the bytes.
 func (r *request) countLines(selector string, groupBy ...string) (groupSizes, error) {
 	s, err := r.newSampleQuery(selector, groupBy...)
 	if err != nil {
@@ -75,8 +76,8 @@ func (r *request) countLines(selector string, groupBy ...string) (groupSizes, er
 }
 
 // measureLines is like countLines, but also returns the bytes of each group. Reading a line's text
-// is many times slower than counting the line, so it estimates the bytes from a sample if there are
-// many lines.
+// is many times slower than counting the line. If there are many lines, measureLines therefore
+// estimates the bytes from a sample.
 func (r *request) measureLines(selector string, groupBy ...string) (groupSizes, error) {
 	s, err := r.newSampleQuery(selector, groupBy...)
 	if err != nil {
@@ -89,8 +90,8 @@ func (r *request) measureLines(selector string, groupBy ...string) (groupSizes, 
 	splits := r.splitsScanned
 	s.aggregation.Op = "bytes_over_time"
 	var sampled groupSizes
-	// The store reads one in s.oneIn blocks. If that sample is empty, try one that is four times as
-	// dense. With s.oneIn <= 1, all lines are read, and the result is exact.
+	// The store reads one block out of every s.oneIn. If that sample has no lines, read four times
+	// as many blocks. With s.oneIn <= 1, all lines are read, and the result is exact.
 	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
 		sampled, err = r.readGroups(s)
 		r.splitsScanned = splits // Count each split only once.
@@ -103,6 +104,7 @@ func (r *request) measureLines(selector string, groupBy ...string) (groupSizes, 
 	}
 	total := sampled.total()
 	for labels, group := range all {
+		// A group that is not in the sample gets the average line length of the entire sample.
 		measured := cmp.Or(sampled[labels], &total)
 		group.bytes = int64(float64(group.lines) * float64(measured.bytes) / float64(measured.lines))
 	}
@@ -149,9 +151,9 @@ func (r *request) listLabels(w http.ResponseWriter) error {
 	}
 	names := map[string]string{}
 	if !s.aggregation.Query.HasStages() {
-		// The inferred labels are known to occur in some line, so list them without reading them.
-		// Reading them from every line would only multiply the number of groups. The exception is
-		// "level", which inferLabels always returns.
+		// Each inferred label is known to occur in some line, so list it without reading it.
+		// Reading these labels from every line would only multiply the number of groups. Only
+		// "level" must be read, because inferLabels returns it even if no line has a level.
 		for _, name := range s.inferred {
 			names[name] = ""
 		}
@@ -205,8 +207,8 @@ func (r *request) listSeries(w http.ResponseWriter) error {
 	return writeData(w, result)
 }
 
-// indexStats responds with the number of streams, lines and bytes that match a selector. In place
-// of Loki's number of chunks, it reports the number of splits that it has read.
+// indexStats responds with the number of streams, lines and bytes that match a selector. The store
+// has no chunks, so "chunks" is the number of splits (files of stored lines) that were searched.
 func (r *request) indexStats(w http.ResponseWriter) error {
 	streams, err := r.measureLines(r.form.Get("query"))
 	if err != nil {

@@ -63,8 +63,9 @@ func satisfies(accept func(value []byte) bool) *query.Node {
 
 // labelCandidates selects the records in which a label, metadata or another field might satisfy m.
 func labelCandidates(m *logql.Matcher) *query.Node {
-	// A record can match without storing the label, if m accepts a missing label or the label is an
-	// internal one such as __error__.
+	// The index cannot help if a record can match without storing the label. That happens if m
+	// accepts a missing label, if the label is an internal one such as __error__, or if m accepts
+	// the default value of service_name or detected_level.
 	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") {
 		return everyRecord()
 	}
@@ -74,7 +75,7 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	}
 	var value *query.Node
 	switch {
-	case mayMatchArray(m): // The label is the array's JSON, but the index has only its elements.
+	case mayMatchArray(m): // The index has only an array's elements, not its JSON text.
 		value = query.Has("")
 	case m.Regexp == nil:
 		value = query.Equals("", m.Value)
@@ -94,7 +95,8 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	return stored
 }
 
-// mayMatchArray reports whether m may match a value that starts with a bracket.
+// mayMatchArray reports whether m might match the JSON text of an array, that is, a value that
+// starts with "[".
 func mayMatchArray(m *logql.Matcher) bool {
 	if m.Negated {
 		return true
@@ -110,7 +112,8 @@ func mayMatchArray(m *logql.Matcher) bool {
 	if err != nil {
 		return true
 	}
-	// Follow every path from the start to the first instruction that consumes a character.
+	// Follow every path through the compiled regular expression, up to the first instruction that
+	// consumes a character.
 	visited := map[uint32]bool{}
 	for pending := []uint32{uint32(program.Start)}; len(pending) > 0; pending = pending[1:] {
 		if visited[pending[0]] {
@@ -189,10 +192,10 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 	if e.Regexp != nil || e.Negated {
 		return everyRecord()
 	}
-	// A space in the value may stand for an invalid character in the text, which the parser
-	// replaced. Turn spaces into commas, so that splitFragments splits the value there too.
+	// The parser replaces invalid characters with spaces, so a space in the value might not be in
+	// the text. Turn spaces into commas, so that splitFragments splits the value there too.
 	inText := textCandidates(logql.Literal{Text: strings.ReplaceAll(e.Value, " ", ",")})
-	if e.Parser == "logfmt" { // logfmt resolves escape sequences in quoted values.
+	if e.Parser == "logfmt" { // An escape sequence can hide the value from the index.
 		inText = anyOf(inText, query.Contains(textField, `\`))
 	}
 	return anyOf(labelCandidates(e.Matcher), inText)
@@ -220,9 +223,12 @@ func comparisonCandidates(c logql.Comparison) *query.Node {
 // memberCandidates selects the records from which the json stage might extract a label with the
 // given name and a value that satisfies accept.
 func memberCandidates(name string, accept func(value []byte) bool) *query.Node {
-	// The parser trims keys and skips empty ones, so compare only letters and digits.
+	// The json stage trims keys and skips empty keys when it builds a label's name, so compare only
+	// the letters and digits of the name and the path.
 	want := record.Alphanumeric(name)
 	hasName := memoize(func(path string) bool { return record.Alphanumeric(path) == want })
+	// The json stage replaces U+FFFD with a space, so a value that contains U+FFFD is always a
+	// candidate.
 	value := satisfies(func(v []byte) bool { return accept(v) || bytes.ContainsRune(v, utf8.RuneError) })
 	// The json stage also extracts the first members of an invalid object, which is stored as a
 	// text line.

@@ -20,8 +20,8 @@ var serviceSources = []string{
 	"container_name", "k8s_container_name", "component", "workload", "job", "k8s_job_name",
 }
 
-// fieldOrDefault returns a field of an entry. If the entry has declared labels but not that field,
-// it returns the value that Loki would have added, if there is one.
+// fieldOrDefault returns the named field of an entry. If the field is missing and the entry's
+// sender declared labels, it computes service_name and detected_level as Loki would.
 func fieldOrDefault(entry *record.Entry, name string) ([]byte, bool) {
 	if name == textField && !entry.IsObject && len(entry.Labels) > 0 {
 		// In a text line, the field "msg" only stores the text. A query must not mistake it for the

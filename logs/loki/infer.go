@@ -19,8 +19,9 @@ const (
 // messageFields are never labels, however often their values repeat.
 var messageFields = []string{"msg", "message", "log", "body", "event"}
 
-// inferLabels returns the sorted names of the fields that act as stream labels in lines whose
-// sender declared none. It decides from a sample of the lines that match a query's selector.
+// inferLabels returns the sorted names of the fields that act as stream labels. These fields are
+// used for lines whose sender declared no labels. inferLabels chooses them from a sample of the
+// lines that match the query's selector.
 //
 // The level is always a label. Another field is a label if its values are short strings and repeat
 // often: the number of distinct values must be at most the square root of the number of lines that

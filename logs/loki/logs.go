@@ -134,8 +134,8 @@ func (r *request) groupByStream(reader *recordReader, hits []store.Hit) ([]*stre
 // labelBytes estimates the memory that a map entry needs besides its name and value.
 const labelBytes = 64
 
-// showExtraFields adds fields of the current entry to the pipeline's result, if a user could not
-// see them otherwise.
+// showExtraFields makes the pipeline's result include fields of the current entry that a user could
+// not otherwise see.
 //
 // A line with declared labels gets detected_level, which Grafana uses for colors. A text line
 // without declared labels gets all its fields, because earlier versions stored labels and metadata
@@ -153,9 +153,10 @@ func (r *recordReader) showExtraFields() {
 	}
 }
 
-// kindOf returns the category in which to show a label of the current entry. An inferred label stays
-// a stream label if a parser extracts the same value, because Grafana finds a line's context by its
-// stream labels. The fields from showExtraFields are metadata.
+// kindOf returns the category in which to show a label of the current entry. An inferred label
+// remains a stream label even if a parser extracts it again with the same value. This matters
+// because Grafana uses a line's stream labels to query the surrounding lines. The fields that
+// showExtraFields added are shown as metadata.
 func (r *recordReader) kindOf(label logql.ResultLabel) logql.Kind {
 	if len(r.view.Labels) > 0 {
 		return label.Kind

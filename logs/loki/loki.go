@@ -7,10 +7,10 @@
 //  2. Package record restores each candidate's original text, labels and metadata (reader.go).
 //  3. Package logql runs the query's pipeline on them. Only this step decides what matches.
 //
-// A log query returns the first lines that match (logs.go), and tail.go follows new ones. A metric
-// query passes all matches to package metric (metrics.go), and browse.go counts them by stream. If
-// a line cannot be read or a limit is exceeded, the request fails instead of returning a partial
-// result.
+// A log query returns the first lines that match (logs.go), and a tail request streams new lines
+// (tail.go). A metric query passes all matching lines to package metric (metrics.go). The routes
+// for labels, series and statistics count the matching lines by stream (browse.go). If a line
+// cannot be read or a limit is exceeded, the request fails instead of returning a partial result.
 //
 // Start with [Routes].
 package loki
@@ -142,8 +142,8 @@ func invalidQuery(err error) error {
 	return serve.Problem(http.StatusBadRequest, "query-invalid", "%v", err)
 }
 
-// Reserve counts memory that the request is about to use. It fails if a limit is exceeded or the
-// request's time is up, and is safe for concurrent use.
+// Reserve counts memory that the request is about to use. It fails if a memory limit is exceeded,
+// or if the request has timed out or been canceled. It is safe for concurrent use.
 func (r *request) Reserve(bytes int) error {
 	requestBytes := r.reservedBytes.Add(int64(bytes))
 	total := r.server.reservedBytes.Add(int64(bytes))

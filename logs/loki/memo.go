@@ -6,8 +6,8 @@ import "sync"
 const maxMemoBytes = 64 << 10
 
 // memoize returns a predicate that caches the results of test, and is safe for concurrent use. The
-// store calls such predicates for the paths and shapes of every block, and most blocks have the
-// same paths and shapes.
+// store calls such predicates on the field paths and line shapes (lines with blank values) of every
+// block. Most blocks have the same paths and shapes, so most calls hit the cache.
 func memoize[T string | []byte](test func(T) bool) func(T) bool {
 	var mu sync.Mutex
 	results, bytes := map[string]bool{}, 0

@@ -65,7 +65,8 @@ func (r *request) timeParam(name string, fallback int64) (int64, error) {
 	return t.UnixNano(), nil
 }
 
-// durationParam returns a parameter that is a duration or a number of seconds.
+// durationParam parses a parameter that is a duration or a number of seconds. It returns fallback
+// if the parameter is not set.
 func (r *request) durationParam(name string, fallback time.Duration) (time.Duration, error) {
 	text := r.form.Get(name)
 	if text == "" {
@@ -122,6 +123,7 @@ func (r *request) steps(times timeRange) (metric.Steps, error) {
 			"between start and end, but the step is %v", maxSteps, step)
 	}
 	interval := int64(step)
+	// Unix nanoseconds overflow an int64 in April 2262.
 	if times.to > math.MaxInt64-interval {
 		return metric.Steps{}, serve.Invalid("end", "must be at least one step before April 2262")
 	}
@@ -159,7 +161,7 @@ func (r *request) rejectUnlessZero(name string) error {
 	return err
 }
 
-// parseLogQuery parses a query that must not be a metric query. An empty one selects every line.
+// parseLogQuery parses a log query, and rejects a metric query. An empty text selects every line.
 func parseLogQuery(text string) (*logql.LogQuery, error) {
 	if text == "" {
 		text = "{}"

@@ -11,8 +11,8 @@ import (
 	"dongne/logs/logql/metric"
 )
 
-// categorizeFlag is sent by clients that want a line's metadata and parsed labels next to the line.
-// Other clients get them as part of the stream's labels.
+// categorizeFlag is sent by clients that want each line's metadata and parsed labels returned with
+// that line. For other clients, the metadata and parsed labels are merged into the stream's labels.
 const categorizeFlag = "categorize-labels"
 
 // encodingFlags returns the flags that the client sent and that this package supports.
@@ -37,8 +37,8 @@ func writeData(w http.ResponseWriter, data any) error {
 	}{"success", data})
 }
 
-// writeResult writes the result of a query. The order of the members matters, because Grafana
-// decodes the result as it reads it, and needs the type and the flags first.
+// writeResult writes the result of a query. The order of the JSON members matters. Grafana decodes
+// the response as it arrives, so it needs resultType and encodingFlags before result.
 func (r *request) writeResult(w http.ResponseWriter, resultType string, result any) error {
 	var flags []string
 	if resultType == "streams" {
@@ -56,7 +56,7 @@ func (r *request) writeResult(w http.ResponseWriter, resultType string, result a
 	}{resultType, flags, result, map[string]any{"summary": summary}})
 }
 
-// pointJSON is encoded as Unix seconds, followed by the value as a string.
+// pointJSON is encoded as a JSON array of the time in Unix seconds and the value as a string.
 type pointJSON metric.Point
 
 // MarshalJSON implements json.Marshaler.

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	maxCacheBytes   = 16 << 20 // for the samples that all workers of a scan cache
+	maxCacheBytes   = 16 << 20 // for the sample caches of all workers of one scan together
 	cacheEntryBytes = 96       // the overhead of a cache entry, in addition to the record and the labels
 )
 
@@ -29,7 +29,7 @@ type sampleQuery struct {
 	covers      func(time int64) bool // selects times within the range; nil selects all
 	inferred    []string              // see inferLabels
 	streamsOnly bool                  // samples have only their stream labels
-	oneIn       int                   // if above 1, read only a sample of the lines; see store.Scan
+	oneIn       int                   // if above 1, only one block in this many is read
 }
 
 // needs returns the parts of a record that a sample depends on, or nil if it may depend on the
@@ -48,11 +48,12 @@ func (s *sampleQuery) needs() *record.Needs {
 	}
 }
 
-// sampleVisitor receives a sample and its times. At least the first time satisfies
-// sampleQuery.covers.
+// sampleVisitor receives a sample and the times at which it occurs. The first time is known to
+// satisfy sampleQuery.covers, but the other times have not been checked.
 type sampleVisitor func(times []int64, s sample) error
 
-// readSamples passes the samples that the pipeline keeps to one visitor per worker.
+// readSamples runs the query's pipeline, and passes the resulting samples to visitors. It calls
+// newVisitor once for each of the store's workers.
 //
 // The store reads only the values that the query needs, and leaves the others blank. Most records
 // are then identical to an earlier one, so the pipeline runs only on the few distinct ones.

@@ -128,6 +128,8 @@ func (s *socket) readFrame() (opcode byte, payload []byte, err error) {
 	if _, err := io.ReadFull(s.reader, header[:]); err != nil {
 		return 0, nil, err
 	}
+	// The second byte has the mask bit and a 7-bit length. A length of 126 or 127 means that the
+	// real length follows in 2 or 8 bytes.
 	masked, length := header[1]>>7 == 1, uint64(header[1]&127)
 	switch length {
 	case 126:
@@ -149,5 +151,6 @@ func (s *socket) readFrame() (opcode byte, payload []byte, err error) {
 	for i := range payload {
 		payload[i] ^= mask[i%4]
 	}
+	// The opcode is in the low four bits of the first byte.
 	return header[0] & 15, payload, err
 }

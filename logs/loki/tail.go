@@ -22,7 +22,8 @@ const (
 	firstSearchTimeout = 30 * time.Second // for the lines that exist when a tail starts
 )
 
-// tail sends the newest lines that match over a WebSocket, and then each new line that matches.
+// tail upgrades the request to a WebSocket. It sends the newest existing lines that match the
+// query, and then each new line that matches.
 func (r *request) tail(w http.ResponseWriter) error {
 	defer r.server.tails.Add(-1)
 	if r.server.tails.Add(1) > maxTails {
@@ -98,7 +99,8 @@ func (r *request) newFollower() (*follower, error) {
 
 // receive is the callback of [store.Store.Tail]. The first call has no lines, and signals that the
 // tail has started. During that call, receive searches for the existing lines and sends them.
-// Searching only after the tail has started ensures that no line is missed between the two.
+// Because the search runs after the tail has started, every line is found by the search, by the
+// tail or by both.
 func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	defer f.request.release()
 	if f.initialIDs != nil {
@@ -125,7 +127,8 @@ func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	return f.send(hits, false)
 }
 
-// send sends the lines that match. If skipped is set, it also reports that lines are missing.
+// send sends those hits that match the query. skipped means that the store has skipped some lines,
+// which send then reports in dropped_entries.
 func (f *follower) send(hits []store.Hit, skipped bool) error {
 	streams, err := f.request.groupByStream(f.reader, hits)
 	if err != nil || len(streams) == 0 && !skipped {
