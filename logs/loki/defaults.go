@@ -7,11 +7,14 @@ import (
 )
 
 // Loki adds these two labels when it receives a line (discover_service_name and discover_log_levels
-// in its limits_config). Dashboards rely on them, so we compute them when a query names them. Each
-// line below has the label's name and its default value.
+// in its limits_config). Dashboards rely on them, so we compute them when a query names them.
 const (
-	serviceLabel, unknownService = "service_name", "unknown_service"
-	levelLabel, unknownLevel     = "detected_level", "unknown"
+	serviceLabel = "service_name"
+	levelLabel   = "detected_level"
+
+	// These are the labels' values if nothing else is known.
+	unknownService = "unknown_service"
+	unknownLevel   = "unknown"
 )
 
 // serviceSources are the stream labels that provide service_name, in Loki's order of preference.

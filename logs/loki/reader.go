@@ -37,7 +37,8 @@ func (r *recordReader) load(time int64, raw []byte) {
 	r.entry.Time = time
 	r.entry.Text = r.view.Text
 	r.entry.Labels = r.view.Labels
-	isEmpty := func(l record.Label) bool { return len(l.Value) == 0 } // Loki does not store empty metadata.
+	// Loki does not store empty metadata.
+	isEmpty := func(l record.Label) bool { return len(l.Value) == 0 }
 	r.view.Metadata = slices.DeleteFunc(r.view.Metadata, isEmpty)
 	r.entry.Metadata = r.view.Metadata
 	r.entry.Inferred = nil
