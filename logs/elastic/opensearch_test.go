@@ -42,7 +42,7 @@ func testGenerated(t *testing.T, url string) {
 	loadDocuments(ours, "generated", documents[200:])
 
 	searches := testsize.Number(t, "DONGNE_SEARCHES", 5000)
-	var equal, selective, bothReject, weReject, failures int
+	var equal, selective, bothReject, onlyLogsRejects, failures int
 	for range searches {
 		search := g.search()
 		want, theirRejection := runSearch(theirs, "generated", search)
@@ -54,7 +54,7 @@ func testGenerated(t *testing.T, url string) {
 		case got.Rejected && want.Rejected:
 			bothReject++
 		case got.Rejected:
-			weReject++
+			onlyLogsRejects++
 			t.Logf("rejected: %.300s", ourRejection)
 		case !reflect.DeepEqual(want, got):
 			failures++
@@ -71,8 +71,8 @@ func testGenerated(t *testing.T, url string) {
 	}
 	t.Logf("%d documents, %d searches: %d equal (%d match some documents but not all), "+
 		"%d rejected by both, %d rejected only by logs",
-		len(documents), searches, equal, selective, bothReject, weReject)
-	if 100*weReject > maxRejectedPercent*(equal+weReject) {
+		len(documents), searches, equal, selective, bothReject, onlyLogsRejects)
+	if 100*onlyLogsRejects > maxRejectedPercent*(equal+onlyLogsRejects) {
 		t.Errorf("logs rejected more than %d%% of the valid searches", maxRejectedPercent)
 	}
 	if selective < searches/2 {
