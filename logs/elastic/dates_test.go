@@ -7,7 +7,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestCalendarParse follows Elasticsearch's documentation of range queries and date math.
+// TestCalendarParse checks the period [from, to) that each date denotes. The expected values follow
+// Elasticsearch's documentation of range queries and date math.
 func TestCalendarParse(t *testing.T) {
 	base := calendar{now: time.Date(2026, 3, 1, 12, 34, 56, 789, time.UTC), zone: time.UTC} // a Sunday
 	for _, test := range []struct{ text, format, zone, from, to string }{
@@ -31,6 +32,7 @@ func TestCalendarParse(t *testing.T) {
 		{"1772366400000.5", "", "", "2026-03-01T12:00:00.0005Z", "2026-03-01T12:00:00.000500001Z"},
 		{"1772366400", "epoch_second", "", "2026-03-01T12:00:00Z", "2026-03-01T12:00:01Z"},
 		{"03/02/2026", "epoch_millis||dd/MM/yyyy", "", "2026-02-03T00:00:00Z", "2026-02-04T00:00:00Z"},
+		// A date after 2262 is clamped to the largest Unix time in nanoseconds.
 		{"9999-12-31", "", "", "2262-04-11T23:47:16.854775807Z", "2262-04-11T23:47:16.854775807Z"},
 	} {
 		c, err := base.withOptions(test.format, test.zone)

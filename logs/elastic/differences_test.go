@@ -6,14 +6,17 @@ import (
 )
 
 // A difference is an example of a result that intentionally differs from OpenSearch's.
-// docs/logs-elasticsearch.md lists them, and TestOpenSearch checks that they differ.
+// docs/logs-elasticsearch.md lists the differences, and TestOpenSearch checks that each one still
+// exists.
 type difference struct {
 	name    string
 	members []string // the JSON members of each document, apart from @timestamp and n
 	search  string
-	want    string // our outcome, as JSON
+	want    string // this package's result, as the JSON of the type outcome
 }
 
+// documents returns the example's documents. Document n has the field "n" and a time of n seconds
+// after midnight.
 func (d difference) documents() []string {
 	var documents []string
 	for n, members := range d.members {

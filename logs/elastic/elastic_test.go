@@ -51,7 +51,8 @@ func newStore(t testing.TB, lines ...string) *store.Store {
 	return s
 }
 
-// newClient serves a store. authURL is the URL of the auth service, or "" for none.
+// newClient starts a server for a store, and returns a client for that server. authURL is the URL
+// of the auth service, or "" to disable authentication.
 func newClient(t testing.TB, s *store.Store, authURL string) servetest.Client {
 	t.Helper()
 	all := routes(s, func() time.Time { return now })
@@ -95,8 +96,10 @@ func postSearch(c servetest.Client, path, body string) *searchResponse {
 	return servetest.Decode[*searchResponse](c.Post(path, body).Want(200))
 }
 
-// TestGrafanaRequests sends the requests of Grafana's Elasticsearch data source (pkg/tsdb/elasticsearch in
-// Grafana): log lines, two graphs, the log volume by level, and the slowest service of each filter.
+// TestGrafanaRequests sends the requests of Grafana's Elasticsearch data source
+// (pkg/tsdb/elasticsearch in Grafana), and compares the response with testdata/grafana.json. The
+// requests ask for log lines, two graphs, the log volume by level, and the slowest service for each
+// filter. Set UPDATE=1 to rewrite the expected response.
 func TestGrafanaRequests(t *testing.T) {
 	c := newClientWithLines(t,
 		`{"@timestamp":"2022-11-14T10:40:37.218400Z","_index":"logs-a",`+

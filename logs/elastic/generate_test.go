@@ -17,6 +17,7 @@ func newGenerator(seed uint64) generator { return generator{rand.New(rand.NewPCG
 
 type object = map[string]any
 
+// pick returns a random choice. Callers repeat a choice to make it more likely.
 func pick[T any](g generator, choices ...T) T { return choices[g.IntN(len(choices))] }
 
 func toJSON(v any) string {
@@ -32,7 +33,8 @@ func toJSON(v any) string {
 var (
 	firstTime = time.Date(2025, 10, 20, 0, 0, 0, 0, time.UTC) // Europe's clocks change on the 26th
 
-	unixMillis = regexp.MustCompile(`\d{13}`) // OpenSearch shifts these by time_zone
+	// OpenSearch shifts Unix times by time_zone, but logs does not.
+	unixMillis = regexp.MustCompile(`\d{13}`)
 
 	words = []string{
 		"refused", "Timeout", "timed", "out", "connection", "user_id", "user", "10.0.0.1", "10.0.0.12",
@@ -75,8 +77,9 @@ func (g generator) documents(count int) []string {
 			"@timestamp": timestamp.Format(defaultLayout),
 			"n":          n,
 			"level":      text("level"),
-			"message":    g.sentence(1+g.IntN(6)) + pick(g, "", "", "", strings.Repeat(" long", 52)),
-			"status":     number("status"),
+			// The long suffix makes a message exceed ignoreAbove.
+			"message": g.sentence(1+g.IntN(6)) + pick(g, "", "", "", strings.Repeat(" long", 52)),
+			"status":  number("status"),
 		}
 		for _, optional := range []struct {
 			name  string
@@ -104,6 +107,7 @@ func (g generator) documents(count int) []string {
 func (g generator) sentence(length int) string {
 	sentence := pick(g, words...)
 	for range length - 1 {
+		// Favor the first six words, so that phrases repeat across documents.
 		sentence += pick(g, " ", " ", ", ", " - ") + pick(g, words[:6+g.IntN(len(words)-5)]...)
 	}
 	return sentence
@@ -148,8 +152,8 @@ func escape(text string) string {
 	return b.String()
 }
 
-// wildcard returns a wildcard pattern that matches text. It passes the literal parts through
-// escape.
+// wildcard returns a wildcard pattern that matches text. The function escape is applied to the
+// pattern's literal parts.
 func (g generator) wildcard(text string, escape func(string) string) string {
 	runes := []rune(text)
 	i := g.IntN(len(runes) + 1)
@@ -167,7 +171,8 @@ func (g generator) luceneRange(low, high string) string {
 	return pick(g, "[", "{") + low + " TO " + high + pick(g, "]", "}")
 }
 
-// luceneTerm returns a term for a text, without a field.
+// luceneTerm returns a random term of Lucene's syntax that is derived from text. The term has no
+// field name.
 func (g generator) luceneTerm(text string) string {
 	phrase := `"` + strings.ReplaceAll(text, `\`, `\\`) + `"`
 	if text == "" {
@@ -234,7 +239,7 @@ func (g generator) queryString() object {
 	return object{"query_string": options}
 }
 
-// maybeSet sets an option to one of the values, in a third of the calls.
+// maybeSet sets an option to one of the values with a probability of one third.
 func (g generator) maybeSet(options object, name string, values ...any) {
 	if g.IntN(3) == 0 {
 		options[name] = pick(g, values...)
@@ -297,8 +302,8 @@ func (g generator) query(depth int) object {
 }
 
 func (g generator) metric() object {
-	// Use only fields that exist. For a missing field, OpenSearch 3.5 can report empty parent
-	// buckets.
+	// Use only fields that exist. If a metric's field does not exist, OpenSearch 3.5 can wrongly
+	// report the buckets around that metric as empty.
 	name := pick(g, "status", "took", "codes")
 	return pick(g,
 		object{pick(g, "min", "max", "avg", "sum", "value_count"): object{"field": name}},
@@ -348,7 +353,8 @@ func (g generator) aggregation(depth int) object {
 	return a
 }
 
-// search returns the body of a search. Half of the searches have only a query_string.
+// search returns the body of a random search. In half of the searches, the query is a single
+// query_string.
 func (g generator) search() string {
 	body := object{"query": pick(g, g.queryString(), g.query(2))}
 	if g.IntN(3) == 0 {

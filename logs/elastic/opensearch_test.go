@@ -46,7 +46,7 @@ func testGenerated(t *testing.T, url string) {
 	for range searches {
 		search := g.search()
 		want, theirRejection := runSearch(theirs, "generated", search)
-		want.Total = len(want.Hits) // OpenSearch's total for exists omits texts without tokens
+		want.Total = len(want.Hits) // OpenSearch's total for an exists query omits texts without tokens
 		got, ourRejection := runSearch(ours, "generated", search)
 		switch {
 		case got.Rejected && !strings.HasPrefix(ourRejection, "400"):
@@ -80,8 +80,8 @@ func testGenerated(t *testing.T, url string) {
 	}
 }
 
-// testRecorded checks that the recorded results are OpenSearch's, and that each documented
-// difference still exists.
+// testRecorded checks that OpenSearch still returns the results in recordedFile, and that each
+// documented difference still exists.
 func testRecorded(t *testing.T, url string) {
 	theirs := servetest.NewClient(t, url)
 	loadDocuments(theirs, "recorded", recordedDocuments())

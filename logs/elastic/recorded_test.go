@@ -29,7 +29,8 @@ type outcome struct {
 	Aggregations any   `json:",omitempty"`
 }
 
-// loadDocuments adds documents to an index. OpenSearch creates it with one shard and a dynamic mapping.
+// loadDocuments adds documents to an index. If the client is for OpenSearch, the index is created
+// with one shard and a dynamic mapping.
 func loadDocuments(c servetest.Client, index string, documents []string) {
 	c.T.Helper()
 	const action = "{\"index\":{}}\n"
@@ -38,8 +39,8 @@ func loadDocuments(c servetest.Client, index string, documents []string) {
 		Want(200).WantText(`"errors":false`)
 }
 
-// runSearch runs a search, which is a JSON body or the text of a query_string. It also returns the
-// response if the search is rejected.
+// runSearch runs a search, which is a JSON body or the text of a query_string. If the search is
+// rejected, rejection is the response's status and the start of its body.
 func runSearch(c servetest.Client, index, search string) (o outcome, rejection string) {
 	c.T.Helper()
 	if !strings.HasPrefix(search, "{") {
@@ -83,7 +84,7 @@ func removeInternals(v any) {
 	}
 }
 
-// digest returns the total of an outcome, and a hash of the rest.
+// digest returns a short form of an outcome: its total, followed by a hash of the entire outcome.
 func (o outcome) digest() string {
 	if o.Rejected {
 		return "rejected"
@@ -132,8 +133,8 @@ func TestFilterWithinQuery(t *testing.T) {
 		WantText(`"f":{"doc_count":1}`)
 }
 
-// TestStoreAgreesWithDocuments checks the candidates of generated queries against a scan that
-// decodes and tests every line.
+// TestStoreAgreesWithDocuments runs each generated query twice: once with the store's index, and
+// once as a scan that decodes and tests every line. Both must count the same lines.
 func TestStoreAgreesWithDocuments(t *testing.T) {
 	g := newGenerator(2)
 	documents := g.documents(120)

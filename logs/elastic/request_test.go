@@ -16,10 +16,13 @@ import (
 	"dongne/logs/store"
 )
 
-// TestPagination checks that search_after returns each line once, although many have the same time.
+// TestPagination checks that search_after returns each line exactly once, even though many lines
+// have the same time.
 func TestPagination(t *testing.T) {
 	var lines []string
 	var want []int
+	// Lines 0 to 19 share one time, and lines 20 to 39 share another. The query matches the even
+	// lines.
 	for n := range 40 {
 		tags := []string{`["a","b"]`, `["a"]`}[n%2]
 		lines = append(lines,
@@ -54,7 +57,8 @@ func TestPagination(t *testing.T) {
 			t.Errorf("pages with sort %s have the lines %v, want %v", sort, got, want)
 		}
 	}
-	// Without a tiebreaker, the rest of the millisecond is skipped, as in Elasticsearch.
+	// Without a tiebreaker, the remaining lines in the previous hit's millisecond are skipped, as
+	// in Elasticsearch.
 	first := postSearch(c, "/_search", `{"size":1,"sort":"time"}`).Hits.Hits[0]
 	body := fmt.Sprintf(`{"size":3,"sort":"time","search_after":%s}`, first.Sort)
 	if got := postSearch(c, "/_search", body).numbers(); !slices.Equal(got, []int{20, 21, 22}) {
@@ -69,7 +73,7 @@ func TestPagination(t *testing.T) {
 func TestIndexSelection(t *testing.T) {
 	c := newClientWithLines(t, `{"n":1,"_index":"logs-a"}`, `{"n":2,"_index":"logs-b"}`, `{"n":3,"_index":"logs"}`,
 		`{"n":4}`, `{"n":5,"_index":"shop.1"}`)
-	// The index of each line, by its field n.
+	// indices[n] is the name of the index that line n belongs to. There is no line 0.
 	indices := []string{"", "logs-a", "logs-b", "logs", "logs", "shop.1"}
 	for path, want := range map[string][]int{
 		"/_all/_search":            {1, 2, 3, 4, 5},
@@ -96,7 +100,8 @@ func TestIndexSelection(t *testing.T) {
 	}
 }
 
-// TestFieldNames covers the fields that the generated documents lack.
+// TestFieldNames covers fields that the generated documents lack: a member named "keyword", a date
+// that is not the line's time, and a time alias that holds a number.
 func TestFieldNames(t *testing.T) {
 	c := newClientWithLines(t,
 		`{"n":1,"search":{"keyword":"Red bike"},"seen":"2026-03-01T20:30:00+09:00","ts":3,"@timestamp":"2026-02-01T00:00:00Z"}`,
@@ -118,7 +123,8 @@ func TestFieldNames(t *testing.T) {
 	}
 }
 
-// TestSourceFiltering checks that _source has the selected fields, in their original spelling.
+// TestSourceFiltering checks that _source has the selected fields, and that their values are not
+// reformatted.
 func TestSourceFiltering(t *testing.T) {
 	const (
 		a    = `"a":{"b":1.0,"c":{"d":"é\u00e9"}}`
@@ -294,6 +300,8 @@ func TestMapping(t *testing.T) {
 
 // TestMultiSearchErrors checks that an invalid search does not affect the other searches.
 func TestMultiSearchErrors(t *testing.T) {
+	// Each search is a header line and a body line. The first search has an empty header and is
+	// valid. The second has an unknown header key, and the third has an unsupported query.
 	const body = `
 {"size":0}
 {"routes":1}
@@ -334,7 +342,8 @@ func TestCompressedBody(t *testing.T) {
 	c.Post("/_count", "x", "Content-Encoding", "br").WantText("Content-Encoding [br] is not supported")
 }
 
-// TestTypedKeys checks the prefixes by which typed clients decode aggregations.
+// TestTypedKeys checks the type prefixes that typed_keys adds to the names of aggregations. Typed
+// clients use the prefixes to decode the results.
 func TestTypedKeys(t *testing.T) {
 	newClientWithLines(t, `{"s":"a","n":1,"f":0.5}`).Post("/_search?typed_keys=true&size=0", `{"aggs":{
 		"a":{"terms":{"field":"s"},"aggs":{"b":{"avg":{"field":"n"}}}},
