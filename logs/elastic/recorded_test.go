@@ -145,12 +145,15 @@ func TestStoreAgreesWithDocuments(t *testing.T) {
 		if selected.Rejected {
 			continue
 		}
-		scan := object{"value_count": object{"field": "none"}} // prevents the use of the index
-		filter := object{"aggs": object{"a": object{"filter": query}, "b": scan}}
+		// Run the query as the filter aggregation "a". The metric "b" needs decoded lines, which
+		// prevents the use of the index.
+		metric := object{"value_count": object{"field": "none"}}
+		filter := object{"aggs": object{"a": object{"filter": query}, "b": metric}}
 		scanned, _ := runSearch(c, defaultIndex, toJSON(filter))
 		want := object{"a": object{"doc_count": float64(selected.Total)}, "b": object{"value": 0.0}}
 		diff := cmp.Diff(want, scanned.Aggregations)
-		if !scanned.Rejected && diff != "" || len(selected.Hits) != selected.Total {
+		countsDiffer := !scanned.Rejected && diff != ""
+		if countsDiffer || len(selected.Hits) != selected.Total {
 			t.Errorf("%s: the indexed search has %d hits, want the same total as a scan "+
 				"(-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)
 		}
