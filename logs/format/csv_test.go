@@ -11,9 +11,9 @@ import (
 // describeTable parses text as a table in the named format. For each record, it returns a line with
 // the Unix time and the fields, each as {name value isNumber}. It returns "" if the text is not a
 // table.
-func describeTable(t *testing.T, name, text string) (all string) {
+func describeTable(t *testing.T, formatName, text string) (all string) {
 	t.Helper()
-	r, err := New(name, "")
+	r, err := New(formatName, "")
 	testcheck.NoError(t, err)
 	table := r.Table([]byte(text), now)
 	if table == nil {

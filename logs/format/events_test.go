@@ -171,7 +171,7 @@ func TestEventsTakeLinearTime(t *testing.T) {
 
 func TestCut(t *testing.T) {
 	// Cut must return the length of the first string when it gets both strings together.
-	for _, test := range []struct{ sent, held string }{
+	for _, test := range []struct{ complete, incomplete string }{
 		{"", "a"},
 		{"a\n", "b\nc"},
 		{"a\n", "b\n\tat x\n"},
@@ -183,8 +183,8 @@ func TestCut(t *testing.T) {
 		{cri(1, "stdout F a") + cri(1, "stderr F b"), cri(9, "stderr P c")},
 		{strings.Repeat("x", maxLineBytes) + "\n", "a"},
 	} {
-		if got := new(Reader).Cut([]byte(test.sent+test.held), now); got != len(test.sent) {
-			t.Errorf("Cut(%.200q) = %d, want %d", test.sent+test.held, got, len(test.sent))
+		if got := new(Reader).Cut([]byte(test.complete+test.incomplete), now); got != len(test.complete) {
+			t.Errorf("Cut(%.200q) = %d, want %d", test.complete+test.incomplete, got, len(test.complete))
 		}
 	}
 }
@@ -237,7 +237,7 @@ func TestEventsLoseNothing(t *testing.T) {
 // report is a separate event, except that a Python traceback continues a warning or an error.
 func TestCrashReportBoundaries(t *testing.T) {
 	const group = "  + Exception Group Traceback (most recent call last):\n  | ExceptionGroup: a"
-	for crash, want := range map[string]string{
+	for crash, wantLevel := range map[string]string{
 		pythonChain: "error",
 		group:       "error",
 		goPanic:     "fatal",
@@ -251,15 +251,15 @@ func TestCrashReportBoundaries(t *testing.T) {
 		"/srv/bin/www:1\nthrow 3\n^\n3\n\nNode.js v20":                                        "error",
 		"node:fs:573\n  f(\n  ^\n\nError: ENOENT\n\nNode.js v20":                              "error",
 	} {
-		if got := line.LevelInMessage([]byte(crash)); got != want {
-			t.Errorf("LevelInMessage(%q) = %q, want %q", crash, got, want)
+		if got := line.LevelInMessage([]byte(crash)); got != wantLevel {
+			t.Errorf("LevelInMessage(%q) = %q, want %q", crash, got, wantLevel)
 		}
-		for before, isFailure := range map[string]bool{
+		for before, ownsTraceback := range map[string]bool{
 			secondLine: false, "started": false, firstLine + "\n" + pythonTrace: false,
 			firstLine: true, "level=warn msg=retry": true, "E1221 11:00:09.000001 1 a.py:7] x": true,
 		} {
 			want := []string{before, crash, secondLine}
-			if isFailure && strings.Contains(crash, "Traceback") {
+			if ownsTraceback && strings.Contains(crash, "Traceback") {
 				want = []string{before + "\n" + crash, secondLine}
 			}
 			var got []string
