@@ -8,9 +8,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// describeTable parses text as a table in the named format. For each record, it returns a line with
-// the Unix time and the fields, each as {name value isNumber}. It returns "" if the text is not a
-// table.
+// describeTable parses text as a table in the given format, where "" means detection. For each
+// record, it returns a line with the Unix time in seconds (0 if there is none) and the fields, each
+// as {name value isNumber}. It returns "" if the text is not a table.
 func describeTable(t *testing.T, formatName, text string) (all string) {
 	t.Helper()
 	r, err := New(formatName, "")
@@ -66,8 +66,8 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 		"Excel": "\uFEFF" +
 			strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
-		// The Excel case ends its rows with CRLF. It writes the newline within a value as NUL, so
-		// that this newline is not converted too. Change it back.
+		// The Excel case converts every newline to CRLF. To protect the newline inside a value from
+		// that conversion, the case replaces it with NUL. Restore that newline here.
 		got := strings.ReplaceAll(describeTable(t, "", text), "\x00", "\n")
 		if got != want {
 			t.Errorf("%s: records = %s\nwant %s", name, got, want)
@@ -80,7 +80,8 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 }
 
 // TestTableWithFormatCSVAcceptsMalformedRecords covers extra separators, stray quotes and a value
-// that is very long. Each field is printed as {name value isNumber}.
+// that is very long. Each wanted record has the time 0, followed by its fields as {name value
+// isNumber}.
 func TestTableWithFormatCSVAcceptsMalformedRecords(t *testing.T) {
 	for text, want := range map[string]string{
 		"a;b\n1;2;3\n":         "0[{a 1 true} {b 2;3 false}]\n",

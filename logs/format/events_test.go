@@ -25,8 +25,12 @@ const (
 		pythonTrace
 )
 
-// describeEvents returns each event of a file as a string such as "stdout @3 text". That is the
-// values of its labels, then @ and the seconds of Event.Time if it is set, and then its text.
+// describeEvents returns each event of a file as a string such as "stdout @3 text". The string has
+// these parts:
+//
+//   - the values of the event's labels, if any
+//   - "@" and the second of Event.Time, if that time is set
+//   - the event's text
 func describeEvents(file string) (events []string) {
 	for e := range new(Reader).Events([]byte(file), now) {
 		prefix := ""
@@ -46,6 +50,7 @@ func cri(second int, rest string) string {
 	return fmt.Sprintf("2026-12-21T11:00:%02d.5Z %s\n", second, rest)
 }
 
+// docker returns a line in the format of Docker's json-file driver. Its time is always second 3.
 func docker(text string) string {
 	return fmt.Sprintf(`{"log":%q,"stream":"stdout","time":"2026-12-21T11:00:03Z"}`+"\n", text)
 }
@@ -83,6 +88,7 @@ func TestEventBoundaries(t *testing.T) {
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
 			got := describeEvents(strings.ReplaceAll(strings.Join(events, "\n")+"\n\n", "\n", newline))
+			// A JSON event that spans several lines keeps its carriage returns.
 			for i := range got {
 				if got[i][0] == '{' {
 					got[i] = strings.ReplaceAll(got[i], "\r", "")
@@ -95,6 +101,8 @@ func TestEventBoundaries(t *testing.T) {
 	}
 }
 
+// TestEventTimesAndContainers checks the labels, times and texts of events. In a wanted event, "@2"
+// means that Event.Time is at second 2, and any word before it is a label's value.
 func TestEventTimesAndContainers(t *testing.T) {
 	const object = `{"time":"2026-12-21T11:00:07Z"}`
 	part := strings.Repeat("x", 16<<10)
@@ -170,7 +178,7 @@ func TestEventsTakeLinearTime(t *testing.T) {
 }
 
 func TestCut(t *testing.T) {
-	// Cut must return the length of the first string when it gets both strings together.
+	// Each input is complete followed by incomplete. Cut must return the length of complete.
 	for _, test := range []struct{ complete, incomplete string }{
 		{"", "a"},
 		{"a\n", "b\nc"},
@@ -189,7 +197,8 @@ func TestCut(t *testing.T) {
 	}
 }
 
-// TestCutKeepsEvents checks that a file has the same events wherever a sender stops reading it.
+// TestCutKeepsEvents checks that cutting a file with Cut does not change its events, no matter how
+// much of the file Cut has seen.
 func TestCutKeepsEvents(t *testing.T) {
 	pieces := []string{
 		firstLine + "\n", javaTrace + "\n", goPanic + "\n", pythonChain + "\n", "\n", "text\n", "{}\n",
@@ -254,6 +263,8 @@ func TestCrashReportBoundaries(t *testing.T) {
 		if got := line.LevelInMessage([]byte(crash)); got != wantLevel {
 			t.Errorf("LevelInMessage(%q) = %q, want %q", crash, got, wantLevel)
 		}
+		// Each key is the event before the crash report. Its value is true if a Python traceback
+		// continues that event.
 		for before, ownsTraceback := range map[string]bool{
 			secondLine: false, "started": false, firstLine + "\n" + pythonTrace: false,
 			firstLine: true, "level=warn msg=retry": true, "E1221 11:00:09.000001 1 a.py:7] x": true,

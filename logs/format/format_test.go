@@ -80,6 +80,7 @@ func TestNew(t *testing.T) {
 	if fields, _ := r.Read([]byte("a=1 b=2"), now); fields != nil {
 		t.Errorf("Read of a logfmt line with format log4j = %v, want no fields", fields)
 	}
+	// "nginx" is not a format name, and "Seoul" is not a zone name.
 	for _, bad := range []struct{ format, zone string }{{format: "nginx"}, {zone: "Seoul"}} {
 		if _, err := New(bad.format, bad.zone); err == nil {
 			t.Errorf("New(%q, %q) succeeded, want an error", bad.format, bad.zone)
