@@ -24,6 +24,7 @@ func describeFound(clock Clock, text string) string {
 }
 
 func TestFind(t *testing.T) {
+	// Each key is the wanted result of describeFound for all texts under it.
 	for want, texts := range map[string][]string{
 		"03-04 09:00:01": {
 			"ERROR 2026-03-04 09:00:01 level first",
@@ -83,7 +84,8 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestReadISO compares the fast path with the general scanner.
+// TestReadISO checks that readISO agrees with the general readDateAndTime. Its inputs are a valid
+// timestamp with one byte replaced.
 func TestReadISO(t *testing.T) {
 	const valid = "2026-03-04 09:00:01.5"
 	for i := range len(valid) {

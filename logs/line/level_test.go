@@ -64,6 +64,7 @@ func TestLevel(t *testing.T) {
 
 func TestLevelInMessage(t *testing.T) {
 	const date = " [28/Dec/2026:10:00:00 +0000] "
+	// Each key is the wanted level for all texts under it. The key "" means no level.
 	for want, texts := range map[string][]string{
 		"": {
 			"192.0.2.7 - -" + date + `"GET /orders?state=ERROR HTTP/1.1" 200 5`,

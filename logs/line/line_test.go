@@ -17,7 +17,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// describeScalars returns path=text:kind for each scalar of a line, as this package reads it.
+// describeScalars returns a string of the form "path=text:kind" for each scalar of a line.
 func describeScalars(raw []byte, cells []Cell) (all []string) {
 	for i, path := range Paths(raw, cells) {
 		c := cells[i]
@@ -93,8 +93,9 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 	}
 	hasWhitespace := bytes.ContainsAny(raw, " \t\r\n") // as in "[ ]"
 	if hasWhitespace || bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) {
-		// The line may have an empty array or object, which Scan reports as a scalar and
-		// referenceScalars does not. Only check for panics.
+		// The line might have an empty array or object. Scan reports those as scalars, but
+		// referenceScalars does not, so the results cannot be compared. Check only that
+		// describeScalars does not panic.
 		describeScalars(raw, cells)
 		return
 	}

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// timestampLines maps lines from real loggers and services to their time, in seconds after
-// 2026-12-21T11:00 UTC. "" means that the line has no valid time.
+// timestampLines maps lines from real loggers and services to their times. All times are in the
+// minute 2026-12-21T11:00 UTC, so each value is only the seconds. "" means that the line has no
+// valid time.
 var timestampLines = map[string]string{
 	`{"time":"2026-12-21T20:00:00.123456789+09:00","msg":"slog"}`:                           "00.123456789",
 	`{"ts":1797850801.25,"msg":"zap"}`:                                                      "01.25",
