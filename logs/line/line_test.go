@@ -78,10 +78,8 @@ func nestingDepth(raw []byte) (deepest int) {
 // same scalars.
 func compareWithEncodingJSON(t *testing.T, raw []byte) {
 	cells, err := Scan(raw, nil)
-	want := json.Valid(raw) && bytes.HasPrefix(bytes.TrimLeft(raw, " \t\r\n"), []byte("{")) && utf8.Valid(raw)
-	if want && nestingDepth(raw) > MaxDepth {
-		want = false
-	}
+	isObject := bytes.HasPrefix(bytes.TrimLeft(raw, " \t\r\n"), []byte("{"))
+	want := json.Valid(raw) && isObject && utf8.Valid(raw) && nestingDepth(raw) <= MaxDepth
 	if (err == nil) != want {
 		t.Fatalf("Scan(%q) = %v, want valid: %v", raw, err, want)
 	}
@@ -239,11 +237,11 @@ func TestTime(t *testing.T) {
 		}
 	}
 	const seconds = 1734485153
-	// A want of -1 means that the text is not a time.
+	const invalid = -1 // the text is not a time
 	for text, want := range map[string]int64{
 		"2026-12-18 01:25:53":      1797557153e9,
 		"2026-12-18T01:25:53+0900": 1797557153e9 - 32400e9,
-		"2026-12-18t01:25:53,":     -1,
+		"2026-12-18t01:25:53,":     invalid,
 		"1734485153":               seconds * 1e9,
 		"1734485153.25":            seconds*1e9 + 25e7,
 		"1734485153123":            seconds*1e9 + 123e6,
@@ -253,29 +251,29 @@ func TestTime(t *testing.T) {
 		"2026-12-18T01:25:53 GMT":  1797557153e9,
 		"631152000":                631152000e9,
 		// Small numbers are durations or uptimes.
-		"-1":        -1,
-		"0":         -1,
-		"35":        -1,
-		"0.004":     -1,
-		"350000000": -1,
+		"-1":        invalid,
+		"0":         invalid,
+		"35":        invalid,
+		"0.004":     invalid,
+		"350000000": invalid,
 
 		"1734485153.":           seconds * 1e9,
-		"":                      -1,
-		"yesterday":             -1,
-		"2023-02-29T00:00:00Z":  -1,
-		"9999-12-31T23:59:59Z":  -1,
-		"1677-01-01T00:00:00Z":  -1,
-		"2026-13-01T00:00:00Z":  -1,
-		"2026-12-18T24:00:00Z":  -1,
-		"2026-12-18T01:25:53.Z": -1,
-		"99999999999999999999":  -1,
-		"1e9":                   -1,
-		"1.x":                   -1,
-		"-":                     -1,
-		"9300000000":            -1, // the year 2264 does not fit in nanoseconds
+		"":                      invalid,
+		"yesterday":             invalid,
+		"2023-02-29T00:00:00Z":  invalid,
+		"9999-12-31T23:59:59Z":  invalid,
+		"1677-01-01T00:00:00Z":  invalid,
+		"2026-13-01T00:00:00Z":  invalid,
+		"2026-12-18T24:00:00Z":  invalid,
+		"2026-12-18T01:25:53.Z": invalid,
+		"99999999999999999999":  invalid,
+		"1e9":                   invalid,
+		"1.x":                   invalid,
+		"-":                     invalid,
+		"9300000000":            invalid, // the year 2264 does not fit in nanoseconds
 	} {
 		got, ok := Time(String, []byte(text))
-		if ok != (want != -1) || ok && got != want {
+		if ok != (want != invalid) || ok && got != want {
 			t.Errorf("Time(%q) = %d %v, want %d", text, got, ok, want)
 		}
 	}
