@@ -158,7 +158,7 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 			}
 		}
 		const queries = 400
-		var matched, narrowed int
+		var queriesWithMatches, narrowedQueries int
 		for range queries {
 			text := g.query(pick(g, records...))
 			q, err := parseLogQuery(text)
@@ -177,15 +177,15 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 				anyMatch = anyMatch || matches
 			}
 			if anyMatch {
-				matched++
+				queriesWithMatches++
 			}
 			if len(selected) < len(records)/2 {
-				narrowed++
+				narrowedQueries++
 			}
 		}
-		if matched < queries/2 || narrowed < queries/5 {
+		if queriesWithMatches < queries/2 || narrowedQueries < queries/5 {
 			t.Errorf("of %d queries, %d have matches and %d are narrowed by the index; "+
-				"want at least a half and a fifth", queries, matched, narrowed)
+				"want at least a half and a fifth", queries, queriesWithMatches, narrowedQueries)
 		}
 	}
 }

@@ -117,7 +117,7 @@ func TestTailReportsErrors(t *testing.T) {
 // TestInvalidTailRequestsAreRejected checks that a tail needs a WebSocket, a log query and the same origin.
 func TestInvalidTailRequestsAreRejected(t *testing.T) {
 	server := startServer(t)
-	socket := []string{
+	upgradeHeaders := []string{
 		"Upgrade", "websocket", "Connection", "Upgrade",
 		"Sec-WebSocket-Key", "x", "Sec-WebSocket-Version", "13",
 	}
@@ -127,9 +127,9 @@ func TestInvalidTailRequestsAreRejected(t *testing.T) {
 		status  int
 	}{
 		{"query=%7B%7D", nil, 400},
-		{"query=%7B%7D", append([]string{"Origin", "http://a.example"}, socket...), 403},
-		{"query=rate(%7B%7D[1m])", socket, 400},
-		{"query=%7B%7D&delay_for=3", socket, 400},
+		{"query=%7B%7D", append([]string{"Origin", "http://a.example"}, upgradeHeaders...), 403},
+		{"query=rate(%7B%7D[1m])", upgradeHeaders, 400},
+		{"query=%7B%7D&delay_for=3", upgradeHeaders, 400},
 	} {
 		server.Get("/loki/api/v1/tail?"+test.query, test.headers...).Want(test.status)
 	}
