@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestSampledSizesKeepExactCounts checks that the counts stay exact when the bytes come from a sample, and
-// that each group has its own average length.
+// TestSampledSizesKeepExactCounts ingests so many lines that their bytes are estimated from a
+// sample. The line counts must still be exact, and each group's bytes must be based on that group's
+// own average line length.
 func TestSampledSizesKeepExactCounts(t *testing.T) {
 	c := startServer(t)
 	const pairs = sizeSampleLines + 5000

@@ -18,7 +18,8 @@ import (
 )
 
 // These are the pieces of random lines, as JSON source text. They are chosen so that the stored
-// form of a line differs from what LogQL sees: names clash or have dots, and text has escapes.
+// form of a line differs from the form that LogQL sees. For example, some keys become the same
+// label name, and some strings contain escape sequences.
 var (
 	testKeys = []string{
 		"app", "host", "http.status", "http_status", "http-status", "http", "status", "labels.host",
@@ -82,7 +83,8 @@ func (g generator) fields() (fields []record.Field) {
 	return fields
 }
 
-// record returns a random record, in the format of this release or of an earlier one.
+// record returns a random stored record. Half of the records come from the builder, and the others
+// are plain JSON objects, as earlier releases stored them.
 func (g generator) record(builder *record.Builder) []byte {
 	switch g.IntN(6) {
 	case 0:
@@ -113,6 +115,7 @@ func (g generator) query(raw []byte) string {
 		reader.load(0, raw)
 		reader.process()
 		for _, label := range reader.pipeline.Labels() {
+			// Add each parsed label twice, so that it is more likely to be picked.
 			labels = append(labels, label.Label, label.Label)
 		}
 	}
@@ -134,8 +137,8 @@ func (g generator) query(raw []byte) string {
 		fmt.Sprintf(`{} | json | line_format "{{.app}}" |= %q`, part))
 }
 
-// TestCandidatesIncludeEveryMatch compares the index's selection with a run over all records. Half
-// of the records are in a split, and half are in memory.
+// TestCandidatesIncludeEveryMatch checks that the index selects every record that the pipeline
+// keeps. Half of the records are in a split, and half are in memory.
 func TestCandidatesIncludeEveryMatch(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 64) {
 		g := generator{rand.New(rand.NewPCG(seed, 0))}
@@ -183,6 +186,8 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 				narrowedQueries++
 			}
 		}
+		// The test is only meaningful if enough queries match, and if the index excludes records
+		// for enough of them.
 		if queriesWithMatches < queries/2 || narrowedQueries < queries/5 {
 			t.Errorf("of %d queries, %d have matches and %d are narrowed by the index; "+
 				"want at least a half and a fifth", queries, queriesWithMatches, narrowedQueries)

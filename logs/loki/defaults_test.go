@@ -7,8 +7,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestLabelsAgreeWithLoki checks which labels a query sees on pushed lines. Loki 3.7.8 with its
-// default limits returns the same counts.
+// TestLabelsAgreeWithLoki checks which labels a query sees on pushed lines, by counting the lines
+// that match. A count of "" means that no line matches. Loki 3.7.8 with its default limits returns
+// the same counts.
 func TestLabelsAgreeWithLoki(t *testing.T) {
 	c := startServer(t)
 	c.Post("/loki/api/v1/push", `{"streams":[

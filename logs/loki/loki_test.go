@@ -37,8 +37,8 @@ func openStore(t *testing.T) *store.Store {
 	return lines
 }
 
-// startServer serves an empty store on a TCP port, which the tests of WebSockets need. The options can
-// change the server first.
+// startServer serves an empty store on a real TCP port, because the WebSocket tests need one. Each
+// option modifies the server before it starts.
 func startServer(t *testing.T, options ...func(*server)) servetest.Client {
 	t.Helper()
 	lines := openStore(t)
@@ -104,7 +104,8 @@ func TestRecordedClientRequests(t *testing.T) {
 	}
 }
 
-// TestEmptyRangeHasNoLines checks that the range from 0 to 0 has no lines, like every other empty range.
+// TestEmptyRangeHasNoLines checks that the range from 0 to 0 has no lines. The store itself would
+// interpret that range as all time.
 func TestEmptyRangeHasNoLines(t *testing.T) {
 	c := startServer(t)
 	ingestSamples(c)
@@ -115,8 +116,8 @@ func rangeURL(query string, parameters ...string) string {
 	return "/loki/api/v1/query_range?query=" + url.QueryEscape(query) + "&" + strings.Join(parameters, "&")
 }
 
-// TestPipelineErrorFailsQueryOnlyInWindow checks that a line with __error__ fails a query only if
-// it is in a window.
+// TestPipelineErrorFailsQueryOnlyInWindow checks that a line with __error__ fails a metric query
+// only if the line is in the window of some step.
 func TestPipelineErrorFailsQueryOnlyInWindow(t *testing.T) {
 	c := startServer(t)
 	ingestSamples(c)
@@ -158,7 +159,8 @@ func (e limitedEngine) ScanValues(
 	return e.coverage, err
 }
 
-// TestLimitIsFilled checks that neither short pages nor rejected candidates shorten a result.
+// TestLimitIsFilled checks that a result has as many lines as the limit allows, even if the store
+// returns short pages and the pipeline drops most candidates.
 func TestLimitIsFilled(t *testing.T) {
 	c := startServer(t, func(s *server) {
 		s.engine = limitedEngine{Engine: s.engine, pageLines: 2, coverage: store.Coverage{Complete: true}}
@@ -216,6 +218,7 @@ func TestMemoryIsReleased(t *testing.T) {
 	service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }),
 		io.Discard, serve.Service{Name: "logs", Routes: s.routes()})
 	testcheck.NoError(t, err)
+	// With a step of 1s, the query has too many points for the memory limit.
 	for step, status := range map[string]int{"step=1h": 200, "step=1s": 400} {
 		servetest.Serve(t, service).Get(rangeURL(`vector(1)`, step)).Want(status)
 		if bytes := s.reservedBytes.Load(); bytes != 0 {

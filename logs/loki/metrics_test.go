@@ -26,13 +26,15 @@ func (p *point) UnmarshalJSON(text []byte) error {
 }
 
 // TestMetricWindowsAndStepAlignment checks that a window excludes its start and includes its end,
-// for any step and range. The points are at multiples of the step, and reach at least to both ends
-// of the request's range.
+// for random steps and ranges. It also checks the times of the points. They must be multiples of
+// the step, from the last multiple at or before the request's start to the first one at or after
+// its end.
 func TestMetricWindowsAndStepAlignment(t *testing.T) {
 	server := startServer(t)
 	rng := rand.New(rand.NewPCG(1, 1))
 	var lines strings.Builder
-	// All times and durations in this test are in milliseconds.
+	// All times and durations in this test are in milliseconds. Most are multiples of 250, so that
+	// many lines are exactly on the edge of a window.
 	times := map[string][]int64{}
 	for range 300 {
 		lineTime := now*1000 - 600_000 + rng.Int64N(600_000)/250*250

@@ -39,8 +39,9 @@ func (g generator) aggregation(raw []byte) string {
 			by, query, pick(g, "", "", `|= "pay"`, "| json", "| logfmt")))
 }
 
-// TestSamplesMatchPlainEvaluation compares readSamples, which skips columns and reuses samples,
-// with a run of the pipeline on every complete record.
+// TestSamplesMatchPlainEvaluation checks that readSamples returns the same samples as running the
+// pipeline on every complete record. readSamples differs in that it skips unneeded columns and
+// caches samples.
 func TestSamplesMatchPlainEvaluation(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 64) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
@@ -90,8 +91,9 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 	}
 }
 
-// fillStore stores random records, some in a split and some in memory. Each has copies with other
-// values, so that columns get dictionaries.
+// fillStore stores random records, some in a split and some in memory. It stores up to five copies
+// of each record, with slightly different values, so that the split encodes its columns with
+// dictionaries.
 func (g generator) fillStore(t *testing.T, lines *store.Store) (records [][]byte) {
 	reader, err := format.New("", "")
 	testcheck.NoError(t, err)

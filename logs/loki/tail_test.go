@@ -79,7 +79,8 @@ func (c *socketClient) wantFrame(opcode byte, text string) {
 
 func tailURL(query string) string { return "/loki/api/v1/tail?query=" + url.QueryEscape(query) }
 
-// TestTailSendsExistingThenNewLines checks that the newest lines arrive first, and then each new line once.
+// TestTailSendsExistingThenNewLines checks that a tail first sends the newest existing lines, and
+// then sends each new matching line once.
 func TestTailSendsExistingThenNewLines(t *testing.T) {
 	server := startServer(t)
 	ingestSamples(server)
@@ -95,7 +96,7 @@ func TestTailSendsExistingThenNewLines(t *testing.T) {
 	c.send(framePing, "are you there?")
 	c.wantFrame(framePong, "are you there?")
 	c.send(frameText, strings.Repeat("is ignored ...", 20))
-	const normalStatus = "\x03\xe8" // 1000
+	const normalStatus = "\x03\xe8" // the close status 1000, in big-endian bytes
 	c.send(frameClose, normalStatus)
 	c.wantFrame(frameClose, normalStatus)
 	if _, err := c.reader.ReadByte(); err != io.EOF {
@@ -114,7 +115,8 @@ func TestTailReportsErrors(t *testing.T) {
 	}
 }
 
-// TestInvalidTailRequestsAreRejected checks that a tail needs a WebSocket, a log query and the same origin.
+// TestInvalidTailRequestsAreRejected checks that a tail request must be a WebSocket upgrade, must
+// come from the same origin, must have a log query, and must not set delay_for.
 func TestInvalidTailRequestsAreRejected(t *testing.T) {
 	server := startServer(t)
 	upgradeHeaders := []string{
