@@ -110,7 +110,8 @@ func TestTailReportsErrors(t *testing.T) {
 	ingestSamples(server)
 	c := dial(t, server.URL, tailURL(`{}`))
 	frame, err := io.ReadAll(c.reader)
-	if err != nil || !strings.Contains(string(frame), "\x03\xf3a limit is exceeded") {
+	const errorStatus = "\x03\xf3" // the close status 1011, in big-endian bytes
+	if err != nil || !strings.Contains(string(frame), errorStatus+"a limit is exceeded") {
 		t.Errorf("got %q and %v, want a close frame with status 1011 and the reason", frame, err)
 	}
 }
