@@ -9,7 +9,7 @@ import (
 
 func TestTemplateLimits(t *testing.T) {
 	text := "a=" + strings.Repeat("x", 100_000)
-	const withBytes = `{{$b := now.AppendFormat nil .a}}`
+	const declareBytes = `{{$b := now.AppendFormat nil .a}}`
 	for template, want := range map[string]error{
 		`{{range 1000000000000}}{{end}}`:                           errTooManySteps,
 		`{{range 1000}}{{if eq $.a $.a}}{{end}}{{end}}`:            errTooManySteps,
@@ -20,8 +20,8 @@ func TestTemplateLimits(t *testing.T) {
 		`{{replace "x" .a .a}}`:                                    errTooManySteps,
 		`{{regexReplaceAll "xxx" (trunc 999 .a) .a}}`:              errTooManySteps,
 		`{{printf (repeat 100 "%999999[1]d") 1}}`:                  errTooManySteps,
-		withBytes + `{{printf "%999999d" $b}}`:                     errTooManySteps,
-		withBytes + `{{range 1000}}{{len $b}}{{end}}`:              errTooManySteps,
+		declareBytes + `{{printf "%999999d" $b}}`:                  errTooManySteps,
+		declareBytes + `{{range 1000}}{{len $b}}{{end}}`:           errTooManySteps,
 		`{{printf "%999999d" now.Location}}`:                       errTooManySteps,
 		`{{count (repeat 500 "x{1000}") ""}}`:                      errRegexpTooLarge,
 		`{{count (repeat 3000 "(?:)") ""}}`:                        errRegexpTooLarge,
