@@ -13,9 +13,12 @@ import (
 	_ "dongne/internal/testsize"
 )
 
-// TestConditions checks the conditions that follow from each query. A wanted result lists the name
-// of each label matcher, then each line filter's literals in brackets (with an i if they ignore
-// case), and then each extracted label as parser:name.
+// TestConditions checks the conditions that follow from each query. A wanted result has these
+// parts:
+//
+//   - the name of each label matcher
+//   - the literals of each line filter in brackets, each followed by i if it ignores case
+//   - each matcher on an extracted label, as parser:name
 func TestConditions(t *testing.T) {
 	for query, want := range map[string]string{
 		`{a="1"} | b!="2", c > 1 | (d="3" or e="4")`:               "a b",
@@ -49,7 +52,9 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// checkConditions runs p, and fails if it keeps an entry that an index could have skipped.
+// checkConditions runs the pipeline on an entry, and reports whether the entry is kept. It fails
+// the test if a kept entry violates the query's Conditions, because an index would have skipped
+// that entry.
 func checkConditions(t rapid.TB, p *Pipeline, e *Entry) (keep bool) {
 	keep, _ = p.Process(e)
 	if !keep {

@@ -9,6 +9,7 @@ import (
 
 func TestTemplateLimits(t *testing.T) {
 	text := "a=" + strings.Repeat("x", 100_000)
+	// declareBytes sets $b to a []byte that is as long as the label a.
 	const declareBytes = `{{$b := now.AppendFormat nil .a}}`
 	for template, want := range map[string]error{
 		`{{range 1000000000000}}{{end}}`:                           errTooManySteps,
@@ -38,6 +39,7 @@ func TestTemplateLimits(t *testing.T) {
 
 func TestLongLineLimits(t *testing.T) {
 	text := strings.Repeat("x", 1<<20)
+	// This expression compiles to thousands of instructions.
 	const slow = `(?:x?){1000}[yz]`
 	for _, query := range []string{
 		`{} |~ "` + slow + `"`,
@@ -63,6 +65,7 @@ func TestLongLineLimits(t *testing.T) {
 		t.Error("MayMatch of a value that is too long to test = false, want true")
 	}
 
+	// Every nested label's name repeats the 512 KiB key of the outer object.
 	longNames := `{"` + text[:1<<19] + `":{` + strings.Repeat(`"a":1,`, 80_000) + `"a":1}}`
 	if _, err := compile(t, `{} | json`).Process(newEntry(longNames)); !errors.Is(err, errTooMuchOutput) {
 		t.Errorf("Process of JSON with long names returned %v, want %v", err, errTooMuchOutput)
@@ -100,6 +103,8 @@ func TestCountHandlesManyMatches(t *testing.T) {
 
 func TestLineWithManyLabels(t *testing.T) {
 	const keys = 10_000
+	// In each layout, member formats one key with its value, and line wraps all members. The line
+	// also repeats the key k0, and has a key that clashes with the stream label job.
 	for parser, layout := range map[string]struct{ line, member string }{
 		"logfmt": {"%s k0=again job=x", "k%d=%[1]d "},
 		"json":   {`{%s "k0":"again","job":"x"}`, `"k%d":%[1]d,`},

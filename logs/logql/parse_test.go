@@ -15,7 +15,8 @@ import (
 //	binary operation     (left op right)
 //	with modifiers       (left op bool matching groupLeft groupRight include right)
 //
-// A grouping or a matching is printed as {[labels] without}.
+// A grouping or a matching is printed as {[labels] without}, where without is true or false. The
+// modifiers bool, groupLeft and groupRight are printed as true or false too.
 func outline(e Expr) string {
 	switch e := e.(type) {
 	case *Number:
@@ -153,8 +154,8 @@ func TestParseDuration(t *testing.T) {
 	}
 }
 
-// FuzzQuery checks that Parse returns either a query or an *Error for any text, and that any query
-// runs on any line.
+// FuzzQuery checks that Parse returns either a query or an *Error for any text, and that a valid
+// query can run on any line without a panic.
 func FuzzQuery(f *testing.F) {
 	f.Add(`topk(2, sum by (a) (rate({b!~"e"} |= "f" or "g" | json | k >= 5, (l="m") [5m] offset 1h))) / -2`,
 		`{"f":{"k":"\u00e9"},"k":[5]}`)

@@ -36,7 +36,8 @@ func newEntry(text string) *Entry {
 	return &Entry{Time: 1_700_000_000_123_000_000, Text: []byte(text), Labels: parseLabels("job=api")}
 }
 
-// firstPipeline returns the pipeline of a log query, or of the first range in a metric query.
+// firstPipeline returns the pipeline of a log query, or of the first range aggregation in a metric
+// query. It returns nil if it finds neither.
 func firstPipeline(e Expr) *Pipeline {
 	switch e := e.(type) {
 	case *LogQuery:
@@ -62,9 +63,12 @@ func compile(t testing.TB, query string) *Pipeline {
 	return firstPipeline(e)
 }
 
-// describeResult runs a query on an entry. It returns "dropped", or the start of the error, or the
-// labels as name=value. For a metric query, the sample's value follows the labels. The label
-// __error_details__ is omitted.
+// describeResult runs a query on an entry, and returns one of these results:
+//
+//   - the start of the error message, if Process fails
+//   - "dropped", if the query does not keep the entry
+//   - the labels as name=value, without __error_details__. For a metric query, the sample's value
+//     follows them.
 func describeResult(t *testing.T, query string, e *Entry) string {
 	t.Helper()
 	p := compile(t, query)
@@ -145,7 +149,7 @@ func TestParsers(t *testing.T) {
 
 func TestFilters(t *testing.T) {
 	const text = `GET /api/users status=500 took=1.5s size=2KiB ip=192.0.2.17 v6=2001:db8::5 word=abc`
-	// Each pipeline is mapped to whether it keeps the line.
+	// Each value is true if the stages keep the line.
 	for stages, want := range map[string]bool{
 		`|= "status=5"`: true, `|= "get"`: false, `|= ""`: true, `!= ""`: false, `|= "job"`: false,
 		`|= "x" or "GET"`: true, `!= "x" or "GET"`: false, `!= "x" or "y" |= "GET"`: true,
@@ -176,6 +180,8 @@ func TestFilters(t *testing.T) {
 	}
 }
 
+// TestSamples checks the sample of each metric query. A wanted result is the sample's labels
+// followed by its value, or "dropped", or an error.
 func TestSamples(t *testing.T) {
 	const object = `{"a":"x","b":"","n":"0.5","d":"1m30s","s":"1,5 kB"}`
 	for _, c := range []struct{ query, text, want string }{
@@ -194,7 +200,8 @@ func TestSamples(t *testing.T) {
 		{`sum(sum_over_time({} | json | unwrap a [1m]))`, object, "pipeline error: 'SampleExtractionErr'"},
 		{`sum(sum_over_time({} | json | unwrap a | __error__="" [1m]))`, object, "dropped"},
 
-		// A parser error fails a query only if the query needs the parser and does not ask for errors.
+		// A parser error fails a query only if the query needs a label that the parser has not
+		// extracted yet, and does not refer to __error__.
 		{`rate({} | json [1m])`, "text", "pipeline error: 'JSONParserErr'"},
 		{`sum by (a) (rate({} | json [1m]))`, "text", "pipeline error: 'JSONParserErr'"},
 		{`sum by (a) (rate({} | json [1m]))`, `{"a":1,"cut`, "a=1 1"},

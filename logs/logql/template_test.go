@@ -48,6 +48,7 @@ func TestTemplates(t *testing.T) {
 		`{{date "2006-01-02" now}} {{unixToTime "1700000000" | date "15:04"}}`:      "2026-03-04 22:13",
 		`{{toDateInZone "2006-01-02" "Asia/Seoul" "1970-01-02" | unixEpoch}}`:       "54000",
 
+		// These templates fail when they run.
 		`{{div 1 0}}`: templateError, `{{divf 1 0}}`: templateError, `{{substr 9 2 .job}}`: templateError,
 		`{{duration .job}}`: templateError, `{{.job.x}}`: templateError, `{{count "(" .job}}`: templateError,
 	} {

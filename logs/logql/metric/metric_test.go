@@ -19,7 +19,7 @@ import (
 	"dongne/logs/logql"
 )
 
-// labelsOf returns the set for alternating names and values.
+// labelsOf returns a label set. Its arguments are alternating names and values.
 func labelsOf(pairs ...string) (labels Labels) {
 	for pair := range slices.Chunk(pairs, 2) {
 		labels = labels.with(pair[0], pair[1])
@@ -32,9 +32,9 @@ type testSample struct {
 	Point
 }
 
-// testSource is a Source with fixed samples, keyed by the value of a selector's first matcher. It
-// distributes them over three accumulators, and fails when more than maxBytes are reserved. A
-// maxBytes of 0 means no limit.
+// testSource is a Source with fixed samples. A query gets the samples whose key is the value of its
+// selector's first matcher. Read distributes them over three accumulators. Reserve fails once more
+// than maxBytes are reserved, unless maxBytes is 0.
 type testSource struct {
 	samples            map[string][]testSample
 	reserved, maxBytes int
@@ -201,7 +201,8 @@ func TestVectorAggregationsAgreeWithNaive(t *testing.T) {
 }
 
 // TestOperators checks results that follow from the "Binary operators" and "Metric queries"
-// sections of Loki's documentation. In a query, $name stands for the series of that name.
+// sections of Loki's documentation. In a query, $name stands for the last values of the series in
+// samples[name]. A wanted result lists each series as its labels and its value.
 func TestOperators(t *testing.T) {
 	sampleAt := func(seconds int64, value float64, pairs ...string) testSample {
 		return testSample{labelsOf(pairs...), Point{seconds * 1e9, value}}
@@ -281,6 +282,7 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 		manySeries = append(manySeries, testSample{labelsOf("id", fmt.Sprint(i)), Point{1, 1}})
 	}
 	samples := map[string][]testSample{"one": oneSeries, "many": manySeries}
+	// Each nested label_replace makes the label 20 times as long.
 	growing := `label_replace(vector(1), "a", "xx", "", "")`
 	for range 8 {
 		growing = `label_replace(` + growing + `, "a", "` + strings.Repeat("$1", 20) + `", "a", "(.*)")`
