@@ -39,7 +39,11 @@ func TestConditions(t *testing.T) {
 		for _, literals := range c.Text {
 			var texts []string
 			for _, l := range literals {
-				texts = append(texts, fmt.Sprintf("%q", l.Text)+map[bool]string{true: "i"}[l.IgnoreCase])
+				text := fmt.Sprintf("%q", l.Text)
+				if l.IgnoreCase {
+					text += "i"
+				}
+				texts = append(texts, text)
 			}
 			got = append(got, fmt.Sprint(texts))
 		}
@@ -60,7 +64,7 @@ func checkConditions(t rapid.TB, p *Pipeline, e *Entry) (keep bool) {
 	if !keep {
 		return false
 	}
-	p.Labels()
+	p.Labels() // must not panic
 	contains := func(l Literal) bool {
 		if l.IgnoreCase {
 			return regexp.MustCompile("(?i)" + regexp.QuoteMeta(l.Text)).Match(e.Text)

@@ -72,7 +72,8 @@ func compile(t testing.TB, query string) *Pipeline {
 func describeResult(t *testing.T, query string, e *Entry) string {
 	t.Helper()
 	p := compile(t, query)
-	p.Process(newEntry(`{"left":"over" a=b`)) // No state may remain from this earlier entry.
+	// Process another entry first, to check that none of its state affects the result.
+	p.Process(newEntry(`{"left":"over" a=b`))
 	keep, err := p.Process(e)
 	if err != nil {
 		message, _, _ := strings.Cut(err.Error(), " for series")

@@ -83,7 +83,7 @@ var naiveFunctions = map[string]func(values []float64, seconds float64) float64{
 	"stddev_over_time": func(v []float64, _ float64) float64 { return math.Sqrt(naiveVariance(v)) },
 	"quantile_over_time": func(v []float64, _ float64) float64 {
 		slices.Sort(v)
-		rank := 0.3 * float64(len(v)-1)
+		rank := 0.3 * float64(len(v)-1) // drawRange always uses the quantile 0.3
 		low, high := v[int(math.Floor(rank))], v[int(math.Ceil(rank))]
 		return low + (high-low)*(rank-math.Floor(rank))
 	},
@@ -290,7 +290,7 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 	for _, test := range []struct {
 		query    string
 		maxBytes int
-		want     string
+		want     string // the start of the error message, or "<nil>" for success
 	}{
 		{`stddev_over_time({job="one"} | unwrap v [5s])`, 10_000, "<nil>"},
 		{`quantile_over_time(0.5, {job="one"} | unwrap v [5s])`, 10_000, "out of memory"},
