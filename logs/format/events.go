@@ -271,9 +271,9 @@ func (s *splitter) addJSON(source *stream, text []byte, start int) bool {
 	return true
 }
 
-// findObjectsEnd returns the offset at which the JSON objects that begin at start end. It returns
-// start if no object begins there. It remembers how far a failed scan got, because repeating that
-// scan from each of the following lines would take quadratic time.
+// findObjectsEnd measures the JSON objects at the file offset start, and returns their end offset.
+// It returns start if no object begins there. It remembers how far a failed scan got, because
+// repeating that scan from each of the following lines would take quadratic time.
 func (s *splitter) findObjectsEnd(start int) int {
 	if start < s.noJSONBefore {
 		return start

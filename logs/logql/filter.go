@@ -117,7 +117,8 @@ func requiredLiterals(re *syntax.Regexp) []Literal {
 	case syntax.OpCapture, syntax.OpPlus:
 		return requiredLiterals(re.Sub[0])
 	case syntax.OpConcat:
-		// Any one part of a concatenation is required. Choose the part with the longest literals.
+		// A match contains every part of a concatenation, so use the part with the longest
+		// literals.
 		for _, sub := range re.Sub {
 			if candidate := requiredLiterals(sub); shortestLength(candidate) > shortestLength(literals) {
 				literals = candidate
