@@ -49,8 +49,8 @@ type fieldTest struct {
 	boolean string              // the boolean that matches: "true", "false", or "" for neither
 
 	// allTokens is set for queries that require several tokens, which can be in different elements
-	// of an array. Each of these tests must accept at least one token of the field. The test in the
-	// field text is then used only to select candidates.
+	// of an array. Each of these tests must accept at least one token of the field. The text test
+	// above is then used only to select candidates.
 	allTokens []func(string) bool
 
 	// These functions return index queries that select at least the lines that can pass the text
