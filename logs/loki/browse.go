@@ -56,7 +56,8 @@ func (r *request) newSampleQuery(selector string, groupBy ...string) (sampleQuer
 	}
 	s := sampleQuery{aggregation: &logql.RangeAggregation{Op: "count_over_time", Query: q}, times: times}
 	if len(groupBy) > 0 {
-		s.aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(groupBy)))}
+		labels := slices.Compact(slices.Sorted(slices.Values(groupBy)))
+		s.aggregation.Grouping = &logql.Grouping{Labels: labels}
 		return s, nil
 	}
 	s.streamsOnly = true
