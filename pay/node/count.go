@@ -49,19 +49,19 @@ func (c *Counter) add(item backup.Item) error {
 		c.shards, err = strconv.Atoi(string(text))
 		return err
 	}
-	number, isShard := strings.CutPrefix(item.Name, "shard-")
+	suffix, isShard := strings.CutPrefix(item.Name, "shard-")
 	if item.Kind == backup.File || !isShard {
 		return nil
 	}
 	if item.Name != c.logName {
-		shard, err := strconv.Atoi(number)
-		if err != nil || shard < 0 || shard >= c.shards {
+		shardNumber, err := strconv.Atoi(suffix)
+		if err != nil || shardNumber < 0 || shardNumber >= c.shards {
 			return fmt.Errorf("%s is not one of the ledger's %d shards", item.Name, c.shards)
 		}
 		if err := c.finishShard(); err != nil {
 			return err
 		}
-		c.ledger, err = openScratch(shard, c.shards, 0, slog.New(slog.DiscardHandler))
+		c.ledger, err = openScratch(shardNumber, c.shards, 0, slog.New(slog.DiscardHandler))
 		if err != nil {
 			return err
 		}

@@ -74,15 +74,15 @@ func verifyShard(
 	}
 	var storedSlot uint64
 	var storedHash sharedlog.Hash
-	stored := checkpointConfig(dataDir, l.shard, engine)
-	stored.Load = func(h *history.Store, live []byte) error {
+	storedConfig := checkpointConfig(dataDir, l.shard, engine)
+	storedConfig.Load = func(h *history.Store, live []byte) error {
 		state, err := ledger.Load(l.shard, l.shards, h, live)
 		if err == nil {
 			storedSlot, storedHash = state.Position().Slot, state.Hash()
 		}
 		return err
 	}
-	if err := checkpoint.Inspect(ctx, stored); err != nil {
+	if err := checkpoint.Inspect(ctx, storedConfig); err != nil {
 		return err
 	}
 
@@ -116,12 +116,12 @@ func verifyShard(
 
 // readAll calls f with the states of all ledgers, while it holds all of their read locks. It
 // recurses once per ledger and collects the states in the parameter states, so pass nil for that.
-func readAll(ledgers []*scratchLedger, states []*ledger.State, f func([]*ledger.State) error) error {
+func readAll(ledgers []*scratchLedger, collected []*ledger.State, f func([]*ledger.State) error) error {
 	if len(ledgers) == 0 {
-		return f(states)
+		return f(collected)
 	}
 	return ledgers[0].inspect(func(s *ledger.State) error {
-		return readAll(ledgers[1:], append(states, s), f)
+		return readAll(ledgers[1:], append(collected, s), f)
 	})
 }
 

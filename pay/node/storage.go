@@ -101,14 +101,14 @@ func (l *storedLedger) Prepare(
 // Apply implements sharedlog.StateMachine. If the history fails, the log stops, and the requests in
 // the slot have an unknown outcome.
 func (l *storedLedger) Apply(b *sharedlog.Batch) [][]ledger.Result {
-	results := l.applyLocked(b)
+	results := l.lockAndApply(b)
 	if l.dir != nil {
 		l.dir.Throttle()
 	}
 	return results
 }
 
-func (l *storedLedger) applyLocked(b *sharedlog.Batch) [][]ledger.Result {
+func (l *storedLedger) lockAndApply(b *sharedlog.Batch) [][]ledger.Result {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var results [][]ledger.Result
