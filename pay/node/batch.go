@@ -56,7 +56,7 @@ func (n *Node) Batch(ctx context.Context, requests []ledger.Request) ([]Response
 type batch struct {
 	*Node
 	requests   []ledger.Request
-	groups     [][]int         // the requests of each home shard, by shard number
+	groups     [][]int         // groups[k] lists the requests whose home shard is k
 	rejections []ledger.Result // set for requests rejected before they reach their home shard
 	responses  []Response
 	errs       []error
@@ -141,8 +141,9 @@ func (b *batch) proposeToKeyShards(
 	}
 }
 
-// propose writes commands to one slot of a shard, where commands[k] belongs to request indexes[k].
-// It calls onResult for each request, or records the error for all of them if the write fails.
+// propose writes commands to one slot of a shard. commands[k] belongs to the request with the index
+// indexes[k]. propose calls onResult for each request. If the write fails, it records the error for
+// all of the requests instead.
 func (b *batch) propose(
 	ctx context.Context, sh *shard, indexes []int, commands []ledger.Request, onResult resultFunc,
 ) {
@@ -159,8 +160,11 @@ func (b *batch) propose(
 }
 
 // crossShardRejections returns a rejection for each request in a chain that spans shards, because
-// no shard can apply such a chain. It skips a chain whose requests all have results in the home
-// shard, because older releases recorded these rejections there.
+// no shard can apply such a chain.
+//
+// Older releases recorded these rejections in the home shard. If the home shard already has a
+// result for every request in a chain, the chain is therefore skipped, so that those results are
+// replayed.
 func (b *batch) crossShardRejections() map[int]ledger.Result {
 	rejections := make(map[int]ledger.Result)
 	for home, group := range b.groups {
@@ -216,7 +220,9 @@ func (b *batch) recordRejections(ctx context.Context, rejections map[int]ledger.
 	indexes := slices.Sorted(maps.Keys(rejections))
 	b.proposeToKeyShards(ctx, indexes, command, func(i int, result ledger.Result) {
 		req := &b.requests[i]
-		// The key is already reserved for this request, sent earlier outside the chain.
+		// If the key's shard did not return a rejection, then the client sent this request earlier
+		// without the chain, and the key is reserved for it. Return the result of that attempt, if
+		// there is one.
 		if result.Rejection == 0 {
 			response, ok, err := b.homeShard(req).replay(req)
 			if ok || err != nil {

@@ -6,8 +6,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// checkForeignHolds rejects a request to close an account that a hold in another shard may still
-// pay. For all other requests it returns the zero Result.
+// checkForeignHolds rejects a request to close an account if a hold in another shard might still
+// pay into that account. For all other requests it returns the zero Result.
 //
 // The check is not atomic with closing the account, so a hold can be created in between. Such a
 // hold cannot be captured until the account is reopened, but it can be voided and it expires as

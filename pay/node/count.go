@@ -32,7 +32,7 @@ func (c *Counter) Add(item backup.Item) error {
 	return err
 }
 
-// takeLedger returns the ledger of the shard that is being replayed, or nil, and removes it from c.
+// takeLedger returns c.ledger, which may be nil, and clears that field.
 func (c *Counter) takeLedger() *scratchLedger {
 	l := c.ledger
 	c.ledger = nil
@@ -71,7 +71,8 @@ func (c *Counter) add(item backup.Item) error {
 	return c.ledger.explain(c.replay(item))
 }
 
-// finishShard adds the current shard to the totals, if there is one.
+// finishShard adds the counts of the shard that is being replayed to the totals, and deletes the
+// shard's temporary files. It does nothing if no shard is being replayed.
 func (c *Counter) finishShard() error {
 	l := c.takeLedger()
 	if l == nil {

@@ -11,9 +11,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// followDeletions closes the wallets of the users that auth deletes, until ctx is done. Older
-// releases cannot read the log entries that it writes, so it first waits until the operator has
-// confirmed the upgrade to store format 2.
+// followDeletions closes the wallets of the users that the auth service deletes, until ctx is done.
+// Older releases cannot read the log entries that close wallets, so followDeletions first waits
+// until the operator has confirmed the upgrade to store format 2.
 func (n *Node) followDeletions(ctx context.Context) {
 	for n.store.Format() < 2 && ctx.Err() == nil {
 		wait.Sleep(ctx, time.Second)
@@ -28,7 +28,8 @@ func (n *Node) followDeletions(ctx context.Context) {
 	}.Run(ctx)
 }
 
-// feedPosition returns the position in auth's feed, which the first shard stores.
+// feedPosition returns how far pay has read the auth service's feed of deleted users. The first
+// shard stores that position.
 func (n *Node) feedPosition(ctx context.Context) (position string, err error) {
 	err = n.shards[0].readFresh(ctx, func(s *ledger.State) { position = s.FeedPosition() })
 	return position, err
@@ -51,8 +52,8 @@ func (n *Node) walletOwners(ctx context.Context) ([]string, error) {
 	return collect(ctx, n, (*ledger.State).WalletOwners)
 }
 
-// retireWallets closes a deleted user's wallets, and voids the holds that would pay them. It is
-// safe to repeat.
+// retireWallets closes a deleted user's wallets, and voids the holds that would pay into those
+// wallets. It is safe to repeat.
 //
 // It leaves the user's other accounts open. An account belongs to the user who opened it, so one
 // of those may be the company's bank account or fee account.
@@ -62,8 +63,8 @@ func (n *Node) retireWallets(ctx context.Context, user string) error {
 		return err
 	}
 	for _, wallet := range wallets {
-		// The idempotency key ensures that each wallet is closed only once, so that it stays open
-		// if an operator reopens it.
+		// The idempotency key ensures that each wallet is closed only once. If an operator reopens
+		// the wallet, it stays open.
 		_, err := n.Do(ctx, ledger.Request{
 			Key:        ledger.NewKey("", "retire "+wallet),
 			Privileged: true,

@@ -10,9 +10,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// Response is the result of a write request. It holds a rejection, a transfer or an account. A
-// request that creates a transfer or an account always returns it as it was created, so a replay
-// gets the same response no matter what has happened since.
+// Response is the result of a write request. It holds a rejection, a transfer or an account. If the
+// request created the transfer or account, the response shows its state at creation. A replay
+// therefore gets the same response, no matter what has happened since.
 type Response struct {
 	Rejection ledger.Code // zero if the request was accepted
 	Detail    string      // a human-readable explanation of the rejection
@@ -24,9 +24,9 @@ type Response struct {
 // Do performs a request and returns the response once it is durable. A rejection by the ledger is
 // a response, not an error.
 //
-// If this process is still handling a request with the same idempotency key, Do waits up to maxWait
-// for it and then returns ErrInFlight. Any other error is a *sharedlog.Error, whose outcome reports
-// whether the request took effect.
+// If this process is still handling an earlier request with the same idempotency key, Do waits for
+// that request to finish. It returns ErrInFlight if that takes longer than maxWait. Any other error
+// is a *sharedlog.Error, whose outcome reports whether the request took effect.
 func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration) (Response, error) {
 	if err := n.defaultUTCOffset(ctx, &req); err != nil {
 		return Response{}, err
@@ -123,9 +123,9 @@ func (n *Node) KeyUsed(ctx context.Context, req *ledger.Request) (bool, error) {
 	return used, err
 }
 
-// AllowsLogins reports whether a request may name a user by login. Such a request is stored with
-// the field ledger.Request.Original, which older releases cannot read. AllowsLogins therefore
-// returns false until the operator has confirmed the upgrade to store format 2.
+// AllowsLogins reports whether a request may identify a user by login name. Such a request is
+// stored with the field ledger.Request.Original, which older releases cannot read. AllowsLogins
+// therefore returns false until the operator has confirmed the upgrade to store format 2.
 func (n *Node) AllowsLogins(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
 	defer cancel()
@@ -166,7 +166,8 @@ func (n *Node) lockKey(
 }
 
 // response calls newResponse with the shard's current state. For a rejection, it reads no state and
-// cannot fail. An accepted request is already in the log, so an error has the outcome Unknown.
+// cannot fail. For an accepted request, reading the state can fail. That error has the outcome
+// Unknown instead of NotApplied, because the request is already in the log.
 func (sh *shard) response(req *ledger.Request, result ledger.Result) (Response, error) {
 	if result.Rejection != 0 {
 		return newResponse(nil, req, result), nil
@@ -193,7 +194,7 @@ func newResponse(s *ledger.State, req *ledger.Request, result ledger.Result) Res
 	case *ledger.ChangeAccount:
 		account, _ := s.Account(action.Account)
 		response.Account = &account
-	case *ledger.Retire: // its caller needs no result
+	case *ledger.Retire: // retireWallets needs no account in the response
 	default:
 		if result.Record != 0 {
 			transfer := s.TransferAsCreated(result.Record)
@@ -230,7 +231,7 @@ func (n *Node) admit(ctx context.Context, home *shard, req *ledger.Request) (led
 	if err != nil || check.Rejection != 0 {
 		return check, err
 	}
-	var account string // its owner may capture or void the hold
+	var account string // the account whose owner may capture or void the hold
 	err = home.read(func(s *ledger.State) { account = s.AuthorizingAccount(req.Action) })
 	if err != nil {
 		return ledger.Result{}, err
@@ -246,9 +247,10 @@ func (n *Node) admit(ctx context.Context, home *shard, req *ledger.Request) (led
 	return ledger.Result{}, nil
 }
 
-// checkVisible rejects a request that refers to an account or a transfer that the caller may not
-// see, and otherwise returns the zero Result. It runs before the ledger, whose more specific
-// rejections would leak information such as the remaining amount of a hold.
+// checkVisible rejects a request that refers to an account or a transfer that the caller is not
+// allowed to see. Otherwise it returns the zero Result. This check runs before the ledger evaluates
+// the request, because the ledger's more specific rejections would leak information, such as the
+// remaining amount of a hold.
 func (n *Node) checkVisible(
 	ctx context.Context, home *shard, req *ledger.Request,
 ) (ledger.Result, error) {

@@ -22,6 +22,7 @@ const eventTypePrefix = "dongne.pay."
 
 // Find implements outbox.Outbox.
 func (n *Node) Find(id string) (outbox.Event, error) {
+	// Turn an ID such as "0-17" into "0.17", which is the form that parseNumbers reads.
 	parts, err := parseNumbers(strings.Replace(id, "-", ".", 1), 2)
 	if err != nil {
 		return outbox.Event{}, outbox.ErrNoEvent
@@ -153,7 +154,8 @@ func encodeEvent(shard int, event ledger.Event) outbox.Event {
 // cursor points to, so such a cursor can be rejected.
 const checksumSeparator = "~"
 
-// appendChecksum adds the checksum to a cursor, if this process can compute it.
+// appendChecksum adds a checksum to a cursor. It returns the cursor unchanged if this process
+// cannot compute the checksum.
 func (n *Node) appendChecksum(cursor string) string {
 	positions, err := n.parseEventCursor(cursor)
 	if err != nil {
@@ -185,10 +187,12 @@ func (n *Node) verifyChecksum(clientCursor string) (string, error) {
 	return cursor, nil
 }
 
-// checksum combines the checksums of the events at the given positions. It returns false if this
-// process has not yet read one of those events, which can happen if another process issued the
-// cursor. It also returns false if the history is unusable. The caller notices that error when it
-// reads the events.
+// checksum combines the checksums of one event per shard. positions[i] is the number of the event
+// in shard i.
+//
+// It returns false if this process has not yet read one of those events, which can happen if
+// another process issued the cursor. It also returns false if the history files are unusable. The
+// caller gets that error later, when it reads the events.
 func (n *Node) checksum(positions []uint32) (checksum uint32, ok bool) {
 	ok = true
 	for i, number := range positions {

@@ -13,8 +13,8 @@ import (
 )
 
 // Earlier releases saved the entire state of a shard in a snapshot file. That state is no longer
-// needed, because it can be rebuilt from the log. However, the snapshot's header records its last
-// slot, which reveals whether the log has lost slots since.
+// needed, because it can be rebuilt from the log. However, the snapshot's header records the last
+// slot that the snapshot includes. If the log no longer has that slot, the log has lost data.
 
 // checkOldSnapshots returns the paths of a shard's snapshot files. It fails if a snapshot includes
 // a slot that is missing from the log. A damaged snapshot is listed but not checked.

@@ -15,8 +15,9 @@ const (
 	maxExpiriesPerSlot = 500
 )
 
-// expireOverdue expires the holds and claimable transfers that are past their deadline. With a shared
-// store, each process adds a random delay, so that usually only one of them does the work.
+// expireOverdue expires the holds and claimable transfers that are past their deadline. With a
+// shared store, each process treats the deadlines as later by a random delay, so that usually only
+// one process does the work.
 func (n *Node) expireOverdue(ctx context.Context) {
 	var delay time.Duration
 	if n.store.Shared() {
@@ -45,9 +46,10 @@ func (n *Node) expireShard(ctx context.Context, sh *shard, delay time.Duration) 
 }
 
 // dueExpiries returns requests to expire the transfers that are overdue by at least the given
-// delay. If the clock was set back, it uses the time of the last slot as the current time. After
-// the clock jumps forward, it returns no requests for a while, in case the clock is wrong. If a
-// deadline has passed or is near, it also schedules expireOverdue for the next tick.
+// delay. If a deadline has passed or is near, it also schedules expireOverdue for the next tick.
+//
+// If the clock was set back, dueExpiries uses the time of the last slot as the current time. If the
+// clock has jumped forward, it returns no requests for a while, in case the clock is wrong.
 func (sh *shard) dueExpiries(delay time.Duration) []ledger.Request {
 	config := &sh.node.config
 	now := config.Now().UnixNano()

@@ -68,7 +68,8 @@ type Config struct {
 	// address.
 	WebhooksPrivate bool
 
-	// Credentials let the node follow auth's feed, to close the wallets of deleted users.
+	// Credentials authenticate the node to the auth service. The node reads that service's feed of
+	// deleted users, and closes their wallets.
 	Credentials servicetoken.Credentials
 
 	Now    func() time.Time
@@ -137,7 +138,7 @@ type shard struct {
 	log    *live.Log[*ledger.Call, []ledger.Result]
 	storedLedger
 
-	lastEvent atomic.Uint32 // the newest event's number; readable even if the history is not
+	lastEvent atomic.Uint32 // the newest event's number, available even if the history fails
 
 	// steady detects clock jumps, so that a wrong clock does not expire holds early. The ledger's
 	// lock guards it. A read lock is enough for dueExpiries to update it, because only one

@@ -59,8 +59,8 @@ func Verify(ctx context.Context, config Config, w io.Writer) (err error) {
 }
 
 // verifyShard replays a shard's log into l. When the replay reaches the slot of the stored
-// checkpoint, it compares the two states. It then checks the final state and writes a summary line
-// to w.
+// checkpoint, verifyShard compares the replayed state with the checkpoint's state. At the end of
+// the log, it checks the final state and writes a summary line to w.
 func verifyShard(
 	ctx context.Context, s *store.Store, dataDir string, l *scratchLedger, w io.Writer,
 ) error {
@@ -115,7 +115,8 @@ func verifyShard(
 }
 
 // readAll calls f with the states of all ledgers, while it holds all of their read locks. It
-// recurses once per ledger and collects the states in the parameter states, so pass nil for that.
+// recurses once per ledger. The argument collected holds the states that are locked so far, so the
+// outermost call passes nil.
 func readAll(ledgers []*scratchLedger, collected []*ledger.State, f func([]*ledger.State) error) error {
 	if len(ledgers) == 0 {
 		return f(collected)
@@ -236,8 +237,8 @@ func checkLogs(ctx context.Context, s *store.Store, dataDir string, shards int) 
 	return nil
 }
 
-// replayLog applies a log to l from the first slot, and calls afterSlot for each. It fails if the
-// hash chain is broken.
+// replayLog applies a log to l, starting at the first slot, and calls afterSlot after each slot. It
+// fails if the hash chain is broken.
 func replayLog(
 	ctx context.Context, engine live.Engine, l *scratchLedger, afterSlot func(slot uint64) error,
 ) error {

@@ -49,10 +49,12 @@ func (n *Node) accountShard(account string) *shard {
 	return n.shards[ledger.ShardOf(account, len(n.shards))]
 }
 
-// reserveKey binds the idempotency key to this request in the key's shard. It does nothing if the
-// key's shard is the home shard, which records the key together with the result. It returns a
-// rejection if the key was used for a different request or already has a rejection, and otherwise
-// the zero Result.
+// reserveKey binds the request's idempotency key to the request, in the shard that the key hashes
+// to. It does nothing if that shard is the home shard, because the home shard records the key
+// together with the result.
+//
+// It returns a rejection if the key was used for a different request, or if a rejection is already
+// stored under the key. Otherwise it returns the zero Result.
 func (n *Node) reserveKey(
 	ctx context.Context, home *shard, req *ledger.Request,
 ) (ledger.Result, error) {
@@ -70,7 +72,8 @@ func (n *Node) reserveKey(
 	return result, nil
 }
 
-// keyReservation returns the command that binds the idempotency key of req to its fingerprint.
+// keyReservation returns the command that binds the request's idempotency key to the request's
+// fingerprint.
 func keyReservation(req *ledger.Request) ledger.Request {
 	return ledger.Request{Key: req.Key, Action: &ledger.UseKey{Fingerprint: req.Fingerprint()}}
 }
@@ -220,10 +223,13 @@ func (n *Node) recoverTransfers(ctx context.Context) {
 	}
 }
 
-// cancelSettling handles a void of a transfer between shards that is settling or has failed. A
-// settling transfer can be canceled as long as one of its shards has not prepared it. If the
-// transfer ends up failed, cancelSettling records the void's idempotency key and returns the
-// response. Otherwise handled is false, and the caller proposes the void as an ordinary request.
+// cancelSettling handles a request to void a transfer between shards, if that transfer is settling
+// or has failed. A settling transfer can be canceled as long as one of its shards has not prepared
+// it.
+//
+// If the transfer ends up in the failed state, cancelSettling records the request's idempotency key
+// and returns the response. Otherwise handled is false, and the caller proposes the void as an
+// ordinary request.
 func (n *Node) cancelSettling(
 	ctx context.Context, home *shard, req *ledger.Request, id ledger.ID,
 ) (response Response, handled bool, err error) {
@@ -325,11 +331,12 @@ func (o *ownerLookup) readFresh(ctx context.Context, sh *shard, f func(s *ledger
 	return sh.read(f)
 }
 
-// checkPayee rejects a hold whose receiving account belongs to another shard, and is closed or does
-// not exist. For all other requests it returns the zero Result.
+// checkPayee rejects a hold if its receiving account belongs to another shard and is either closed
+// or nonexistent. For all other requests it returns the zero Result.
 //
-// The home shard cannot check an account in another shard. Without this check, the hold could have
-// no payee to void it, and only a privileged caller could release the money before it expires.
+// The home shard cannot check an account in another shard. Without this check, a hold could be
+// created for a payee that does not exist. No payee could then void the hold, so only a privileged
+// caller could release the money before the hold expires.
 //
 // If the account does not exist, it is safe to reject even a retry. Accounts are never deleted, so
 // an earlier attempt cannot have succeeded.

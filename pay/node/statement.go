@@ -18,9 +18,9 @@ type StatementQuery struct {
 	Limit       int
 }
 
-// formatCursor returns the statement cursor for an entry number. It encodes the sort order as one
-// or two leading zeros. Older releases parse the cursor as a plain number and ignore the zeros, so
-// old and new processes accept each other's cursors.
+// formatCursor returns the statement cursor for an entry number. The cursor starts with two zeros
+// if the order is newest first, and otherwise with one zero. Older releases parse the cursor as a
+// plain number and ignore the zeros, so old and new processes accept each other's cursors.
 func formatCursor(entry uint32, newestFirst bool) string {
 	if newestFirst {
 		return fmt.Sprintf("00%d", entry)
@@ -78,8 +78,9 @@ func (n *Node) Statement(
 	return page, next, asOf, err
 }
 
-// describeForeignEntries completes the entries whose transfer has another home shard. Only the home
-// shard has details such as the counterparties.
+// describeForeignEntries fills in details, such as the counterparties, of the entries whose
+// transfer was decided in a different shard than the account's. Only a transfer's home shard has
+// those details.
 func (n *Node) describeForeignEntries(
 	ctx context.Context, account string, entries []ledger.Entry,
 ) error {

@@ -15,9 +15,11 @@ import (
 )
 
 // storedLedger is the state machine of one shard. It adds a lock and a checkpoint directory to
-// ledger.Machine. Access the state only through its methods. The history is in memory-mapped files,
-// which can be unmapped once the lock is released, and reading a damaged file causes a panic that
-// these methods turn into an error.
+// ledger.Machine.
+//
+// Access the state only through the methods of storedLedger, because the history is in
+// memory-mapped files. Those files can be unmapped once the lock is released. Reading a damaged
+// file also causes a panic, which the methods turn into an error.
 type storedLedger struct {
 	mu    sync.RWMutex
 	state *ledger.State
@@ -74,7 +76,7 @@ func (l *storedLedger) guard(f func()) error {
 }
 
 // read calls f with the state, which does not change until f returns. It fails if the history is
-// damaged or closed, and f may then have been skipped or interrupted. The error is a
+// damaged or closed. In that case, f was either not called or interrupted. The error is a
 // *sharedlog.Error with the outcome NotApplied.
 func (l *storedLedger) read(f func(s *ledger.State)) error {
 	l.mu.RLock()
@@ -138,7 +140,8 @@ func (l *storedLedger) Correct(cutoff, delay int64) { l.cutoff, l.delay = cutoff
 // SetClock implements sharedlog.Timed.
 func (l *storedLedger) SetClock(c sharedlog.Clock) { l.clock = c }
 
-// Snapshot implements sharedlog.StateMachine. Checkpoints replace snapshots.
+// Snapshot implements sharedlog.StateMachine. It returns no snapshot, because the state is saved in
+// checkpoints instead.
 func (l *storedLedger) Snapshot() ([]byte, bool) { return nil, false }
 
 // Restore implements sharedlog.StateMachine. It has nothing to do, because open has loaded the state.

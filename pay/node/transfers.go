@@ -19,8 +19,9 @@ var ErrTooManyAccounts = fmt.Errorf(
 	"you have more than %d accounts; select one with the account parameter", maxSearchedAccounts)
 
 // Transfers returns a page of the transfers that match a filter, newest first, and the cursor for
-// the next page. The filter may have at most one account, which must be visible. If it has none, a
-// user's view searches all of the user's accounts and the transfers that the user can claim.
+// the next page. The filter may have at most one account, which must be visible in this view. If
+// the filter has no account, a user's view searches the transfers of all of the user's accounts,
+// and the transfers that the user can claim.
 //
 // Transfers that different shards made in the same millisecond are ordered by shard.
 //
@@ -64,9 +65,9 @@ func (v View) Transfers(
 	return transfers, next, nil
 }
 
-// filterChecksum returns the checksum that ties a cursor to its filter. For From and To, it covers
-// only whether they are set and not their values, because a client might compute them from the
-// current time for every page.
+// filterChecksum returns the checksum that ties a cursor to its filter. The checksum covers whether
+// From and To are set, but not their values, because a client might compute them from the current
+// time for every page.
 func filterChecksum(f *ledger.Filter) string {
 	text := fmt.Appendf(nil, "%q %q %q %q %t %t",
 		f.Accounts, f.Counterparty, f.Reference, f.Status, f.From != 0, f.To != 0)

@@ -16,7 +16,8 @@ import (
 //   - the events for those accounts and transfers
 //
 // Anything else is reported as not found. A user can still estimate the overall activity, because
-// IDs and cursors are sequential, and can find out who can be paid through [Node.UserAccounts].
+// IDs and cursors are sequential. A user can also call [Node.UserAccounts] to find out whether
+// another user has a wallet.
 type View struct {
 	node *Node
 	full bool
@@ -175,8 +176,9 @@ func (v View) userEvents(after string, limit int) (events []outbox.Event, next s
 	return events, formatEventCursor(positions), nil
 }
 
-// scanEvents returns a shard's events after the given number. It stops when it has found limit
-// events that the user may see, or has examined maxScannedEvents.
+// scanEvents returns the events of a shard that follow the event with the given number, whether or
+// not the user is allowed to see them. It stops when the number of visible events reaches the
+// limit, or when it has examined maxScannedEvents events.
 func scanEvents(s *ledger.State, after uint32, user string, limit int) []scannedEvent {
 	var page []scannedEvent
 	number := after
