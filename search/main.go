@@ -101,7 +101,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return err
 	}
 
-	code, _ := parseCurrency(getenv("CURRENCY")) // readSettings has validated it
+	currencyCode, _ := parseCurrency(getenv("CURRENCY")) // readSettings has validated it
 
 	// serveEngine serves the API. With GEO_URL, it also keeps the regions in sync with geo.
 	serveEngine := func(e engine) error {
@@ -112,7 +112,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 			defer cancel()
 			follower.Go(func() { geoClient.Follow(followCtx, e, config.Logger) })
 		}
-		return serve.Run(ctx, getenv, stdout, service(e, geoClient, code))
+		return serve.Run(ctx, getenv, stdout, service(e, geoClient, currencyCode))
 	}
 
 	if address := elastic.ReadAddress(getenv); address != "" {
@@ -130,7 +130,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return serveEngine(cluster)
 	}
 
-	if err := node.RecordCurrency(config.Dir, code, config.Logger); err != nil {
+	if err := node.RecordCurrency(config.Dir, currencyCode, config.Logger); err != nil {
 		return err
 	}
 	n, err := node.Open(ctx, config)

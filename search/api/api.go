@@ -75,8 +75,8 @@ var tooSlow = live.Failure{
 // Routes returns all handlers except the page and the routes between nodes. The function places
 // looks up the region of a listing that has only coordinates. If it is nil, such a listing is
 // rejected. The currency code applies to all prices, and may be empty.
-func Routes(engine Engine, places node.Places, code currency.Code) map[string]serve.Handler {
-	h := &handlers{engine: engine, places: places, currency: code, now: time.Now}
+func Routes(engine Engine, lookUpRegions node.Places, code currency.Code) map[string]serve.Handler {
+	h := &handlers{engine: engine, lookUpRegions: lookUpRegions, currency: code, now: time.Now}
 	routes := map[string]serve.Handler{
 		"POST /documents:bulk":             writeRoute(h.bulk),
 		"PUT /documents/{id}":              writeRoute(h.put),
@@ -111,11 +111,11 @@ func Routes(engine Engine, places node.Places, code currency.Code) map[string]se
 }
 
 type handlers struct {
-	engine   Engine
-	places   node.Places
-	currency currency.Code
-	now      func() time.Time
-	demoMu   sync.Mutex // held while the demo set is loaded
+	engine        Engine
+	lookUpRegions node.Places
+	currency      currency.Code
+	now           func() time.Time
+	demoMu        sync.Mutex // held while the demo set is loaded
 }
 
 // writeRoute returns a handler that requires the scope Write. If the log fails, the error response

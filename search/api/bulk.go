@@ -106,19 +106,19 @@ func (e *errorRecorder) Read(p []byte) (int, error) {
 // entire request is invalid.
 func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	now := h.now()
-	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	_, mediaParams, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	b := &bulkRequest{now: now, options: convert.Options{
 		Zone:     now.Location(),
-		Encoding: charset.Label(media["charset"]),
+		Encoding: charset.Label(mediaParams["charset"]),
 		Currency: h.currency,
 		Prefix:   "?columns=",
 	}}
-	var names []string
+	var optionNames []string
 	for _, option := range convert.AllOptions {
-		names = append(names, option.Name)
+		optionNames = append(optionNames, option.Name)
 	}
-	parameters, parameterErr := serve.Parameters(r, names)
-	for _, name := range names {
+	parameters, parameterErr := serve.Parameters(r, optionNames)
+	for _, name := range optionNames {
 		if err := b.options.Set(name, parameters.Get(name)); err != nil {
 			return nil, serve.Invalid(name, "%v", err)
 		}
@@ -130,7 +130,7 @@ func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	// ignored. They are rejected for CSV, and if the request also has an import option. An unknown
 	// parameter is then probably a misspelled option, and ignoring it would change how values are
 	// read.
-	hasOption := slices.ContainsFunc(names[1:], r.URL.Query().Has)
+	hasOption := slices.ContainsFunc(optionNames[1:], r.URL.Query().Has)
 	if parameterErr != nil && (err != nil || lines.Table || hasOption) {
 		err = parameterErr
 	}

@@ -49,7 +49,7 @@ func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Cache-Control", "no-store")
-	lines, nextListing := json.NewEncoder(w), demo.Listings(samplecountry.DemoSeed, regions)
+	encoder, nextListing := json.NewEncoder(w), demo.Listings(samplecountry.DemoSeed, regions)
 	for loaded := 0; loaded < demoListings; {
 		batch := make([]node.Write, demoBatch)
 		for i := range batch {
@@ -60,7 +60,7 @@ func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		loaded += len(batch)
-		if err := lines.Encode(demoProgress{loaded, demoListings}); err != nil {
+		if err := encoder.Encode(demoProgress{loaded, demoListings}); err != nil {
 			return err
 		}
 		if err := http.NewResponseController(w).Flush(); err != nil {

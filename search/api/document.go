@@ -113,7 +113,7 @@ func checkFields(fields map[string]string) error {
 	if len(fields) > maxFields {
 		return tooLargeError{fmt.Errorf("fields: %d fields exceed the limit of %d", len(fields), maxFields)}
 	}
-	total, longest := 0, ""
+	total, longestField := 0, ""
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		value, limit := fields[name], maxFieldsBytes
 		// Collapsing duplicates requires a value that is short enough to index.
@@ -127,13 +127,13 @@ func checkFields(fields map[string]string) error {
 			return err
 		}
 		total += len(name) + len(value)
-		if len(value) > len(fields[longest]) {
-			longest = name
+		if len(value) > len(fields[longestField]) {
+			longestField = name
 		}
 	}
 	if total > maxFieldsBytes {
 		return tooLargeError{fmt.Errorf("fields: %d bytes exceed the limit of %d, and fields.%s is longest",
-			total, maxFieldsBytes, longest)}
+			total, maxFieldsBytes, longestField)}
 	}
 	return nil
 }

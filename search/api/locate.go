@@ -25,7 +25,7 @@ func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writ
 	for i, w := range writes {
 		switch d := w.Document; {
 		case d == nil || !d.Derived:
-		case h.places != nil:
+		case h.lookUpRegions != nil:
 			indexes = append(indexes, i)
 			points = append(points, [2]float64{d.Lon, d.Lat})
 		case d.Region == "":
@@ -35,7 +35,7 @@ func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writ
 	if len(indexes) == 0 {
 		return writeErrs, nil
 	}
-	regions, err := h.places(ctx, points)
+	regions, err := h.lookUpRegions(ctx, points)
 	if err != nil {
 		// Keep only the text of err. writeRoute would report a wrapped timeout as a failure of the
 		// log.
