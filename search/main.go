@@ -103,7 +103,8 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 
 	currencyCode, _ := parseCurrency(getenv("CURRENCY")) // readSettings has validated it
 
-	// serveEngine serves the API. With GEO_URL, it also keeps the regions in sync with geo.
+	// serveEngine serves the API. If GEO_URL is set, it also keeps the engine's regions in sync
+	// with the geo service.
 	serveEngine := func(e engine) error {
 		if geoClient != nil {
 			var follower sync.WaitGroup
@@ -141,8 +142,9 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	return errors.Join(err, n.Close())
 }
 
-// readSettings returns the node's configuration and a client for geo, which is nil if GEO_URL is
-// unset. It fails if a setting is invalid. It opens no files or connections.
+// readSettings returns the node's configuration and a client for the geo service. The client is nil
+// if GEO_URL is unset. readSettings fails if a setting is invalid. It opens no files or
+// connections.
 func readSettings(getenv func(string) string, stdout io.Writer) (node.Config, *geo.Service, error) {
 	env := serve.NewSettings(getenv)
 	transport := serve.Transport(&http.Transport{MaxIdleConnsPerHost: maxIdleConnsPerHost})

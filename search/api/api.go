@@ -63,8 +63,8 @@ var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(errors.ErrUnsupported, http.StatusNotImplemented, "not-supported"),
 }
 
-// tooSlow is the response to a write that times out. It extends the shared table of log failures
-// that live.Problem uses.
+// tooSlow describes the response to a write that times out. writeRoute passes it to live.Problem,
+// which has the responses for all other failures of the log.
 var tooSlow = live.Failure{
 	Err:    context.DeadlineExceeded,
 	Status: http.StatusServiceUnavailable,
@@ -72,9 +72,10 @@ var tooSlow = live.Failure{
 	Detail: "the write timed out while waiting for the log",
 }
 
-// Routes returns all handlers except the page and the routes between nodes. The function places
-// looks up the region of a listing that has only coordinates. If it is nil, such a listing is
-// rejected. The currency code applies to all prices, and may be empty.
+// Routes returns all handlers except those for the web page and for requests between nodes.
+//
+// lookUpRegions finds the region of a listing that has only coordinates. If lookUpRegions is nil,
+// such a listing is rejected. The currency code applies to all prices, and may be empty.
 func Routes(engine Engine, lookUpRegions node.Places, code currency.Code) map[string]serve.Handler {
 	h := &handlers{engine: engine, lookUpRegions: lookUpRegions, currency: code, now: time.Now}
 	routes := map[string]serve.Handler{
@@ -115,7 +116,7 @@ type handlers struct {
 	lookUpRegions node.Places
 	currency      currency.Code
 	now           func() time.Time
-	demoMu        sync.Mutex // held while the demo set is loaded
+	demoMu        sync.Mutex // held while the sample listings are being loaded
 }
 
 // writeRoute returns a handler that requires the scope Write. If the log fails, the error response
@@ -130,7 +131,8 @@ func writeRoute(handle serve.Handler) serve.Handler {
 	})
 }
 
-// readRoute returns a handler for any authenticated caller. In development mode, X-User is optional.
+// readRoute returns a handler that accepts any authenticated caller. In development mode, where the
+// X-User header identifies the caller, a request may omit that header.
 func readRoute(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if len(r.Header["X-User"]) == 0 {

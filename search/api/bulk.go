@@ -21,7 +21,7 @@ const (
 	maxBulkBytes  = 8 << 20
 	maxRowsBytes  = 2 * maxBulkBytes // the size of CSV rows after conversion to JSON
 	maxBulkLines  = 10_000           // not counting empty lines
-	maxRejections = 100              // the most that a response lists, although it counts all
+	maxRejections = 100              // a response lists this many, but counts all rejections
 )
 
 // rejection describes a line that was not stored.
@@ -51,11 +51,11 @@ type bulkRequest struct {
 	now     time.Time
 
 	writes      []node.Write
-	lineNumbers []int64 // of each write
+	lineNumbers []int64 // lineNumbers[i] is the line that writes[i] came from
 	rejections  []rejection
 	skipped     int
 	summary     *convert.Summary
-	usesZone    bool // a date may have been read in the server's time zone
+	usesZone    bool // whether a date might have been read in the server's time zone
 }
 
 func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
@@ -102,8 +102,8 @@ func (e *errorRecorder) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// readBulk parses a request. An invalid line only becomes a rejection. An error means that the
-// entire request is invalid.
+// readBulk parses a request. It records each invalid line as a rejection and continues. It returns
+// an error only if the request as a whole is invalid.
 func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	now := h.now()
 	_, mediaParams, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
@@ -126,10 +126,10 @@ func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 
 	body := &errorRecorder{Reader: r.Body}
 	lines, err := convert.Open(body, &b.options)
-	// Existing clients send JSON with unknown parameters, such as ?pretty, so those are normally
-	// ignored. They are rejected for CSV, and if the request also has an import option. An unknown
-	// parameter is then probably a misspelled option, and ignoring it would change how values are
-	// read.
+	// Existing clients send JSON with unknown query parameters, such as ?pretty, so unknown
+	// parameters are normally ignored. They are rejected if the body is CSV, or if the request also
+	// has an import option. An unknown parameter is then probably a misspelled option, and ignoring
+	// it would change how values are read.
 	hasOption := slices.ContainsFunc(optionNames[1:], r.URL.Query().Has)
 	if parameterErr != nil && (err != nil || lines.Table || hasOption) {
 		err = parameterErr
@@ -176,8 +176,8 @@ func (b *bulkRequest) readLines(lines *convert.Reader) error {
 		if err == nil {
 			write, err = b.parseWrite(line.JSON)
 		}
-		// Name the listing, because the line numbers of a batch differ from those in the client's
-		// file.
+		// Identify the listing by its ID. The client may have split a file into several requests,
+		// so the line numbers here can differ from those in the file.
 		if errors.Is(err, convert.ErrPriceUnit) {
 			return fmt.Errorf("listing %q: %w", readID(line.JSON), err)
 		}
@@ -203,6 +203,7 @@ func (b *bulkRequest) parseWrite(line []byte) (node.Write, error) {
 	if err != nil {
 		return node.Write{}, err
 	}
+	// Interpret rewrites a date that is not in RFC 3339 format, which can involve the time zone.
 	if listing.Created != record.Created.Text {
 		b.usesZone = true
 	}
@@ -240,7 +241,7 @@ func readID(line []byte) string {
 	return listing.ID.Text
 }
 
-// rejectWrites turns each write into a rejection if errs has an error at its index.
+// rejectWrites replaces b.writes[i] with a rejection if errs[i] is not nil.
 func (b *bulkRequest) rejectWrites(errs []error) {
 	valid := b.writes[:0]
 	for i, write := range b.writes {

@@ -26,12 +26,12 @@ const (
 	maxCategoryBytes = 100
 	maxRegionBytes   = 100
 	maxFields        = 256
-	maxFieldsBytes   = 32 << 10  // of all names and values together
+	maxFieldsBytes   = 32 << 10  // the total size of all field names and values
 	maxPrice         = 1<<53 - 1 // the largest integer that every JSON parser preserves
 )
 
 // A tooLargeError reports an attribute that exceeds a limit. It is used only for attributes that an
-// import can omit, so that the error message can suggest that.
+// import can omit, because the bulk route adds the advice to skip the column.
 type tooLargeError struct{ error }
 
 // Document is a listing in JSON. An empty property is the same as a missing one.
@@ -116,7 +116,8 @@ func checkFields(fields map[string]string) error {
 	total, longestField := 0, ""
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		value, limit := fields[name], maxFieldsBytes
-		// Collapsing duplicates requires a value that is short enough to index.
+		// A search can collapse a seller's duplicate listings into one result. That requires a
+		// seller value that is short enough to be indexed.
 		if name == segment.SellerField {
 			limit = segment.MaxTermBytes
 		}
@@ -145,6 +146,7 @@ func checkText(name, text string, minBytes, maxBytes int) error {
 		return fmt.Errorf("%s: must not be missing or empty", name)
 	case len(text) > maxBytes:
 		err := fmt.Errorf("%s: must be %d to %d bytes long, got %d", name, minBytes, maxBytes, len(text))
+		// An import cannot omit a title, or the ID of a deletion.
 		if name != "title" && name != "delete" {
 			return tooLargeError{err}
 		}
@@ -161,7 +163,8 @@ func checkText(name, text string, minBytes, maxBytes int) error {
 	return nil
 }
 
-// isVisible reports whether a character is displayed. Some letters are not, such as the filler U+3164.
+// isVisible reports whether a character leaves a mark when it is displayed. Some characters that
+// count as letters leave none, such as the Hangul filler U+3164.
 func isVisible(r rune) bool {
 	return unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S) &&
 		!unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)

@@ -15,9 +15,10 @@ import (
 var errRegion = errors.New(
 	"region: is required, unless the listing has lon and lat and search runs with GEO_URL")
 
-// deriveRegions looks up the region of each listing that is marked as Derived, and sets it.
-// writeErrs has an entry for each write, which is nil unless that listing is left without a region.
-// If geo is unavailable, err is set instead, and the caller must write nothing.
+// deriveRegions looks up the region of each listing that is marked as Derived, and stores the
+// region in the listing. writeErrs has one entry per write. The entry is an error if the listing is
+// left without a region, and nil otherwise. If the geo service is unavailable, deriveRegions
+// returns err instead, and the caller must write nothing.
 func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writeErrs []error, err error) {
 	var indexes []int
 	var points [][2]float64
