@@ -182,7 +182,8 @@ func (b *bulkRequest) readLines(lines *convert.Reader) error {
 			return fmt.Errorf("listing %q: %w", readID(line.JSON), err)
 		}
 		if err != nil {
-			b.rejections = append(b.rejections, rejection{line.Number, readID(line.JSON), serve.Detail(err)})
+			b.rejections = append(b.rejections,
+				rejection{Line: line.Number, ID: readID(line.JSON), Reason: serve.Detail(err)})
 			continue
 		}
 		b.writes = append(b.writes, write)
@@ -248,7 +249,8 @@ func (b *bulkRequest) rejectWrites(errs []error) {
 		if errs[i] == nil {
 			valid = append(valid, write)
 		} else {
-			b.rejections = append(b.rejections, rejection{b.lineNumbers[i], write.ID, errs[i].Error()})
+			b.rejections = append(b.rejections,
+				rejection{Line: b.lineNumbers[i], ID: write.ID, Reason: errs[i].Error()})
 		}
 	}
 	b.writes = valid
