@@ -96,7 +96,7 @@ func parseSearch(r *http.Request) (s searchParams, err error) {
 		}
 		return s, serve.Decode(r, &s)
 	}
-	strs := map[string]*string{
+	stringParams := map[string]*string{
 		"q":            &s.Q,
 		"match":        &s.Match,
 		"filter":       &s.Filter,
@@ -104,30 +104,30 @@ func parseSearch(r *http.Request) (s searchParams, err error) {
 		"cursor":       &s.Cursor,
 		"min_position": &s.MinPosition,
 	}
-	flags := map[string]*bool{
+	boolParams := map[string]*bool{
 		"all":              &s.All,
 		"count":            &s.Count,
 		"highlight":        &s.Highlight,
 		"explain":          &s.Explain,
 		"require_complete": &s.RequireComplete,
 	}
-	numbers := map[string]**float64{"lon": &s.Lon, "lat": &s.Lat, "km": &s.Km}
-	known := slices.Concat(slices.Sorted(maps.Keys(strs)), slices.Sorted(maps.Keys(flags)),
-		slices.Sorted(maps.Keys(numbers)), []string{"limit"})
+	numberParams := map[string]**float64{"lon": &s.Lon, "lat": &s.Lat, "km": &s.Km}
+	known := slices.Concat(slices.Sorted(maps.Keys(stringParams)), slices.Sorted(maps.Keys(boolParams)),
+		slices.Sorted(maps.Keys(numberParams)), []string{"limit"})
 	values, err := serve.Parameters(r, known, "region", "facet")
 	if err != nil {
 		return s, err
 	}
-	for name, field := range strs {
+	for name, field := range stringParams {
 		*field = values.Get(name)
 	}
-	for name, field := range flags {
+	for name, field := range boolParams {
 		*field, err = strconv.ParseBool(values.Get(name))
 		if err != nil && values.Get(name) != "" {
 			return s, serve.Invalid(name, "must be true or false, got %.100q", values.Get(name))
 		}
 	}
-	for name, field := range numbers {
+	for name, field := range numberParams {
 		if values.Get(name) == "" {
 			continue
 		}

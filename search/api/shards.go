@@ -179,12 +179,12 @@ func (h *handlers) routing(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	k := len(shards.Table.Shards)
-	n := shards.Table.Shard(region)
+	shardCount := len(shards.Table.Shards)
+	shardNumber := shards.Table.Shard(region)
 	return serve.JSON(w, http.StatusOK, struct {
 		Region  string `json:"region"`
 		Shard   int    `json:"shard"`
 		Shards  int    `json:"shards"`
 		Routing string `json:"routing"`
-	}{region, n, k, shard.RoutingValue(n, k)})
+	}{region, shardNumber, shardCount, shard.RoutingValue(shardNumber, shardCount)})
 }

@@ -99,13 +99,13 @@ func (f *File) load() error {
 		return err
 	}
 	f.bytes = info.Size()
-	from := io.NewSectionReader(f.file, 0, f.bytes)
+	reader := io.NewSectionReader(f.file, 0, f.bytes)
 	header, payload := make([]byte, headerBytes), []byte(nil)
-	if n, err := io.ReadFull(from, header[:len(magic)]); err != nil || string(header[:n]) != magic {
+	if n, err := io.ReadFull(reader, header[:len(magic)]); err != nil || string(header[:n]) != magic {
 		return fmt.Errorf("%w: it does not start with %q", ErrDamaged, magic)
 	}
 	for offset, ended := int64(len(magic)), false; !ended; {
-		if _, err := io.ReadFull(from, header); err != nil {
+		if _, err := io.ReadFull(reader, header); err != nil {
 			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
 		b := block{
@@ -115,7 +115,7 @@ func (f *File) load() error {
 		}
 		size := min(int64(b.length), f.bytes-b.offset) // a truncated block then fails the checksum
 		payload = slices.Grow(payload[:0], int(size))[:size]
-		_, err := io.ReadFull(from, payload)
+		_, err := io.ReadFull(reader, payload)
 		if err != nil || blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
 			return fmt.Errorf("%w: invalid block at byte %d", ErrDamaged, offset)
 		}
@@ -198,8 +198,8 @@ func Create(path string, slot uint64, read Reader) (*File, error) {
 
 // writeFile writes the content of a base. It syncs after each block, because one large sync would
 // delay the log's writes to the same disk.
-func writeFile(to *os.File, slot uint64, read Reader) error {
-	if _, err := to.WriteString(magic); err != nil {
+func writeFile(file *os.File, slot uint64, read Reader) error {
+	if _, err := file.WriteString(magic); err != nil {
 		return err
 	}
 	data, seq := make([]byte, headerBytes), uint64(0)
@@ -210,11 +210,11 @@ func writeFile(to *os.File, slot uint64, read Reader) error {
 		binary.LittleEndian.PutUint32(data, uint32(len(data)-headerBytes))
 		binary.LittleEndian.PutUint64(data[8:], upTo)
 		binary.LittleEndian.PutUint32(data[4:], blockChecksum(data, data[headerBytes:]))
-		if _, err := to.Write(data); err != nil {
+		if _, err := file.Write(data); err != nil {
 			return err
 		}
 		data, seq = data[:headerBytes], 0
-		return to.Sync()
+		return file.Sync()
 	}
 	for upTo := uint64(0); upTo < slot; {
 		last, writes, err := read(upTo + 1)

@@ -315,13 +315,13 @@ func TestMeter(t *testing.T) {
 	var stderr bytes.Buffer
 	now := time.Unix(0, 0)
 	c := &terminal.Command{Stderr: &stderr, Now: func() time.Time { return now }}
-	m := &meter{start: now, lastShown: now, size: 100e6, read: 25e6, documents: 1234567}
+	m := &meter{start: now, lastShown: now, size: 100e6, bytesRead: 25e6, listingsStored: 1234567}
 	now = now.Add(2 * time.Second)
 	m.show(c) // too early
-	now = now.Add(linesEvery)
+	now = now.Add(lineInterval)
 	m.show(c)
 	c.ShowProgress = true
-	now = now.Add(barEvery)
+	now = now.Add(barInterval)
 	m.show(c)
 	want := " 25 %  1,234,567 listings, 102,880/s, 2.1 MB/s, 36s left\n\r\x1b[K███████░░░░░░░░░░░░░░░░░░░░░░░  25 %  1,234,567 listings, 101,194/s, 2.0 MB/s, 37s left"
 	if diff := cmp.Diff(want, stderr.String()); diff != "" {

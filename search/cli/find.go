@@ -121,14 +121,14 @@ func resolveRegions(places string, regions []shard.Region) (ids []string, err er
 		return strings.Split(places, ","), nil
 	}
 	for place := range strings.SplitSeq(places, ",") {
-		before := len(ids)
+		countBefore := len(ids)
 		for _, r := range regions {
 			names := " " + r.Parent + " " + r.Name + " " // the spaces make only whole names match
 			if r.ID == place || strings.Contains(names, " "+place+" ") {
 				ids = append(ids, r.ID)
 			}
 		}
-		if len(ids) == before {
+		if len(ids) == countBefore {
 			return nil, fmt.Errorf("-region: no region has the name or ID %q", place)
 		}
 	}
@@ -193,10 +193,10 @@ func formatPrice(price int64, currency *api.Currency) string {
 	if currency == nil {
 		return units.Grouped(price)
 	}
-	unit := int64(math.Pow10(currency.Decimals))
-	text := units.Grouped(price / unit)
+	minorPerMajor := int64(math.Pow10(currency.Decimals))
+	text := units.Grouped(price / minorPerMajor)
 	if currency.Decimals > 0 {
-		text += fmt.Sprintf(".%0*d", currency.Decimals, price%unit)
+		text += fmt.Sprintf(".%0*d", currency.Decimals, price%minorPerMajor)
 	}
 	return text + " " + terminal.EscapeControls(string(currency.Code), "")
 }

@@ -42,15 +42,15 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 	}
 	signal.Ignore(syscall.SIGPIPE) // a closed pipe then makes the write fail with EPIPE
 	out := bufio.NewWriterSize(c.Stdout, 1<<16)
-	regions, lines := demo.Regions(*seed, *regionCount), json.NewEncoder(out)
-	lines.SetEscapeHTML(false)
+	regions, encoder := demo.Regions(*seed, *regionCount), json.NewEncoder(out)
+	encoder.SetEscapeHTML(false)
 	if *kind == "regions" {
-		err = lines.Encode(map[string][]shard.Region{"items": regions})
+		err = encoder.Encode(map[string][]shard.Region{"items": regions})
 	} else {
 		next := demo.Listings(*seed, regions)
 		for i := 0; (i < *listingCount || *listingCount == 0) && err == nil && ctx.Err() == nil; i++ {
 			d := next()
-			err = lines.Encode(api.DocumentOf(&d))
+			err = encoder.Encode(api.DocumentOf(&d))
 		}
 	}
 	if err = errors.Join(err, out.Flush()); errors.Is(err, syscall.EPIPE) {

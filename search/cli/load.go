@@ -117,7 +117,7 @@ func (l *loader) checkFiles(files []string) error {
 			}
 		}
 	}
-	l.read = 0 // do not count the bytes that were read for this check
+	l.bytesRead = 0 // do not count the bytes that were read for this check
 	if slices.Contains(files, "-") {
 		l.size = 0 // the size of standard input is unknown
 	}
@@ -127,8 +127,8 @@ func (l *loader) checkFiles(files []string) error {
 // printSummary prints the totals of all files, and returns the exit code.
 func (l *loader) printSummary() int {
 	elapsed := max(l.Now().Sub(l.start), time.Millisecond)
-	fmt.Fprintf(l.Stderr, "%s stored in %v, %s/s", units.Count(l.documents, "listing"),
-		elapsed.Round(10*time.Millisecond), units.Grouped(int64(float64(l.documents)/elapsed.Seconds())))
+	fmt.Fprintf(l.Stderr, "%s stored in %v, %s/s", units.Count(l.listingsStored, "listing"),
+		elapsed.Round(10*time.Millisecond), units.Grouped(int64(float64(l.listingsStored)/elapsed.Seconds())))
 	if l.skipped > 0 {
 		fmt.Fprintf(l.Stderr, "; %s with only an extra image skipped", units.Count(l.skipped, "row"))
 	}
@@ -147,7 +147,7 @@ func (l *loader) describeFailure(err error) error {
 		separator = "\n" // the message ends with a command for the user to copy
 	}
 	return fmt.Errorf("%w%s%s stored so far. It is safe to load the same files again",
-		err, separator, units.Count(l.documents, "listing"))
+		err, separator, units.Count(l.listingsStored, "listing"))
 }
 
 // checkEncoding reads a file to its end, and fails if it cannot be decoded.
@@ -175,7 +175,7 @@ func (l *loader) open(file string, read func(name string, text *bufio.Reader) er
 		defer f.Close()
 		source = f
 	}
-	text, err := terminal.Decompress(terminal.CountingReader{Reader: source, Bytes: &l.read})
+	text, err := terminal.Decompress(terminal.CountingReader{Reader: source, Bytes: &l.bytesRead})
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -299,7 +299,7 @@ func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes
 		}
 		causes.Add(c)
 	}
-	l.documents += response.Accepted
+	l.listingsStored += response.Accepted
 	l.rejected += response.Total
 	l.show(l.Command)
 	return nil

@@ -136,9 +136,9 @@ func (o *Options) orderDate(a, b, c string) (year, month, day int, err error) {
 }
 
 // monthNumber returns the number of the English month whose name starts with name, or 0.
-func monthNumber(name string) int {
+func monthNumber(text string) int {
 	for month := time.January; month <= time.December; month++ {
-		if len(name) >= 3 && strings.HasPrefix(strings.ToUpper(month.String()), name) {
+		if len(text) >= 3 && strings.HasPrefix(strings.ToUpper(month.String()), text) {
 			return int(month)
 		}
 	}

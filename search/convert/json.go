@@ -15,8 +15,8 @@ var (
 	// inside a multiline CSV cell, because CSV doubles the quotes there.
 	jsonLinePattern = regexp.MustCompile(`\n\{ *("[^",\r\n]|\}\r?\n)`)
 
-	// returnsPattern matches two objects with only a carriage return between them.
-	returnsPattern = regexp.MustCompile(`\}[ \t]*\r[ \t\r]*\{`)
+	// carriageReturnPattern matches two objects with only a carriage return between them.
+	carriageReturnPattern = regexp.MustCompile(`\}[ \t]*\r[ \t\r]*\{`)
 )
 
 // lineReader reads JSON lines, and skips empty lines.
@@ -32,7 +32,7 @@ type lineReader struct {
 func newLineReader(text *bufio.Reader) *lineReader {
 	sample, _ := text.Peek(bufferBytes)
 	firstLine, _, _ := bytes.Cut(sample, []byte("\n"))
-	if returnsPattern.Match(firstLine) {
+	if carriageReturnPattern.Match(firstLine) {
 		return &lineReader{text: text, delimiter: '\r'}
 	}
 	return &lineReader{text: text, delimiter: '\n'}
@@ -95,7 +95,7 @@ func (a *arrayReader) next() (Line, error) {
 		return Line{}, a.checkEnd()
 	}
 	a.json = a.json[:0]
-	startLine, open := int64(0), nesting{}
+	startLine, nested := int64(0), nesting{}
 	for {
 		c, err := a.text.ReadByte()
 		if err == io.EOF {
@@ -111,7 +111,7 @@ func (a *arrayReader) next() (Line, error) {
 		// Collapse white space outside of strings to single spaces.
 		if space := c == ' ' || c == '\t' || c == '\r' || c == '\n'; !space {
 			startLine = cmp.Or(startLine, a.line)
-		} else if !open.inString {
+		} else if !nested.inString {
 			c = ' '
 			if len(a.json) == 0 || a.json[len(a.json)-1] == c {
 				continue
@@ -119,11 +119,11 @@ func (a *arrayReader) next() (Line, error) {
 		} else if c == '\n' || c == '\r' {
 			c = '\t' // a tab is just as invalid in a string, but keeps the element on one line
 		}
-		if open == (nesting{}) && (c == ',' || c == ']') {
+		if nested == (nesting{}) && (c == ',' || c == ']') {
 			a.ended = c == ']'
 			return a.element(startLine)
 		}
-		open.step(c)
+		nested.step(c)
 		if len(a.json) <= MaxLineBytes+1 { // allows for a trailing space
 			a.json = append(a.json, c)
 		}

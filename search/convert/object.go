@@ -82,13 +82,13 @@ func (r *objectReader) needsMapping(keys []string) bool {
 // objectKeys returns the keys of a JSON object without validating or unescaping them. Decoding every
 // line to find its keys would slow down a bulk request that needs no mapping.
 func objectKeys(text []byte) (keys []string) {
-	var open nesting
+	var nested nesting
 	var start, end int // of the text between the last two quotes
 	for i, c := range text {
-		open.step(c)
+		nested.step(c)
 		if c == '"' {
 			start, end = end+1, i
-		} else if c == ':' && open == (nesting{depth: 1}) {
+		} else if c == ':' && nested == (nesting{depth: 1}) {
 			keys = append(keys, string(text[start:end]))
 		}
 	}

@@ -99,8 +99,8 @@ func (o *Options) readPrice(v Value, fields map[string]string) (*int64, error) {
 	if v.Text == "" {
 		return nil, nil
 	}
-	major := o.prices == "major" || o.prices == "" && !v.number
-	if v.number && !major {
+	major := o.prices == "major" || o.prices == "" && !v.isNumber
+	if v.isNumber && !major {
 		if price, err := strconv.ParseInt(v.Text, 10, 64); err == nil {
 			return &price, nil
 		}
@@ -135,7 +135,7 @@ func (o *Options) parsePrice(v Value, major bool) (int64, error) {
 	switch {
 	case len(v.Text) > maxPriceBytes:
 		err = errNotPrice
-	case v.number:
+	case v.isNumber:
 		amount, err = parseNumber(v.Text)
 	default:
 		amount, err = o.parseAmount(v.Text)
@@ -187,11 +187,11 @@ func (o *Options) parseAmount(text string) (*big.Rat, error) {
 	if parts == nil {
 		return nil, errNotPrice
 	}
-	sign, before, digits, mark, after := parts[1], parts[2], parts[3], parts[4], parts[5]
+	sign, symbolBefore, digits, mark, symbolAfter := parts[1], parts[2], parts[3], parts[4], parts[5]
 	if mark != "" {
 		digits += mark + "0"
 	}
-	for _, symbol := range []string{before, after} {
+	for _, symbol := range []string{symbolBefore, symbolAfter} {
 		if err := o.checkSymbol(symbol); err != nil {
 			return nil, err
 		}

@@ -34,8 +34,8 @@ type Record struct {
 
 // Value is a JSON string or number. A null or missing value has an empty Text.
 type Value struct {
-	Text   string // the content of a string, or a number as it was written
-	number bool
+	Text     string // the content of a string, or a number as it was written
+	isNumber bool
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -51,7 +51,7 @@ func (v *Value) UnmarshalJSON(data []byte) error {
 		}
 		v.Text = string(data[1 : len(data)-1])
 	default:
-		v.Text, v.number = string(data), true
+		v.Text, v.isNumber = string(data), true
 	}
 	return nil
 }
@@ -117,18 +117,18 @@ func (o *Options) Interpret(r *Record) (Listing, error) {
 	l.Lat, latErr = parseDegrees(r.Lat.Text)
 	l.Price, priceErr = o.readPrice(r.Price, l.Fields)
 	if errors.Is(priceErr, ErrPriceUnit) {
-		return l, wrap("price", priceErr)
+		return l, prefixAttribute("price", priceErr)
 	}
 	l.Created, dateErr = o.parseDate(r.Created.Text)
 	return l, cmp.Or(
-		wrap("id", idErr), wrap("region", regionErr), wrap("lon", lonErr), wrap("lat", latErr),
+		prefixAttribute("id", idErr), prefixAttribute("region", regionErr), prefixAttribute("lon", lonErr), prefixAttribute("lat", latErr),
 		o.keepInvalid(l.Fields, "price", r.Price.Text, priceErr),
 		o.keepInvalid(l.Fields, "created_at", r.Created.Text, dateErr),
 	)
 }
 
-// wrap adds the name of an attribute to err, which may be nil.
-func wrap(attribute string, err error) error {
+// prefixAttribute adds the name of an attribute to err, which may be nil.
+func prefixAttribute(attribute string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -143,7 +143,7 @@ const keepHint = "use the option invalid=keep to store it in fields instead"
 // with the attribute's name.
 func (o *Options) keepInvalid(fields map[string]string, attribute, text string, err error) error {
 	if err == nil || o.invalid != "keep" {
-		return wrap(attribute, err)
+		return prefixAttribute(attribute, err)
 	}
 	if fields[attribute] != "" {
 		return fmt.Errorf("%s: cannot keep %.100q, because fields.%[1]s is set", attribute, text)
@@ -166,7 +166,7 @@ var integerPattern = regexp.MustCompile(`^-?\d+(\.0)?$`)
 
 // Identifier returns the value as the ID of a listing or region. A number must be an integer.
 func (v Value) Identifier() (string, error) {
-	if !v.number {
+	if !v.isNumber {
 		return v.Text, nil
 	}
 	if !integerPattern.MatchString(v.Text) {

@@ -17,11 +17,11 @@ var productColumns = strings.Fields("vendor type productcategory tags published 
 // which is Shopify's key for a product, belong to one product. The first row has the title. Each
 // further row is another variant, or only adds an image.
 type shopify struct {
-	layout        *layout
-	handle, title int   // column indexes
-	options       []int // the columns with a variant's option values
-	inherited     []int // the columns that a variant copies from the product's first row
-	product       []string
+	layout                    *layout
+	handleColumn, titleColumn int   // column indexes
+	options                   []int // the columns with a variant's option values
+	inherited                 []int // the columns that a variant copies from the product's first row
+	firstRow                  []string
 }
 
 // isShopify reports whether a header is from Shopify's product export.
@@ -31,9 +31,9 @@ func isShopify(header []string) bool {
 
 func newShopify(l *layout) *shopify {
 	s := &shopify{
-		layout: l,
-		handle: findColumn(l.header, "handle", "urlhandle"),
-		title:  slices.Index(l.attributes, "title"),
+		layout:       l,
+		handleColumn: findColumn(l.header, "handle", "urlhandle"),
+		titleColumn:  slices.Index(l.attributes, "title"),
 	}
 	shared := []string{"title", "body", htmlBody, "category", "region", "lon", "lat", "created_at"}
 	for i, name := range l.header {
@@ -49,14 +49,14 @@ func newShopify(l *layout) *shopify {
 
 // continuesProduct reports whether a row has no title and belongs to the previous product.
 func (s *shopify) continuesProduct(cells []string) bool {
-	return strings.TrimSpace(cells[s.title]) == "" && s.product != nil &&
-		cells[s.handle] == s.product[s.handle]
+	return strings.TrimSpace(cells[s.titleColumn]) == "" && s.firstRow != nil &&
+		cells[s.handleColumn] == s.firstRow[s.handleColumn]
 }
 
 // isImageRow reports whether a row only adds an image to the previous product.
 func (s *shopify) isImageRow(cells []string) bool {
-	price := slices.Index(s.layout.attributes, "price")
-	hasPrice := price >= 0 && cells[price] != ""
+	priceColumn := slices.Index(s.layout.attributes, "price")
+	hasPrice := priceColumn >= 0 && cells[priceColumn] != ""
 	return s.continuesProduct(cells) && len(s.optionValues(cells)) == 0 && !hasPrice
 }
 
@@ -79,23 +79,23 @@ func (s *shopify) completeRow(cells []string, record map[string]any) {
 	if s.continuesProduct(cells) {
 		for _, i := range s.inherited {
 			if cells[i] == "" {
-				cells[i] = s.product[i]
+				cells[i] = s.firstRow[i]
 			}
 		}
-		if s.layout.attributes[s.handle] == "id" { // the variant must not replace the first row
-			cells[s.handle] += ":" + strings.Join(s.optionValues(cells), ":")
+		if s.layout.attributes[s.handleColumn] == "id" { // the variant must not replace the first row
+			cells[s.handleColumn] += ":" + strings.Join(s.optionValues(cells), ":")
 		}
 	} else {
-		s.product = slices.Clone(cells)
+		s.firstRow = slices.Clone(cells)
 	}
-	handle := strings.TrimSpace(cells[s.handle])
-	if !s.layout.usesShopNames || handle == "" || cells[s.title] == "" {
+	handle := strings.TrimSpace(cells[s.handleColumn])
+	if !s.layout.usesShopNames || handle == "" || cells[s.titleColumn] == "" {
 		return
 	}
 
 	values := s.optionValues(cells)
 	if len(values) > 0 {
-		cells[s.title] = strings.TrimSpace(cells[s.title]) + " (" + strings.Join(values, ", ") + ")"
+		cells[s.titleColumn] = strings.TrimSpace(cells[s.titleColumn]) + " (" + strings.Join(values, ", ") + ")"
 	}
 	id := strings.Join(append([]string{handle}, values...), ":")
 	if len(id) > MaxIDBytes {

@@ -206,10 +206,10 @@ func (g *generator) addDetails(cat *categoryWords, it *item) {
 // shorter.
 func (g *generator) rareWord() string {
 	n := g.zipf(rareWordCount)
-	mixed, word := uint64(n+1)*0x9e3779b97f4a7c15, make([]byte, 0, 16)
+	hash, word := uint64(n+1)*0x9e3779b97f4a7c15, make([]byte, 0, 16)
 	for range 2 + bits.Len(uint(n))/8 {
-		word = append(word, g.syllables[mixed>>32%uint64(len(g.syllables))]...)
-		mixed *= 0xd1342543de82ef95
+		word = append(word, g.syllables[hash>>32%uint64(len(g.syllables))]...)
+		hash *= 0xd1342543de82ef95
 	}
 	return string(word)
 }

@@ -22,8 +22,8 @@ const (
 	pageSize         = 500       // documents per request when reading many
 )
 
-// indexName matches the subset of the cluster's index names that this package accepts.
-var indexName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
+// indexNamePattern matches the subset of the cluster's index names that this package accepts.
+var indexNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
 
 // errInvalidAddress does not show the address, because the address can contain a password, which
 // URL.Redacted does not hide if the URL is malformed.
@@ -51,7 +51,7 @@ func connect(config Config) (*cluster, string, error) {
 	index := strings.TrimPrefix(u.Path, "/")
 	schemeByQuery := map[string]string{"": "http", "tls=false": "http", "tls=true": "https"}
 	scheme := schemeByQuery[u.RawQuery]
-	if u.Scheme != "elasticsearch" || u.Host == "" || scheme == "" || !indexName.MatchString(index) {
+	if u.Scheme != "elasticsearch" || u.Host == "" || scheme == "" || !indexNamePattern.MatchString(index) {
 		return nil, "", errInvalidAddress
 	}
 	return &cluster{

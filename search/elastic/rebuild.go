@@ -27,7 +27,7 @@ func Rebuild(
 	if err != nil {
 		return RebuildResult{}, err
 	}
-	if !indexName.MatchString(target) {
+	if !indexNamePattern.MatchString(target) {
 		return RebuildResult{}, fmt.Errorf("invalid index name %q; "+
 			"use up to 100 lowercase letters, digits, dots, hyphens and underscores", target)
 	}
