@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	defaultItems, maxItems             = 20, 100 // in one response
+	defaultItems, maxItems             = 20, 100 // results in one response
 	defaultSuggestions, maxSuggestions = 8, 50
 	maxSearchRegions                   = 1000 // in one search
 	maxFacets                          = 8
@@ -142,7 +142,7 @@ func parseSearch(r *http.Request) (s searchParams, err error) {
 	return s, err
 }
 
-// toQuery validates the request and converts it to the engine's form.
+// toQuery validates the parameters and converts them to a node.Search.
 func (s *searchParams) toQuery() (q node.Search, err error) {
 	order, knownOrder := sorts[s.Sort]
 	mode, knownMode := modes[s.Match]
@@ -187,6 +187,7 @@ func isInvalidFacet(attribute string) bool {
 	return attribute != "category" && attribute != "region" && (!isField || name == "")
 }
 
+// near returns the circle that the search is limited to, or nil if there is none.
 func (s *searchParams) near() (*segment.Near, error) {
 	switch {
 	case s.Lon == nil && s.Lat == nil && s.Km == nil:
@@ -223,9 +224,10 @@ type searchResponse struct {
 	Facets    map[string][]segment.Facet `json:"facets,omitempty"`
 	Corrected bool                       `json:"corrected,omitempty"`
 	Places    []string                   `json:"places,omitempty"`
-	TimeZone  string                     `json:"time_zone,omitempty"` // of the dates in the filter
-	Currency  *Currency                  `json:"currency,omitempty"`
-	Coverage  node.Coverage              `json:"coverage"`
+	// The zone in which the filter's dates were read.
+	TimeZone string        `json:"time_zone,omitempty"`
+	Currency *Currency     `json:"currency,omitempty"`
+	Coverage node.Coverage `json:"coverage"`
 }
 
 // Currency tells a client how to format the prices in a response.
@@ -262,7 +264,9 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	if err := checkFilterValues(q.Filter); err != nil {
 		return err
 	}
-	q.IgnorePrice = h.currency != "" && h.currency != "KRW" // the placeholder prices are in won
+	// Ranking penalizes placeholder prices. It recognizes them by their amounts in won, so it must
+	// ignore prices in any other currency.
+	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
 	result, err := h.engine.Search(r.Context(), q)
 	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
 		// The error does not identify its source, so parse the filter again to find out whether the
@@ -298,7 +302,8 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, response)
 }
 
-// zoneOf returns the name of the server's time zone, or its offset from UTC.
+// zoneOf returns the name of the time zone that now is in. If Go knows that zone only as "Local",
+// zoneOf returns its offset from UTC instead.
 func zoneOf(now time.Time) string {
 	if name := now.Location().String(); name != "Local" {
 		return name
@@ -335,7 +340,8 @@ func newItem(i *node.Item) item {
 }
 
 // splitHighlights splits text[from:to] into fragments that alternate between unmatched and matched
-// text. It moves the bounds to character boundaries, and marks omitted text with an ellipsis.
+// text, starting with unmatched text. It moves the bounds to character boundaries, and marks
+// omitted text with an ellipsis.
 func splitHighlights(text string, spans []query.Span, from, to int) (pieces []string) {
 	if from > 0 {
 		from += strings.IndexByte(text[from:spans[0].Start], ' ') + 1 // start at a word, if possible
@@ -384,7 +390,8 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, words[:min(limit, len(words))], "")
 }
 
-// removeInflected removes each word that is an earlier word plus a particle, such as 자전거를 after 자전거.
+// removeInflected removes each word that consists of an earlier word and a Korean particle. For
+// example, it removes 자전거를 if 자전거 precedes it.
 func removeInflected(words []segment.Facet) (kept []segment.Facet) {
 	for _, w := range words {
 		inflected := text.Compile(w.Value, text.Parts)

@@ -72,11 +72,11 @@ func (h *handlers) plans(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, h.engine.Plans(), "")
 }
 
-// livePlan is the ID under which the active table is shown as a plan.
+// livePlan is the plan ID under which the API shows the shard table that is currently active.
 const livePlan = "live"
 
-// parseWeights reads the weights for measuring a plan from the URL. extraParams lists the other
-// parameters that are allowed.
+// parseWeights reads the weights of documents, queries and users from the URL. They determine how
+// the load of a plan's shards is measured. extraParams lists the other parameters that are allowed.
 func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err error) {
 	values, err := serve.Parameters(r, append([]string{"documents", "queries", "users"}, extraParams...))
 	if err != nil {
@@ -94,8 +94,9 @@ func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err 
 	return w, nil
 }
 
-// lookUpPlan returns the plan whose ID is in the path. For livePlan, it measures the active table
-// with the current regions. extraParams lists the parameters that are allowed besides the weights.
+// lookUpPlan returns the plan whose ID is in the path. If the ID is livePlan, it builds a plan from
+// the active shard table and the current regions. extraParams lists the query parameters that are
+// allowed besides the weights.
 func (h *handlers) lookUpPlan(r *http.Request, extraParams ...string) (*shard.Plan, error) {
 	w, err := parseWeights(r, extraParams...)
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package base reads and writes a base: a file that holds a compacted prefix of the log. A base
-// covers the log up to some slot, and contains only the writes that had not been replaced by then.
-// The slots that it covers can be trimmed from the log. Create writes a base, and Open returns a
-// File for reading it.
+// Package base reads and writes a base, which is a file that holds a compacted prefix of the log. A
+// base covers the log up to and including some slot. It omits each write that a later write in
+// those slots has replaced. The slots that it covers can be trimmed from the log. Create writes a
+// base, and Open returns a File for reading it.
 //
 // # File format
 //
@@ -14,8 +14,11 @@
 //	     8     8  the last slot that this block and the preceding blocks cover
 //	    16     …  payload
 //
-// For each write, the payload has the difference between its Seq and the previous write's Seq
-// (uvarint), its length (uvarint), and its bytes. The first difference in a block is relative to 0.
+// The payload is a sequence of writes. Each write consists of:
+//
+//   - its Seq minus the previous write's Seq, or minus 0 for the first write in a block (uvarint)
+//   - the length of its data (uvarint)
+//   - its data
 //
 // The last block, and only that block, has an empty payload. Its slot is the last slot that the
 // file covers.
@@ -39,7 +42,7 @@ import (
 const (
 	magic            = "dongneB1"
 	headerBytes      = 16
-	targetBlockBytes = 1 << 20 // exceeded only if a single read returns more than this
+	targetBlockBytes = 1 << 20 // exceeded only if one call to a Reader returns more
 	maxBlockBytes    = 16 << 20
 )
 
@@ -76,8 +79,8 @@ func blockChecksum(header, payload []byte) uint32 {
 	return crc32.Update(crc, wire.Castagnoli, payload)
 }
 
-// Open opens a base and verifies all of it. If the file does not exist, it returns the zero File.
-// An error that wraps ErrDamaged includes the byte offset.
+// Open opens a base and verifies the entire file. If the file does not exist, Open returns the zero
+// File. If the file is damaged, the error wraps ErrDamaged and says where the damage is.
 func Open(path string) (*File, error) {
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -150,8 +153,8 @@ func (f *File) Close() error {
 	return f.file.Close()
 }
 
-// Read is a Reader that returns one block at a time. The slot must be 1, or the slot after the
-// previous result's upTo, and must not exceed Slot.
+// Read is a Reader that returns one block at a time. The given slot must be 1 in the first call,
+// and the previous call's upTo plus 1 after that. It must not exceed f.Slot().
 func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	i, _ := slices.BinarySearchFunc(f.blocks, slot, func(b block, slot uint64) int {
 		return cmp.Compare(b.slot, slot)
@@ -225,9 +228,9 @@ func writeFile(file *os.File, slot uint64, read Reader) error {
 		for _, w := range writes {
 			size += len(w.Data)
 		}
-		// Start a new block before adding writes that would not fit. If it were started afterwards,
-		// the blocks would grow with every compaction, because read returns entire blocks of the
-		// old base.
+		// If these writes would not fit, start a new block before adding them. Otherwise the blocks
+		// would grow with every compaction, because read returns entire blocks of the old base, and
+		// each one would be appended to a partly filled block.
 		if len(data) > headerBytes && len(data)+size > targetBlockBytes {
 			if err := flushBlock(upTo); err != nil {
 				return err

@@ -1,6 +1,11 @@
-// Package cli implements the commands of search. The command generate writes sample data, load
-// sends files to a running server, and find searches it. Commands is their entry point. The command
-// rebuild copies an Elasticsearch index. Each command is in the file of the same name.
+// Package cli implements the commands of search, each in the file of the same name:
+//
+//   - generate writes sample data.
+//   - load sends files to a running server.
+//   - find searches a running server.
+//   - rebuild copies an Elasticsearch index.
+//
+// The entry point is RebuildCommand for rebuild, and Commands for the other three.
 package cli
 
 import "dongne/internal/terminal"

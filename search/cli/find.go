@@ -18,7 +18,7 @@ import (
 	"dongne/search/shard"
 )
 
-const maxPageSize = 100 // results in one response
+const maxPageSize = 100 // the most results that one response can have
 
 // searchResponse is the response to a search.
 type searchResponse struct {
@@ -188,7 +188,8 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 	return code, nil
 }
 
-// formatPrice formats a price in minor units, such as 1,299.00 EUR. currency may be nil.
+// formatPrice formats a price that is given in minor units. For example, 129900 becomes "1,299.00
+// EUR". The currency may be nil.
 func formatPrice(price int64, currency *api.Currency) string {
 	if currency == nil {
 		return units.Grouped(price)
@@ -214,7 +215,7 @@ func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, regionNa
 	}
 	score, price, title := "", "-", ""
 	details := cmp.Or(regionNames[result.Document.Region], result.Document.Region)
-	if result.Score > 0 { // other sort orders have no score
+	if result.Score > 0 { // only results that are sorted by relevance have a score
 		score = fmt.Sprintf("%6.2f ", result.Score)
 	}
 	if result.Document.Price != nil {

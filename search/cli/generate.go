@@ -18,8 +18,8 @@ import (
 
 const maxRegions = 20_000 // the server's limit
 
-// generate writes sample data from package demo. It stops without an error if the reader closes the
-// pipe.
+// generate writes sample data from package demo. It stops without an error if its output is a pipe
+// that the reading process closes.
 func generate(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
 	listingCount := flags.Int("n", 200_000, "`number` of listings to generate; 0 means no limit")

@@ -23,7 +23,9 @@ import (
 )
 
 const (
-	batchBytes     = 512 << 10 // a batch can have one more line, and still fits the gateway's 1 MiB
+	// A batch is sent when it reaches batchBytes or batchLines. Its last line can take it past
+	// batchBytes, but it still fits the gateway's limit of 1 MiB.
+	batchBytes     = 512 << 10
 	batchLines     = 5000
 	maxCausesShown = 20 // for each file
 )
@@ -100,7 +102,8 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	return l.printSummary(), nil
 }
 
-// checkFiles fails if a file is missing or cannot be decoded. It also sets the meter's total size.
+// checkFiles fails if a file is missing or cannot be decoded. It also sets l.size to the total size
+// of the files, for the progress meter.
 func (l *loader) checkFiles(files []string) error {
 	for _, file := range files {
 		if file == "-" {
@@ -140,7 +143,7 @@ func (l *loader) printSummary() int {
 	return terminal.ExitOK
 }
 
-// describeFailure adds the number of listings that were already stored to an error.
+// describeFailure extends an error with the number of listings that were already stored.
 func (l *loader) describeFailure(err error) error {
 	separator := "; "
 	if _, ok := errors.AsType[*charset.Error](err); ok {

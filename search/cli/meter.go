@@ -33,7 +33,8 @@ func (m *meter) show(c *terminal.Command) {
 	}
 }
 
-// text formats the progress after the elapsed time.
+// text returns a description of the progress, given the time since the load started. It includes a
+// progress bar if bar is true and the total size is known.
 func (m *meter) text(elapsed time.Duration, bar bool) string {
 	seconds := max(elapsed.Seconds(), 1e-3)
 	text := fmt.Sprintf("%s listings, %s/s, %.1f MB/s",

@@ -13,8 +13,8 @@ const (
 
 // A Cause is a reason for which one or more lines were rejected.
 type Cause struct {
-	// Reason is the reason for the first of these lines. The other lines have the same reason, but
-	// it may quote different values.
+	// Reason is the message for the first of these lines. The messages for the other lines differ
+	// from it at most in their numbers and quoted values.
 	Reason string  `json:"reason"`
 	Count  int64   `json:"count"` // the number of lines
 	Lines  []int64 `json:"lines"` // the first few line numbers

@@ -17,9 +17,12 @@ const (
 )
 
 // attributes lists the column names that are recognized for each attribute, in the form that
-// normalizeName returns. The shopNames come from the exports of online shops, and were added in a
-// later release. They apply only if the commonNames leave a table without a title or a region. Any
-// other table could already be loaded before that release, so it must keep the same IDs and fields.
+// normalizeName returns.
+//
+// The shopNames come from the exports of online shops, and were added in a later release than the
+// commonNames. They apply only if the commonNames find no title column or no region column. A table
+// in which the commonNames find both could be loaded before that release, so its listings must keep
+// the same IDs and fields.
 var attributes = []struct{ name, commonNames, shopNames string }{
 	{"id", "id 번호 상품번호 상품코드 no code", "productid itemid itemnumber listingid"},
 	{"title", "title 제목 상품명 품명 name 이름", "productname producttitle itemname itemtitle titel"},
@@ -74,8 +77,8 @@ func parseColumns(text string) (map[string]string, error) {
 // layout assigns the columns of a table to attributes.
 type layout struct {
 	header        []string
-	attributes    []string // of each column, or "" if it is unassigned
-	usesShopNames bool     // the shopNames in attributes were also recognized
+	attributes    []string // the attribute of each column, or "" if it has none yet
+	usesShopNames bool     // whether columns were also matched against the shopNames
 	fields        []string // the names of the columns that became fields by default
 }
 
@@ -117,7 +120,8 @@ func newLayout(header []string, o *Options) (*layout, error) {
 	return l, l.assignFields(o.Prefix)
 }
 
-// has reports whether a column has the attribute. A body in HTML counts as a body.
+// has reports whether a column is assigned to the attribute. It treats body and body_html as the
+// same attribute.
 func (l *layout) has(attribute string) bool {
 	if attribute == "body" || attribute == htmlBody {
 		return slices.Contains(l.attributes, "body") || slices.Contains(l.attributes, htmlBody)
@@ -143,9 +147,9 @@ func findColumn(header []string, names ...string) int {
 	})
 }
 
-// assignFields stores each remaining named column in a field of the same name. If that field
-// already exists, it appends a number to the name. The prefix is Options.Prefix, for error
-// messages.
+// assignFields assigns each remaining named column to a field of the same name. If that field is
+// already in use, it appends a number to the name. The prefix is Options.Prefix, which is used in
+// error messages.
 func (l *layout) assignFields(prefix string) error {
 	uses := map[string]int{}
 	for _, attribute := range l.attributes {

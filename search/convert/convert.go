@@ -21,12 +21,13 @@ import (
 	"dongne/internal/csvtable"
 )
 
-// MaxLineBytes limits the size of a listing as JSON. Any valid listing fits, also with escapes.
+// MaxLineBytes limits the size of a listing as JSON. Any valid listing fits, even if it contains
+// escape sequences.
 const MaxLineBytes = 128 << 10
 
 const (
 	bufferBytes = 64 << 10
-	sampleBytes = 256 << 10 // examined to decide whether the text is a table
+	sampleBytes = 256 << 10 // how much is examined to decide whether the text is a table
 )
 
 var errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", MaxLineBytes)
@@ -45,7 +46,7 @@ type Reader struct {
 type Line struct {
 	Number  int64  // the line of the input on which it starts, counting from 1
 	JSON    []byte // without a line break; valid until the next call of Next
-	Err     error  // why the line is invalid; JSON then has the readable part, if any
+	Err     error  // why the line is invalid; in that case, JSON might be partial or empty
 	Skipped bool   // the row only adds an image to a Shopify product, and JSON is empty
 }
 
@@ -107,7 +108,8 @@ func openDecoded(text *bufio.Reader, o *Options) (*Reader, error) {
 		return nil, err
 	}
 	_, err = csvtable.New(bytes.NewReader(sample))
-	// The text is not a table, or it consists of JSON lines of which only the first is damaged.
+	// Read the text as JSON lines if it is not a table. Do the same if a later line is a JSON
+	// object, because the text then consists of JSON lines whose first line is damaged.
 	if err != nil || jsonLinePattern.Match(sample) {
 		return readObjects(newLineReader(text).next, o), nil
 	}
@@ -126,8 +128,11 @@ func readObjects(read func() (Line, error), o *Options) *Reader {
 }
 
 // peekFirstByte returns the first byte that is not white space, or 0 if there is none near the
-// start. If that byte is a bracket that does not start an array of objects, it returns the next
-// byte instead. A CSV file can start with a title such as [재고].
+// start.
+//
+// A CSV file can start with a title such as [재고], which must not be mistaken for a JSON array. If
+// the first byte is a bracket that does not start an array of objects, peekFirstByte therefore
+// returns the next byte instead.
 func peekFirstByte(text *bufio.Reader) byte {
 	const spaces = " \t\r\n"
 	ahead, _ := text.Peek(512)

@@ -68,8 +68,9 @@ func readTable(rows *csvtable.Reader, o *Options) (*Reader, error) {
 }
 
 // convert builds the JSON record for a row's cells, and returns the given line with that record.
-// jsonValues has the attributes that were not strings in a JSON object. They replace the text of
-// their cells, so that a number stays a number.
+//
+// If the row came from a JSON object, jsonValues holds the attributes whose values were not
+// strings. Those values are used instead of the text in the cells, so that a number stays a number.
 func (r *rowConverter) convert(line Line, cells []string, jsonValues map[string]any) (Line, error) {
 	record := map[string]any{}
 	if !r.layout.has("id") {

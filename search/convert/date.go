@@ -15,6 +15,8 @@ var (
 	dateWords = strings.NewReplacer("년", "-", "월", "-", "일", " ", "年", "-", "月", "-", "日", " ",
 		"오전", "AM", "오후", "PM", "\u00a0", " ", "\u202f", " ")
 
+	// unixPattern matches a Unix time in seconds or milliseconds. compactPattern matches a date
+	// such as 20260131.
 	unixPattern    = regexp.MustCompile(`^\d{10}(\d{3})?$`)
 	compactPattern = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)$`)
 
@@ -135,7 +137,8 @@ func (o *Options) orderDate(a, b, c string) (year, month, day int, err error) {
 	return year, month, day, err
 }
 
-// monthNumber returns the number of the English month whose name starts with name, or 0.
+// monthNumber returns the number of the month whose upper-case English name starts with the given
+// text. It returns 0 if there is no such month, or if the text has fewer than three letters.
 func monthNumber(text string) int {
 	for month := time.January; month <= time.December; month++ {
 		if len(text) >= 3 && strings.HasPrefix(strings.ToUpper(month.String()), text) {
@@ -172,8 +175,8 @@ func atoi(digits string) int {
 }
 
 // ResolveDate returns a listing's JSON with its created_at in RFC 3339 format. A client calls it so
-// that dates are read in the client's time zone. It returns an invalid line or date unchanged, so
-// that the server reports the error.
+// that dates are read in the client's time zone. If the line or its date is invalid, ResolveDate
+// returns the line unchanged, so that the server reports the error.
 func (o *Options) ResolveDate(line []byte) []byte {
 	if !bytes.Contains(line, []byte(`"created_at"`)) {
 		return line

@@ -24,7 +24,7 @@ type lineReader struct {
 	text      *bufio.Reader
 	delimiter byte
 	number    int64
-	overflow  []byte // a line that does not fit in the buffer of text
+	overflow  []byte // holds a line that does not fit in the bufio.Reader's buffer
 	ended     bool
 }
 
@@ -117,7 +117,7 @@ func (a *arrayReader) next() (Line, error) {
 				continue
 			}
 		} else if c == '\n' || c == '\r' {
-			c = '\t' // a tab is just as invalid in a string, but keeps the element on one line
+			c = '\t' // keeps the element on one line; the string is invalid either way
 		}
 		if nested == (nesting{}) && (c == ',' || c == ']') {
 			a.ended = c == ']'

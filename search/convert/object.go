@@ -22,7 +22,7 @@ type objectReader struct {
 	read    func() (Line, error)
 	options *Options
 	summary *Summary
-	rows    *rowConverter // for the keys of the previous object
+	rows    *rowConverter // the converter for the previous object's keys
 }
 
 // next returns the next line. It does not change an object that is in the API's form.
@@ -83,7 +83,7 @@ func (r *objectReader) needsMapping(keys []string) bool {
 // line to find its keys would slow down a bulk request that needs no mapping.
 func objectKeys(text []byte) (keys []string) {
 	var nested nesting
-	var start, end int // of the text between the last two quotes
+	var start, end int // the bounds of the text between the last two quotes
 	for i, c := range text {
 		nested.step(c)
 		if c == '"' {

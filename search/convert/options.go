@@ -16,8 +16,8 @@ type Options struct {
 	Encoding charset.Encoding // detected by default
 	Currency currency.Code    // the server's currency; a client leaves it empty
 
-	// Prefix is how the user starts a column mapping, such as "-columns " or "?columns=". Error
-	// messages use it in their suggestions.
+	// Prefix is the text that the user types before a column mapping, such as "-columns " or
+	// "?columns=". Error messages use it in their suggestions.
 	Prefix string
 
 	// The other fields are filled in by Set.

@@ -14,8 +14,8 @@ import (
 	"dongne/internal/currency"
 )
 
-// symbols lists the currencies that use each symbol, in upper case. The backslash is the won sign
-// in CP949, and the yen sign in Shift JIS.
+// symbols maps each upper-case symbol to the currencies that use it. The backslash is listed
+// because its byte is displayed as the won sign in CP949, and as the yen sign in Shift JIS.
 var symbols = map[string]string{
 	"$": "ARS AUD BBD BMD BND BSD BZD CAD CLP COP CUP DOP FJD GYD HKD JMD KYD LRD MXN NAD NZD " +
 		"SBD SGD SRD TTD TWD USD UYU XCD",
@@ -46,17 +46,25 @@ var numerals = map[string]int64{
 var (
 	freePattern = regexp.MustCompile(`(?i)^(무료|무료나눔|나눔|free|gratis|kostenlos|zuverschenken)$`)
 
-	// pricePattern splits a price into a sign, a symbol, an amount, a decimal mark that is followed
-	// by a dash, and another symbol. Some symbols end with a period, as in "Fr. 12.-".
+	// pricePattern splits a price into five groups, of which only the amount is required:
+	//
+	//   - a sign
+	//   - a currency symbol, which may end with a period, as in "Fr. 12"
+	//   - the amount
+	//   - a decimal mark that is followed by a dash, as in "12.-"
+	//   - a currency symbol after the amount
 	pricePattern = regexp.MustCompile(`^([-+]?)((?i:fr|kr|rp|rs|s/)\.|[^-+.,\d]*)` +
 		`([-+]?[.,]?\d(?:[.,\d백천千만万십억]|[eE][-+]?\d)*?)(?:([.,])[-–])?` +
 		`([^-+.,\d백천千만万십억][^-+,\d]*)?$`)
 
-	// A grouped number has groups of three digits, or of two before the last as in India.
+	// groupedPattern matches a number whose thousands separators, written as underscores, are in
+	// valid places. Each group has three digits. In the Indian style, the groups before the last
+	// one have two.
 	groupedPattern = regexp.MustCompile(`^[-+]?\d{1,3}((_\d{3})*|(_\d\d)+)_\d{3}(\.\d*)?$`)
 	numberPattern  = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d{1,3})?$`)
 
-	// oneMarkPattern matches a number whose only mark could separate thousands or decimals.
+	// oneMarkPattern matches a number with a single point or comma that could be either a thousands
+	// separator or a decimal mark, as in 1.299.
 	oneMarkPattern = regexp.MustCompile(`^[-+]?\d{1,3}[.,]\d{3}$`)
 
 	// These patterns match a comma that could be either a decimal mark or a misplaced thousands
@@ -88,8 +96,9 @@ var (
 )
 
 // ErrPriceUnit is wrapped by the error for a price that is a JSON number with a fraction, such as
-// 12.99, if the "prices" option is not set. The file then evidently uses major units. The caller
-// must reject all of its listings, because a price of 13 in the same file would be read as 0.13.
+// 12.99, if the "prices" option is not set. The fraction shows that the file uses major units,
+// although JSON numbers are read as minor units by default. The caller must reject all listings in
+// the file, because a price of 13 would be read as 0.13.
 var ErrPriceUnit = errors.New("has a fraction, but JSON numbers are minor units by default; " +
 	"if 13 means 13.00, load all listings with the option prices=major, or else use prices=minor")
 
@@ -115,7 +124,8 @@ func (o *Options) readPrice(v Value, fields map[string]string) (*int64, error) {
 	return &price, nil
 }
 
-// checkCurrencyField fails if a column named currency has the code of another currency.
+// checkCurrencyField fails if a listing has a field named currency, and its value is the code of a
+// currency other than the server's.
 func (o *Options) checkCurrencyField(fields map[string]string) error {
 	for _, name := range []string{"currency", "Currency", "CURRENCY"} {
 		code, err := currency.Parse(strings.ToUpper(fields[name]))
@@ -253,7 +263,8 @@ func (o *Options) parseNumerals(text string) (*big.Rat, error) {
 		return nil, errNotPrice
 	}
 	// People often omit the last numeral, so 3만5 usually means 35,000 and not 30,005. Reject a
-	// remainder that is so small that this is likely. A larger one, as in 1억2천만, is accepted.
+	// remainder below 1% of the multiplier, because a numeral is then probably missing. A larger
+	// remainder, as in 1억2천만, is accepted.
 	if low.Sign() != 0 && low.Cmp(big.NewRat(numerals[largest], 100)) < 0 {
 		return nil, errors.New("is ambiguous, because its last numeral may be omitted; " +
 			"write it in digits, or " + keepHint)
@@ -286,6 +297,8 @@ func (o *Options) normalizeMarks(number string) (string, error) {
 		decimalComma = commas == 1 || points > 1
 	}
 
+	// Replace the thousands separators with underscores, which is the form that groupedPattern
+	// checks.
 	if decimalComma {
 		number = strings.ReplaceAll(strings.ReplaceAll(number, ".", "_"), ",", ".")
 	} else {

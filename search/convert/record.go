@@ -135,12 +135,13 @@ func prefixAttribute(attribute string, err error) error {
 	return fmt.Errorf("%s: %w", attribute, err)
 }
 
-// keepHint is the suggestion at the end of an error message if no other option would help.
+// keepHint is the suggestion that ends an error message when invalid=keep is the only option that
+// would help.
 const keepHint = "use the option invalid=keep to store it in fields instead"
 
-// keepInvalid handles the result of parsing an attribute's text. If parsing failed and the
-// "invalid" option is keep, it stores the text in fields and returns nil. Otherwise it returns err
-// with the attribute's name.
+// keepInvalid handles err, which is the error from parsing an attribute's text, or nil. If parsing
+// failed and the "invalid" option is keep, keepInvalid stores the text in fields and returns nil.
+// Otherwise it returns err, prefixed with the attribute's name.
 func (o *Options) keepInvalid(fields map[string]string, attribute, text string, err error) error {
 	if err == nil || o.invalid != "keep" {
 		return prefixAttribute(attribute, err)

@@ -8,8 +8,9 @@ import (
 // MaxIDBytes is the length limit of a listing's ID.
 const MaxIDBytes = 128
 
-// productColumns are columns that Shopify fills only in a product's first row. The same is true of
-// the columns for a listing's attributes, which newShopify adds.
+// productColumns are columns that Shopify fills only in a product's first row. Shopify does the
+// same with the title, the body and most other attributes, so newShopify treats their columns in
+// the same way.
 var productColumns = strings.Fields("vendor type productcategory tags published status " +
 	"option1name option2name option3name")
 
@@ -72,9 +73,10 @@ func (s *shopify) optionValues(cells []string) []string {
 	return values
 }
 
-// completeRow copies the product's cells to a variant's row. If the layout uses the shop column
-// names, it also adds the option values to the title, and sets a default ID in record. That ID
-// consists of the handle and the option values, so it stays the same when the price changes.
+// completeRow copies cells from the product's first row into the empty cells of a variant's row. If
+// the layout uses the shop column names, completeRow also adds the option values to the title, and
+// sets a default ID in record. That ID consists of the handle and the option values, so it stays
+// the same when the price changes.
 func (s *shopify) completeRow(cells []string, record map[string]any) {
 	if s.continuesProduct(cells) {
 		for _, i := range s.inherited {
@@ -82,7 +84,7 @@ func (s *shopify) completeRow(cells []string, record map[string]any) {
 				cells[i] = s.firstRow[i]
 			}
 		}
-		if s.layout.attributes[s.handleColumn] == "id" { // the variant must not replace the first row
+		if s.layout.attributes[s.handleColumn] == "id" { // give the variant its own ID
 			cells[s.handleColumn] += ":" + strings.Join(s.optionValues(cells), ":")
 		}
 	} else {

@@ -13,6 +13,7 @@ type Summary struct {
 	hasPrice, hasNumericPrice bool
 }
 
+// appendNew appends a name to a list, unless the list already contains it or is full.
 func appendNew(names []string, name string) []string {
 	if len(names) == maxSummaryNames || slices.Contains(names, name) {
 		return names

@@ -2,8 +2,9 @@ package demo
 
 import "unicode/utf8"
 
-// A Hangul syllable is firstSyllable + (initial·21 + vowel)·28 + final, where final is 0 for a
-// syllable without a final consonant (Unicode, section 3.12).
+// The code point of a Hangul syllable is firstSyllable + (initial·21 + vowel)·28 + final. The three
+// variables are the indexes of its initial consonant, its vowel and its final consonant. The last
+// is 0 if the syllable has no final consonant (Unicode, section 3.12).
 const (
 	firstSyllable, lastSyllable = '가', '힣'
 	vowels, finals              = 21, 28

@@ -20,7 +20,7 @@ const (
 	maxAge        = 90 * 24 * time.Hour
 	minTitleWords = 3
 	maxTitleWords = 9
-	rareWordCount = 1 << 19 // the number of distinct generated words, in addition to the lists
+	rareWordCount = 1 << 19 // the number of distinct words that rareWord chooses from
 )
 
 // categoryWords is a category whose word lists have been split.
@@ -66,7 +66,7 @@ func newGenerator(rng *rand.Rand) *generator {
 // chance returns true with a probability of p percent.
 func (g *generator) chance(p int) bool { return g.rng.IntN(100) < p }
 
-// zipf returns a number below n. The i-th number is about 1/i times as likely as the first.
+// zipf returns a random number in [0, n). The number i is about 1/(i+1) times as likely as 0.
 func (g *generator) zipf(n int) int {
 	for doublings := bits.Len(uint(n)); ; {
 		// Choose a power of two uniformly, and then a number between it and the next.
@@ -201,9 +201,9 @@ func (g *generator) addDetails(cat *categoryWords, it *item) {
 	}
 }
 
-// rareWord returns a generated word, which imitates a name such as that of a shop or a character in
-// a book. The syllables are chosen by a hash of the word's rank, and more frequent words are
-// shorter.
+// rareWord returns an invented word that imitates a name, such as the name of a shop or of a
+// character in a book. It draws the word's frequency rank, and derives the syllables from a hash of
+// that rank. More frequent words are shorter.
 func (g *generator) rareWord() string {
 	n := g.zipf(rareWordCount)
 	hash, word := uint64(n+1)*0x9e3779b97f4a7c15, make([]byte, 0, 16)

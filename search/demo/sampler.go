@@ -13,8 +13,8 @@ import (
 type regionSampler struct {
 	regions    []shard.Region
 	cumulative []float64 // the cumulative weights of the regions
-	// radius is half the distance in km from each region's center to its nearest neighbor's. No
-	// point within that radius is closer to another region's center.
+	// radius[i] is half the distance in km from the center of region i to the center of its nearest
+	// neighbor. No point within that radius is closer to another region's center.
 	radius []float64
 }
 
@@ -60,7 +60,8 @@ func cumulativeSums[T any](items []T, weight func(T) float64) []float64 {
 	return sums
 }
 
-// drawIndex returns a random index, given the cumulative sums of the indexes' weights.
+// drawIndex returns a random index into a list of weights, with a probability that is proportional
+// to the weight. sums holds the cumulative sums of the weights.
 func drawIndex(rng *rand.Rand, sums []float64) int {
 	at := rng.Float64() * sums[len(sums)-1]
 	return min(sort.SearchFloat64s(sums, math.Nextafter(at, math.Inf(1))), len(sums)-1)

@@ -18,15 +18,15 @@ import (
 
 const (
 	requestTimeout   = 8 * time.Second
-	maxResponseBytes = 256 << 20 // a page of pageSize listings of the largest size fits
+	maxResponseBytes = 256 << 20 // enough for pageSize listings of the largest size
 	pageSize         = 500       // documents per request when reading many
 )
 
 // indexNamePattern matches the subset of the cluster's index names that this package accepts.
 var indexNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
 
-// errInvalidAddress does not show the address, because the address can contain a password, which
-// URL.Redacted does not hide if the URL is malformed.
+// errInvalidAddress does not show the address, because the address can contain a password.
+// URL.Redacted cannot hide the password in a malformed URL.
 var errInvalidAddress = errors.New("invalid address; " +
 	"use elasticsearch://[user:password@]host:9200/index[?tls=true], " +
 	"with a lowercase index name and a percent-encoded password")

@@ -11,7 +11,9 @@ import (
 	"dongne/search/rank"
 )
 
-// cursor contains the query that the first page chose, and the sort values of the last hit.
+// cursor holds what a search needs to fetch its next page. Text, Scoring and Reading record how the
+// query was interpreted for the first page, so that later pages use the same interpretation. After
+// holds the sort values of the last hit.
 type cursor struct {
 	Text    string
 	Scoring rank.Scoring
