@@ -25,8 +25,9 @@ const (
 	defaultSuggestions, maxSuggestions = 8, 50
 	maxSearchRegions                   = 1000 // in one search
 	maxFacets                          = 8
-	maxKm                              = 20_100   // half of the Earth's circumference
-	excerptBytes, excerptBefore        = 400, 100 // bytes in an excerpt, and before its first match
+	maxKm                              = 20_100 // half of the Earth's circumference
+	excerptBytes                       = 400    // the length of an excerpt from a listing's body
+	excerptLeadBytes                   = 100    // the part of an excerpt that precedes the first match
 )
 
 var (
@@ -291,7 +292,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 		response.TimeZone = zoneOf(h.now())
 	}
 	if h.currency != "" {
-		response.Currency = &Currency{h.currency, h.currency.Decimals()}
+		response.Currency = &Currency{Code: h.currency, Decimals: h.currency.Decimals()}
 	}
 	if result.Total >= 0 {
 		response.Total = &result.Total
@@ -332,7 +333,7 @@ func newItem(i *node.Item) item {
 		response.Highlights["title"] = splitHighlights(i.Document.Title, title, 0, len(i.Document.Title))
 	}
 	if len(body) > 0 {
-		from := max(body[0].Start-excerptBefore, 0)
+		from := max(body[0].Start-excerptLeadBytes, 0)
 		to := min(from+excerptBytes, len(i.Document.Body))
 		response.Highlights["body"] = splitHighlights(i.Document.Body, body, from, to)
 	}

@@ -112,9 +112,9 @@ func (f *File) load() error {
 			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
 		b := block{
-			binary.LittleEndian.Uint64(header[8:]), // slot
-			offset + headerBytes,                   // payload offset
-			binary.LittleEndian.Uint32(header),     // payload length
+			slot:   binary.LittleEndian.Uint64(header[8:]),
+			offset: offset + headerBytes,
+			length: binary.LittleEndian.Uint32(header),
 		}
 		size := min(int64(b.length), f.bytes-b.offset) // a truncated block then fails the checksum
 		payload = slices.Grow(payload[:0], int(size))[:size]
@@ -172,7 +172,7 @@ func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	r := wire.NewReader(payload)
 	for seq := uint64(0); r.Len() > 0; {
 		seq += r.Uvarint()
-		writes = append(writes, Write{seq, r.Bytes()})
+		writes = append(writes, Write{Seq: seq, Data: r.Bytes()})
 	}
 	if r.Err() != nil {
 		return 0, nil, fmt.Errorf("base: %w: invalid write in the block at byte %d",

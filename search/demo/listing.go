@@ -47,9 +47,12 @@ func newGenerator(rng *rand.Rand) *generator {
 	g := &generator{rng: rng}
 	for _, k := range categories {
 		g.categories = append(g.categories, categoryWords{
-			k,
-			strings.Fields(k.products), strings.Fields(k.brands), strings.Fields(k.modifiers),
-			strings.Fields(k.sizes), strings.Fields(k.models),
+			category:  k,
+			products:  strings.Fields(k.products),
+			brands:    strings.Fields(k.brands),
+			modifiers: strings.Fields(k.modifiers),
+			sizes:     strings.Fields(k.sizes),
+			models:    strings.Fields(k.models),
 		})
 	}
 	g.shares = cumulativeSums(categories, func(k category) float64 { return float64(k.share) })
