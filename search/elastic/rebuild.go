@@ -74,7 +74,7 @@ func Rebuild(
 // index, clearTarget deletes that copy, which no service can have used. If it names a finished
 // copy, done is true. If it names any other index, clearTarget fails.
 func (c *cluster) clearTarget(
-	ctx context.Context, target string, finished indexMeta, old *indexInfo,
+	ctx context.Context, target string, finishedMeta indexMeta, old *indexInfo,
 ) (done bool, _ error) {
 	existing, err := c.describeIndex(ctx, target)
 	if isIndexMissing(err) {
@@ -84,11 +84,11 @@ func (c *cluster) clearTarget(
 		return false, err
 	}
 	meta := existing.Mappings.Meta
-	if meta.Incomplete && meta.RebuiltFrom == finished.RebuiltFrom {
+	if meta.Incomplete && meta.RebuiltFrom == finishedMeta.RebuiltFrom {
 		return false, c.call(ctx, request{method: http.MethodDelete, path: existing.name}, nil)
 	}
 	// If writes to the old index are no longer blocked, it may have listings that the copy lacks.
-	if meta == finished && old.writeBlocked() {
+	if meta == finishedMeta && old.writeBlocked() {
 		return true, nil
 	}
 	return false, fmt.Errorf("the index %s already exists; choose another name", target)

@@ -223,9 +223,9 @@ func (p *pager) buildPage(r result) (node.Found, error) {
 
 // readCoverage reports which shards responded. The cluster does not report how many shards timed
 // out, so a timeout counts as one.
-func readCoverage(r *searchResponse, regions int) node.Coverage {
+func readCoverage(r *searchResponse, regionCount int) node.Coverage {
 	c := node.Coverage{
-		Regions:     regions,
+		Regions:     regionCount,
 		ShardsTotal: r.Shards.Total,
 		Failed:      max(r.Shards.Failed, r.Shards.Total-r.Shards.Successful),
 		Complete:    r.complete(),

@@ -13,11 +13,11 @@ import (
 
 const (
 	syncInterval = time.Second
-	// smallIndex is the largest number of listings for which every sync recounts all words.
-	smallIndex = 2000
-	// After a full count of a larger index, the next one waits recountPause times as long as that
+	// maxSmallIndexListings is the largest number of listings for which every sync recounts all words.
+	maxSmallIndexListings = 2000
+	// After a full count of a larger index, the next one waits recountPauseFactor times as long as that
 	// count took.
-	recountPause = 20
+	recountPauseFactor = 20
 )
 
 // snapshot is this process's copy of the data that is needed to interpret a query. It is immutable.
@@ -36,7 +36,7 @@ type snapshot struct {
 	index    interpret.Index
 }
 
-func (s *snapshot) isSmall() bool { return s.words.Documents() <= smallIndex }
+func (s *snapshot) isSmall() bool { return s.words.Documents() <= maxSmallIndexListings }
 
 // sync returns once the snapshot and the cluster's searches include all acknowledged writes.
 func (e *Engine) sync(ctx context.Context) error {
@@ -114,7 +114,7 @@ func (e *Engine) recount(ctx context.Context, results chan<- *snapshot) {
 		}
 		start := time.Now()
 		err := e.countFully(ctx, &next)
-		pause += recountPause * time.Since(start)
+		pause += recountPauseFactor * time.Since(start)
 		if err != nil {
 			if ctx.Err() == nil {
 				e.logger.Warn("cannot count the words in the cluster", "error", err)
@@ -222,9 +222,9 @@ func (e *Engine) emptySnapshot(ctx context.Context) (snapshot, error) {
 
 // countRecent adds the words of new listings to s. since maps the number of each changed shard to
 // the last sequence number that s already includes.
-func (e *Engine) countRecent(ctx context.Context, s *snapshot, since map[int]int64) error {
+func (e *Engine) countRecent(ctx context.Context, s *snapshot, includedUpTo map[int]int64) error {
 	s.recent.counts = maps.Clone(s.recent.counts)
-	for number, seqNo := range since {
+	for number, seqNo := range includedUpTo {
 		if err := e.addWordsSince(ctx, &s.recent, number, seqNo); err != nil {
 			return err
 		}

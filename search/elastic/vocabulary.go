@@ -108,7 +108,7 @@ func (e *Engine) countAllWords(ctx context.Context) (*segment.Lexicon, error) {
 		return nil, err
 	}
 	all := wordCounts{counts: map[string]int64{}}
-	if listings <= smallIndex { // reading a few listings is several times faster than aggregating
+	if listings <= maxSmallIndexListings { // reading a few listings is several times faster than aggregating
 		body := object{"query": isListing(), "sort": []string{"id"}}
 		err = e.scan(ctx, e.index, nil, body, all.pageCounter(maxCountedWords))
 	} else {

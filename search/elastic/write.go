@@ -156,7 +156,7 @@ func withOutcome(err error, applied int) error {
 // Relocate updates the listings whose region was looked up from their coordinates, and returns the
 // number that moved. It skips a listing that is written meanwhile, so several processes can run it
 // concurrently.
-func (e *Engine) Relocate(ctx context.Context, places node.Places, _ bool) (moved int, _ error) {
+func (e *Engine) Relocate(ctx context.Context, lookUpRegions node.Places, _ bool) (moved int, _ error) {
 	if err := e.refresh(ctx, e.index); err != nil {
 		return 0, err
 	}
@@ -171,7 +171,7 @@ func (e *Engine) Relocate(ctx context.Context, places node.Places, _ bool) (move
 			d := h.Source.document()
 			points[i] = [2]float64{d.Lon, d.Lat}
 		}
-		regions, err := places(ctx, points)
+		regions, err := lookUpRegions(ctx, points)
 		if err != nil {
 			return err
 		}
@@ -182,8 +182,8 @@ func (e *Engine) Relocate(ctx context.Context, places node.Places, _ bool) (move
 				continue
 			}
 			d.Region = regions[i]
-			unchanged := &documentRef{ID: d.ID, SeqNo: &h.SeqNo, PrimaryTerm: &h.PrimaryTerm}
-			actions = append(actions, action{Index: unchanged, source: newSource(&d, h.Source.Written)})
+			ifUnchanged := &documentRef{ID: d.ID, SeqNo: &h.SeqNo, PrimaryTerm: &h.PrimaryTerm}
+			actions = append(actions, action{Index: ifUnchanged, source: newSource(&d, h.Source.Written)})
 		}
 		n, err := e.write(ctx, actions)
 		moved += n

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	pollEvery       = 10 * time.Minute
-	firstRetryDelay = time.Second // doubles after each failure, up to pollEvery
+	pollInterval    = 10 * time.Minute
+	firstRetryDelay = time.Second // doubles after each failure, up to pollInterval
 	listTimeout     = time.Minute // for all pages
 
 	regionsPerPage   = 1000
@@ -43,9 +43,9 @@ type Engine interface {
 func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 	f := follower{Service: s, engine: engine}
 	for failures := 0; ctx.Err() == nil; {
-		version := f.version
+		previousVersion := f.version
 		err := f.syncRegions(ctx)
-		if f.version != version {
+		if f.version != previousVersion {
 			log.Info("regions loaded from geo", "regions", len(engine.Regions()), "version", f.version)
 		}
 		moved := 0
@@ -58,10 +58,10 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 		}
 		if err == nil {
 			failures = 0
-			wait.Sleep(ctx, pollEvery)
+			wait.Sleep(ctx, pollInterval)
 			continue
 		}
-		delay := wait.Backoff{Min: firstRetryDelay, Max: pollEvery}.Delay(failures)
+		delay := wait.Backoff{Min: firstRetryDelay, Max: pollInterval}.Delay(failures)
 		failures++
 		log.Log(ctx, logLevel(err), "cannot update the regions from geo",
 			"error", err, "again_in", delay.String())

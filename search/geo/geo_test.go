@@ -123,11 +123,11 @@ func TestFollow(t *testing.T) {
 		if diff := cmp.Diff(want, search.regions); diff != "" {
 			t.Errorf("regions mismatch (-want +got):\n%s", diff)
 		}
-		wantAfter(pollEvery, "the same version", 4, 1)
+		wantAfter(pollInterval, "the same version", 4, 1)
 		geo.version = "v2"
-		wantAfter(pollEvery, "another version with the same regions", 6, 1)
+		wantAfter(pollInterval, "another version with the same regions", 6, 1)
 		geo.version, search.regions, search.err = "v3", nil, errors.New("full")
-		wantAfter(pollEvery, "SetRegions fails", 8, 1)
+		wantAfter(pollInterval, "SetRegions fails", 8, 1)
 		search.err = nil
 		wantAfter(firstRetryDelay, "the retry succeeds", 10, 2)
 		if want := "first all first first "; search.passes != want {

@@ -9,12 +9,12 @@ import (
 
 // flushUpTo ensures that all writes up to position are in segments, where searches can see them.
 func (x *Index) flushUpTo(position uint64) {
-	if x.built.Load() >= position {
+	if x.flushedPosition.Load() >= position {
 		return
 	}
 	x.partsMu.Lock()
 	defer x.partsMu.Unlock()
-	if x.built.Load() < position {
+	if x.flushedPosition.Load() < position {
 		x.flushBuffer()
 	}
 }
@@ -32,7 +32,7 @@ func (x *Index) flushBuffer() {
 			wait.Wake(x.wake)
 		}
 	}
-	x.built.Store(position)
+	x.flushedPosition.Store(position)
 }
 
 // addSegment marks the versions that the writes replace as deleted, and adds a segment with the new

@@ -111,7 +111,7 @@ func (x *Index) load() error {
 	}
 	x.parts.Store(&parts)
 	x.position.Store(m.Position)
-	x.built.Store(m.Position)
+	x.flushedPosition.Store(m.Position)
 	x.forgotten.Store(m.Forgotten)
 	x.saved, x.savedSegments = savedState{position: m.Position}, m.Segments
 	return x.deleteUnusedFiles()
@@ -172,7 +172,7 @@ func (x *Index) Checkpoint() (uint64, error) {
 	x.partsMu.Lock()
 	x.flushBuffer()
 	x.mergeSmall(1)
-	current := savedState{x.built.Load(), x.changes.Load(), x.parts.Load()}
+	current := savedState{x.flushedPosition.Load(), x.changes.Load(), x.parts.Load()}
 	x.partsMu.Unlock()
 	unchanged := current.changes == x.saved.changes
 	x.quiet.Store(unchanged)

@@ -67,14 +67,14 @@ type Index struct {
 	logger     *slog.Logger
 	smallBytes int64
 
-	diskMu         *sync.Mutex     // held to merge and to write files; locked before partsMu
-	saved          savedState      // the content of the manifest; guarded by diskMu
-	savedSegments  []manifestEntry // the segments in the manifest; guarded by diskMu
-	lastFileNumber uint64          // the number of the newest file; guarded by diskMu
-	partsMu        sync.Mutex      // held to change the list of parts and their tombstones; locked before mu
-	parts          atomic.Pointer[[]*part]
-	built          atomic.Uint64 // parts contains all writes up to this position
-	changes        atomic.Uint64 // the number of segments that were built from writes
+	diskMu          *sync.Mutex     // held to merge and to write files; locked before partsMu
+	saved           savedState      // the content of the manifest; guarded by diskMu
+	savedSegments   []manifestEntry // the segments in the manifest; guarded by diskMu
+	lastFileNumber  uint64          // the number of the newest file; guarded by diskMu
+	partsMu         sync.Mutex      // held to change the list of parts and their tombstones; locked before mu
+	parts           atomic.Pointer[[]*part]
+	flushedPosition atomic.Uint64 // parts contains all writes up to this position
+	changes         atomic.Uint64 // the number of segments that were built from writes
 
 	forgotten     atomic.Uint64
 	position      atomic.Uint64
@@ -255,9 +255,9 @@ func (x *Index) Damaged() []Damage {
 }
 
 // reportDamage records that a part cannot be read, and returns reason.
-func (x *Index) reportDamage(p *part, reason error) error {
-	x.recordDamage(Damage{p.storage.Load().file, reason.Error()})
-	return reason
+func (x *Index) reportDamage(p *part, err error) error {
+	x.recordDamage(Damage{p.storage.Load().file, err.Error()})
+	return err
 }
 
 func (x *Index) recordDamage(d Damage) {

@@ -57,14 +57,14 @@ func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 // chooseExpunge finds a part that is worth rewriting because at least a third of its versions can
 // be removed. These are the versions that were deleted no later than the given position. It returns
 // a range of that one part, or an empty range if there is none.
-func chooseExpunge(parts []*part, forgotten uint64) (from, to int) {
+func chooseExpunge(parts []*part, removableUpTo uint64) (from, to int) {
 	for i, p := range parts {
 		if p.busy || expungeDivisor*p.tombstones.Len() < p.Len() {
 			continue
 		}
 		removable := 0
 		for _, deletedAt := range p.tombstones.All {
-			if deletedAt <= forgotten {
+			if deletedAt <= removableUpTo {
 				removable++
 			}
 		}
@@ -146,8 +146,8 @@ func (x *Index) commitMerge(m mergeResult) {
 	}
 	for i, p := range m.parts {
 		for n, deletedAt := range p.tombstones.All {
-			if to := m.docMap[i][n]; to != segment.Dropped {
-				m.merged.tombstones.MarkDeleted(to, deletedAt)
+			if newNumber := m.docMap[i][n]; newNumber != segment.Dropped {
+				m.merged.tombstones.MarkDeleted(newNumber, deletedAt)
 			}
 		}
 	}
