@@ -4,11 +4,14 @@
 //
 // # Matching
 //
-// The cluster does not analyze text. Package text splits each listing into folded words, and the
-// cluster stores those words. The engine holds the index's vocabulary (every word, and the number
-// of listings that contain it) in memory. Package interpret rewrites a query, the vocabulary
-// expands each of its patterns to the words that match, and the cluster looks up exactly those
-// words. Both engines therefore find the same listings. sync.go keeps the vocabulary current.
+// The cluster does not analyze text. Package text splits each listing into words and folds them,
+// which normalizes differences such as case. The cluster stores the folded words. The engine holds
+// the index's vocabulary in memory: every word, and the number of listings that contain it. sync.go
+// keeps the vocabulary current.
+//
+// To run a query, package interpret rewrites it, and the vocabulary expands each of the query's
+// patterns to the words that match. The cluster then looks up exactly those words. This engine
+// therefore finds the same listings as the built-in one.
 //
 // # Storage
 //
@@ -58,7 +61,7 @@ type Engine struct {
 	syncRequests chan chan<- error
 	writes       atomic.Int64 // the number of writes by this process
 	syncedWrites atomic.Int64 // how many of them the snapshot includes
-	writeBlocked atomic.Bool  // as of the last call to Ready
+	writeBlocked atomic.Bool  // whether the last call to Ready found a write block
 
 	stop       context.CancelFunc
 	background sync.WaitGroup
@@ -88,7 +91,8 @@ func Open(ctx context.Context, config Config) (*Engine, error) {
 	return e, nil
 }
 
-// loadFirstSnapshot waits briefly for shards, because another process may have just created them.
+// loadFirstSnapshot reads the index's vocabulary and settings. If shards are unavailable, it
+// retries for a short time, because another process might have just created the index.
 func (e *Engine) loadFirstSnapshot(ctx context.Context) error {
 	deadline := time.Now().Add(e.timeout)
 	for {
@@ -141,7 +145,8 @@ func (e *Engine) probe(ctx context.Context) error {
 	return err
 }
 
-// WriteFailure returns the reason why writes fail, or "". It uses the result of the last Ready.
+// WriteFailure returns the reason why writes fail, or "" if they do not. It sends no request, and
+// reports what the last call to Ready found.
 func (e *Engine) WriteFailure() string {
 	if e.writeBlocked.Load() {
 		return fmt.Sprintf("the index %s is blocked for writes", e.index)

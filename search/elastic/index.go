@@ -10,8 +10,8 @@ import (
 	"dongne/internal/text"
 )
 
-// mappingVersion is the version of indexDefinition. Version 1 routed listings by region, and had
-// the cluster split words into n-grams.
+// mappingVersion is the version of the mapping in indexDefinition. In version 1, listings were
+// routed by region, and the cluster split words into n-grams.
 const mappingVersion = 2
 
 // indexMeta is the _meta of the mapping.
@@ -27,8 +27,8 @@ func currentMeta() indexMeta { return indexMeta{Mapping: mappingVersion, Analysi
 
 func writeAlias(index string) string { return index + "-write" }
 
-// indexDefinition returns the request body that creates an index. The struct called source
-// documents the fields.
+// indexDefinition returns the request body that creates an index. The fields are documented in the
+// types source and searchFields.
 func indexDefinition(name string, shards int, meta indexMeta) object {
 	keyword := object{"type": "keyword"}
 	long := object{"type": "long"}
@@ -67,7 +67,7 @@ func indexDefinition(name string, shards int, meta indexMeta) object {
 
 // indexInfo describes an existing index.
 type indexInfo struct {
-	name     string // never an alias
+	name     string // the index's actual name, never an alias
 	Aliases  map[string]struct{}
 	Settings map[string]any
 	Mappings struct {
@@ -91,7 +91,8 @@ func (i *indexInfo) writeBlocked() bool {
 		i.setting("blocks.read_only_allow_delete") == "true"
 }
 
-// checkKnown fails unless this or an earlier version of search created and completed the index.
+// checkKnown fails if the index was not created by search, was created by a newer version, or is
+// the target of an unfinished rebuild.
 func (i *indexInfo) checkKnown() error {
 	switch meta := i.Mappings.Meta; {
 	case meta.Mapping == 0:

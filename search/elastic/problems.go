@@ -46,8 +46,8 @@ func transportProblem(err error) error {
 		detail = "cannot verify the search cluster's TLS certificate; " +
 			"for a private CA, start search with SSL_CERT_FILE set to the CA's certificate"
 	}
-	// Keep only the text of the cause. Package api would report a wrapped context.DeadlineExceeded
-	// as a timeout of the built-in engine's log.
+	// Keep only the text of the cause. If the problem wrapped context.DeadlineExceeded, package api
+	// would report it as a timeout of the built-in engine's log.
 	return serve.Problem(http.StatusServiceUnavailable, "cluster-unavailable", "%s", detail).
 		RetryAfter(time.Second).Because(errors.New(err.Error()))
 }
@@ -62,7 +62,8 @@ func responseProblem(status int, body []byte) error {
 	return itemProblem(status, response.Error)
 }
 
-// itemProblem returns the error for the cluster's error object.
+// itemProblem converts an error object from the cluster to the error that clients see. The object
+// can describe an entire request, or one item of a _bulk or _mget request.
 func itemProblem(status int, errorObject []byte) error {
 	cause := &clusterError{status: status}
 	if json.Unmarshal(errorObject, cause) != nil || cause.Type == "" {

@@ -17,9 +17,12 @@ type RebuildResult struct {
 }
 
 // Rebuild copies the listings, regions and synonyms of the index at config.Address into a new index
-// of the current format. It blocks writes to the old index so that none is lost, and otherwise
-// leaves that index unchanged. Open rejects the new index until the copy is complete. If Rebuild
-// is interrupted, the next call starts over. It calls progress with the number of copied listings.
+// of the current format. It blocks writes to the old index, so that no write is lost, and otherwise
+// leaves that index unchanged. It reports its progress by calling progress with the number of
+// listings copied so far.
+//
+// Open rejects the new index until the copy is complete. If Rebuild is interrupted, the next call
+// starts over.
 func Rebuild(
 	ctx context.Context, config Config, target string, progress func(listings int64),
 ) (RebuildResult, error) {
@@ -70,9 +73,12 @@ func Rebuild(
 	return result, c.call(ctx, finish, nil)
 }
 
-// clearTarget prepares the target name for a rebuild. If it names an incomplete copy of the old
-// index, clearTarget deletes that copy, which no service can have used. If it names a finished
-// copy, done is true. If it names any other index, clearTarget fails.
+// clearTarget checks whether an index with the target name already exists:
+//
+//   - If it is an incomplete copy of the old index, clearTarget deletes it. No service can have
+//     used it, because Open rejects it.
+//   - If it is a finished copy, done is true.
+//   - If it is any other index, clearTarget fails.
 func (c *cluster) clearTarget(
 	ctx context.Context, target string, finishedMeta indexMeta, old *indexInfo,
 ) (done bool, _ error) {
@@ -156,7 +162,8 @@ func (c *cluster) copySettings(ctx context.Context, old *indexInfo, configuredNa
 	return err
 }
 
-// readVersion1Regions reads the regions from the second index that mapping version 1 used.
+// readVersion1Regions reads the regions of an index with mapping version 1. That version stored
+// them in a separate index called NAME-regions.
 func (c *cluster) readVersion1Regions(ctx context.Context, name string) ([]shard.Region, error) {
 	stored, err := c.get(ctx, name+"-regions", "table", withSource)
 	if isIndexMissing(err) {

@@ -16,7 +16,7 @@ import (
 	"dongne/search/segment"
 )
 
-// positionBase is the base in which a write's position is formatted for clients.
+// positionBase is the numeric base in which a write's position is formatted for clients.
 const positionBase = 36
 
 // Search returns a page of listings. It fails with node.ErrIncomplete if shards are missing and
@@ -25,7 +25,9 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) 
 	if s.Explain {
 		return node.Found{}, fmt.Errorf("%w: explain is not available with ENGINE", errors.ErrUnsupported)
 	}
-	parsed, err := query.Parse(s.Q, text.Whole) // every mode finds the same errors; this one is the fastest
+	// Parse the query to check its syntax. Every match mode finds the same errors, and text.Whole
+	// is the fastest.
+	parsed, err := query.Parse(s.Q, text.Whole)
 	if err != nil {
 		return node.Found{}, err
 	}
@@ -158,8 +160,8 @@ func (p *pager) run(ctx context.Context, q interpret.Query) (result, error) {
 	}, err
 }
 
-// readFacets returns the counts of all values, or segment.ErrTooExpensive if the cluster omitted
-// some.
+// readFacets returns the count of each value of the given attributes. It fails with
+// segment.ErrTooExpensive if the cluster omitted some values or returned inexact counts.
 func readFacets(r *searchResponse, attributes []string) (map[string][]segment.Facet, error) {
 	facets := map[string][]segment.Facet{}
 	for i, attribute := range attributes {
@@ -181,7 +183,8 @@ func readFacets(r *searchResponse, attributes []string) (map[string][]segment.Fa
 	return facets, nil
 }
 
-// buildPage converts the result of one query.
+// buildPage converts the result of one query to a page of listings, with a cursor if more can
+// follow.
 func (p *pager) buildPage(r result) (node.Found, error) {
 	s, q, hits := p.search, r.Query, r.Page.Hits.Hits
 	coverage := readCoverage(r.Page, len(q.Regions))
@@ -203,7 +206,9 @@ func (p *pager) buildPage(r result) (node.Found, error) {
 	if len(hits) > s.Limit || !coverage.Complete { // the missing shards may have more
 		hits = hits[:min(len(hits), s.Limit)]
 		c := cursor{Text: q.Text, Scoring: q.Scoring, Reading: q.Reading}
-		if len(hits) > 0 { // otherwise the matches filled the page, and the guesses come next
+		// If no hit remains, the actual matches have already filled the page. The next page then
+		// starts at the first guess, which is a similar listing that does not match the query.
+		if len(hits) > 0 {
 			c.After = hits[len(hits)-1].Sort
 		}
 		next, err := p.encodeCursor(c)
@@ -221,8 +226,8 @@ func (p *pager) buildPage(r result) (node.Found, error) {
 	return found, nil
 }
 
-// readCoverage reports which shards responded. The cluster does not report how many shards timed
-// out, so a timeout counts as one.
+// readCoverage reports which shards responded. The cluster reports only whether a timeout occurred,
+// so readCoverage assumes that one shard timed out.
 func readCoverage(r *searchResponse, regionCount int) node.Coverage {
 	c := node.Coverage{
 		Regions:     regionCount,

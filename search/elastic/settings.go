@@ -44,8 +44,8 @@ func storeSetting[T any](id string, value T) action {
 	return action{Index: &documentRef{ID: id}, source: s}
 }
 
-// loadSetting returns the stored setting. If the cached setting is still current, it returns that
-// without downloading the value again.
+// loadSetting returns the stored setting. If the cached setting is still current, it returns the
+// cached one without downloading the value again.
 func loadSetting[T any](
 	ctx context.Context, c *cluster, index, id string, cached setting[T],
 ) (setting[T], error) {

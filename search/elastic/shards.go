@@ -9,7 +9,8 @@ import (
 	"dongne/search/shard"
 )
 
-// tableVersion is the version of the only shard table. It assigns no regions to shards.
+// tableVersion is the version of the only shard table that this engine reports. The table assigns
+// no regions to shards, because the cluster distributes listings by ID.
 const tableVersion = 1
 
 var errNoPlans = fmt.Errorf("%w: with ENGINE, the cluster distributes listings by ID, "+

@@ -9,7 +9,8 @@ import (
 	"dongne/search/segment"
 )
 
-// source is a listing as the cluster stores it. Sources of mapping version 1 decode into it, too.
+// source is a listing as the cluster stores it. A listing from an index with mapping version 1 can
+// also be decoded into this type.
 type source struct {
 	ID       string   `json:"id"`
 	Title    string   `json:"title"`
@@ -36,7 +37,8 @@ type searchFields struct {
 	Title string   `json:"title"`          // folded words, separated by spaces
 	Body  string   `json:"body,omitempty"` // like Title
 	Words []string `json:"words"`          // the distinct words of Title and Body
-	// Like source.Fields, but long values are replaced; see segment.Field.Term.
+	// Fields is like source.Fields, but each value is the result of segment.Field.Term, which
+	// replaces a value that is too long to be indexed.
 	Fields []string `json:"fields"`
 
 	// These are factors of the score.
@@ -45,15 +47,16 @@ type searchFields struct {
 	PriceWeight float64 `json:"price_weight"`
 }
 
-// derivedFields are excluded when a source is read. "words" is what mapping version 1 called the
-// field "search".
+// derivedFields lists the fields that are not downloaded when a source is read. The field "search"
+// was called "words" in mapping version 1.
 var derivedFields = []string{"search", "words"}
 
 // fieldSeparator is a control character, so it cannot occur in a field's name.
 const fieldSeparator = "\x1f"
 
-// A field's length weight is computed once, when the listing is written. It therefore compares the
-// length with these typical lengths, instead of the index's changing averages.
+// Ranking favors matches in short titles and bodies. The weight for a length is computed once, when
+// the listing is written. It is therefore relative to these typical lengths, instead of the index's
+// changing averages.
 const (
 	typicalTitleWords = 6
 	typicalBodyWords  = 40
@@ -76,6 +79,8 @@ func newSource(d *segment.Document, written int64) *source {
 			Words:       distinctWords(title, body),
 			TitleWeight: titleWeight(len(title)),
 			BodyWeight:  lengthWeight(len(body), typicalBodyWords),
+			// Pass an age at which the bonus for new listings is gone, so that only the price
+			// counts.
 			PriceWeight: rankWeight(ageSteps*week, d.Price),
 		},
 	}
@@ -142,8 +147,8 @@ func lengthWeight(words, typical int) float64 {
 	return (rank.K1 + 1) / (rank.K1*(1-rank.B+rank.B*float64(words)/float64(typical)) + 1)
 }
 
-// minTitleWeight is the lowest weight of a title. It is higher than the ratio of a weak match's
-// score, such as that of a plural, to an exact match's score.
+// minTitleWeight is the lowest weight of a title. A weak match, such as a plural, scores less than
+// this fraction of an exact match's score.
 const minTitleWeight = 0.7
 
 // titleWeight is like lengthWeight, but stays above minTitleWeight. An exact match therefore ranks

@@ -15,20 +15,21 @@ const (
 	syncInterval = time.Second
 	// maxSmallIndexListings is the largest number of listings for which every sync recounts all words.
 	maxSmallIndexListings = 2000
-	// After a full count of a larger index, the next one waits recountPauseFactor times as long as that
-	// count took.
+	// After a full count of a larger index, the pause before the next count is recountPauseFactor
+	// times as long as the count took.
 	recountPauseFactor = 20
 )
 
 // snapshot is this process's copy of the data that is needed to interpret a query. It is immutable.
 type snapshot struct {
 	uuid      string
-	indexName string // never an alias
-	// checkpoints has, for each shard, the sequence number up to which writes are included.
+	indexName string // the index's actual name, never an alias
+	// checkpoints[i] is the sequence number of the last write to shard i that the snapshot
+	// includes.
 	checkpoints []int64
 
 	words    vocabulary
-	recent   wordCounts // the content of words.recent
+	recent   wordCounts // the counts that words.recent was built from
 	inexact  bool       // the index has changed since the last full count
 	regions  setting[[]shard.Region]
 	centers  map[string]place // by region ID
@@ -56,8 +57,9 @@ func (e *Engine) sync(ctx context.Context) error {
 	}
 }
 
-// follow replaces the snapshot every syncInterval and on request, until ctx is done. Full counts of
-// a large index run in a second goroutine, so that they do not delay new words.
+// follow replaces the snapshot every syncInterval and whenever sync requests it, until ctx is done.
+// Full counts of a large index run in a second goroutine, so that new words still become searchable
+// during a count.
 func (e *Engine) follow(ctx context.Context) {
 	recounts := make(chan *snapshot)
 	e.background.Go(func() { e.recount(ctx, recounts) })
@@ -142,7 +144,8 @@ func (e *Engine) countFully(ctx context.Context, s *snapshot) error {
 }
 
 // advance returns a snapshot that includes all writes that were acknowledged before the call. It
-// starts from recounted if that is not nil. For an unchanged index, it sends only one request.
+// starts from the recounted snapshot if there is one, and otherwise from the current snapshot. If
+// the index has not changed, it sends only one request.
 func (e *Engine) advance(ctx context.Context, current, recounted *snapshot) (*snapshot, error) {
 	stats, err := e.readStats(ctx, e.index)
 	if err != nil {
@@ -165,6 +168,7 @@ func (e *Engine) advance(ctx context.Context, current, recounted *snapshot) (*sn
 
 	previous := next.checkpoints
 	next.checkpoints = slices.Clone(previous)
+	// changed maps the number of each changed shard to its previous checkpoint.
 	changed := map[int]int64{}
 	for number, primary := range stats.shards {
 		if primary.SeqNo.Max != previous[number] {
@@ -193,7 +197,8 @@ func (e *Engine) advance(ctx context.Context, current, recounted *snapshot) (*sn
 	return &next, nil
 }
 
-// isReplacedBy reports whether the index was created again, or restored from a backup.
+// isReplacedBy reports whether stats describe a different index than the one that s was read from.
+// That happens if the index was created again or restored from a backup, or if s is still empty.
 func (s *snapshot) isReplacedBy(stats indexStats) bool {
 	if s.uuid == "" || stats.uuid != "" && stats.uuid != s.uuid {
 		return true
@@ -220,8 +225,8 @@ func (e *Engine) emptySnapshot(ctx context.Context) (snapshot, error) {
 	}, info.checkUsable()
 }
 
-// countRecent adds the words of new listings to s. since maps the number of each changed shard to
-// the last sequence number that s already includes.
+// countRecent adds the words of new listings to s. The map includedUpTo has an entry for each
+// changed shard, with the last sequence number that s already includes.
 func (e *Engine) countRecent(ctx context.Context, s *snapshot, includedUpTo map[int]int64) error {
 	s.recent.counts = maps.Clone(s.recent.counts)
 	for number, seqNo := range includedUpTo {

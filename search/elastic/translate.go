@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// maxWordsPerClause is the default of index.max_terms_count.
+	// maxWordsPerClause is the default of the cluster's setting index.max_terms_count.
 	maxWordsPerClause = 65_536
 	// maxWordsPerQuery limits the size of a request to several megabytes.
 	maxWordsPerQuery = 500_000
-	// maxClauses is the default of indices.query.bool.max_clause_count, minus the clauses that a
-	// filter can need.
+	// maxClauses is the default of the cluster's setting indices.query.bool.max_clause_count, minus
+	// the number of clauses that a filter can need.
 	maxClauses = 1024 - 2*query.MaxConditions
 
 	// bodyShare is the fraction of the body's score that is added if the title matches too.
@@ -32,27 +32,29 @@ const (
 	week     = 7 * 24 * 60 * 60 * 1000 // in ms
 )
 
-// fieldNames are the names of the fields with words, in the order of package rank.
+// fieldNames are the names of the searchable text fields, indexed by package rank's field numbers.
 var fieldNames = [rank.Fields]string{rank.Title: "search.title", rank.Body: "search.body"}
 
 // translator converts a parsed query to the cluster's query language.
 type translator struct {
-	scorer  *rank.Scorer
-	matches []map[int][]string // for each pattern, the matching words by text.Class.Eighths
-	clauses int                // the number of leaf clauses so far
+	scorer *rank.Scorer
+	// matches[i] holds the words that match pattern i, grouped by the weight of the match. The
+	// weight is in eighths, as text.Class.Eighths returns it.
+	matches []map[int][]string
+	clauses int // the number of leaf clauses so far
 }
 
 // translateQuery returns a clause that matches exactly the listings that q matches. If ranked is
-// set, its score approximates package rank. It fails with segment.ErrTooExpensive if the patterns
-// match too many words.
+// set, the clause's score approximates the score that package rank would compute. translateQuery
+// fails with segment.ErrTooExpensive if the patterns match too many words.
 func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, error) {
 	root := q.Parsed.Root
 	if root == nil {
 		return object{"bool": object{"filter": isListing()}}, nil
 	}
-	// Make the average field length 1, which is also the length that translator.score passes. The
-	// scorer then does not adjust for length. The cluster does that, with the weights that are
-	// stored in each listing.
+	// The scorer must not adjust for the length of a field, because the cluster does that with the
+	// weights that are stored in each listing. Set the total number of words to the number of
+	// listings, so that the average length is 1. translator.score also passes a length of 1.
 	scoring := q.Scoring
 	scoring.Words = [rank.Fields]int64{scoring.Documents, scoring.Documents}
 	t := translator{scorer: rank.New(scoring)}
@@ -75,8 +77,9 @@ func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, e
 	return clause, nil
 }
 
-// expandPattern returns the words that match p, grouped by their weight, and their number. The
-// typed word is always included, so it matches even before the vocabulary has it.
+// expandPattern returns the words that match p, grouped by the weight of the match, and the number
+// of matching words in the vocabulary. The word that the user typed is always included, so it
+// matches even before the vocabulary has it.
 func expandPattern(p *text.Pattern, words vocabulary) (matches map[int][]string, count int) {
 	matches = map[int][]string{text.Exact.Eighths(): {p.Word}}
 	found := words.Suggest(p, math.MaxInt)
@@ -90,8 +93,8 @@ func expandPattern(p *text.Pattern, words vocabulary) (matches map[int][]string,
 }
 
 // translateNode translates a subtree of the query. If detailed is set, a word's score depends on
-// the field that it is in and on how well it matches. Otherwise the score is constant, and a word
-// needs only one clause.
+// the field that contains the word and on how well the word matches. Otherwise the score is
+// constant, and a word needs only one clause.
 func (t *translator) translateNode(n *query.Node, detailed bool) object {
 	var children []object
 	for _, child := range n.Children {
@@ -114,7 +117,8 @@ func (t *translator) translateNode(n *query.Node, detailed bool) object {
 	return constantScore(anyWord, t.score(pattern, rank.Title, text.Exact.Eighths()))
 }
 
-// translateWord scores a listing by the best match in each field.
+// translateWord returns the clause for the pattern with the given index. The clause scores a
+// listing by the best match in each field.
 func (t *translator) translateWord(pattern int) object {
 	var fields []object
 	for field, name := range fieldNames {
@@ -129,7 +133,8 @@ func (t *translator) translateWord(pattern int) object {
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
 }
 
-// translatePhrase matches adjacent words in one field. The words of a phrase match only exactly.
+// translatePhrase returns a clause that matches adjacent words in one field. Each word of a phrase
+// must match exactly.
 func (t *translator) translatePhrase(leaf *query.Leaf) object {
 	var fields []object
 	for field, name := range fieldNames {
@@ -150,7 +155,7 @@ func (t *translator) allMatches(pattern int) []string {
 	return slices.Concat(slices.Collect(maps.Values(t.matches[pattern]))...)
 }
 
-// matchWords matches the listings that have one of the words in the field.
+// matchWords returns a clause that matches a listing if the given field contains any of the words.
 func (t *translator) matchWords(field string, words []string) object {
 	var clauses []object
 	for chunk := range slices.Chunk(words, maxWordsPerClause) {
@@ -160,7 +165,8 @@ func (t *translator) matchWords(field string, words []string) object {
 	return object{"bool": object{"should": clauses}}
 }
 
-// score returns the score of one match in a field of typical length.
+// score returns the score of one match in a field of typical length. The pattern and the field are
+// given by their indexes, and eighths is the weight of the match.
 func (t *translator) score(pattern, field, eighths int) float64 {
 	var occurrences [rank.Fields]int
 	occurrences[field] = eighths
@@ -174,7 +180,7 @@ func constantScore(filter object, score float64) object {
 func storedWeight(field string) object { return object{"field": field, "missing": 1} }
 
 // weighLength multiplies a clause's score by the stored weight of the field, which favors short
-// fields. As in package rank, a weak match does not get that advantage.
+// fields. For a weak match, such as a plural, the weight is capped at 1, as it is in package rank.
 func weighLength(clause object, field string, eighths int) object {
 	weighted := object{"query": clause, "field_value_factor": storedWeight(field + "_weight")}
 	if eighths <= text.MaxWeakEighths {
@@ -183,6 +189,8 @@ func weighLength(clause object, field string, eighths int) object {
 	return object{"function_score": weighted}
 }
 
+// weighAgeAndPrice multiplies a clause's score by a bonus for new listings, and by the stored
+// penalty for placeholder prices.
 func weighAgeAndPrice(clause object, scoring rank.Scoring) object {
 	var functions []object
 	for step := range int64(ageSteps) {
@@ -192,6 +200,7 @@ func weighAgeAndPrice(clause object, scoring rank.Scoring) object {
 		}
 		functions = append(functions, object{
 			"filter": object{"range": object{"created_at": created}},
+			// The price -1 means no price, so that only the age counts.
 			"weight": rankWeight(step*week, -1),
 		})
 	}
@@ -235,7 +244,8 @@ func translateCondition(c query.Condition) object {
 	return object{"terms": object{field: values}}
 }
 
-// locateAttribute returns the field that indexes an attribute, and the prefix of its values there.
+// locateAttribute returns the name of the cluster's field that indexes an attribute, and the prefix
+// that the attribute's values have in that field.
 func locateAttribute(attribute string) (field, prefix string) {
 	if name, ok := strings.CutPrefix(attribute, "fields."); ok {
 		return "search.fields", name + fieldSeparator
@@ -243,7 +253,8 @@ func locateAttribute(attribute string) (field, prefix string) {
 	return attribute, ""
 }
 
-// translateSort returns a total order. Among equals, the newest write comes first.
+// translateSort returns sort criteria that leave no ties. If two listings are equal in the
+// requested order, the one that was written later comes first.
 func translateSort(s segment.Sort, near *segment.Near) []object {
 	first := object{"_score": "desc"}
 	switch s {

@@ -22,11 +22,11 @@ const (
 	wordsPerPage    = 2000
 )
 
-// vocabulary contains the words of an index. It has a large part and a small part, so that a write
-// requires rebuilding only the small one. It is immutable.
+// vocabulary contains the words of an index. It is immutable. It consists of a large lexicon
+// (counted) and a small one (recent), so that only the small one must be rebuilt after a write.
 type vocabulary struct {
 	counted *segment.Lexicon // the words at the last full count
-	recent  *segment.Lexicon // the words of the listings that were written since
+	recent  *segment.Lexicon // the words of the listings that were written after that count
 }
 
 // Documents returns the number of listings. Here and in Frequency, replaced and deleted listings
@@ -53,7 +53,8 @@ func (v vocabulary) Suggest(p *text.Pattern, limit int) []segment.Facet {
 	return words[:min(limit, len(words))]
 }
 
-// Scoring returns the statistics for a query. It omits field lengths; see lengthWeight.
+// Scoring returns the statistics for ranking a query's results. It omits the field lengths, because
+// each listing stores its own length weights.
 func (v vocabulary) Scoring(q *query.Query) rank.Scoring {
 	scoring := rank.Scoring{Documents: v.Documents()}
 	for _, p := range q.Patterns {
@@ -66,7 +67,7 @@ func (v vocabulary) Scoring(q *query.Query) rank.Scoring {
 type wordCounts struct {
 	listings        int64
 	counts          map[string]int64
-	maxDroppedCount int64 // words with at most this count may be missing
+	maxDroppedCount int64 // words in this many listings or fewer might be missing
 }
 
 // trim removes the rarest words until at most limit remain.
@@ -159,7 +160,8 @@ func (e *Engine) aggregateWords(ctx context.Context, w *wordCounts) error {
 	}
 }
 
-// addWordsSince adds the listings that a shard stored after the given sequence number.
+// addWordsSince adds to w the words of the listings that a shard stored after the given sequence
+// number.
 func (e *Engine) addWordsSince(ctx context.Context, w *wordCounts, shard int, seqNo int64) error {
 	newer := object{"range": object{"_seq_no": object{"gt": seqNo}}}
 	body := object{

@@ -20,7 +20,8 @@ import (
 // maxBulkActions limits a bulk request to a few megabytes of typical listings.
 const maxBulkActions = 200
 
-// Document returns a listing, even if it is not searchable yet, or node.ErrUnknown.
+// Document returns a listing, even if it is not searchable yet. It returns node.ErrUnknown if there
+// is no such listing.
 func (e *Engine) Document(ctx context.Context, id string) (segment.Document, error) {
 	stored, err := e.get(ctx, e.index, id, object{"excludes": derivedFields})
 	if err != nil {
@@ -59,8 +60,8 @@ func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node
 	if _, err := e.write(ctx, actions); err != nil {
 		return node.Written{}, err
 	}
-	// A search with min_position always waits for a sync, whatever the value. The position
-	// therefore only has to be well-formed.
+	// A search with min_position always waits for a sync, regardless of the position that it
+	// specifies. The position therefore only has to be well-formed.
 	return node.Written{Position: strconv.FormatInt(written, positionBase)}, nil
 }
 
@@ -77,7 +78,8 @@ type action struct {
 	source any
 }
 
-// documentRef selects a document. With SeqNo, the action is skipped if the document has changed.
+// documentRef selects a document. If SeqNo and PrimaryTerm are set, the cluster skips the action
+// unless the document still has those values.
 type documentRef struct {
 	ID          string `json:"_id"`
 	SeqNo       *int64 `json:"if_seq_no,omitempty"`
@@ -153,9 +155,9 @@ func withOutcome(err error, applied int) error {
 	return problem.Outcome("unknown")
 }
 
-// Relocate updates the listings whose region was looked up from their coordinates, and returns the
-// number that moved. It skips a listing that is written meanwhile, so several processes can run it
-// concurrently.
+// Relocate repeats the region lookup for each listing whose region was derived from its
+// coordinates, and returns the number of listings whose region changed. It skips a listing that is
+// written in the meantime, so several processes can run it concurrently.
 func (e *Engine) Relocate(ctx context.Context, lookUpRegions node.Places, _ bool) (moved int, _ error) {
 	if err := e.refresh(ctx, e.index); err != nil {
 		return 0, err

@@ -23,7 +23,7 @@ import (
 const (
 	pollInterval    = 10 * time.Minute
 	firstRetryDelay = time.Second // doubles after each failure, up to pollInterval
-	listTimeout     = time.Minute // for all pages
+	listTimeout     = time.Minute // for fetching all pages of the list of regions
 
 	regionsPerPage   = 1000
 	maxRegions       = 20_000
@@ -98,7 +98,9 @@ func (f *follower) relocate(ctx context.Context) (moved int, err error) {
 	if f.passesLeft == 0 {
 		return 0, nil
 	}
-	allLocalShards := f.passesLeft < relocatePasses // only after the first pass
+	// The first pass covers only the shards for which this node is the first replica. The second
+	// pass covers all shards on this node.
+	allLocalShards := f.passesLeft < relocatePasses
 	if moved, err = f.engine.Relocate(ctx, f.Regions, allLocalShards); err == nil {
 		f.passesLeft--
 	}
@@ -177,8 +179,9 @@ func (f *follower) fetchPage(ctx context.Context, cursor string) (p regionPage, 
 	return p, err
 }
 
-// mergeRegions converts geo's regions. A region that is among the current ones keeps its numbers of
-// documents, queries and users. A new region gets its population for all three numbers.
+// mergeRegions converts geo's regions to search's type. A region that already exists keeps its
+// numbers of documents, queries and users. For a new region, all three numbers are set to its
+// population.
 func mergeRegions(current []shard.Region, items []regionItem) []shard.Region {
 	known := make(map[string]shard.Region, len(current))
 	for _, r := range current {

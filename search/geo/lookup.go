@@ -15,9 +15,10 @@ import (
 
 const (
 	lookupTimeout = 5 * time.Second
-	nearMeters    = 500 // a point this close to a region counts as inside it, which helps along the coast
-	// defaultLayer is the layer that provides the regions. If geo has no such layer, the finest one
-	// is used, as in geo's own list of regions.
+	// A point within nearMeters of a region counts as inside it. This helps along the coast.
+	nearMeters = 500
+	// defaultLayer is the layer that provides the regions. If geo has no such layer, the layer with
+	// the smallest regions is used. Geo chooses the layer for its list of regions in the same way.
 	defaultLayer    = "neighbourhood"
 	maxLookupPoints = 10_000 // geo's limit for one request
 )

@@ -35,11 +35,13 @@ func (x *Index) flushBuffer() {
 	x.flushedPosition.Store(position)
 }
 
-// addSegment marks the versions that the writes replace as deleted, and adds a segment with the new
-// versions at the front. It reports whether anything changed.
+// addSegment applies writes to the list of parts. It marks each version that a write replaces as
+// deleted, and puts a segment with the new versions at the front of the list. It reports whether
+// anything changed.
 func (x *Index) addSegment(writes []Write) (changed bool) {
-	// Count the documents, to size the slice and the map. Often only a few writes have one, because
-	// a shard also receives the writes to other shards, as deletions, in case they moved a listing.
+	// Count the writes that have a document, to size the slice and the map. Often only a few do. A
+	// write to another shard might have moved a listing out of this one, so this shard receives
+	// each such write as a deletion.
 	documents := 0
 	for _, w := range writes {
 		if w.Document != nil {
@@ -82,7 +84,7 @@ func (x *Index) addSegment(writes []Write) (changed bool) {
 func (x *Index) deletePrevious(parts []*part, w *Write) bool {
 	for _, p := range parts {
 		n, ok, err := p.Find(w.ID)
-		if err != nil { // a stale version may now stay live, so searches of this part must fail
+		if err != nil { // an old version might stay live, so searches of this part must fail
 			p.tombstoneErr.CompareAndSwap(nil, &err)
 			p.busy = true
 			x.reportDamage(p, err)

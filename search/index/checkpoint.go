@@ -37,8 +37,8 @@ type manifest struct {
 type manifestEntry struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
-	// Tombstones has two uvarints for each deleted version: its number, and Position minus the
-	// position of its deletion.
+	// Tombstones has two uvarints for each deleted version. The first is the version's number in
+	// the segment. The second is the manifest's Position minus the position of the deletion.
 	Tombstones []byte `json:"deaths,omitempty"`
 }
 
@@ -63,7 +63,8 @@ type savedState struct {
 	parts             *[]*part
 }
 
-// Open opens the index in dir, or creates it. It skips damaged files, which Damaged then reports.
+// Open opens the index in dir, or creates it. It skips damaged files. Call Index.Damaged to list
+// them.
 func Open(dir string, o Options) (*Index, error) {
 	x := &Index{
 		dir:        dir,
@@ -117,8 +118,9 @@ func (x *Index) load() error {
 	return x.deleteUnusedFiles()
 }
 
-// openSegment opens a segment of the manifest. If the segment is missing or damaged, it records
-// that, renames a damaged file, and returns nil without an error.
+// openSegment opens a segment that the manifest lists. If the file is missing or damaged,
+// openSegment records the damage and returns a nil part without an error. It also renames a damaged
+// file.
 func (x *Index) openSegment(entry manifestEntry, position uint64) (*part, error) {
 	path := filepath.Join(x.dir, entry.File)
 	f, err := os.Open(path)
@@ -197,7 +199,8 @@ func (x *Index) Checkpoint() (uint64, error) {
 	return current.position, nil
 }
 
-// save writes the parts that are only in memory, and the manifest.
+// save writes the parts that are only in memory to files, and then writes the manifest. It returns
+// the number of bytes written.
 func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 	for _, p := range parts {
 		if p.storage.Load().file == "" {

@@ -35,8 +35,8 @@ import (
 	"dongne/search/segment"
 )
 
-// Buffered writes become a segment in the background when they reach one of these limits. At twice
-// the limit, Apply builds the segment itself.
+// Buffered writes become a segment in the background when they reach one of these limits. If they
+// reach twice a limit, Apply builds the segment before it returns.
 const (
 	maxBufferedWrites = 8192
 	maxBufferedBytes  = 4 << 20
@@ -54,8 +54,10 @@ type Write struct {
 
 // Options configures Open.
 type Options struct {
-	Logger   *slog.Logger // nil: nothing is logged
-	DiskLock *sync.Mutex  // if set, only one of the indexes that share it merges or writes at a time
+	Logger *slog.Logger // nil: nothing is logged
+	// DiskLock is optional. If several indexes share this lock, only one of them merges or writes
+	// files at a time.
+	DiskLock *sync.Mutex
 
 	manual     bool  // turns off background work, for tests
 	smallBytes int64 // maxSmallBytes, or less in tests
@@ -67,19 +69,22 @@ type Index struct {
 	logger     *slog.Logger
 	smallBytes int64
 
-	diskMu          *sync.Mutex     // held to merge and to write files; locked before partsMu
-	saved           savedState      // the content of the manifest; guarded by diskMu
-	savedSegments   []manifestEntry // the segments in the manifest; guarded by diskMu
-	lastFileNumber  uint64          // the number of the newest file; guarded by diskMu
-	partsMu         sync.Mutex      // held to change the list of parts and their tombstones; locked before mu
+	diskMu         *sync.Mutex     // held to merge and to write files; locked before partsMu
+	saved          savedState      // the content of the manifest; guarded by diskMu
+	savedSegments  []manifestEntry // the segments in the manifest; guarded by diskMu
+	lastFileNumber uint64          // the number of the newest file; guarded by diskMu
+	// partsMu is held to change the list of parts or their tombstones. It is locked before mu.
+	partsMu         sync.Mutex
 	parts           atomic.Pointer[[]*part]
 	flushedPosition atomic.Uint64 // parts contains all writes up to this position
 	changes         atomic.Uint64 // the number of segments that were built from writes
 
+	// forgotten is the highest position that was passed to Forget. Searches at earlier positions
+	// fail.
 	forgotten     atomic.Uint64
 	position      atomic.Uint64
 	mu            sync.Mutex
-	buffered      []Write  // the writes after built; guarded by mu
+	buffered      []Write  // the writes that are not in parts yet; guarded by mu
 	bufferedBytes int64    // the size of buffered; guarded by mu
 	damaged       []Damage // guarded by mu
 
@@ -148,7 +153,8 @@ func (x *Index) Search(ctx context.Context, collector *segment.Collector) error 
 	}
 	x.flushUpTo(at)
 	parts := *x.parts.Load()
-	// Checked after loading the parts, because a merge may have removed versions from them.
+	// Check this after loading the parts. A merge that finished before then might have removed
+	// versions that the search needs.
 	if at < x.forgotten.Load() {
 		return fmt.Errorf("position %d: %w", at, ErrForgotten)
 	}
@@ -166,8 +172,8 @@ func (x *Index) Search(ctx context.Context, collector *segment.Collector) error 
 }
 
 // Document returns the newest version of a listing, or nil if the index does not have the listing.
-// With nil, leftAt is the position at which the listing was deleted or moved to another shard, or 0
-// if that is not known.
+// If the version is nil, leftAt is the position at which the listing was deleted or moved to
+// another shard, or 0 if that position is not known.
 func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err error) {
 	position := x.Position()
 	x.flushUpTo(position)
@@ -179,8 +185,8 @@ func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err erro
 		if !ok {
 			continue
 		}
-		// Ignore a deletion after position, because its replacement may be in a segment that this
-		// loop does not see.
+		// Ignore a deletion that happened after this call read the position. The version that
+		// replaced this one might be in a new segment, which this loop does not see.
 		if deletedAt := p.tombstones.DeletedAt(n); deletedAt != 0 && deletedAt <= position {
 			return nil, deletedAt, nil
 		}
@@ -198,7 +204,8 @@ func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err erro
 func (x *Index) IsCurrent(seq uint64) bool {
 	x.flushUpTo(x.Position())
 	for _, p := range *x.parts.Load() {
-		n := sort.Search(p.Len(), func(n int) bool { return p.Seq(uint32(n)) <= seq }) // the newest are first
+		// A segment's versions are sorted newest first.
+		n := sort.Search(p.Len(), func(n int) bool { return p.Seq(uint32(n)) <= seq })
 		if n < p.Len() && p.Seq(uint32(n)) == seq {
 			return p.tombstoneErr.Load() == nil && p.tombstones.DeletedAt(uint32(n)) == 0
 		}
@@ -206,7 +213,7 @@ func (x *Index) IsCurrent(seq uint64) bool {
 	return false
 }
 
-// Forget allows the index to remove versions that are visible only before a position.
+// Forget allows the index to remove the versions that are visible only before the given position.
 func (x *Index) Forget(before uint64) {
 	before = min(before, x.Position())
 	for known := x.forgotten.Load(); known < before; known = x.forgotten.Load() {
@@ -217,8 +224,8 @@ func (x *Index) Forget(before uint64) {
 	}
 }
 
-// Lexicon returns the word counts of the listings at Position. The result is cached until they
-// change.
+// Lexicon returns the word counts of the listings at the current position. The result is cached
+// until the listings change.
 func (x *Index) Lexicon() (*segment.Lexicon, error) {
 	x.lexiconMu.Lock()
 	defer x.lexiconMu.Unlock()
@@ -254,7 +261,7 @@ func (x *Index) Damaged() []Damage {
 	return slices.Clone(x.damaged)
 }
 
-// reportDamage records that a part cannot be read, and returns reason.
+// reportDamage records that a part cannot be read because of err, and returns err.
 func (x *Index) reportDamage(p *part, err error) error {
 	x.recordDamage(Damage{p.storage.Load().file, err.Error()})
 	return err

@@ -19,16 +19,18 @@ const (
 	maxSmallBytes        = 128 << 10
 	maxSegmentBytes      = 64 << 20
 	maxSegmentVersions   = 500_000
-	// A segment is rewritten when 1/expungeDivisor of its versions can be removed.
+	// A segment is rewritten when at least 1/expungeDivisor of its versions can be removed.
 	expungeDivisor  = 3
 	maxUnsavedBytes = 16 << 20 // more data in memory triggers a checkpoint
 	largeFactor     = 8        // a merge of at least largeFactor*smallBytes writes directly to a file
 )
 
-// chooseMerge returns a range of adjacent parts to merge into a segment of at most maxBytes. The
-// range is empty unless more than maxCount parts could be merged. It picks the most evenly sized
-// range, in which the largest part has the smallest share of the bytes. Each merge then moves a
-// document to a much larger segment, so no document is copied often.
+// chooseMerge returns the range parts[from:to] to merge into one segment of at most maxBytes. The
+// range is empty unless more than maxCount parts could be merged.
+//
+// It picks the most evenly sized range, which is the one whose largest part has the smallest share
+// of the range's bytes. Each merge then moves a document to a much larger segment, so no document
+// is copied often.
 func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 	mergeable, bestShare := 1, math.Inf(1)
 	for i := range parts {
@@ -55,8 +57,9 @@ func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 }
 
 // chooseExpunge finds a part that is worth rewriting because at least a third of its versions can
-// be removed. These are the versions that were deleted no later than the given position. It returns
-// a range of that one part, or an empty range if there is none.
+// be removed. A version can be removed if it was deleted at or before the position removableUpTo.
+// chooseExpunge returns a range that contains only that part, or an empty range if there is no such
+// part.
 func chooseExpunge(parts []*part, removableUpTo uint64) (from, to int) {
 	for i, p := range parts {
 		if p.busy || expungeDivisor*p.tombstones.Len() < p.Len() {
@@ -77,10 +80,12 @@ func chooseExpunge(parts []*part, removableUpTo uint64) (from, to int) {
 
 // A mergeResult is a merge that has been computed, but not committed yet.
 type mergeResult struct {
-	parts      []*part
-	merged     *part      // nil if no version remains
-	docMap     [][]uint32 // for each version of each part, its number in merged, or segment.Dropped
-	unreadable *part      // the part that could not be read, if any
+	parts  []*part
+	merged *part // nil if no version remains
+	// docMap[i][n] is the number in the merged part of version n of parts[i]. It is segment.Dropped
+	// if the merge removed that version.
+	docMap     [][]uint32
+	unreadable *part // the part that could not be read, if any
 }
 
 // mergeParts merges the parts, and drops the versions that no search can see any more. If the parts
@@ -169,8 +174,8 @@ func (x *Index) mergeSmall(maxCount int) {
 	}
 }
 
-// reserveMerge returns the adjacent parts that most need to be merged, if any. They stay busy until
-// commitMerge.
+// reserveMerge returns the adjacent parts that most need to be merged, if any. It marks them as
+// busy until commitMerge is called.
 func (x *Index) reserveMerge() []*part {
 	x.partsMu.Lock()
 	defer x.partsMu.Unlock()

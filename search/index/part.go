@@ -22,16 +22,16 @@ type part struct {
 	tombstoneErr atomic.Pointer[error] // if set, a read failed and some tombstones may be missing
 }
 
-// A storage is the file or the memory that holds a segment. The index never closes these files. The
-// garbage collector closes a file when the last hit that refers to it is gone, which may be long
-// after the segment was merged and deleted.
+// A storage is the file or the memory that holds a segment. The index never closes these files,
+// because a search result might still read from one long after its segment was merged and deleted.
+// The garbage collector closes a file once nothing refers to it.
 type storage struct {
 	io.ReaderAt
 	file string // the file's name, or "" if the segment is in memory
 }
 
-// ReadAt reads from the part's current storage. The Segment reads through it, so that a checkpoint
-// can move the data from memory to a file.
+// ReadAt reads from the part's current storage. The embedded Segment reads all of its data through
+// this method, so that a checkpoint can move the data from memory to a file.
 func (p *part) ReadAt(data []byte, at int64) (int, error) { return p.storage.Load().ReadAt(data, at) }
 
 func openPart(from storage, size int64) (*part, error) {

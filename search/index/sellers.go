@@ -1,7 +1,7 @@
 package index
 
-// CountMainSellers finds the most frequent seller of each segment, and adds the number of that
-// seller's versions in the segment to counts. It returns the total number of versions in the index.
+// CountMainSellers finds the seller who has the most versions of listings in each segment, and adds
+// that number of versions to counts[seller]. It returns the total number of versions in the index.
 // All these numbers include replaced and deleted versions that no merge has removed yet.
 func (x *Index) CountMainSellers(counts map[string]int) int {
 	total := 0
