@@ -62,7 +62,9 @@ func (s *Service) lookup(ctx context.Context, points [][2]float64) ([]string, er
 	if len(found.Items) != len(points) {
 		return nil, fmt.Errorf("geo returned %d results for %d locations", len(found.Items), len(points))
 	}
-	layer, regions := max(0, slices.Index(found.Layers, defaultLayer)), make([]string, len(points))
+	// Use the first layer, which has the smallest regions, if defaultLayer is missing.
+	layer := max(0, slices.Index(found.Layers, defaultLayer))
+	regions := make([]string, len(points))
 	for i, item := range found.Items {
 		if layer < len(item.IDs) && item.IDs[layer] != nil {
 			regions[i] = *item.IDs[layer]

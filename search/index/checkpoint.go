@@ -174,7 +174,11 @@ func (x *Index) Checkpoint() (uint64, error) {
 	x.partsMu.Lock()
 	x.flushBuffer()
 	x.mergeSmall(1)
-	current := savedState{x.flushedPosition.Load(), x.changes.Load(), x.parts.Load()}
+	current := savedState{
+		position: x.flushedPosition.Load(),
+		changes:  x.changes.Load(),
+		parts:    x.parts.Load(),
+	}
 	x.partsMu.Unlock()
 	unchanged := current.changes == x.saved.changes
 	x.quiet.Store(unchanged)
