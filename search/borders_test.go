@@ -109,7 +109,7 @@ func testBorders(
 	c.Get("/search?region=a&facet=region").Want(200).WantText(`[{"value":"a","count":2}]`)
 	c.Get("/search?region=mine&facet=region").Want(200).WantText(`[{"value":"mine","count":1}]`)
 
-	follow := func(regionID string) { // syncs with geo until listing 2 is in that region
+	syncUntilMoved := func(regionID string) { // syncs with geo until listing 2 is in that region
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)
@@ -121,7 +121,7 @@ func testBorders(
 		<-done
 	}
 	activateSquares(t, geoServer.URL, "a", "b2")
-	follow("b2")
+	syncUntilMoved("b2")
 	c.Get("/search?region=b&count=true").Want(200).WantText(`"total":0`)
 	c.Get("/search?region=b2&count=true").Want(200).WantText(`"total":2`)
 	c.Get("/search?region=mine&count=true").Want(200).WantText(`"total":1`)
@@ -131,7 +131,7 @@ func testBorders(
 	listingJSON = c.Get("/documents/2").Body
 	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`) // the region stays derived
 	activateSquares(t, geoServer.URL, "a", "b3")
-	follow("b3")
+	syncUntilMoved("b3")
 
 	geoServer.Close()
 	c.Put("/documents/7", `{"title":"문","lon":127.15,"lat":37.05}`).Want(503).WantText(`"geo-away"`)

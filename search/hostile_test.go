@@ -18,22 +18,22 @@ type hostileRequest struct {
 // hostileRequests returns requests that are expensive or malformed. The want field of each is the
 // expected problem code, or a part of the correct result.
 func hostileRequests() []hostileRequest {
-	q := func(text string) any { return map[string]any{"q": text, "count": true, "all": true} }
+	searchBody := func(text string) any { return map[string]any{"q": text, "count": true, "all": true} }
 	terms := make([]string, 10_000)
 	for i := range terms {
 		terms[i] = fmt.Sprint("zz", i)
 	}
 	return []hostileRequest{
-		{"POST", "/search", q(strings.Join(terms, " ")), "query-invalid"},
+		{"POST", "/search", searchBody(strings.Join(terms, " ")), "query-invalid"},
 		{"GET", "/search?q=" + strings.Join(terms, "+"), "", "uri-too-long"},
-		{"POST", "/search", q(strings.Join(terms[:32], " OR ")), `"total":32,`},
-		{"POST", "/search", q(strings.Repeat("ㅇ OR ", 31) + "ㅈ"), `"complete":true`},
-		{"POST", "/search", q("****"), "query-invalid"},
-		{"POST", "/search", q("zz*"), `"total":12000,`}, // matches the entire vocabulary
-		{"POST", "/search", q("zz* -zz1* -zz2* -zz3* -zz4*"), `"total":5556,`},
+		{"POST", "/search", searchBody(strings.Join(terms[:32], " OR ")), `"total":32,`},
+		{"POST", "/search", searchBody(strings.Repeat("ㅇ OR ", 31) + "ㅈ"), `"complete":true`},
+		{"POST", "/search", searchBody("****"), "query-invalid"},
+		{"POST", "/search", searchBody("zz*"), `"total":12000,`}, // matches the entire vocabulary
+		{"POST", "/search", searchBody("zz* -zz1* -zz2* -zz3* -zz4*"), `"total":5556,`},
 		{"GET", "/suggest?q=zz&limit=50", "", `"count":1}`},
-		{"POST", "/search", q(strings.Repeat("x", 1<<20)), "body-too-large"},
-		{"POST", "/search", q(strings.Repeat("(", 900) + "zz1" + strings.Repeat(")", 900)), "query-invalid"},
+		{"POST", "/search", searchBody(strings.Repeat("x", 1<<20)), "body-too-large"},
+		{"POST", "/search", searchBody(strings.Repeat("(", 900) + "zz1" + strings.Repeat(")", 900)), "query-invalid"},
 		{"POST", "/search", `{"filter":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}`,
 			"json-depth"},
 		{"GET", "/search?cursor=" + strings.Repeat("A", 400), "", "cursor-invalid"},
@@ -41,11 +41,11 @@ func hostileRequests() []hostileRequest {
 		{"GET", "/search?facet=fields.serial&region=near", "", `{"value":"0","count":1}`},
 		{"POST", "/search", `{"q":"zz1 \udc00\ud800"}`, "json-encoding"},
 		{"GET", "/search?q=%ED%A0%80", "", "query-invalid"},
-		{"POST", "/search", q(strings.Repeat("👨\u200d", 280)), `"total":0,`},
-		{"POST", "/search", q(strings.Repeat("e\u0301\u0302\u0303", 200)), `"total":0,`},
+		{"POST", "/search", searchBody(strings.Repeat("👨\u200d", 280)), `"total":0,`},
+		{"POST", "/search", searchBody(strings.Repeat("e\u0301\u0302\u0303", 200)), `"total":0,`},
 		// A repeated initial consonant without a vowel.
-		{"POST", "/search", q(strings.Repeat("\u1100", 600)), `"total":0,`},
-		{"POST", "/search", q("\u202ezz1\u202c"), `"total":1,`}, // right-to-left override
+		{"POST", "/search", searchBody(strings.Repeat("\u1100", 600)), `"total":0,`},
+		{"POST", "/search", searchBody("\u202ezz1\u202c"), `"total":1,`}, // right-to-left override
 		{"GET", "/search?lon=NaN&lat=Inf&km=1e308", "", "query-invalid"},
 		{"GET", "/search?min_position=zzzzzzzzzzzz", "", "position-invalid"},
 	}

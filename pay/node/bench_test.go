@@ -36,12 +36,12 @@ func benchTransfer(b *testing.B, hot bool, callers int) {
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
 			i := count.Add(1)
-			q := moveRequest("cash", fmt.Sprint("a", i%accounts), 1)
+			req := moveRequest("cash", fmt.Sprint("a", i%accounts), 1)
 			if !hot {
-				q = moveRequest(fmt.Sprint("a", (i*7)%accounts), fmt.Sprint("a", (i*7+1)%accounts), 1)
+				req = moveRequest(fmt.Sprint("a", (i*7)%accounts), fmt.Sprint("a", (i*7+1)%accounts), 1)
 			}
-			q = withKey(q, "move", i)
-			if response, err := c.Do(b.Context(), q, 0); err != nil || response.Rejection != 0 {
+			req = withKey(req, "move", i)
+			if response, err := c.Do(b.Context(), req, 0); err != nil || response.Rejection != 0 {
 				b.Errorf("Do = %+v, %v, want success", response, err)
 				return
 			}

@@ -50,8 +50,8 @@ func TestSharedEtcd(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				q := withKey(moveRequest("cash", fmt.Sprint("a", (i+k)%clients), int64(k+1)), i, ".", k)
-				if err := retryOnEachNode(t.Context(), nodes, i+k, q); err != nil {
+				req := withKey(moveRequest("cash", fmt.Sprint("a", (i+k)%clients), int64(k+1)), i, ".", k)
+				if err := retryOnEachNode(t.Context(), nodes, i+k, req); err != nil {
 					t.Errorf("client %d, request %d: %v", i, k, err)
 					return
 				}
@@ -65,9 +65,9 @@ func TestSharedEtcd(t *testing.T) {
 		}
 	}
 	var states []string
-	for i, c := range nodes {
+	for i, n := range nodes {
 		for id, sum := range want {
-			if got := c.balances(id); got[id] != fmt.Sprint(sum) {
+			if got := n.balances(id); got[id] != fmt.Sprint(sum) {
 				t.Errorf("process %d: %s has %s, want %d", i, id, got[id], sum)
 			}
 		}
@@ -82,11 +82,11 @@ func TestSharedEtcd(t *testing.T) {
 
 // retryOnEachNode sends a request to each node in turn, starting at the index first, until one
 // returns a result. It fails if that result is a rejection.
-func retryOnEachNode(ctx context.Context, nodes []*client, first int, q ledger.Request) error {
+func retryOnEachNode(ctx context.Context, nodes []*client, start int, req ledger.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, testwait.Timeout)
 	defer cancel()
-	for i := first; ; i++ {
-		response, err := nodes[i%len(nodes)].Do(ctx, q, time.Second)
+	for i := start; ; i++ {
+		response, err := nodes[i%len(nodes)].Do(ctx, req, time.Second)
 		switch {
 		case err == nil && response.Rejection != 0:
 			return fmt.Errorf("rejected: %v", response.Rejection)
@@ -116,8 +116,8 @@ func TestNotReadyAfterLogStops(t *testing.T) {
 		t.Fatalf("deleting all keys = %v, %v, want 200", response, err)
 	}
 	response.Body.Close()
-	q := withKey(moveRequest("cash", "a", 5), "late")
-	if _, err := c.Do(t.Context(), q, 0); !errors.Is(err, sharedlog.ErrStopped) {
+	req := withKey(moveRequest("cash", "a", 5), "late")
+	if _, err := c.Do(t.Context(), req, 0); !errors.Is(err, sharedlog.ErrStopped) {
 		t.Errorf("a write = %v, want %v", err, sharedlog.ErrStopped)
 	}
 	if _, err := c.Account(t.Context(), "a"); !errors.Is(err, sharedlog.ErrStopped) {

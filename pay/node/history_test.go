@@ -190,8 +190,8 @@ func TestCheckpointOfAnotherLog(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
 	ids := c.payBatch(0)
 	c.stop()
-	log, older := filepath.Join(c.config.Dir, "shard-0"), t.TempDir()
-	replaceDir(t, older, log)
+	logDir, olderLogDir := filepath.Join(c.config.Dir, "shard-0"), t.TempDir()
+	replaceDir(t, olderLogDir, logDir)
 	c.start()
 	c.payBatch(1)
 	c.stop()
@@ -201,10 +201,10 @@ func TestCheckpointOfAnotherLog(t *testing.T) {
 	other.payBatch(0)
 	other.payBatch(1)
 	other.stop()
-	replaceDir(t, log, filepath.Join(other.config.Dir, "shard-0"))
+	replaceDir(t, logDir, filepath.Join(other.config.Dir, "shard-0"))
 	wantOpenAndVerifyFail(t, c.config, sharedlog.ErrDamaged, remedy)
 
-	replaceDir(t, log, older)
+	replaceDir(t, logDir, olderLogDir)
 	wantOpenAndVerifyFail(t, c.config, sharedlog.ErrAhead, remedy)
 	must(t, os.RemoveAll(historyFile(c.config, "")))
 	c.start()
@@ -281,7 +281,7 @@ func TestDamageWhileRunning(t *testing.T) {
 			c := openBank(t, config(t.TempDir(), 1))
 			ids := c.payBatch(0)
 			c.stop()
-			aborted := serve.Abortable(t.Context(), func(ctx context.Context) (err error) {
+			abortErr := serve.Abortable(t.Context(), func(ctx context.Context) (err error) {
 				c.Node, err = node.Open(ctx, c.config)
 				must(t, err)
 				end := c.End()
@@ -301,8 +301,8 @@ func TestDamageWhileRunning(t *testing.T) {
 				}
 				return c.Close()
 			})
-			if !errors.Is(aborted, history.ErrDamaged) {
-				t.Errorf("the service was stopped with %v, want ErrDamaged", aborted)
+			if !errors.Is(abortErr, history.ErrDamaged) {
+				t.Errorf("the service was stopped with %v, want ErrDamaged", abortErr)
 			}
 			c.start()
 			c.wantPaid(ids, test.wantBalance)
@@ -315,16 +315,16 @@ func TestDamageWhileRunning(t *testing.T) {
 func TestSharedCheckpoint(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
-	shared := make(chan uint64, 100)
+	sharedSlots := make(chan uint64, 100)
 	conf := config(t.TempDir(), 1)
 	conf.Store = "etcd://" + cluster.Endpoints()[0]
 	conf.SaveBytes = 4096
 	conf.Logger = slog.New(logRecorder{"checkpoint shared", func(attributes map[string]any) {
-		shared <- attributes["slot"].(uint64)
+		sharedSlots <- attributes["slot"].(uint64)
 	}})
 	first := openBank(t, conf)
 	ids := first.payBatch(0)
-	want := testwait.Receive(t, "a checkpoint is shared", shared)
+	want := testwait.Receive(t, "a checkpoint is shared", sharedSlots)
 	first.payBatch(1)
 	first.stop()
 

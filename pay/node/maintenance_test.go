@@ -33,9 +33,9 @@ func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Requ
 	machine := ledger.Machine{State: ledger.NewState(shard, c.Shards)}
 	log, err := live.Start(t.Context(), engine, machine, live.Options{})
 	must(t, err)
-	for _, q := range requests {
-		if results, err := log.Propose(t.Context(), ledger.NewCall(q)); err != nil || results[0].Rejection != 0 {
-			t.Fatalf("Propose(%+v) = %+v, %v, want success", q, results, err)
+	for _, req := range requests {
+		if results, err := log.Propose(t.Context(), ledger.NewCall(req)); err != nil || results[0].Rejection != 0 {
+			t.Fatalf("Propose(%+v) = %+v, %v, want success", req, results, err)
 		}
 	}
 	must(t, log.Close())
@@ -69,8 +69,8 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(step)
 			conf := config(t.TempDir(), 2)
-			q, id := abandonTransfer(t, conf)
-			from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
+			req, id := abandonTransfer(t, conf)
+			from, to := req.Subject().Legs[0].Account, req.Subject().Legs[1].Account
 			if step != "started" {
 				legs := []ledger.Leg{{Account: to, Amount: 70}}
 				prepare := &ledger.Prepare{Transfer: id, Currency: krw, Legs: legs}
@@ -83,12 +83,12 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 			}
 			conf.Now = func() time.Time { return time.Now().Add(time.Minute) }
 			c := openNode(t, conf)
-			c.keys = 100 // skip the keys that abandonTransfer has used
+			c.keyCount = 100 // skip the keys that abandonTransfer has used
 			c.awaitEvent("dongne.pay.portion.finished")
 			if got := c.balances(from, to); got[from] != "70" || got[to] != "70" {
 				t.Errorf("the balances are %v, want 70 for both accounts", got)
 			}
-			response := c.do(q)
+			response := c.do(req)
 			if !response.Replayed || response.Transfer.ID != "tr_"+id.String() ||
 				response.Transfer.Status != "posted" {
 				t.Errorf("the retry returned %+v, want a replay of the posted transfer", response)
@@ -111,9 +111,9 @@ func abandonTransfer(t *testing.T, conf node.Config) (ledger.Request, ledger.ID)
 	c.openAccount(from, ledger.Settings{Asset: true})
 	c.openAccount(to, ledger.Settings{})
 	c.stop()
-	q := withKey(moveRequest(from, to, 70), "left")
-	appendToLog(t, conf, ledger.ShardOf(from, 2), q)
-	return q, firstSettlingTransfer(t, conf)
+	req := withKey(moveRequest(from, to, 70), "left")
+	appendToLog(t, conf, ledger.ShardOf(from, 2), req)
+	return req, firstSettlingTransfer(t, conf)
 }
 
 // firstSettlingTransfer returns the ID of the first cross-shard transfer in the logs.
@@ -136,11 +136,11 @@ func firstSettlingTransfer(t *testing.T, c node.Config) ledger.ID {
 // other shard has prepared it.
 func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	conf := config(t.TempDir(), 2)
-	q, id := abandonTransfer(t, conf)
-	from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
+	req, id := abandonTransfer(t, conf)
+	from, to := req.Subject().Legs[0].Account, req.Subject().Legs[1].Account
 	conf.Now = func() time.Time { return time.Now().Add(-time.Hour) } // nothing is old enough for recovery
 	c := openNode(t, conf)
-	c.keys = 100 // skip the keys that abandonTransfer has used
+	c.keyCount = 100 // skip the keys that abandonTransfer has used
 	for i, key := range []string{"void", "void", "another"} {
 		void := ledger.Request{Key: ledger.NewKey("bank", key), Action: &ledger.Void{Transfer: id}}
 		response := c.do(void)
@@ -154,7 +154,7 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	if response := c.do(reused); response.Rejection != ledger.KeyReused {
 		t.Errorf("another request with the void's key = %+v, want KeyReused", response)
 	}
-	if response := c.do(q); response.Rejection != ledger.Cancelled || !response.Replayed {
+	if response := c.do(req); response.Rejection != ledger.Cancelled || !response.Replayed {
 		t.Errorf("the transfer's retry returned %+v, want a replay of Cancelled", response)
 	}
 	if got := c.balances(from, to); got[from] != "0" || got[to] != "0" {
@@ -219,12 +219,12 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 	c := openBank(t, conf)
 	c.do(moveRequest("cash", "a", 100))
 	hold := ledger.Request{Action: &ledger.Hold{Move: newMove("a", "cash", 10)}}
-	before := c.do(hold).Transfer
+	heldBefore := c.do(hold).Transfer
 	c.stop()
 
 	ahead.Store(int64(10 * 365 * 24 * time.Hour))
 	c.start()
-	during := c.do(hold).Transfer
+	heldDuring := c.do(hold).Transfer
 	c.RunMaintenance(t)
 	c.stop()
 
@@ -237,7 +237,7 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 		if err != nil || created.Before(start) || created.After(time.Now()) {
 			t.Errorf("a transfer made between %v and %v has the time %v, %v", start, time.Now(), created, err)
 		}
-		for _, held := range []*ledger.Transfer{before, during} {
+		for _, held := range []*ledger.Transfer{heldBefore, heldDuring} {
 			id, _ := ledger.ParseTransfer(held.ID)
 			capture := &ledger.Capture{Transfer: id, Amount: 1}
 			if response := c.do(ledger.Request{Action: capture}); response.Rejection != 0 {

@@ -35,9 +35,9 @@ func config(dir string, shards int) node.Config {
 // client sends requests to one node as the bank.
 type client struct {
 	*node.Node
-	t      testing.TB
-	config node.Config
-	keys   int // the number of idempotency keys generated so far
+	t        testing.TB
+	config   node.Config
+	keyCount int // the number of idempotency keys generated so far
 }
 
 func openNode(t testing.TB, config node.Config) *client {
@@ -79,25 +79,25 @@ func (c *client) verify() string {
 
 // withKey returns q as a privileged request by the user "bank". Its idempotency key is
 // fmt.Sprint(key...).
-func withKey(q ledger.Request, key ...any) ledger.Request {
-	q.Key, q.By, q.Privileged = ledger.NewKey("bank", fmt.Sprint(key...)), "bank", true
-	return q
+func withKey(req ledger.Request, key ...any) ledger.Request {
+	req.Key, req.By, req.Privileged = ledger.NewKey("bank", fmt.Sprint(key...)), "bank", true
+	return req
 }
 
 var must = testcheck.NoError
 
 // do sends q as the bank, with a new key unless q has one. It fails the test on an error, but not
 // on a rejection.
-func (c *client) do(q ledger.Request) node.Response {
+func (c *client) do(req ledger.Request) node.Response {
 	c.t.Helper()
-	if q.Key == (ledger.Key{}) {
-		c.keys++
-		q.Key = ledger.NewKey("bank", fmt.Sprint(c.keys))
+	if req.Key == (ledger.Key{}) {
+		c.keyCount++
+		req.Key = ledger.NewKey("bank", fmt.Sprint(c.keyCount))
 	}
-	q.By, q.Privileged = "bank", true
-	response, err := c.Do(c.t.Context(), q, 0)
+	req.By, req.Privileged = "bank", true
+	response, err := c.Do(c.t.Context(), req, 0)
 	if err != nil {
-		c.t.Fatalf("Do(%+v): %v", q, err)
+		c.t.Fatalf("Do(%+v): %v", req, err)
 	}
 	return response
 }
@@ -159,12 +159,12 @@ func TestRequestsAcrossShards(t *testing.T) {
 		t.Fatalf("a transfer with four legs = %+v, want success", response)
 	}
 	for _, payer := range accounts[1:] { // In any shard, an overdraft is rejected, and so is its retry.
-		q := moveRequest(payer, "f", 5000)
+		req := moveRequest(payer, "f", 5000)
 		if payer == "f" {
-			q = moveRequest("f", "a", 5000)
+			req = moveRequest("f", "a", 5000)
 		}
-		q.Key = ledger.NewKey("bank", "too much of "+payer)
-		first, again := c.do(q), c.do(q)
+		req.Key = ledger.NewKey("bank", "too much of "+payer)
+		first, again := c.do(req), c.do(req)
 		if first.Rejection != ledger.InsufficientFunds || !strings.Contains(first.Detail, payer) {
 			t.Errorf("overdrawing %s = %+v, want InsufficientFunds with the account's ID", payer, first)
 		}
@@ -214,12 +214,12 @@ func TestRequestsAcrossShards(t *testing.T) {
 func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	for _, shards := range []int{1, 4} {
 		c := openBank(t, config(t.TempDir(), shards))
-		q := withKey(moveRequest("cash", "a", 10), "once")
+		req := withKey(moveRequest("cash", "a", 10), "once")
 		ids := make([]string, 32)
 		var group sync.WaitGroup
 		for i := range ids {
 			group.Go(func() {
-				response, err := c.Do(t.Context(), q, testwait.Timeout)
+				response, err := c.Do(t.Context(), req, testwait.Timeout)
 				if err != nil || response.Rejection != 0 {
 					t.Errorf("Do = %+v, %v, want success", response, err)
 					return
@@ -234,12 +234,12 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 			}
 		}
 		other := moveRequest("cash", "a", 11)
-		other.Key = q.Key
+		other.Key = req.Key
 		if response := c.do(other); response.Rejection != ledger.KeyReused {
 			t.Errorf("another amount with the same key = %+v, want KeyReused", response)
 		}
 		other = moveRequest("a", "cash", 10)
-		other.Key = q.Key
+		other.Key = req.Key
 		if response := c.do(other); response.Rejection != ledger.KeyReused {
 			t.Errorf("the reverse transfer with the same key = %+v, want KeyReused", response)
 		}

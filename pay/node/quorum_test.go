@@ -30,13 +30,13 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	for _, i := range []int{1, 2} {
 		must(t, cluster.Pause(i))
 	}
-	q := withKey(moveRequest("cash", "a", 5), "in doubt")
+	req := withKey(moveRequest("cash", "a", 5), "in doubt")
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
-	_, err := c.Do(ctx, q, 0)
+	_, err := c.Do(ctx, req, 0)
 	// Retry as long as the write times out before it is even sent.
 	for sharedlog.OutcomeOf(err) == sharedlog.NotApplied && ctx.Err() == nil {
-		_, err = c.Do(ctx, q, 0)
+		_, err = c.Do(ctx, req, 0)
 	}
 	if ctx.Err() != nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown || err == nil {
 		t.Errorf("Do = %v, want an unknown outcome", err)
@@ -50,7 +50,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	for _, i := range []int{1, 2} {
 		must(t, cluster.Resume(i))
 	}
-	if err := retryOnEachNode(t.Context(), []*client{c}, 0, q); err != nil {
+	if err := retryOnEachNode(t.Context(), []*client{c}, 0, req); err != nil {
 		t.Error(err)
 	}
 	c.stop()

@@ -55,10 +55,10 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	second := start(2)
 	first.StopLoops()
 	second.StopLoops()
-	q := ledger.Request{By: "x", Privileged: true, Key: ledger.NewKey("x", "pay"),
+	req := ledger.Request{By: "x", Privileged: true, Key: ledger.NewKey("x", "pay"),
 		Action: &ledger.Move{Currency: krw,
 			Legs: []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}}}
-	first.transferWithoutFinish(t, &q)
+	first.transferWithoutFinish(t, &req)
 	// This makes the second node read the decision.
 	if _, err := second.Account(t.Context(), accounts[0]); err != nil {
 		t.Fatal(err)
@@ -67,14 +67,14 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 		t.Fatal(err)
 	}
 	second.config.Timeout = 100 * time.Millisecond
-	if _, err := second.Do(t.Context(), q, 0); err == nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown {
+	if _, err := second.Do(t.Context(), req, 0); err == nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown {
 		t.Errorf("while etcd is paused, the retry returned %v, want an unknown outcome", err)
 	}
 	if err := cluster.Resume(0); err != nil {
 		t.Fatal(err)
 	}
 	second.config.Timeout = time.Minute
-	response, err := second.Do(t.Context(), q, 0)
+	response, err := second.Do(t.Context(), req, 0)
 	if err != nil || response.Rejection != 0 || !response.Replayed {
 		t.Errorf("the retry returned %+v, %v, want a successful replay", response, err)
 	}
@@ -84,13 +84,13 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 }
 
 // transferWithoutFinish runs all steps of a cross-shard transfer except the last one.
-func (n *Node) transferWithoutFinish(t *testing.T, q *ledger.Request) {
+func (n *Node) transferWithoutFinish(t *testing.T, req *ledger.Request) {
 	t.Helper()
-	home := n.homeShard(q)
-	if _, err := n.reserveKey(t.Context(), home, q); err != nil {
+	home := n.homeShard(req)
+	if _, err := n.reserveKey(t.Context(), home, req); err != nil {
 		t.Fatal(err)
 	}
-	result, err := home.proposeOne(t.Context(), *q)
+	result, err := home.proposeOne(t.Context(), *req)
 	if err != nil || !result.Settling {
 		t.Fatalf("proposing the transfer = %+v, %v, want it to be settling", result, err)
 	}

@@ -17,13 +17,13 @@ var startTransfers = flag.Int("transfers", 100_000, "number of transfers that Be
 
 // BenchmarkStart opens a large ledger from its checkpoint, and reports the CPU time and memory.
 func BenchmarkStart(b *testing.B) {
-	const accounts, items = 1000, 1000
+	const accounts, batchSize = 1000, 1000
 	c := openNode(b, config(b.TempDir(), 1))
 	for i := range accounts {
 		c.openAccount(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
 	}
-	for done := 0; done < *startTransfers; done += items {
-		batch := make([]ledger.Request, items)
+	for done := 0; done < *startTransfers; done += batchSize {
+		batch := make([]ledger.Request, batchSize)
 		for i := range batch {
 			batch[i] = withKey(moveRequest(fmt.Sprint("a", i), fmt.Sprint("a", (i+1)%accounts), 1), "move", done+i)
 		}

@@ -30,17 +30,17 @@ func formatCursor(entry uint32, newestFirst bool) string {
 
 // parseCursor returns the entry number in the query's cursor, or 0 if there is no cursor. A cursor
 // from an older release does not specify a sort order, so it is valid for either order.
-func (q StatementQuery) parseCursor() (uint32, error) {
-	if q.Cursor == "" {
+func (req StatementQuery) parseCursor() (uint32, error) {
+	if req.Cursor == "" {
 		return 0, nil
 	}
-	entry, err := strconv.ParseUint(q.Cursor, 10, 32)
+	entry, err := strconv.ParseUint(req.Cursor, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %q", ErrInvalidCursor, q.Cursor)
+		return 0, fmt.Errorf("%w: %q", ErrInvalidCursor, req.Cursor)
 	}
-	if q.Cursor == formatCursor(uint32(entry), !q.NewestFirst) {
+	if req.Cursor == formatCursor(uint32(entry), !req.NewestFirst) {
 		return 0, fmt.Errorf("%w: %q belongs to the opposite order; "+
-			"send the same order parameter for every page", ErrInvalidCursor, q.Cursor)
+			"send the same order parameter for every page", ErrInvalidCursor, req.Cursor)
 	}
 	return uint32(entry), nil
 }
