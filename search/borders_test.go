@@ -105,11 +105,12 @@ func testBorders(
 		WantText(`region: no region found at lon 120, lat 30`)
 	c.Put("/documents/6", `{"title":"문","lon":127.15,"lat":37.05}`).Want(200).WantText(`"position"`)
 	c.Get("/documents/2").Want(200).WantText(`"region":"b","region_derived":true,"lon":127.15`)
-	// The count includes a listing just off the coast.
+	// The count for region a includes listing 3, which is just outside the square.
 	c.Get("/search?region=a&facet=region").Want(200).WantText(`[{"value":"a","count":2}]`)
 	c.Get("/search?region=mine&facet=region").Want(200).WantText(`[{"value":"mine","count":1}]`)
 
-	syncUntilMoved := func(regionID string) { // syncs with geo until listing 2 is in that region
+	// syncUntilMoved syncs with geo until listing 2 is in the given region.
+	syncUntilMoved := func(regionID string) {
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)

@@ -114,7 +114,7 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 }
 
 // checkReadsOwnWrites checks that a node immediately sees a write and a deletion that it
-// acknowledged, whichever node holds the shard.
+// acknowledged, even if another node holds the listing's shard.
 func checkReadsOwnWrites(c servetest.Client, id string) {
 	path := "/documents/" + id
 	c.Put(path, map[string]string{"title": "t", "region": id}).Want(200)
@@ -137,8 +137,8 @@ func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Proces
 		return p != nil
 	})
 	total := float64(load.Documents())
-	// The node knows only outdated sizes of the unavailable shards. The error from that is
-	// relatively larger if there are few listings.
+	// The node computes DocShare from outdated sizes of the unavailable shards. The resulting error
+	// is larger if there are few listings.
 	tolerance := .03 + 40/total
 	if share := float64(p.Total) / total; math.Abs(share-p.Coverage.DocShare) > tolerance {
 		t.Errorf("the search found %.2f of the listings, but its coverage is %+v; want a matching DocShare",

@@ -31,6 +31,7 @@ func testAttributes(s *subject) {
 	checkFacets(s)
 }
 
+// checkFilters runs searches with filters. Each want field lists the IDs of the expected listings.
 func checkFilters(s *subject) {
 	s.check([]searchCase{
 		{want: "a b c d e"},
@@ -56,7 +57,8 @@ func checkFilters(s *subject) {
 	s.search("", "filter=color:red").Want(400).WantText(`"detail":"filter: column`)
 }
 
-// checkAreas relies on 0.01 degrees of latitude being 1.112 km.
+// checkAreas checks searches by region and by distance. The distances follow from the fact that
+// 0.01 degrees of latitude are 1.112 km.
 func checkAreas(s *subject) {
 	s.check([]searchCase{
 		{params: "region=south", want: "a b"},
@@ -74,6 +76,7 @@ func checkAreas(s *subject) {
 	}
 }
 
+// checkSorts checks each sort order. In the want fields, "a > b" means that a comes before b.
 func checkSorts(s *subject) {
 	s.check([]searchCase{
 		{params: "sort=newest", want: "e > c > b > a > d"},
@@ -95,7 +98,8 @@ func checkFacets(s *subject) {
 	s.search("자전거", "facet=category&filter=price:1..").Want(200).WantText(
 		`"category":[{"value":"유아동","count":1},{"value":"자전거","count":1}]`)
 	s.search("", "facet=fields.color").Want(200).WantText(`"fields.color":[]`)
-	// A listing that lacks a word is shown, but not counted.
+	// A listing that lacks a query word is shown as a guess, but facets do not count it. In want,
+	// "b-유아" means that listing b lacks the word 유아.
 	s.check(searchCase{q: "자전거 헬멧 유아", want: "b-유아 d-헬멧"})
 	s.search("자전거 헬멧 유아", "facet=category").Want(200).WantText(`"category":[]`)
 }

@@ -1,6 +1,6 @@
 package main
 
-// See searchCase in conformance_test.go for the notation of the want fields.
+// Each want field lists the IDs of the expected hits. "a > b" means that a ranks before b.
 
 // testSpellings covers the spellings in "Latin script and Japanese" in docs/search.md.
 func testSpellings(s *subject) {
@@ -63,8 +63,8 @@ func testLongTitles(s *subject) {
 	s.check(searchCase{q: "wallet", want: "exact > plural"})
 }
 
-// testAccents checks that a word typed with accents does not match the same letters with other
-// accents, not even as a guess.
+// testAccents checks that a word typed with accents does not find the same letters with different
+// accents. Such a listing must not even be shown as a guess.
 func testAccents(s *subject) {
 	shoes, shoeIDs := copies(10, "shoes", "túi giày")
 	s.load(append(shoes, titled("paper", "túi giấy"), titled("plain", "tui giay"))...)

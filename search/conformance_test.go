@@ -125,7 +125,8 @@ type resultPage struct {
 	Coverage  node.Coverage
 }
 
-// search sends a query with other parameters, which have the form "a=1&b=2" and are not escaped.
+// search sends a search for q. The additional URL parameters have the form "a=1&b=2", without
+// escaping.
 func (s *subject) search(q, parameters string) *servetest.Reply {
 	s.t.Helper()
 	values := url.Values{"q": {q}, "min_position": {s.position}}
@@ -159,8 +160,8 @@ type outcome struct {
 	Places    []string
 }
 
-// readAll follows the cursors of a search to its last page. All pages must have the same counts and
-// the same interpretation.
+// readAll follows the cursors of a search to its last page. It checks that all pages report the
+// same total, facets, correction and place names.
 func (s *subject) readAll(q, parameters string, pageSize int) outcome {
 	s.t.Helper()
 	const maxHits = 5000
@@ -246,6 +247,8 @@ func (s *subject) check(cases ...searchCase) {
 	}
 }
 
+// sortWithinRanks splits hits into consecutive groups of the given sizes, and sorts each group. Two
+// results then compare equal if they differ only in the order within a group.
 func sortWithinRanks(hits []string, rankSizes []int) {
 	for _, size := range rankSizes {
 		size = min(size, len(hits))

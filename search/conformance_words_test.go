@@ -11,7 +11,8 @@ import (
 	"dongne/search/segment"
 )
 
-// See searchCase in conformance_test.go for the notation of the want fields.
+// Each want field lists the IDs of the expected hits. "a > b" means that a ranks before b. "a?" is
+// a guess, and "a-word" is a guess that lacks that query word.
 
 // testSyntax covers "Query syntax" in docs/search.md, and the edge cases of searches.
 func testSyntax(s *subject) {
@@ -71,8 +72,9 @@ func testSyntax(s *subject) {
 	}
 }
 
-// testParticles checks that a query word's last syllable is removed only if the listings show that
-// it is a particle.
+// testParticles checks that the last syllable of a query word is treated as a Korean particle only
+// if the words in the listings support that reading. For example, 자전거도 finds 자전거 (bicycle), but 고양이
+// (cat) does not find 고양 (a town).
 func testParticles(s *subject) {
 	s.load(
 		titled("a", "자전거가 남아요"), titled("b", "자전거 팝니다"), titled("c", "자전거를 팝니다"),
@@ -92,7 +94,8 @@ func testParticles(s *subject) {
 	}...)
 }
 
-// testJoinedWords checks that a word also finds its parts as a phrase, even if it has enough hits.
+// testJoinedWords checks that a query for a compound word also finds listings that write it as
+// separate words. That must work even if the compound already has enough hits.
 func testJoinedWords(s *subject) {
 	bicycles, bicycleIDs := copies(25, "bicycle", "자전거")
 	consoles, consoleIDs := copies(25, "console", "닌텐도스위치")
@@ -125,7 +128,8 @@ func testCorrections(s *subject) {
 		titled("book", "책 열 권"), titled("model", "모델 rk 키보드"), titled("go", "가 보세요"),
 	})...)
 	s.check([]searchCase{
-		// The other keyboard layout is tried first.
+		// First, the query is read as if it had been typed with the wrong keyboard layout, Korean
+		// or Latin. For example, the keys dkdlvhs produce 아이폰.
 		{q: "dkdlvhs", want: "phone charger", corrected: true},
 		{q: "ㅑㅔㅙㅜㄷ", want: "phone charger", corrected: true},
 		{q: "whRl", want: "vest", corrected: true},
@@ -171,8 +175,8 @@ func testCorrections(s *subject) {
 	}...)
 }
 
-// testGuesses checks that guesses follow the matches in every order and with every page size, and
-// that they are not counted.
+// testGuesses checks that guesses come after the actual matches, in every sort order and with every
+// page size. It also checks that totals and facets do not count guesses.
 func testGuesses(s *subject) {
 	priced := func(id, region, title string, price int64) string {
 		return bulkLine(api.Document{ID: id, Region: region, Title: title, Price: &price})
@@ -249,8 +253,9 @@ func testVariants(s *subject) {
 	}...)
 }
 
-// testLoanwords covers "Korean loanwords" in docs/search.md. The common spelling has enough hits, so
-// the rare one is not found as a typo.
+// testLoanwords covers "Korean loanwords" in docs/search.md. The common spelling 케이크 has so many
+// hits that typo correction does not run. The rare spelling 케익 can therefore be found only as a
+// loanword variant.
 func testLoanwords(s *subject) {
 	cakes, cakeIDs := copies(25, "cake", "케이크")
 	s.load(append(cakes,

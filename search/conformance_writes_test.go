@@ -60,8 +60,8 @@ func testWrites(s *subject) {
 	s.Get("/documents/e").Want(200).WantText(`"title":"소파"`)
 }
 
-// testLateRegions sets the regions only after the first write, which happens when search gets them
-// from geo on its first start. It then replaces them.
+// testLateRegions sets the regions only after the first write. That order occurs when search gets
+// the regions from geo on its first start. The test then replaces the regions.
 func testLateRegions(s *subject) {
 	s.load(located("a", "r0", "자전거"), located("b", "r1", "자전거"))
 	s.Get("/regions").Want(200).WantText(`"items":[]`)

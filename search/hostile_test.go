@@ -15,8 +15,9 @@ type hostileRequest struct {
 	want         string
 }
 
-// hostileRequests returns requests that are expensive or malformed. The want field of each is the
-// expected problem code, or a part of the correct result.
+// hostileRequests returns requests that are expensive or malformed. Each entry has a method, a
+// path, a body, and text that the response must contain. That text is a problem code or a part of
+// the correct result.
 func hostileRequests() []hostileRequest {
 	searchBody := func(text string) any { return map[string]any{"q": text, "count": true, "all": true} }
 	terms := make([]string, 10_000)

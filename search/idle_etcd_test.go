@@ -35,6 +35,7 @@ func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {
 		startVirtual(t, etcd)
+		// The limit is in requests to etcd per second.
 		etcd.WantIdleRate(t, 0.7)
 	})
 }

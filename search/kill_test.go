@@ -42,8 +42,8 @@ func tableOf(t *testing.T, server *searchtest.Process) *shard.Table {
 	return servetest.Decode[node.Shards](server.Client(t).Get("/shards").Want(200)).Table
 }
 
-// awaitAllListings waits until a node returns complete results, and checks all of its listings
-// against the model.
+// awaitAllListings waits until a node returns complete results. It checks all of the node's
+// listings against the load's record of what was written.
 func awaitAllListings(t *testing.T, load *searchtest.Load, server *searchtest.Process) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(0, 0))
@@ -94,8 +94,9 @@ func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 	awaitAllListings(t, load, p)
 }
 
-// withFirstRegionMoved returns a copy of regions in which the first is moved as far away as
-// possible. It clears the neighbor lists, so that the planner derives them.
+// withFirstRegionMoved returns a copy of regions in which the first region is moved next to the
+// region that is farthest from it. It clears all neighbor lists, so that the planner derives new
+// ones from the coordinates.
 func withFirstRegionMoved(regions []shard.Region) []shard.Region {
 	regions = slices.Clone(regions)
 	first := &regions[0]

@@ -122,9 +122,8 @@ func TestStory(t *testing.T) {
 }
 
 // TestOpensDataAndCursorsOfAa7bca6 opens the data directory that release aa7bca6 left after it was
-// killed. It continues searches with cursors from that release, which were issued before listing d0
-// was changed from a bicycle to a chair. One cursor is for a split word, and one is for similar
-// words.
+// killed. It continues searches with cursors that the same release issued. Listing d0 was changed
+// from a bicycle to a chair after that, so those searches must still show the bicycle.
 func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 	_, client := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"), nil)
 	const (
@@ -137,12 +136,15 @@ func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 			`"total":5,"facets":{"category":[{"value":"자전거","count":3}],"region":[{"value":"b","count":2},{"value":"c","count":2},{"value":"a","count":1}]}`},
 		{"region=a&sort=newest&limit=1&count=true", "", "",
 			`{"items":[{"document":{"id":"d0","title":"의자","region":"a","lon":127,"lat":37.5,"created_at":"2026-12-22T01:40:14.92Z"},"score":0}],`},
+		// The cursor of a plain search.
 		{"limit=2&count=true", "자전거",
 			"eBLb2jGqJTTx55IYfs8gUnsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0zODE5LCJTZXEiOjQ1ODc1Nn0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls2XX0sIlNlYXJjaCI6WzIxMSwxNDgsMTMsMjA5LDIwNiw3NSwxOTgsNjIsMjM3LDI5LDE1NywyMSwyMTAsMjM4LDYzLDI0OV19",
 			`{"items":[` + d0 + `8.891802281141281e-7},` + d1 + `6.551854312419891e-7}],"total":6,"coverage"`},
+		// The cursor of a search whose word was split in two.
 		{"limit=1&count=true", "접이식자전거",
 			"BLlbdoDKvK0jKpWrc4pDz3siQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi01NTUyMzUxNDcwLCJTZXEiOjQ1ODc1NX0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOlsyLDZdfSwiUSI6IiDsoJHsnbTsi50g7J6Q7KCE6rGwIiwiU2VhcmNoIjpbMTg0LDEwNSw2NCw1MSwxNjYsMTEyLDE1MiwxOTUsODEsMjI1LDYyLDEyNiwyMDksMTEzLDEwNyw5N119",
 			`{"items":[` + d4 + `1.0882792167831212}],"total":2,"coverage"`},
+		// The cursor of a search for a misspelled word, which found similar words.
 		{"limit=3&count=true", "자즌거",
 			"yW8U15MiRUY2DY834uJ5PXsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0xNzczLCJTZXEiOjQ1ODc1NH0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls1XX0sIlNpbWlsYXIiOlswXSwiU2VhcmNoIjpbMTM0LDM1LDc2LDYzLDE5MSwyMDksMTcsMTAzLDEzNyw2Myw4OCwyNDksOTQsMTMwLDQ4LDE3OV19",
 			// Similar words now score lower, so this page repeats listings.
@@ -188,7 +190,8 @@ func TestActivateAndRollbackLoseNoListings(t *testing.T) {
 	wantAllListings()
 }
 
-// TestInvalidSettingsStopTheStart also checks that the error names the variable.
+// TestInvalidSettingsStopTheStart checks that run fails for each invalid setting, with an error
+// that names the variable.
 func TestInvalidSettingsStopTheStart(t *testing.T) {
 	for name, value := range map[string]string{
 		"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape",

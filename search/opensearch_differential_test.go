@@ -106,6 +106,7 @@ func (g searchGenerator) next() (q, parameters string) {
 	}
 	return q, strings.Join([]string{
 		"facet=category,region,fields.brand",
+		// A choice is repeated to make it more likely. The empty string omits the parameter.
 		g.pick("", "", area),
 		g.pick("", "", "", "", "", "match=words"),
 		g.pick("", "", "", "sort=newest", "sort=cheapest", "sort=dearest"),

@@ -80,8 +80,8 @@ func TestSharedEtcd(t *testing.T) {
 	}
 }
 
-// retryOnEachNode sends a request to each node in turn, starting at the index first, until one
-// returns a result. It fails if that result is a rejection.
+// retryOnEachNode sends a request to each node in turn until one returns a result. It starts with
+// nodes[start], and wraps around at the end. It fails if the result is a rejection.
 func retryOnEachNode(ctx context.Context, nodes []*client, start int, req ledger.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, testwait.Timeout)
 	defer cancel()

@@ -74,8 +74,8 @@ func (c *client) payBatch(round int) []string {
 	return ids
 }
 
-// wantPaid retries round 0 of payBatch, and checks that it returns the given transfer IDs. It also
-// checks the balance of the account "a".
+// wantPaid retries round 0 of payBatch, and checks that the retry returns the given transfer IDs.
+// It also checks that the account "a" has the given balance.
 func (c *client) wantPaid(ids []string, balance string) {
 	c.t.Helper()
 	if diff := cmp.Diff(ids, c.payBatch(0)); diff != "" {
@@ -86,7 +86,8 @@ func (c *client) wantPaid(ids []string, balance string) {
 	}
 }
 
-// logRecorder is a slog.Handler that passes the attributes of one message to a function.
+// logRecorder is a slog.Handler that calls receive with the attributes of each record that has the
+// given message. It ignores all other records.
 type logRecorder struct {
 	message string
 	receive func(attributes map[string]any)
@@ -121,7 +122,7 @@ func (c *client) startAndGetCheckpointSlot() (slot uint64) {
 }
 
 // TestStartWithBadHistory checks that a node rebuilds a history that it cannot use, and that Verify
-// reports the damage until it is rebuilt.
+// reports the damage before that rebuild.
 func TestStartWithBadHistory(t *testing.T) {
 	other := openBank(t, config(t.TempDir(), 1))
 	other.payBatch(0)
@@ -172,8 +173,8 @@ func TestStartWithBadHistory(t *testing.T) {
 	}
 }
 
-// wantOpenAndVerifyFail expects Open and Verify to fail with the wanted error, and expects its text
-// to contain the remedy.
+// wantOpenAndVerifyFail checks that both Open and Verify fail with the given error, and that each
+// error message contains the remedy.
 func wantOpenAndVerifyFail(t *testing.T, c node.Config, want error, remedy string) {
 	t.Helper()
 	_, openErr := node.Open(t.Context(), c)
@@ -184,8 +185,9 @@ func wantOpenAndVerifyFail(t *testing.T, c node.Config, want error, remedy strin
 	}
 }
 
-// TestCheckpointOfAnotherLog checks that a node does not start if its log lacks the slots of its
-// checkpoint. A rebuild would hide that acknowledged writes are lost.
+// TestCheckpointOfAnotherLog checks that a node does not start if its checkpoint includes slots
+// that are not in its log. Rebuilding the history from that log would hide the loss of acknowledged
+// writes.
 func TestCheckpointOfAnotherLog(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
 	ids := c.payBatch(0)
@@ -218,6 +220,8 @@ func TestOldSnapshotOfAnotherLog(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
 	c.stop()
 	path := filepath.Join(c.config.Dir, "shard-0", "snapshot")
+	// The log has two slots. It has a slot 1 that does not match the snapshot's hash, and no slot
+	// 9.
 	for slot, want := range map[uint64]error{1: sharedlog.ErrDamaged, 9: sharedlog.ErrAhead} {
 		snapshot := sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot}}
 		must(t, os.WriteFile(path, snapshot.Encode(), 0o600))
@@ -275,7 +279,8 @@ func TestDamageWhileRunning(t *testing.T) {
 		"read":                            {"records", flipBytes, read, sharedlog.NotApplied, "100"},
 		"read of a truncated file":        {"details", truncate, read, sharedlog.NotApplied, "100"},
 		"write that fails before the log": {"keys.1", flipBytes, write, sharedlog.NotApplied, "100"},
-		"write that fails after the log":  {"postings", flipBytes, write, sharedlog.Unknown, "99"},
+		// The refund reaches the log, so it lowers the balance by 1 once the history is rebuilt.
+		"write that fails after the log": {"postings", flipBytes, write, sharedlog.Unknown, "99"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := openBank(t, config(t.TempDir(), 1))
@@ -380,6 +385,8 @@ func TestBackupCounter(t *testing.T) {
 	defer log.Close()
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
+	// count passes the log's slots with the given numbers to a new Counter, and returns its
+	// summary.
 	count := func(slots ...uint64) (string, error) {
 		var counter node.Counter
 		shards := backup.Item{Kind: backup.File, Name: "settings/shards", Size: 1, Body: strings.NewReader("1")}

@@ -24,6 +24,7 @@ func TestIdleRate(t *testing.T) {
 		conf.Store = etcd.Store
 		reader := openNode(t, conf)
 		defer reader.stop()
+		// Let the reader become idle, and write just after one of its polls.
 		time.Sleep(10*time.Second + time.Millisecond)
 		writer.do(moveRequest("cash", "a", 1))
 		time.Sleep(500 * time.Millisecond)

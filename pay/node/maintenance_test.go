@@ -99,7 +99,7 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 }
 
 // abandonTransfer opens two accounts in different shards, and writes only the first step of a
-// transfer between them.
+// transfer of 70 won between them. It returns the request and the transfer's ID.
 func abandonTransfer(t *testing.T, conf node.Config) (ledger.Request, ledger.ID) {
 	t.Helper()
 	c := openNode(t, conf)
@@ -255,8 +255,9 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 	c.verify()
 }
 
-// TestClockSetBack covers a log whose time is slightly ahead of the clock. The log's time decides
-// both whether a new hold is rejected as expired and when a hold is released.
+// TestClockSetBack covers a log whose time is slightly ahead of the system clock. The log's time,
+// not the system clock, must decide whether a new hold has already expired, and when an existing
+// hold is released.
 func TestClockSetBack(t *testing.T) { synctest.Test(t, testClockSetBack) }
 
 func testClockSetBack(t *testing.T) {
@@ -271,7 +272,7 @@ func testClockSetBack(t *testing.T) {
 	}
 	last, err := time.Parse(time.RFC3339Nano, c.do(moveRequest("cash", "a", 1)).Transfer.CreatedAt)
 	must(t, err)
-	hold.Expires = last.UnixNano() + 2 // each slot is a nanosecond later
+	hold.Expires = last.UnixNano() + 2 // the hold's own slot is only 1 ns later, so the hold is still valid
 	if response := c.do(ledger.Request{Action: hold}); response.Transfer == nil {
 		t.Errorf("a hold that expires after the log's time = %+v, want success", response)
 	}
@@ -327,8 +328,9 @@ func TestVerifyWithoutLedger(t *testing.T) {
 	}
 }
 
-// TestInvalidCursorsAreRejected checks malformed cursors, and cursors past the newest event. The
-// latter are invalid because a file store has only one process, so no other process can be ahead.
+// TestInvalidCursorsAreRejected checks malformed cursors, and cursors that point past the newest
+// event. With a file store, such a cursor cannot have come from a process that is further ahead,
+// because there is only one process.
 func TestInvalidCursorsAreRejected(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 2))
 	for _, cursor := range []string{"7.0", "0.1", "1", "x.0", "0.0.0"} {
@@ -370,8 +372,8 @@ func TestVerifyDetectsOutdatedShard(t *testing.T) {
 	}
 }
 
-// configAhead returns a configuration with one shard, and a variable that sets its clock ahead by a
-// number of nanoseconds.
+// configAhead returns a configuration with one shard, and a variable that controls the node's
+// clock. The clock is ahead of the real time by the number of nanoseconds in that variable.
 func configAhead(t *testing.T) (node.Config, *atomic.Int64) {
 	var ahead atomic.Int64
 	conf := config(t.TempDir(), 1)

@@ -32,7 +32,7 @@ func config(dir string, shards int) node.Config {
 	}
 }
 
-// client sends requests to one node as the bank.
+// client sends privileged requests to one node, as the user "bank".
 type client struct {
 	*node.Node
 	t        testing.TB
@@ -77,8 +77,8 @@ func (c *client) verify() string {
 	return report.String()
 }
 
-// withKey returns q as a privileged request by the user "bank". Its idempotency key is
-// fmt.Sprint(key...).
+// withKey returns a copy of req that is a privileged request by the user "bank". Its idempotency
+// key is fmt.Sprint(key...).
 func withKey(req ledger.Request, key ...any) ledger.Request {
 	req.Key, req.By, req.Privileged = ledger.NewKey("bank", fmt.Sprint(key...)), "bank", true
 	return req
@@ -86,8 +86,8 @@ func withKey(req ledger.Request, key ...any) ledger.Request {
 
 var must = testcheck.NoError
 
-// do sends q as the bank, with a new key unless q has one. It fails the test on an error, but not
-// on a rejection.
+// do sends a privileged request as the user "bank". It generates an idempotency key unless the
+// request has one. It fails the test on an error, but not on a rejection.
 func (c *client) do(req ledger.Request) node.Response {
 	c.t.Helper()
 	if req.Key == (ledger.Key{}) {
@@ -263,6 +263,7 @@ func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
 		}
 	}
 	c.openAccount("a", ledger.Settings{})
+	// The first payment is accepted (code 0) and uses up the limit, so the second is rejected.
 	for _, want := range []ledger.Code{0, ledger.LimitExceeded} {
 		if response := c.do(moveRequest("cash", "a", 100)); response.Rejection != want {
 			t.Errorf("paying 100: the rejection is %v, want %v", response.Rejection, want)

@@ -17,8 +17,9 @@ import (
 )
 
 // TestRestartsChangeNothing sends the same random requests to two nodes. One keeps its entire
-// history in memory. The other saves a checkpoint as often as it can, and is restarted with a
-// current, an outdated or no checkpoint. Everything that a client can observe must be equal.
+// history in memory. The other saves a checkpoint as often as it can, and is restarted after each
+// round. At a restart, its checkpoint is current, outdated or missing. Everything that a client can
+// observe must be the same on both nodes.
 func TestRestartsChangeNothing(t *testing.T) {
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint("shards=", shards), func(t *testing.T) {
@@ -146,7 +147,8 @@ type generator struct {
 
 func choose[T any](g *generator, values ...T) T { return values[g.random.IntN(len(values))] }
 
-// requests returns a retry, a batch with chains, or a single request.
+// requests returns one of three things at random: an earlier list of requests to retry, a batch in
+// which some requests are linked, or a single request.
 func (g *generator) requests() []ledger.Request {
 	var requests []ledger.Request
 	switch kind := g.random.IntN(8); {
@@ -171,7 +173,7 @@ func (g *generator) requests() []ledger.Request {
 
 func (g *generator) payee() string { return choose(g, "a", "a", "b", "c", "d", "cash", "nobody") }
 
-// payment returns a transfer, a hold or a claimable.
+// payment returns a random transfer, hold or claimable transfer.
 func (g *generator) payment() ledger.Action {
 	m := newMove(choose(g, "cash", "cash", "cash", "a", "b"), g.payee(), 2+g.random.Int64N(60))
 	m.Memo = choose(g, "", "자전거")

@@ -15,9 +15,10 @@ import (
 	"dongne/pay/ledger"
 )
 
-// TestRetryOnAnotherNodeWaitsForPayee simulates a node that crashes after it decides a cross-shard
-// transfer. A second node has read the decision, but not the prepare in the other shard. It must
-// not acknowledge a retry until the payee has the money.
+// TestRetryOnAnotherNodeWaitsForPayee simulates a node that crashes after it commits a cross-shard
+// transfer, but before it finishes the transfer in the payee's shard. A second node has read the
+// commit in the payer's shard, but has not read the payee's shard. That node must not acknowledge a
+// retry until the payee has the money.
 func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
@@ -107,8 +108,9 @@ func (n *Node) transferWithoutFinish(t *testing.T, req *ledger.Request) {
 	}
 }
 
-// TestPayeesNeedOneRead checks that the holds of a batch share one read of the payees' log. A read for
-// each hold could use up the batch's timeout.
+// TestPayeesNeedOneRead checks that an ownerLookup reads the log of the payees' shard only once.
+// The holds in a batch share one lookup, and a separate read for each hold could use up the batch's
+// timeout.
 func TestPayeesNeedOneRead(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)

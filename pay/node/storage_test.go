@@ -47,6 +47,8 @@ func TestCorrectionWaitsForItsSlot(t *testing.T) {
 	}
 	before := expiry()
 	last := sh.dir.Position(0)
+	// Announce a correction of 100 ns, as the log does before it applies the slot that contains
+	// one.
 	sh.Correct(last.Time, 100)
 	sh.SetClock(sharedlog.Clock{{From: last.Time + 1, Ahead: 100}})
 	if delay := expiry() - before; delay != 0 {

@@ -45,6 +45,7 @@ func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
 				memo, created.Memo, created.Reference)
 		}
 	}
+	// Each delivery is the memo, a space and the reference. Only an actual U+0000 is replaced.
 	for _, want := range []string{"for\uFFFDyou rfor\uFFFDyou", `\u0000 r\u0000`, "later rlater"} {
 		if got := testwait.Receive(t, "a delivery", deliveries); got != want {
 			t.Fatalf("the webhook got %q, want %q", got, want)
