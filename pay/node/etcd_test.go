@@ -76,7 +76,7 @@ func TestSharedEtcd(t *testing.T) {
 		states = append(states, c.verify())
 	}
 	if diff := cmp.Diff(states[0], states[2]); diff != "" {
-		t.Errorf("processes read different ledgers:\n%s", diff)
+		t.Errorf("the first and the third process read different ledgers (-first +third):\n%s", diff)
 	}
 }
 

@@ -132,27 +132,28 @@ func TestStartWithBadHistory(t *testing.T) {
 		wantSlot  uint64 // the slot of the checkpoint that the node starts from, or 0 for a rebuild
 		wantValid bool   // whether Verify succeeds before the restart
 	}{
-		"intact": {func(*testing.T, node.Config) {}, 3, true},
-		"deleted": {func(t *testing.T, c node.Config) {
+		// Slots 1 and 2 open the accounts, and slot 3 holds the batch.
+		"intact": {damage: func(*testing.T, node.Config) {}, wantSlot: 3, wantValid: true},
+		"deleted": {damage: func(t *testing.T, c node.Config) {
 			must(t, os.RemoveAll(historyDir(c)))
-		}, 0, true},
-		"damaged manifest": {func(t *testing.T, c node.Config) {
+		}, wantSlot: 0, wantValid: true},
+		"damaged manifest": {damage: func(t *testing.T, c node.Config) {
 			flipBytes(t, historyFile(c, "MANIFEST"))
-		}, 0, false},
-		"damaged table": {func(t *testing.T, c node.Config) {
+		}, wantSlot: 0, wantValid: false},
+		"damaged table": {damage: func(t *testing.T, c node.Config) {
 			flipBytes(t, historyFile(c, "details"))
-		}, 0, false},
-		"truncated table": {func(t *testing.T, c node.Config) {
+		}, wantSlot: 0, wantValid: false},
+		"truncated table": {damage: func(t *testing.T, c node.Config) {
 			must(t, os.Truncate(historyFile(c, "postings"), 100))
-		}, 0, false},
-		"missing table": {func(t *testing.T, c node.Config) {
+		}, wantSlot: 0, wantValid: false},
+		"missing table": {damage: func(t *testing.T, c node.Config) {
 			must(t, os.Remove(historyFile(c, "records")))
-		}, 0, false},
-		"table of another ledger": {func(t *testing.T, c node.Config) {
+		}, wantSlot: 0, wantValid: false},
+		"table of another ledger": {damage: func(t *testing.T, c node.Config) {
 			data, err := os.ReadFile(historyFile(other.config, "records"))
 			must(t, err)
 			must(t, os.WriteFile(historyFile(c, "records"), data, 0o600))
-		}, 0, false},
+		}, wantSlot: 0, wantValid: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := openBank(t, config(t.TempDir(), 1))

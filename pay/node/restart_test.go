@@ -60,11 +60,11 @@ func testRestarts(t *testing.T, shards int, random *rand.Rand) {
 		saved.RunMaintenance(t)
 		saved.stop()
 		switch round {
-		case 1:
+		case 1: // keep a copy of the checkpoint
 			replaceDir(t, outdated, historyDir(saved.config))
-		case 2:
+		case 2: // restart from that outdated copy
 			replaceDir(t, historyDir(saved.config), outdated)
-		case 3:
+		case 3: // restart without a checkpoint
 			must(t, os.RemoveAll(historyDir(saved.config)))
 		}
 		saved.start()
