@@ -42,9 +42,9 @@ func readAll(t *testing.T, f *File) (all []Write) {
 		size := 0
 		for _, w := range writes {
 			size += len(w.Data)
-			if at := w.Seq >> 16; at <= slot || at > upTo {
+			if writeSlot := w.Seq >> 16; writeSlot <= slot || writeSlot > upTo {
 				t.Fatalf("Read(%d) returned upTo %d and a write of slot %d, which is outside that range",
-					slot+1, upTo, at)
+					slot+1, upTo, writeSlot)
 			}
 		}
 		if size > targetBlockBytes {

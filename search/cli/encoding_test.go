@@ -12,8 +12,8 @@ import (
 func TestLoadEncodings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*batchLines)
-	lateNonASCII := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
-	for name, text := range map[string]string{"ascii": ascii, "late": lateNonASCII} {
+	asciiThenCP1252 := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
+	for name, text := range map[string]string{"ascii": ascii, "late": asciiThenCP1252} {
 		testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	for _, test := range []struct {
@@ -22,7 +22,7 @@ func TestLoadEncodings(t *testing.T) {
 		wantMessages []string
 	}{
 		{"load ascii late", "", 0, []string{"late: line 10001: unknown encoding", "Nothing was stored"}},
-		{"load -", lateNonASCII, 2, []string{"line 10001: unknown encoding", "10,000 listings stored so far"}},
+		{"load -", asciiThenCP1252, 2, []string{"line 10001: unknown encoding", "10,000 listings stored so far"}},
 		{"load -", "{\"title\":\"\xb1\xb1\xbe\xa9\"}\n" + ascii, 0, []string{"line 1: unknown encoding"}}, // GBK
 		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: unknown encoding"}},
 		{"load -encoding gbk late", "", 0, []string{"iconv -f GBK -t UTF-8"}},

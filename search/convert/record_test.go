@@ -120,12 +120,12 @@ func TestDates(t *testing.T) {
 }
 
 func TestResolveDate(t *testing.T) {
-	const fields = `{"fields":{"created_at":"2026-01-31"}, "created_at" : `
+	const prefix = `{"fields":{"created_at":"2026-01-31"}, "created_at" : `
 	for line, want := range map[string]string{
-		fields + `"2026-01-31" ,"id":1}`: fields + `"2026-01-31T00:00:00+09:00" ,"id":1}`,
-		fields + `20260131}`:             fields + `"2026-01-31T00:00:00+09:00"}`,
-		fields + `"1/2/2026"}`:           fields + `"1/2/2026"}`,
-		fields:                           fields,
+		prefix + `"2026-01-31" ,"id":1}`: prefix + `"2026-01-31T00:00:00+09:00" ,"id":1}`,
+		prefix + `20260131}`:             prefix + `"2026-01-31T00:00:00+09:00"}`,
+		prefix + `"1/2/2026"}`:           prefix + `"1/2/2026"}`,
+		prefix:                           prefix,
 	} {
 		if got := string(newOptions(t).ResolveDate([]byte(line))); got != want {
 			t.Errorf("ResolveDate() = %s, want %s", got, want)

@@ -85,7 +85,7 @@ func TestInexactFacetIsRejected(t *testing.T) {
 }
 
 func TestWriteFailures(t *testing.T) {
-	item := func(status int, errorType string) string {
+	bulkResponseWithError := func(status int, errorType string) string {
 		return fmt.Sprintf(`{"items":[{"delete":{"status":%d,"error":{"type":%q}}}]}`, status, errorType)
 	}
 	for _, c := range []struct {
@@ -95,9 +95,9 @@ func TestWriteFailures(t *testing.T) {
 		{502, "<html>Bad Gateway</html>", "503 cluster-unavailable"},
 		{401, "Unauthorized", "500 cluster-error"},
 		{503, `{"error":{"type":"cluster_block_exception"}}`, "503 cluster-unavailable"},
-		{200, item(429, "cluster_block_exception"), "503 index-read-only"}, // the disk is full
-		{200, item(429, "rejected_execution_exception"), "429 busy"},
-		{200, item(503, "unavailable_shards_exception"), "503 cluster-unavailable"},
+		{200, bulkResponseWithError(429, "cluster_block_exception"), "503 index-read-only"}, // the disk is full
+		{200, bulkResponseWithError(429, "rejected_execution_exception"), "429 busy"},
+		{200, bulkResponseWithError(503, "unavailable_shards_exception"), "503 cluster-unavailable"},
 	} {
 		e := stubEngine(t, c.status, c.body)
 		_, err := e.Write(t.Context(), "", []node.Write{{ID: "a"}})

@@ -29,12 +29,12 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 	for seq := uint64(documents); seq < 2*documents; seq++ {
 		apply(seq)
 	}
-	const last = 2*documents + changes
+	const lastPosition = 2*documents + changes
 	var workers sync.WaitGroup
 	for seed := range uint64(3) {
 		workers.Go(func() {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			for x.Position() < last {
+			for x.Position() < lastPosition {
 				position := x.Position()
 				position -= min(rng.Uint64N(50), position-2*documents+1)
 				titles, err := titlesAt(t, x, position)
@@ -69,7 +69,7 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 			x.Forget(max(x.Position(), 2000) - 2000)
 		}
 	})
-	for seq := uint64(2 * documents); seq <= last; seq++ {
+	for seq := uint64(2 * documents); seq <= lastPosition; seq++ {
 		apply(seq)
 	}
 	workers.Wait()
