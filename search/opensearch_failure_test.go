@@ -14,9 +14,8 @@ import (
 	"dongne/search/elastic"
 )
 
-// These tests do not measure how quickly a request fails. The problem code already shows that,
-// because a request that waited for a timeout gets a different code than one that failed
-// immediately.
+// A request must fail immediately when the cluster rejects it. These tests check that without
+// measuring time, because a request that waited for a timeout would get a different problem code.
 
 type request struct{ method, path, body string }
 
@@ -74,7 +73,8 @@ func (s *subject) awaitNotReady() {
 	})
 }
 
-// awaitRecovery waits until search works again, without a restart and with its earlier listing.
+// awaitRecovery waits until search works again without a restart. A new write must succeed, and a
+// search must find both the new listing and the one from startWithChair.
 func (s *subject) awaitRecovery() {
 	s.t.Helper()
 	s.AwaitReady()
@@ -84,7 +84,7 @@ func (s *subject) awaitRecovery() {
 	s.await("/search?q=의자&count=true", `"total":2`)
 }
 
-// startWithChair starts search with one searchable listing.
+// startWithChair starts search, and stores one listing with the ID "chair" and the title 의자.
 func (index *testIndex) startWithChair() *subject {
 	s := index.start()
 	s.load(titled("chair", "의자"))
@@ -148,6 +148,8 @@ func testDeleted(index *testIndex) {
 	// The writes did not make the cluster create an index with guessed mappings.
 	index.cluster.Get(index.path + "*").Want(200).WantBody("{}")
 
+	// A second process creates the index again, with a different number of shards. The first
+	// process must adapt to the new index.
 	index.config.Shards++
 	restarted := index.start()
 	restarted.check(searchCase{want: ""})

@@ -16,8 +16,9 @@ import (
 
 func (index *testIndex) name() string { return strings.TrimPrefix(index.path, "/") }
 
-// createReleased creates the index from the files in testdata, which release 69627d4 produced.
-// Concurrent writes gave the listing c two copies, and the copy in the region r2 is the newer one.
+// createReleased creates the index from the files in testdata, which release 69627d4 produced. The
+// index has two copies of listing c, because of concurrent writes. The copy in the region r2 is the
+// newer one.
 func (index *testIndex) createReleased() {
 	read := func(name string) string {
 		data, err := os.ReadFile("testdata/opensearch-69627d4/" + name)
@@ -65,6 +66,7 @@ func testRebuild(t *testing.T, addr string) {
 		t.Fatalf("rebuild printed %q and returned %v, want 3 listings copied and 1 duplicate skipped",
 			out, err)
 	}
+	// The old index still has all four documents, and is blocked for writes.
 	old.cluster.Get(old.path + "/_count").WantText(`"count":4`)
 	old.cluster.Delete(old.path + "/_doc/a?routing=1").Want(403)
 
@@ -77,7 +79,8 @@ func testRebuild(t *testing.T, addr string) {
 	s.Get("/documents/a").WantText(`"title":"접이식 자전거"`, `"body":"거의 새것"`, `"price":90000`,
 		`"category":"bike"`, `"lon":127.03`, `"color":"red"`, `"created_at":"2026-01-31T`)
 
-	// Repeating the command does not discard later writes, and it never overwrites an index.
+	// Repeating the rebuild does not discard writes that the new index has received since. A
+	// rebuild also never overwrites an unrelated index.
 	s.load(titled("d", "책상"))
 	s.Put("/synonyms", `{"groups":[["책상","공부상"]]}`).Want(204)
 	_, err = old.rebuildInto(rebuilt)

@@ -21,7 +21,8 @@ import (
 var runningCluster = flag.String("cluster", "",
 	"host:port of a running cluster that TestOpenSearch uses instead of starting one")
 
-// TestOpenSearch has all tests that need a real cluster, so that they share one node.
+// TestOpenSearch runs all tests that need a real cluster as subtests, so that they share one
+// OpenSearch node.
 func TestOpenSearch(t *testing.T) {
 	if *runningCluster != "" {
 		runClusterTests(t, *runningCluster)
@@ -47,7 +48,8 @@ func runClusterTests(t *testing.T, addr string) {
 	t.Run("Rebuild", func(t *testing.T) { testRebuild(t, addr) })
 }
 
-// A testIndex is an index with a unique name. Search creates it, and it is deleted when the test ends.
+// A testIndex is an index with a unique name. The search service creates the index when it starts,
+// and the test deletes it at the end.
 type testIndex struct {
 	t       *testing.T
 	cluster servetest.Client // for the cluster's own API

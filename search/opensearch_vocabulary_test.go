@@ -15,7 +15,8 @@ import (
 	"dongne/search/segment"
 )
 
-// testManyWords searches for a prefix that matches more words than one terms query accepts.
+// testManyWords searches for a prefix that matches 66,000 words. That is more than the 65,536 that
+// the cluster accepts in one terms query.
 func testManyWords(index *testIndex) {
 	const listings, wordsPerListing = 66, 1000
 	var lines []string
@@ -73,6 +74,8 @@ func testRelocate(index *testIndex) {
 	write("explicit", "before", explicit)
 	write("rewritten", "before", derived)
 
+	// lookUp puts every point in the region "after". While Relocate waits for it, it also writes
+	// one listing again.
 	lookUp := func(_ context.Context, points [][2]float64) (regions []string, _ error) {
 		write("rewritten", "chosen", explicit)
 		for range points {

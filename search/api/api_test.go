@@ -96,7 +96,7 @@ func TestDocumentRoundTrip(t *testing.T) {
 	}
 }
 
-// TestInvalidIDsAreRejected covers both PUT and DELETE, which has no body.
+// TestInvalidIDsAreRejected sends invalid IDs in the URL path, with both PUT and DELETE.
 func TestInvalidIDsAreRejected(t *testing.T) {
 	c, url := startServer(t, newFakeEngine()), "/documents/"
 	for id, want := range map[string]string{
@@ -114,7 +114,8 @@ func TestInvalidIDsAreRejected(t *testing.T) {
 // that the other lines are stored.
 func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	listingWith := func(more string) string { return `{"id":"x","title":"t","region":"1",` + more + `}` }
-	// A line with an empty reason is valid.
+	// Each case has a line of the body, and the reason why it is rejected. The reason is empty if
+	// the line is valid.
 	lines := []struct{ line, reason string }{
 		{listingWith(`"price":1`), ""},
 		{"", ""},
@@ -154,6 +155,7 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 			body.WriteByte('\n')
 		}
 		if l.reason != "" {
+			// The rejection includes the listing's ID, if the server can read it from the line.
 			id := "x"
 			switch {
 			case !strings.Contains(l.line, `"id":"`) || len(l.line) > convert.MaxLineBytes:
@@ -202,8 +204,9 @@ func TestBulkOverLimitIsRejectedEntirely(t *testing.T) {
 	c.Post(url, strings.Join(lines[1:], "")).WantText(`"accepted":10000,`)
 }
 
-// TestBulkAcceptsCSVAndArrays checks that the format is detected regardless of Content-Type.
-// Rejections have their line number in the file, and are grouped by cause.
+// TestBulkAcceptsCSVAndArrays checks that the format is detected regardless of Content-Type. It
+// also checks that each rejection has its line number in the file, and that rejections are grouped
+// by cause.
 func TestBulkAcceptsCSVAndArrays(t *testing.T) {
 	engine := newFakeEngine()
 	c, url := startServer(t, engine), "/documents:bulk"
@@ -321,6 +324,8 @@ func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 		Score:    1.5, Km: -1,
 		Highlights: map[string][]query.Span{"title": {{Start: 4, End: 13}}, "body": {{Start: 300, End: 309}}},
 	}}}}
+	// Each Hangul syllable has 3 bytes. The excerpt is 400 bytes long and starts 100 bytes before
+	// the match. Both ends are then moved outward to a character boundary.
 	response := startServer(t, engine).Get("/search").WantText(`"score":1.5,"highlights"`,
 		`"title":["새 ","자전거"," <b>"]`,
 		`"body":["…`+strings.Repeat("가", 34)+`","자전거","`+strings.Repeat("나", 97)+`…"]`).Body
@@ -332,6 +337,8 @@ func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 func TestSyntaxErrorsNameParameterAndColumn(t *testing.T) {
 	engine := &fakeEngine{}
 	c := startServer(t, engine)
+	// The engine returns this error for every search. The handler must blame the filter if the
+	// filter is invalid, and otherwise the query.
 	_, engine.err = query.ParseFilter("price:x", time.UTC)
 	c.Get("/search?filter=price:x").Want(400).WantText(`"detail":"filter: column 7: `)
 	c.Get("/search?q=(").Want(400).WantText(`"detail":"q: column 7: `)
@@ -364,6 +371,8 @@ func TestFailedWriteReportsOutcome(t *testing.T) {
 // whose ending only resembles a particle is still suggested.
 func TestSuggestOmitsInflectedForms(t *testing.T) {
 	engine := &fakeEngine{}
+	// In these words, 를, 에서 and 는 are particles. 고양이 and 자전거포 are words of their own. 의자는 stays,
+	// because it comes before 의자.
 	for _, word := range strings.Fields("자전거 자전거를 고양 고양이 자전거에서 자전거포 의자는 의자") {
 		engine.words = append(engine.words, segment.Facet{Value: word, Count: 1})
 	}

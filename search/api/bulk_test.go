@@ -44,6 +44,8 @@ func TestCSVAndJSONShareRules(t *testing.T) {
 func TestFieldLimits(t *testing.T) {
 	c := startServer(t, newFakeEngine()).With("Content-Type", "text/csv")
 	long := strings.Repeat("x", maxFieldsBytes/2)
+	// Each case has extra columns for the header, their cells in the only row, and text that the
+	// response must contain.
 	for _, test := range []struct{ header, row, want string }{
 		{strings.Repeat(",a", maxFields), strings.Repeat(",1", maxFields), `"accepted":1`},
 		{strings.Repeat(",a", 257), strings.Repeat(",1", 257), "257 fields exceed the limit of 256" + ignoreHint},
@@ -54,8 +56,8 @@ func TestFieldLimits(t *testing.T) {
 	}
 }
 
-// TestLargestListingLoadsAgain checks that the largest valid listing fits in a bulk line, even if
-// JSON has to escape every character.
+// TestLargestListingLoadsAgain checks that the largest valid listing can be read from the API and
+// sent back as a bulk line, even if JSON has to escape every character.
 func TestLargestListingLoadsAgain(t *testing.T) {
 	c := startServer(t, newFakeEngine())
 	d := Document{
@@ -77,6 +79,8 @@ func TestLongTitle(t *testing.T) {
 	line := `{"id":"a","region":"r","title":"` + title + `"}`
 	c.Post("/documents:bulk", line).WantText("invalid=keep to shorten the title")
 	c.Post("/documents:bulk?invalid=keep", line).WantText(`"accepted":1`)
+	// The title is cut to 166 characters of 3 bytes each, and the complete title is stored in
+	// fields.
 	c.Get("/documents/a").WantText(`"title":"`+title[:498]+`","region"`, `{"title":"`+title+`"}`)
 }
 

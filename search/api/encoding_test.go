@@ -6,7 +6,8 @@ import (
 )
 
 func TestBulkEncodings(t *testing.T) {
-	// Each case has either the title to store (want) or a part of the error response (problem).
+	// Each case has a charset parameter for Content-Type, and the raw bytes of a title. Either want
+	// is the title that must be stored, or problem is a part of the error response.
 	for _, test := range []struct{ charset, title, want, problem string }{
 		{"", "K\xfchlschrank", "", "line 3: unknown encoding"},
 		{"", "\xb1\xb1\xbe\xa9", "", "line 3: unknown encoding"}, // 北京 in GBK

@@ -13,7 +13,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// randomLog returns the writes of a log with the given number of slots, and a Reader for them.
+// randomLog returns the writes of a log with the given number of slots, and a Reader for them. A
+// write's Seq has the slot number in its upper bits, and the write's index within the slot in its
+// lowest 16 bits.
 func randomLog(rng *rand.Rand, slots, maxBytes int) ([]Write, Reader) {
 	var all []Write
 	slotStart := []int{0} // the index in all at which each slot's writes start
@@ -29,7 +31,8 @@ func randomLog(rng *rand.Rand, slots, maxBytes int) ([]Write, Reader) {
 	}
 }
 
-// readAll reads a file from its beginning.
+// readAll returns all writes in a file. It checks that each Read advances, returns only writes of
+// the slots that it covers, and stays within targetBlockBytes.
 func readAll(t *testing.T, f *File) (all []Write) {
 	t.Helper()
 	for slot := uint64(0); slot < f.Slot(); {
@@ -86,7 +89,8 @@ func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	}
 }
 
-// TestOpenRejectsDamagedFile truncates the file and flips a bit at every offset.
+// TestOpenRejectsDamagedFile damages a file in two ways at every offset. It truncates the file
+// there, and it flips one bit there.
 func TestOpenRejectsDamagedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base")
 	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 10, 10)
@@ -111,7 +115,8 @@ func TestOpenRejectsDamagedFile(t *testing.T) {
 	}
 }
 
-// TestFailedCreateKeepsPreviousFile also checks that no temporary file remains.
+// TestFailedCreateKeepsPreviousFile checks that a failed Create leaves the previous base intact,
+// and leaves no temporary file.
 func TestFailedCreateKeepsPreviousFile(t *testing.T) {
 	path, errBroken := filepath.Join(t.TempDir(), "base"), errors.New("broken")
 	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 20, 20)
@@ -143,6 +148,7 @@ func TestReadsReleasedFormat(t *testing.T) {
 	testcheck.NoError(t, err)
 	defer f.Close()
 	got := readAll(t, f)
+	// The Seq 3<<16|1 means slot 3, index 1.
 	if len(got) != 6 || got[5].Seq != 3<<16|1 || string(got[5].Data) != "second" {
 		t.Errorf("read the writes %v, want 6 that end with \"second\" in slot 3", got)
 	}

@@ -58,6 +58,9 @@ func (s *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// write handles a bulk request or a request that sets the regions. It rejects each nonempty line
+// that does not start with a brace. The reason contains a terminal escape sequence, which load must
+// not print unescaped.
 func (s *fakeServer) write(w http.ResponseWriter, r *http.Request, body []byte) {
 	fault := http.StatusOK
 	if len(s.faults) > 0 {
@@ -144,8 +147,8 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
-// TestLoadSendsEachLineOnceDespiteFailures also checks the order of the lines, and the pauses
-// between retries.
+// TestLoadSendsEachLineOnceDespiteFailures checks that the server applies each line exactly once
+// and in order, although some requests fail. It also checks that load honors Retry-After.
 func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	var text strings.Builder
 	for i := 0; text.Len() < 5*batchBytes/2; i++ {
@@ -204,6 +207,7 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 			"want success, no message and the file sent unchanged",
 			code, stderr)
 	}
+	// The title is 자전거 in the encoding CP949.
 	run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-")
 	if string(s.bodies[2]) != `{"title":"자전거"}`+"\n" {
 		t.Errorf("load of CP949 sent %q, want UTF-8", s.bodies[2])
@@ -215,6 +219,7 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 			"want ExitFailed with the server's error",
 			code, stderr)
 	}
+	// Each of these command lines is invalid.
 	for _, args := range [][]string{
 		{"load"}, {"load", "none.ndjson"}, {"load", "-x"},
 		{"find", "-n", "0"}, {"find", "-near", "1,2"}, {"find", "-region", "솔"},
@@ -255,6 +260,7 @@ standard input:6: fields.색: "#N/A" is a spreadsheet formula error; correct it,
 const completeCoverage = `"coverage":{"complete":true}`
 
 func TestFind(t *testing.T) {
+	// The server returns two pages with one listing each. The second page has incomplete coverage.
 	s := &fakeServer{respond: func(request string) string {
 		if !strings.Contains(request, "cursor") {
 			return `{"items":[{"document":{"id":"a","title":"전기자전거\u001b","region":"r1","price":150000,"created_at":"2026-03-01T12:00:00Z"},"score":12.345,` +
@@ -287,6 +293,8 @@ func TestFind(t *testing.T) {
 	if _, err := find(t.Context(), c, []string{"자전거"}); err != nil {
 		t.Fatal(err)
 	}
+	// On a terminal, matches are bold (\x1b[1m) and details are faint (\x1b[2m). The escape
+	// character in the title must be printed as \u001b.
 	want := " 12.35      150,000  전기\x1b[1m자전거\x1b[0m\\u001b  \x1b[2m한빛시 솔내구 새빛동\x1b[0m\n  1.00            -  자전거  \x1b[2mx, 2.2 km\x1b[0m\n"
 	if diff := cmp.Diff(want, terminalOut.String()); diff != "" {
 		t.Errorf("output on a terminal (-want +got):\n%s", diff)
@@ -323,6 +331,7 @@ func TestMeter(t *testing.T) {
 	c.ShowProgress = true
 	now = now.Add(barInterval)
 	m.show(c)
+	// The first update is a plain line. The second clears the line (\r\x1b[K) and draws a bar.
 	want := " 25 %  1,234,567 listings, 102,880/s, 2.1 MB/s, 36s left\n\r\x1b[K███████░░░░░░░░░░░░░░░░░░░░░░░  25 %  1,234,567 listings, 101,194/s, 2.0 MB/s, 37s left"
 	if diff := cmp.Diff(want, stderr.String()); diff != "" {
 		t.Errorf("progress mismatch (-want +got):\n%s", diff)

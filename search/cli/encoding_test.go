@@ -13,6 +13,7 @@ func TestLoadEncodings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*batchLines)
 	asciiThenCP1252 := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
+	// The file "late" has its first non-ASCII byte in line 10001, after two full batches.
 	for name, text := range map[string]string{"ascii": ascii, "late": asciiThenCP1252} {
 		testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
@@ -21,6 +22,8 @@ func TestLoadEncodings(t *testing.T) {
 		wantRequests int
 		wantMessages []string
 	}{
+		// Files are checked before anything is sent. Standard input can be read only once, so its
+		// first two batches are stored before the error is found.
 		{"load ascii late", "", 0, []string{"late: line 10001: unknown encoding", "Nothing was stored"}},
 		{"load -", asciiThenCP1252, 2, []string{"line 10001: unknown encoding", "10,000 listings stored so far"}},
 		{"load -", "{\"title\":\"\xb1\xb1\xbe\xa9\"}\n" + ascii, 0, []string{"line 1: unknown encoding"}}, // GBK

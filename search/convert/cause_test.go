@@ -11,6 +11,8 @@ import (
 
 func TestCausesGroupSimilarReasons(t *testing.T) {
 	var causes convert.Causes
+	// The reasons belong to lines 10 to 15. Reasons that differ only in a number or a quoted value
+	// have the same cause, unless the quoted value is a key at the start.
 	for i, reason := range []string{
 		`price: -1 is too low`, `price: "a \" 1" is none`, `price: "b" is none`, `"a": unknown`,
 		`"b": unknown`, `price: -2.5 is too low`,

@@ -28,8 +28,12 @@ func newOptions(t *testing.T, settings ...string) *convert.Options {
 	return o
 }
 
-// readAll describes each line as "NUMBER JSON", followed by " ! ERROR" if the line is invalid, or
-// by "skipped". It also returns the error that stopped the reading, if any.
+// readAll returns a description of each line, and the error that stopped the reading, if any. A
+// description has one of these forms, where NUMBER is the line number:
+//
+//	NUMBER JSON           a valid line
+//	NUMBER JSON ! ERROR   an invalid line, whose JSON can be empty
+//	NUMBER skipped        a row that only adds an image
 func readAll(text string, o *convert.Options) ([]string, error) {
 	r, err := convert.Open(strings.NewReader(text), o)
 	if err != nil {
@@ -67,7 +71,8 @@ jug,,,,,Large,7
 func TestOpen(t *testing.T) {
 	const tooLong = " ! the line exceeds the limit of 131072 bytes"
 	long := strings.Repeat("x", convert.MaxLineBytes)
-	// Each case has the input, an option as NAME=VALUE, and the lines in the notation of readAll.
+	// Each case has the input, an option as NAME=VALUE, and the expected lines. An expected line is
+	// the line number and the JSON, followed by " ! " and the error if the line is invalid.
 	for name, test := range map[string]struct {
 		text, option string
 		want         []string
@@ -134,6 +139,8 @@ func TestOpen(t *testing.T) {
 			[]string{`2 {"body":"x","fields":{"색":"빨강"},"id":"2","region":"r","title":"의자"}`}},
 		"a shop's names": {"product_id,product_name,final_price\n7,a,1.36\n", "region=r",
 			[]string{`2 {"id":"7","price":"1.36","title":"a"}`}},
+		// This table has a title and a region under their common names, so final_price is not
+		// recognized as the price.
 		"a table that loaded before": {"id,title,region,final_price\n7,a,r,1.36\n", "",
 			[]string{`2 {"fields":{"final_price":"1.36"},"id":"7","region":"r","title":"a"}`}},
 		"Shopify's handle as the ID": {"Handle,Title,region,Option1 Value\nmug,Mug,r,Red\nmug,,,Blue\n",

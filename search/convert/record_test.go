@@ -121,6 +121,8 @@ func TestDates(t *testing.T) {
 
 func TestResolveDate(t *testing.T) {
 	const prefix = `{"fields":{"created_at":"2026-01-31"}, "created_at" : `
+	// ResolveDate must change only the top-level created_at. It must leave an ambiguous date and
+	// truncated JSON unchanged.
 	for line, want := range map[string]string{
 		prefix + `"2026-01-31" ,"id":1}`: prefix + `"2026-01-31T00:00:00+09:00" ,"id":1}`,
 		prefix + `20260131}`:             prefix + `"2026-01-31T00:00:00+09:00"}`,

@@ -12,8 +12,8 @@ import (
 	"dongne/internal/text"
 )
 
-// TestSampleDataIsStable pins hashes of the sample data. Changing the data invalidates published
-// benchmark results.
+// TestSampleDataIsStable compares hashes of the sample data with fixed values, because a change to
+// the data would invalidate the published benchmark results.
 func TestSampleDataIsStable(t *testing.T) {
 	regions := Regions(1, RegionsUsual)
 	country, listings, queries := sha256.New(), sha256.New(), sha256.New()

@@ -48,6 +48,7 @@ func stubEngine(t *testing.T, status int, body string) *Engine {
 
 func TestPartialResults(t *testing.T) {
 	const oneHit = `,"hits":{"hits":[{"_source":{"id":"a","title":"chair"},"sort":[1]}]}}`
+	// Each key is the start of a response in which one of four shards did not deliver its results.
 	for prefix, want := range map[string]node.Coverage{
 		`{"_shards":{"total":4,"successful":3,"failed":1}`:       {Failed: 1},
 		`{"_shards":{"total":4,"successful":3,"failed":0}`:       {Failed: 1}, // an unassigned shard
@@ -88,6 +89,8 @@ func TestWriteFailures(t *testing.T) {
 	bulkResponseWithError := func(status int, errorType string) string {
 		return fmt.Sprintf(`{"items":[{"delete":{"status":%d,"error":{"type":%q}}}]}`, status, errorType)
 	}
+	// Each case has the cluster's status and body, and the status and problem code that the client
+	// must get.
 	for _, c := range []struct {
 		status     int
 		body, want string

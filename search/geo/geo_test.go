@@ -46,8 +46,10 @@ type fakeEngine struct {
 	*fakeGeo        // its lock also guards the engine
 	regions         []shard.Region
 	setRegionsCalls int
-	passes          string // "first " or "all " for each call of Relocate
-	err             error
+	// passes has one word for each call of Relocate. The word is "all" if the call covers all local
+	// shards, and "first" if it covers only those for which the node is the first replica.
+	passes string
+	err    error
 }
 
 func (e *fakeEngine) Relocate(_ context.Context, _ node.Places, all bool) (int, error) {
@@ -102,6 +104,8 @@ func TestFollow(t *testing.T) {
 			}
 		}
 		wantAfter(0, "without a data set", 1, 0)
+		// The list has two pages, so loading a new version takes two requests. Finding that the
+		// version is unchanged takes one.
 		geo.status, geo.version, geo.pages = http.StatusOK, "v1", map[string]string{
 			"": `"items":[{"layer":"neighbourhood","id":"a","name":"새빛동","parent":{"id":"d","name":"큰솔구","parent":{"id":"p","name":"한빛시","parent":null}},` +
 				`"lon":127,"lat":37,"neighbors":["b"],"weight":9}],"next":"2"`,
@@ -130,6 +134,8 @@ func TestFollow(t *testing.T) {
 		wantAfter(pollInterval, "SetRegions fails", 8, 1)
 		search.err = nil
 		wantAfter(firstRetryDelay, "the retry succeeds", 10, 2)
+		// Version v1 gets both passes. v2 gets only the first before v3 replaces it, and v3 has had
+		// only its first so far.
 		if want := "first all first first "; search.passes != want {
 			t.Errorf("calls of Relocate = %s, want %s", search.passes, want)
 		}

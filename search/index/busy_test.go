@@ -12,13 +12,14 @@ import (
 	"dongne/search/segment"
 )
 
-// TestConcurrentUseSeesConsistentSnapshots searches, checkpoints, forgets and merges while
-// documents change. At every position, a search must find each document once, with its title at
-// that position.
+// TestConcurrentUseSeesConsistentSnapshots runs searches, checkpoints, merges and calls to Forget
+// while documents change. At every position, a search must find each document once, with the title
+// that it had at that position.
 func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 	const documents, changes = 200, 4000
 	x := open(t, t.TempDir(), Options{smallBytes: 1 << 12})
-	// title returns the title of the newest write to document i at position.
+	// The write at position p changes document p%documents, and sets its title to "write p". The
+	// function title returns the title that document i has at the given position.
 	title := func(position uint64, i int) string {
 		return fmt.Sprint("write ", (position-uint64(i))/documents*documents+uint64(i))
 	}
@@ -36,6 +37,8 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			for x.Position() < lastPosition {
 				position := x.Position()
+				// Go back by up to 49 positions, but not to a position at which some documents do
+				// not exist yet.
 				position -= min(rng.Uint64N(50), position-2*documents+1)
 				titles, err := titlesAt(t, x, position)
 				if errors.Is(err, ErrForgotten) { // the position expired before the search ran

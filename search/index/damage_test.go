@@ -23,6 +23,7 @@ func smallIndexFiles(t *testing.T) (files map[string][]byte, want map[string]str
 	dir := t.TempDir()
 	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	for seq := uint64(1); seq <= 90; seq++ {
+		// The squares modulo 67 repeat, so some writes replace earlier ones.
 		w := newWrite(seq, fmt.Sprint("d", seq*seq%67), fmt.Sprint("title ", seq))
 		if seq%10 == 0 {
 			w.Document = nil
@@ -92,7 +93,8 @@ func TestDamage(t *testing.T) {
 			}
 		}
 	}
-	step := 13 * 8 / testsize.Fewer(8) // 13 bytes in long runs, and more otherwise
+	// Damage every 13th byte in a long test run, and fewer bytes otherwise.
+	step := 13 * 8 / testsize.Fewer(8)
 	for name, intact := range files {
 		checkDetected(name, "missing", nil)
 		for at := 0; at < len(intact); at += step {
@@ -164,6 +166,7 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
 	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	want := map[string]string{}
+	// grow adds the given number of documents, one segment at a time, and checks the index.
 	grow := func(count uint64) {
 		for from := x.Position(); x.Position() < from+count; {
 			seq := x.Position() + 1
@@ -203,8 +206,8 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	grow(1)
 }
 
-// TestMergeSkipsDamagedSegment checks that an unreadable segment is reported and left alone, while
-// the others are merged.
+// TestMergeSkipsDamagedSegment checks that a segment that cannot be read is reported and is not
+// merged, while the other segments are merged.
 func TestMergeSkipsDamagedSegment(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true, smallBytes: 1})
 	const segments = 4

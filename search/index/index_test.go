@@ -84,7 +84,8 @@ func (sim *simulation) open() {
 	sim.feed(sim.log)
 }
 
-// feed applies writes in batches of random size. They may include writes that were already applied.
+// feed applies writes in batches of random size. The list may include writes that were already
+// applied.
 func (sim *simulation) feed(writes []Write) {
 	for len(writes) > 0 {
 		n := 1 + sim.IntN(len(writes))
@@ -135,7 +136,8 @@ func (sim *simulation) check(position uint64) {
 	}
 }
 
-// checkCurrent compares a lookup by ID and the document counts with the end of the log.
+// checkCurrent looks up a random document by ID, and reads the number of documents. It compares
+// both with the state at the end of the log.
 func (sim *simulation) checkCurrent() {
 	titles := sim.wantTitles(sim.position)
 	id := fmt.Sprint("d", sim.IntN(60))
@@ -233,8 +235,9 @@ func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	}
 }
 
-// TestManyWritesKeepBufferAndSegmentsBounded also checks that the index merges further once the
-// writes stop.
+// TestManyWritesKeepBufferAndSegmentsBounded checks that the write buffer and the number of
+// segments stay within their limits. It also checks that the index merges its segments further once
+// the writes stop.
 func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
 	const documents = 3 * maxBufferedWrites
@@ -266,13 +269,14 @@ func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 // TestLargeSegmentsArePrepared checks that the index for partial matches is built when a large
 // segment is merged or opened. Otherwise the first search would have to build it.
 func TestLargeSegmentsArePrepared(t *testing.T) {
-	dir, options := t.TempDir(), Options{manual: true, smallBytes: 1} // then all segments are large
+	// With this limit, every segment counts as large.
+	dir, options := t.TempDir(), Options{manual: true, smallBytes: 1}
 	x := open(t, dir, options)
 	for i := uint64(1); i <= 5; i++ {
 		x.Apply(i, []Write{newWrite(i, fmt.Sprint(i), "자전거")})
 		x.flushUpTo(i)
 	}
-	for range 3 { // two checkpoints without writes make the index merge all segments
+	for range 3 { // checkpoints without writes in between make the index merge all segments
 		checkpoint(t, x)
 	}
 	x.maintain()
