@@ -163,7 +163,7 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 			case strings.Contains(l.line, `..`):
 				id = ".."
 			}
-			want = append(want, rejection{int64(i + 1), id, l.reason})
+			want = append(want, rejection{Line: int64(i + 1), ID: id, Reason: l.reason})
 		}
 	}
 	engine := &fakeEngine{documents: map[string]segment.Document{"gone": {}}}

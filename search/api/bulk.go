@@ -130,7 +130,8 @@ func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	// parameters are normally ignored. They are rejected if the body is CSV, or if the request also
 	// has an import option. An unknown parameter is then probably a misspelled option, and ignoring
 	// it would change how values are read.
-	hasOption := slices.ContainsFunc(optionNames[1:], r.URL.Query().Has)
+	otherOptions := optionNames[1:] // all except "columns"
+	hasOption := slices.ContainsFunc(otherOptions, r.URL.Query().Has)
 	if parameterErr != nil && (err != nil || lines.Table || hasOption) {
 		err = parameterErr
 	}

@@ -22,7 +22,7 @@ func randomLog(rng *rand.Rand, slots, maxBytes int) ([]Write, Reader) {
 	for slot := range slots {
 		for i := range rng.IntN(4) {
 			data := bytes.Repeat([]byte{byte(rng.Uint32())}, 1+rng.IntN(maxBytes))
-			all = append(all, Write{uint64(slot+1)<<16 | uint64(i), data})
+			all = append(all, Write{Seq: uint64(slot+1)<<16 | uint64(i), Data: data})
 		}
 		slotStart = append(slotStart, len(all))
 	}

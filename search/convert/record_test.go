@@ -76,7 +76,7 @@ func TestPrices(t *testing.T) {
 				t.Errorf("%s %s %s: got %d, want %s",
 					test.code, test.option, value, *listing.Price, test.want)
 			}
-			wantsPrice := test.want[0] <= '9'
+			wantsPrice := test.want[0] <= '9' // a price starts with a digit, and an error with a letter
 			if err != nil && (wantsPrice || !strings.Contains(err.Error(), test.want)) {
 				t.Errorf("%s %s %s: got %v, want %s", test.code, test.option, value, err, test.want)
 			}

@@ -81,7 +81,9 @@ func TestQueriesAreValidAndUseAllStyles(t *testing.T) {
 	next, styles := Queries(1, Regions(1, 100)), map[InputStyle]int{}
 	for range 1000 {
 		q := next()
-		if words := len(strings.Fields(q.Text)); words < 1 || words > 3 || (q.Regions == nil) == (q.Near == nil) {
+		words := len(strings.Fields(q.Text))
+		hasOneArea := (q.Regions == nil) != (q.Near == nil)
+		if words < 1 || words > 3 || !hasOneArea {
 			t.Fatalf("generated %+v, want one to three words and either Regions or Near", q)
 		}
 		styles[q.How]++

@@ -142,7 +142,8 @@ func (sim *simulation) checkCurrent() {
 	titles := sim.wantTitles(sim.position)
 	id := fmt.Sprint("d", sim.IntN(60))
 	v, leftAt, err := sim.index.Document(id)
-	if title, exists := titles[id]; err != nil || (v != nil) != exists || exists && v.Document.Title != title {
+	title, exists := titles[id]
+	if err != nil || (v != nil) != exists || exists && v.Document.Title != title {
 		sim.Fatalf("Document(%s) = %v, %v, %v; want %q", id, v, leftAt, err, title)
 	}
 	l, err := sim.index.Lexicon()
@@ -227,7 +228,9 @@ func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	// An empty title means that the search must fail.
 	for position, want := range map[uint64]string{4: "", 5: "one", 7: "two", 10: "two", 11: ""} {
 		titles, err := titlesAt(t, x, position)
-		if titles["a"] != want || (err == nil) != (want != "") || errors.Is(err, ErrForgotten) != (position < 5) {
+		wantForgotten := position < 5
+		wantError := want == ""
+		if titles["a"] != want || (err != nil) != wantError || errors.Is(err, ErrForgotten) != wantForgotten {
 			t.Errorf("search at position %d = %v, %v; "+
 				"want ErrForgotten before 5, an error after 10, and otherwise the title at that position",
 				position, titles, err)
