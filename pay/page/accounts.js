@@ -9,8 +9,8 @@ let loaded = false;
 let staleAccounts = new Set();
 
 async function loadAccounts() {
-  // An empty owner requests every visible account. An operator can see more than maxAccounts, so
-  // load their own accounts first.
+  // A request with an empty owner returns every visible account. An operator might see more than
+  // maxAccounts accounts, so load the operator's own accounts first.
   for (const owner of seesAll ? [me, ''] : ['']) {
     let cursor = '';
     do {
@@ -92,6 +92,7 @@ function renderAccounts() {
     return chooseAccount(own);
   }
 
+  // Replacing the list loses the keyboard focus, so restore it afterward.
   const focused = document.activeElement?.closest('#accounts button')?.dataset.id;
   $('accounts').replaceChildren(...list.map(accountNode));
   [...$('accounts').querySelectorAll('button')].find((b) => b.dataset.id === focused)?.focus();

@@ -28,8 +28,8 @@ async function request(method, path, json, key) {
   return isCSV ? response.blob() : response.json();
 }
 
-// isRejection reports whether an error proves that a write has not taken effect and never will. Only
-// then may the next attempt use a new key.
+// isRejection reports whether an error proves that a write has not taken effect and never will. The
+// next attempt may use a new idempotency key only after such an error.
 function isRejection({ status, retryable }) {
   return status < 500 && !retryable && ![401, 408, 429].includes(status);
 }
@@ -49,7 +49,7 @@ async function post(path, body, key) {
 
 // writeAction returns an event handler that calls write with an idempotency key. The handler disables
 // the button during the call, and shows any error in errorNode. The key stays the same until the
-// write succeeds or is rejected, or until the user edits the optional form.
+// write succeeds or is rejected. If a form is given, editing it also creates a new key.
 function writeAction({ button, errorNode, form }, write) {
   let key = newKey();
   form?.addEventListener('input', () => {

@@ -57,7 +57,8 @@ async function start() {
   siteHeader.setTitle(`${t('wallet')} · 동네`);
   const caller = await whoami();
   if (!caller) {
-    // The gateway serves this page under a prefix. At /, there is no gateway and thus no login page.
+    // The gateway serves this page under a path prefix. If the path is /, the page was opened
+    // without the gateway, so there is no login page to go to.
     if (location.pathname !== '/') return logIn();
     $('name-hint').textContent = t('needToken');
   } else if (!caller.open) {

@@ -6,10 +6,12 @@
 const withPoint = /^(\d+|[1-9]\d{0,2}(?:,\d{3})+|[1-9]\d{0,2}(?:\s\d{3})+)(?:\.(\d+))?$/;
 const withComma = /^(\d+|[1-9]\d{0,2}(?:\.\d{3})+|[1-9]\d{0,2}(?:\s\d{3})+),(\d+)$/;
 
-// minorUnits converts typed text to minor units. It returns null if the text is not an amount in
-// the currency, or is ambiguous. For example, KWD has three decimals, so 1,250 could be 1250 or 1.25.
+// minorUnits converts the text that a user typed to an amount in minor units. It returns null if the
+// text is not a valid amount in the currency. It also returns null if the text is ambiguous. For
+// example, KWD has three decimals, so 1,250 could mean 1250 or 1.25.
 function minorUnits(text, currency) {
   const decimals = decimalsOf(currency);
+  // A full-width digit or mark is 0xfee0 code points above its ASCII equivalent.
   const toHalfWidth = (c) => String.fromCharCode(c.charCodeAt(0) - 0xfee0);
   const ascii = text.trim().replace(/[０-９．，]/g, toHalfWidth);
   const matches = [withPoint, withComma]

@@ -1,7 +1,8 @@
-// The form that sends money. It shows a person's name and asks for confirmation first.
+// The form that sends money. Before it pays a person, it shows their name and asks for confirmation.
 'use strict';
 
-// The transfer that the user has confirmed, with its key. A retry sends exactly the same request.
+// The transfer that the user has confirmed, and its idempotency key. It is stored so that a retry
+// sends exactly the same request.
 let confirmed = null;
 
 const typedReceiver = () => $('to').value.trim();
@@ -19,7 +20,7 @@ async function describeReceiver(to) {
   return findPayee(to).then((payee) => t('goesTo', payee.label), explain);
 }
 
-// readTransfer returns the form as the body of a transfer without a receiver.
+// readTransfer returns the request body for the form's transfer. The caller adds the receiver.
 function readTransfer() {
   const body = {
     from: $('from').value.trim(),
@@ -48,7 +49,8 @@ async function confirmTransfer() {
   $('confirm-title').textContent = t(question, formatMoney(body.amount), label);
   $('confirm-hint').textContent = wallet ? '' : t('claimLater');
   if (!(await confirmWith($('confirm'), $('confirm-yes'), $('confirm-no')))) return null;
-  // Send the ID, so that the money reaches the person who was shown even if the login changes hands.
+  // Send the user's ID instead of the login. The money then reaches the person who was shown, even
+  // if another user takes over the login in the meantime.
   return { body: { ...body, [wallet ? 'to_user' : 'recipient']: user }, label };
 }
 
@@ -73,7 +75,8 @@ $('transfer').onsubmit = writeAction(
 $('transfer').oninput = () => {
   $('transfer-status').textContent = '';
 };
-// The browser can report an invalid field only if it is visible.
+// Expand the options if one of their fields is invalid, because the browser can report the error
+// only on a visible field.
 $('options').addEventListener('invalid', () => ($('options').open = true), true);
 
 $('to').oninput = () => {

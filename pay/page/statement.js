@@ -52,8 +52,8 @@ const loadStatement = serialized($('past-status'), async () => {
   $('past-more').hidden = !statement.next;
 });
 
-// addPage merges a page with the entries that are shown. If entries are missing between the two,
-// it discards the shown entries and keeps only the page.
+// addPage merges a page of entries with those that are already shown. If there is a gap between the
+// page and the shown entries, it discards the shown entries and keeps only the page.
 function addPage({ items, next = '' }, shown, isOlderPage) {
   const isAdjacent = isOlderPage || items.at(-1)?.entry <= shown[0]?.entry + 1;
   const all = isAdjacent ? [...shown, ...items] : items;

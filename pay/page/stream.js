@@ -6,7 +6,7 @@ const maxSilenceMs = 45_000; // a live stream sends something every 15 seconds
 const maxReconnectDelayMs = 30_000;
 
 let streamPosition = '';
-let reconnectDelayMs = 1000; // the server sets this
+let reconnectDelayMs = 1000; // replaced by the retry field that the server sends
 
 // followEvents reads the stream and reconnects. It returns only if the session has ended.
 async function followEvents() {
@@ -88,14 +88,17 @@ async function handleEvent({ type: fullType, subject, time, data }) {
     return;
   }
 
-  // Fetch the parent transfer for its memo. A void or expiry has no legs, so its accounts are also
-  // taken from the parent. The response has no items if the user received a share of a capture but
-  // is not allowed to see the hold.
+  // An event such as a capture refers to an earlier transfer, its parent. Fetch the parent to get
+  // the memo. A void or an expiry has no legs, so its accounts are also taken from the parent. The
+  // response has no items if the user received a share of a capture but is not allowed to see the
+  // parent, which is the hold.
   const [parent] = data.parent ? (await request('GET', 'transfers?ids=' + data.parent)).items : [];
   data.memo ??= parent?.memo;
   const changed = accountsOf(data.legs.length === 0 && parent ? parent : data);
   refreshAccounts(changed.filter((id) => seesAll || accounts.has(id)));
-  if (type.startsWith('portion.')) return; // the transfer's home shard has its own event
+  // A portion is one shard's part of a transfer between shards. Do not show its events, because the
+  // transfer as a whole has its own event.
+  if (type.startsWith('portion.')) return;
   if (data.parent || type === 'transfer.held' || type === 'transfer.claimable') loadPending();
   if (data.parent) removeActions(data.parent);
   await loadNames([data]);

@@ -25,8 +25,8 @@ const accountNames = (ids) =>
     .map(accountName)
     .join(', ');
 
-// phrase returns the nodes for the translated text with the given key, with the names in bold in
-// place of {0}. It returns no nodes if there are no names.
+// phrase looks up the translated text with the given key, and returns it as DOM nodes. It replaces
+// the placeholder {0} with the names, in bold. It returns no nodes if there are no names.
 function phrase(key, names) {
   if (!names) return [];
   const [before, after] = t(key).split('{0}');

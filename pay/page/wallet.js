@@ -27,7 +27,7 @@ function renderWallet() {
   $('open-wallet').hidden = hasWallet || playMoneyEnabled;
 }
 
-// showWallet fetches the user's wallet and chooses it.
+// showWallet fetches the user's wallet and selects it as the paying account.
 async function showWallet() {
   const id = `acct_${me}:${defaultCurrency}`;
   await storeAccounts([await request('GET', 'accounts/' + encodeURIComponent(id))]);
