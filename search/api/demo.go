@@ -60,7 +60,7 @@ func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		loaded += len(batch)
-		if err := encoder.Encode(demoProgress{Loaded: loaded, Of: demoListings}); err != nil {
+		if err := encoder.Encode(demoProgress{loaded, demoListings}); err != nil {
 			return err
 		}
 		if err := http.NewResponseController(w).Flush(); err != nil {

@@ -292,7 +292,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 		response.TimeZone = zoneOf(h.now())
 	}
 	if h.currency != "" {
-		response.Currency = &Currency{Code: h.currency, Decimals: h.currency.Decimals()}
+		response.Currency = &Currency{h.currency, h.currency.Decimals()}
 	}
 	if result.Total >= 0 {
 		response.Total = &result.Total

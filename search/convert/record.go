@@ -121,7 +121,10 @@ func (o *Options) Interpret(r *Record) (Listing, error) {
 	}
 	l.Created, dateErr = o.parseDate(r.Created.Text)
 	return l, cmp.Or(
-		prefixAttribute("id", idErr), prefixAttribute("region", regionErr), prefixAttribute("lon", lonErr), prefixAttribute("lat", latErr),
+		prefixAttribute("id", idErr),
+		prefixAttribute("region", regionErr),
+		prefixAttribute("lon", lonErr),
+		prefixAttribute("lat", latErr),
 		o.keepInvalid(l.Fields, "price", r.Price.Text, priceErr),
 		o.keepInvalid(l.Fields, "created_at", r.Created.Text, dateErr),
 	)

@@ -21,11 +21,7 @@ type regionSampler struct {
 const isolatedRadiusKm = 1 // the radius of a region without neighbors
 
 func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64) *regionSampler {
-	s := &regionSampler{
-		regions:    regions,
-		cumulative: cumulativeSums(regions, weight),
-		radius:     make([]float64, len(regions)),
-	}
+	s := &regionSampler{regions, cumulativeSums(regions, weight), make([]float64, len(regions))}
 	if s.cumulative[len(regions)-1] == 0 { // the weights are unknown
 		s.cumulative = cumulativeSums(regions, func(shard.Region) float64 { return 1 })
 	}

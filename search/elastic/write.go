@@ -118,12 +118,7 @@ func (c *cluster) sendBatch(ctx context.Context, index string, actions []action)
 		}
 	}
 	query := url.Values{"require_alias": {"true"}, "timeout": {c.shardTimeout()}}
-	r := request{
-		method: http.MethodPost,
-		path:   writeAlias(index) + "/_bulk",
-		query:  query,
-		body:   body.Bytes(),
-	}
+	r := request{http.MethodPost, writeAlias(index) + "/_bulk", query, body.Bytes()}
 	if err := c.call(ctx, r, &response); err != nil {
 		return 0, err
 	}
