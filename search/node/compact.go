@@ -35,7 +35,7 @@ func (n *Node) basePath() string { return filepath.Join(n.config.Dir, "log", "ba
 
 // openBase opens the base, which is the file that replaces the trimmed slots of the log, and sets
 // the earliest position that searches may use. The argument last is the log's newest slot.
-func (n *Node) openBase(ctx context.Context, last uint64) error {
+func (n *Node) openBase(ctx context.Context, newestSlot uint64) error {
 	log, ok := n.engine.(trimmable)
 	if !ok {
 		return n.removeSharedBaseCopy()
@@ -45,12 +45,12 @@ func (n *Node) openBase(ctx context.Context, last uint64) error {
 		return fmt.Errorf("search: %w", err)
 	}
 	n.base = f
-	if log.First() > f.Slot()+1 || f.Slot() > last {
+	if log.First() > f.Slot()+1 || f.Slot() > newestSlot {
 		return fmt.Errorf("search: %s ends at slot %d, but the log has slots %d to %d; "+
 			"one of them is missing or outdated, so restore both from the same backup",
-			n.basePath(), f.Slot(), log.First(), last)
+			n.basePath(), f.Slot(), log.First(), newestSlot)
 	}
-	expired, err := n.lastExpiredSlot(ctx, log.First(), last)
+	expired, err := n.lastExpiredSlot(ctx, log.First(), newestSlot)
 	if err != nil {
 		return fmt.Errorf("search: %w", err)
 	}

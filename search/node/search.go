@@ -381,9 +381,9 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 	var states []TableState
 	n.log.Read(func() {
 		t = n.state.active()
-		for _, live := range n.state.Tables {
+		for _, liveTable := range n.state.Tables {
 			states = append(states, TableState{
-				live.Table.Version, live.State, len(live.keys), append([]string{}, live.Ready...),
+				liveTable.Table.Version, liveTable.State, len(liveTable.keys), append([]string{}, liveTable.Ready...),
 			})
 		}
 	})

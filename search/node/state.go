@@ -190,7 +190,7 @@ func (s *state) rebuildDerived() {
 
 // extendRegion grows the bounding box of a listing's region to include the listing.
 func (s *state) extendRegion(header listingHeader) {
-	if !header.placed {
+	if !header.hasLocation {
 		return
 	}
 	e := s.extents[string(header.region)]
@@ -205,9 +205,9 @@ func (s *state) extendRegion(header listingHeader) {
 
 // listingHeader has the ID, the region and the location of an encoded listing.
 type listingHeader struct {
-	id, region []byte
-	placed     bool
-	lon, lat   float64
+	id, region  []byte
+	hasLocation bool
+	lon, lat    float64
 }
 
 // decodeHeader reads the header fields of an encoded listing, and skips the other fields.
@@ -221,7 +221,7 @@ func decodeHeader(data []byte) (header listingHeader, err error) {
 	r.Uvarint()        // price
 	if r.Byte() != 0 { // the listing has a location
 		header.lon, header.lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
-		header.placed = math.Abs(header.lon) <= 180 && math.Abs(header.lat) <= 90
+		header.hasLocation = math.Abs(header.lon) <= 180 && math.Abs(header.lat) <= 90
 	}
 	if r.Err() != nil {
 		return header, segment.ErrDocument
