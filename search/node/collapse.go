@@ -55,7 +55,7 @@ func (n *Node) resolveGroups(
 	}
 }
 
-// addMissing adds the shards that did not respond to a follow-up request to r.Missing.
+// addMissing extends r.Missing with the shards that did not respond to a follow-up request.
 func (r *shardResult) addMissing(followUp *shardResult) {
 	r.Busy = r.Busy || followUp.Busy
 	for _, key := range followUp.Missing {

@@ -17,7 +17,8 @@ import (
 
 const (
 	compactEvery = time.Minute // the minimum interval between attempts, including failed ones
-	// While searches run, compaction alternates between working and pausing this long.
+	// While searches are running, compaction works for compactTimeSlice and then pauses for about
+	// as long.
 	compactTimeSlice = 2 * time.Millisecond
 	minCompactBytes  = 64 << 20 // a log with fewer new bytes is never compacted
 )
@@ -33,8 +34,8 @@ type trimmable interface {
 
 func (n *Node) basePath() string { return filepath.Join(n.config.Dir, "log", "base") }
 
-// openBase opens the base, which is the file that replaces the trimmed slots of the log, and sets
-// the earliest position that searches may use. The argument last is the log's newest slot.
+// openBase opens the base, which is the file that replaces the trimmed slots of the log. It also
+// sets the earliest position that searches may use.
 func (n *Node) openBase(ctx context.Context, newestSlot uint64) error {
 	log, ok := n.engine.(trimmable)
 	if !ok {
@@ -59,9 +60,9 @@ func (n *Node) openBase(ctx context.Context, newestSlot uint64) error {
 }
 
 // lastExpiredSlot returns the last slot that is older than the newest slot by more than
-// historyRetention, according to the log's timestamps. A node calls it at startup, because
-// expireHistory only measures the time since the start. Otherwise a node that is restarted every
-// few minutes would never discard anything.
+// historyRetention, according to the log's timestamps. A node calls lastExpiredSlot at startup,
+// because expireHistory knows only the positions that it has recorded since the process started.
+// Without this call, a node that is restarted every few minutes would never discard anything.
 func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64, error) {
 	if first > last {
 		return last, nil
@@ -83,9 +84,10 @@ func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64,
 	return first + uint64(expiredCount) - 1, firstErr
 }
 
-// compact shortens the log. When the expired slots are as large as the base, it combines both into
-// a new base with the listings that existed five minutes ago, and trims those slots. No search can
-// use an earlier position. A crash leaves either the old or the new base, and all slots after it.
+// compact shortens the log. A slot has expired when it is older than historyRetention, because no
+// search can use its position anymore. Once the expired slots are as large as the base, compact
+// combines them with the base into a new base, and trims them from the log. A crash leaves either
+// the old or the new base, together with all slots that follow that base.
 //
 // It runs on the maintenance goroutine, and only when no shard is catching up. A shard therefore
 // never reads parts of two different bases.

@@ -36,7 +36,8 @@ func (c *Counter) Add(item backup.Item) error {
 	return nil
 }
 
-// addBase reads a base through a temporary file, because package base needs random access.
+// addBase counts the listings in a base. It copies the base to a temporary file, because package
+// base needs random access.
 func (c *Counter) addBase(content io.Reader) error {
 	temporary, err := os.CreateTemp("", "dongne-base-")
 	if err != nil {

@@ -25,7 +25,8 @@ const (
 	kindWords           = "words"
 )
 
-// errSlower cancels a request after another node has responded to it.
+// errSlower is the cause with which a request to one node is canceled after another node has
+// responded first.
 var errSlower = errors.New("another node responded first")
 
 // A shardTarget is a shard to search, with the nodes that hold it.
@@ -84,9 +85,9 @@ func (n *Node) fanOut(
 	return all, firstErr
 }
 
-// searchHedged sends q for some shards to one node. If the node takes longer than usual, it also
-// queries other replicas, and uses the first complete response. If the response lacks some shards,
-// it requests those from other replicas.
+// searchHedged sends q for some shards to one node. If the node takes longer than usual,
+// searchHedged also queries other replicas, and uses the first complete response. If the node's
+// response lacks some shards, searchHedged requests those shards from other replicas.
 func (n *Node) searchHedged(
 	ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string,
 ) (*shardResult, error) {
@@ -147,8 +148,7 @@ func (n *Node) retryMissing(
 	return result, err
 }
 
-// peerErrors has the errors that a node can return to another node, by their code in a
-// peerResponse.
+// peerErrors maps each error code that a peerResponse can contain to its error.
 var peerErrors = map[string]error{"too-much": segment.ErrTooExpensive, "forgotten": ErrForgotten}
 
 // A peerResponse is the JSON response to a shardRequest. Either Found is set, or Refused is an
@@ -288,8 +288,9 @@ func (n *Node) recordLatency(node string, start time.Time, failed bool) {
 }
 
 // pickReplica chooses one of the given nodes that is not listed in tried, or returns "" if there is
-// none. It prefers this node, and then the fastest node that has not failed recently. A node that
-// has not been called for a while is assumed to be fast, so that it is measured again.
+// none. It prefers the local node, and then the fastest node that has not failed recently. A node
+// that has not been called for longer than failurePenalty is assumed to be fast, so that its
+// latency is measured again.
 func (n *Node) pickReplica(nodes, tried []string) (best string) {
 	var bestLatency time.Duration
 	for _, node := range nodes {
@@ -302,6 +303,7 @@ func (n *Node) pickReplica(nodes, tried []string) (best string) {
 		s, now := n.statsOf(node), n.config.Now()
 		switch {
 		case now.Sub(s.lastFailure) < failurePenalty:
+			// Pretend that the node is very slow, so that it is tried last.
 			s.p95 = time.Hour
 		case now.Sub(s.lastCall) > failurePenalty:
 			s.p95 = 0

@@ -36,18 +36,18 @@ type localShard struct {
 	table  *shard.Table
 	number int // the shard's index in the table
 	index  *index.Index
-	// preexisting is set if the index already had data when it was opened. Startup waits for such a
-	// shard to catch up.
+	// preexisting is set if the index already had data when it was opened. At startup, the node
+	// waits for such a shard to catch up.
 	preexisting bool
 
 	indexMu sync.RWMutex // read-locked to use the index, and write-locked to close it
-	// slot is the last slot applied. Only the goroutine that applies slots may use it and the next
-	// two fields.
+	// slot is the last slot that was applied to the index. Only the goroutine that applies slots
+	// may use the fields slot, unflushed and seen.
 	slot      uint64
 	unflushed int // the number of writes since the last segment, while catching up
-	// seen is a bitmap with a bit set for the hash of each ID that the shard ever had. It lets the
-	// shard skip most writes to other shards. It is nil for a preexisting shard, whose earlier IDs
-	// are unknown.
+	// seen is a bitmap with one bit set for the hash of each listing ID that the shard ever had.
+	// With this bitmap, the shard can ignore most writes of listings that belong to other shards.
+	// It is nil for a preexisting shard, whose earlier IDs are unknown.
 	seen []uint64
 	// live is set once the shard has caught up and receives each new slot. It changes only with
 	// Node.feedMu held.
@@ -57,8 +57,8 @@ type localShard struct {
 	lexicon  atomic.Pointer[shardLexicon]
 }
 
-// feed applies a new slot to the live shards. The log calls it after each slot, and with nil after
-// it has restored a snapshot.
+// feed applies a new slot to the live shards. The log calls feed after each slot. The log also
+// calls it with a nil batch after restoring a snapshot.
 func (n *Node) feed(b *sharedlog.Batch) {
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()
@@ -82,8 +82,8 @@ func (n *Node) feed(b *sharedlog.Batch) {
 }
 
 // applyToShards applies commands to the shards, and advances the shards to the end of the given
-// slot. A write of a listing that belongs to another shard is applied as a deletion, because the
-// write may have moved the listing there.
+// slot. If a written listing belongs to another shard, the write is applied as a deletion, because
+// it may have moved the listing from this shard to the other one.
 func applyToShards(slot uint64, commands []base.Write, shards []*localShard) error {
 	writes := make([][]index.Write, len(shards))
 	ownersByRegion := map[string][]bool{}
@@ -115,9 +115,9 @@ func applyToShards(slot uint64, commands []base.Write, shards []*localShard) err
 	return nil
 }
 
-// decodeWrite converts a command to a write, whose ID is empty if the command does not affect a
-// listing. owners[i] reports whether shards[i] holds the listing from now on; owners is nil for a
-// deletion. ownersByRegion caches these slices.
+// decodeWrite converts a command to a write. The write's ID is empty if the command does not affect
+// a listing. The result owners[i] reports whether shards[i] holds the listing from now on. For a
+// deletion, owners is nil. The map ownersByRegion caches the owners between calls.
 func decodeWrite(
 	command []byte, shards []*localShard, ownersByRegion map[string][]bool,
 ) (w index.Write, owners []bool, err error) {
@@ -221,9 +221,9 @@ func (n *Node) removeStaleShardDirs() error {
 	return err
 }
 
-// openShard opens a shard's index, and adds the shard to the node. It discards an index that is
-// damaged, is ahead of the log, or ends before the base does. The shard is then rebuilt from the
-// log.
+// openShard opens a shard's index, and adds the shard to the node. It discards the index if the
+// index is damaged, is ahead of the log, or has only part of the base. The shard is then rebuilt
+// from the log.
 func (n *Node) openShard(local *localShard) error {
 	for {
 		x, err := index.Open(n.shardDir(local.key), index.Options{
@@ -272,7 +272,7 @@ func (s *localShard) close() error {
 func (n *Node) shards() []*localShard { return *n.localShards.Load() }
 
 // catchUp replays the log to the lagging shards for up to catchUpTimeSlice, and reports whether any
-// may still lag. While searches are running, it pauses half of the time.
+// shard might still lag. While searches are running, it pauses half of the time.
 func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 	for start := n.config.Now(); ctx.Err() == nil; {
 		slot, lagging := n.mostLagging()
@@ -325,8 +325,9 @@ func (n *Node) mostLagging() (slot uint64, lagging []*localShard) {
 		case local.slot == n.fedSlot:
 			local.live.Store(true)
 			n.invalidateCounts()
-		// A shard has a higher priority if it is preexisting, and then if it lags more. A shard
-		// with a higher priority replaces the selection, and one with the same priority joins it.
+		// Preexisting shards have priority over new ones. Among shards of the same kind, those that
+		// lag more have priority. A shard replaces the shards selected so far if its priority is
+		// higher, and joins them if its priority is the same.
 		case len(lagging) == 0,
 			local.preexisting && !lagging[0].preexisting,
 			local.preexisting == lagging[0].preexisting && local.slot+1 < slot:

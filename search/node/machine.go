@@ -25,8 +25,8 @@ type proposal struct {
 	key         *digest // the digest of the idempotency key, or nil
 	fingerprint digest  // the digest of the entire client request
 	writes      [][]byte
-	// stillWanted, if set, reports whether writes[write] should still be appended. It is called
-	// after all earlier slots have been applied.
+	// stillWanted is optional. It receives an index into writes, and reports whether that write
+	// should still be appended. It is called after all earlier slots have been applied.
 	stillWanted func(write int) bool
 	// control is set instead of writes if the proposal changes the state. It returns the changes to
 	// make in the given state, or none if nothing is left to do.
@@ -100,7 +100,7 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 	return prepared
 }
 
-// postponeFrom defers prepared[from:] to the next slot.
+// postponeFrom postpones prepared[from:] until the next slot.
 func postponeFrom(
 	prepared []sharedlog.Prepared[proposalResult], from int,
 ) []sharedlog.Prepared[proposalResult] {

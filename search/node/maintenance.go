@@ -60,8 +60,8 @@ func (n *Node) startLoops(ctx context.Context) {
 // polls the log only rarely. Call it before you serve a client's request. See [live.Log.CatchUp].
 func (n *Node) CatchUp(ctx context.Context) { n.log.CatchUp(ctx) }
 
-// maintain calls runMaintenance, and schedules another call if that fails or a table is being
-// replaced.
+// maintain calls runMaintenance. It schedules another call if runMaintenance fails, or if a table
+// is being replaced.
 func (n *Node) maintain(ctx context.Context) {
 	ok := n.attempt(ctx, "cannot maintain the shards", n.runMaintenance)
 	var replacing bool
@@ -90,9 +90,9 @@ func (n *Node) runEvery(ctx context.Context, every time.Duration, f func(context
 	n.loops.Go(func() { wait.Every(ctx, every, f) })
 }
 
-// attempt runs a background task and reports whether it succeeded. It logs an error with the given
-// message. Tasks are retried up to ten times a second, so it does not log the same error twice in a
-// row.
+// attempt runs a background task and reports whether it succeeded. If the task fails, attempt logs
+// the error with the given message. Tasks are retried up to ten times a second, so attempt does not
+// log the same error twice in a row.
 func (n *Node) attempt(ctx context.Context, message string, f func(context.Context) error) bool {
 	err := f(ctx)
 	if err == nil {
@@ -123,7 +123,8 @@ func (n *Node) openShards(ctx context.Context) error {
 			return (local.preexisting || len(n.config.Peers) == 0) && !local.live.Load()
 		})
 	}
-	// The words of a damaged shard are counted later, after it is rebuilt.
+	// A failure does not stop the startup. If a shard is damaged, its words are counted later,
+	// after it is rebuilt.
 	n.attempt(ctx, "cannot count words", func(context.Context) error { return n.mergeWordCounts() })
 	return nil
 }
@@ -147,7 +148,7 @@ func (n *Node) runMaintenance(ctx context.Context) error {
 		}
 		var steps []*change
 		n.log.Read(func() { steps, _ = n.nextTableSteps(n.state) })
-		if len(steps) == 0 { // even an empty proposal would use a slot of a shared log
+		if len(steps) == 0 { // even an empty proposal would use up a slot
 			return n.compact(ctx)
 		}
 		if _, err := n.propose(ctx, &proposal{control: n.nextTableSteps}); err != nil {
@@ -242,8 +243,8 @@ func (n *Node) shouldReportReady(t *table) bool {
 	return assigned > 0 && !slices.Contains(t.Ready, n.config.Name)
 }
 
-// canActivate reports whether all replicas of every shard are ready, or at least one of each if
-// oneReplicaSuffices is set.
+// canActivate reports whether all replicas of every shard are ready. If oneReplicaSuffices is set,
+// one ready replica of each shard is enough.
 func (t *table) canActivate(oneReplicaSuffices bool) bool {
 	for _, s := range t.Table.Shards {
 		notReady := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool {

@@ -79,10 +79,10 @@ type Node struct {
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
 
-	maintenanceDue chan struct{} // makes maintain run within maintainEvery
-	recountDue     chan struct{} // makes recount run within countEvery
+	maintenanceDue chan struct{} // a signal makes maintain run within maintainEvery
+	recountDue     chan struct{} // a signal makes recount run within countEvery
 
-	state *state // read it within log.Read
+	state *state // may be read only within log.Read
 
 	feedMu      sync.Mutex                    // held while a new slot is applied to the shards
 	fedSlot     uint64                        // the last slot that the live shards have; guarded by feedMu
@@ -262,8 +262,8 @@ func (n *Node) withTimeout(ctx context.Context, timeout time.Duration) (context.
 	return context.WithTimeout(ctx, timeout*time.Duration(n.config.Patience))
 }
 
-// fail stops the service because a shard cannot decode a listing in a slot. Until the process
-// exits, the node rejects all requests, because their results would be incomplete.
+// fail stops the service because a shard cannot decode a listing in the given slot. Until the
+// process exits, the node rejects all requests, because its results would be incomplete.
 func (n *Node) fail(slot uint64, cause error) {
 	err := fmt.Errorf("search: %w", &sharedlog.UnreadableError{Slot: slot, Err: cause})
 	if n.fatal.CompareAndSwap(nil, &err) {
@@ -279,8 +279,8 @@ func (n *Node) fatalError() error {
 	return nil
 }
 
-// await waits until done returns true, or returns ctx's error if ctx ends first. It calls done
-// within log.Read, after every slot.
+// await waits until the function done returns true, or returns ctx's error if ctx ends first. It
+// calls done after every slot, inside log.Read, so done may read the state.
 func (n *Node) await(ctx context.Context, done func() bool) error {
 	for {
 		changed := n.log.Changed()

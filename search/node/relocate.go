@@ -17,7 +17,7 @@ type Places func(ctx context.Context, points [][2]float64) (regions []string, er
 
 // Relocate looks up the region of every listing whose region was derived from its location. It
 // rewrites the listings whose region has changed, and returns how many it rewrote. It does not
-// overwrite a listing that was written in the meantime. Several nodes may therefore run it
+// overwrite a listing that was written in the meantime. Several nodes can therefore run Relocate
 // concurrently, and it can be interrupted and restarted at any time.
 //
 // It covers the shards for which this node is the first replica. If allLocal is set, it covers all
@@ -34,7 +34,8 @@ func (n *Node) Relocate(ctx context.Context, lookUp Places, allLocal bool) (move
 }
 
 // ownShardKeys returns the keys of the active table's shards for which this node is the first
-// replica. If allLocal is set, it includes those for which this node is any other replica.
+// replica. If allLocal is set, it returns the keys of all shards that the table assigns to this
+// node.
 func (n *Node) ownShardKeys(allLocal bool) (keys []string) {
 	t := n.activeTable()
 	for i, s := range t.Table.Shards {
@@ -45,8 +46,9 @@ func (n *Node) ownShardKeys(allLocal bool) (keys []string) {
 	return keys
 }
 
-// relocateShard relocates the listings of one shard, newest first. A rewritten listing sorts before
-// the cursor, so it is not visited again.
+// relocateShard updates the derived regions in one shard, starting with the newest listing. A
+// rewritten listing becomes the newest one and sorts before the current batch, so it is not visited
+// again.
 func (n *Node) relocateShard(ctx context.Context, key string, lookUp Places) (moved int, err error) {
 	var after *segment.Key
 	for {

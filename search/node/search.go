@@ -40,6 +40,8 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err := n.setStart(ctx, &s, q); err != nil {
 		return Found{}, err
 	}
+	// Check the query's syntax. All match modes find the same errors, and text.Whole is the
+	// fastest.
 	typed, err := query.Parse(s.Q, text.Whole) // every mode finds the same errors; this one is the fastest
 	if err != nil {
 		return Found{}, err
@@ -56,8 +58,8 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	// Age and price adjust only the scores of ranked text searches. Later pages get these values
-	// from the cursor.
+	// The age and the price of a listing affect its score only in text searches that are sorted by
+	// relevance. Later pages get the scoring parameters from the cursor.
 	if q.After == nil && q.Sort == segment.Relevance && q.Match != text.Whole && typed.Root != nil {
 		q.Scoring.Now = n.config.Now().UnixMilli()
 		q.Scoring.IgnorePrice = s.IgnorePrice
@@ -120,8 +122,8 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 	}
 }
 
-// setStart sets the log position and the starting point of q. They come from the cursor if there is
-// one. Otherwise q starts at the first hit, at a recent position.
+// setStart sets the log position that q reads, and the hit after which q starts. Both come from the
+// cursor if there is one. Otherwise q starts at the first hit, and reads a recent position.
 func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err error) {
 	c := cursor{First: true}
 	if s.Cursor != "" {
@@ -158,7 +160,8 @@ func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, covera
 	if len(result.Hits) > s.Limit || !coverage.Complete { // the shards that did not respond may have more
 		next := cursor{First: true, Search: s.fingerprint()}
 		result.Hits = result.Hits[:min(len(result.Hits), s.Limit)]
-		// Sorts before every hit; used if the matches have filled the page.
+		// This key sorts before every hit. It is used if s.Limit is 0, which means that the matches
+		// have filled the page and the next page starts with the first guess. See FillPage.
 		after := segment.Key{Value: math.MinInt64}
 		if len(result.Hits) > 0 {
 			after = result.Hits[len(result.Hits)-1].Key
@@ -182,6 +185,7 @@ func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, covera
 		item.Lacks, item.MoreBySeller = lacks(&h.Document), result.GroupMatches[h.CollapseKey].Count
 		item.Guess = q.reading.Guess
 		if q.Sort == segment.Relevance {
+			// The sort key is the negated score.
 			item.Score = float64(-h.Value) / rank.Unit
 		}
 		if scorer != nil {
@@ -271,8 +275,8 @@ type cursor struct {
 	legacyCursor
 }
 
-// legacyCursor has the cursor fields that only the first release wrote. Similar has the indexes of
-// the query's patterns that also match similar words.
+// legacyCursor has the cursor fields that only the first release wrote. The field Similar lists the
+// indexes of those query patterns that also match similar words.
 type legacyCursor struct {
 	Similar []int `json:",omitempty"`
 	Exact   bool  `json:",omitempty"`
@@ -347,13 +351,14 @@ type viewThrottle struct {
 
 var viewRate = limit.Rate{Interval: time.Second / 20, Burst: 20}
 
-// choosePosition returns the log position for a new search. It is at least minPosition, which is
-// empty or a position that a write returned.
+// choosePosition returns the log position for a new search. The result is at least minPosition.
+// That argument is either empty or a position that a write returned, in base 36.
 func (n *Node) choosePosition(ctx context.Context, minPosition string) (uint64, error) {
 	want := uint64(0)
 	if minPosition != "" {
 		var err error
 		want, err = strconv.ParseUint(minPosition, 36, 64)
+		// If the log is not shared, no write can be ahead of this node's position.
 		if err != nil || !n.log.Shared() && want > n.position.Load() {
 			return 0, fmt.Errorf("%w: %.20q", ErrPosition, minPosition)
 		}

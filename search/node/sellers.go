@@ -1,15 +1,15 @@
 package node
 
-// A seller counts as a placeholder if at least placeholderPercent of all listings, and at least
-// minPlaceholderListings listings, have that seller.
+// A seller counts as a placeholder if it has at least placeholderPercent percent of all listings,
+// and at least minPlaceholderListings listings.
 const (
 	placeholderPercent     = 90
 	minPlaceholderListings = 50
 )
 
 // hasPlaceholderSeller reports whether nearly all listings in this node's shards have the same
-// seller. Such a value, for example "private", does not identify anyone, so listings with the same
-// title are not duplicates.
+// seller. Such a seller, for example "private", does not identify a person. Two listings with that
+// seller and the same title are therefore not duplicates.
 func (n *Node) hasPlaceholderSeller(targets []shardTarget) bool {
 	counts, total := map[string]int{}, 0
 	for _, target := range targets {

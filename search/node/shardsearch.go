@@ -103,8 +103,8 @@ func (r *shardResult) merge(q *shardRequest, other *shardResult) {
 	}
 }
 
-// searchLocal runs a request on this node's shards. It reports a shard as missing if it is not here, is
-// not ready or is damaged. It fails only if the request is at fault.
+// searchLocal runs a request on this node's shards. It reports a shard as missing if the shard is
+// on another node, is not ready or is damaged. It fails only if the request is at fault.
 func (n *Node) searchLocal(ctx context.Context, q *shardRequest) (*shardResult, error) {
 	if n.awaitPosition(ctx, q.At) != nil {
 		return &shardResult{Missing: q.Shards}, nil
@@ -182,8 +182,8 @@ func (r *shardResult) lookUp(id string, shards []*localShard) error {
 	return nil
 }
 
-// acquireShard returns a local shard that is up to date, or nil. The caller must call
-// indexMu.RUnlock on it.
+// acquireShard returns the local shard with the given key, or nil if that shard is absent or not up
+// to date. It read-locks the shard, so the caller must call indexMu.RUnlock.
 func (n *Node) acquireShard(key string) *localShard {
 	for _, local := range n.shards() {
 		if local.key != key || !local.live.Load() || local.damaged.Load() || !local.indexMu.TryRLock() {
@@ -295,7 +295,8 @@ func (l *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
 	return ErrBusy
 }
 
-// yieldToSearches pauses background work if there was a recent search.
+// yieldToSearches sleeps for d if a search has started recently. Background tasks call it to leave
+// the CPU to searches.
 func (n *Node) yieldToSearches(ctx context.Context, d time.Duration) {
 	if d > 0 && time.Now().UnixNano()-n.limiter.lastStart.Load() <= int64(recentSearchWindow) {
 		wait.Sleep(ctx, d)

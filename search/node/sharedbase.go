@@ -20,8 +20,8 @@ import (
 // that have been trimmed.
 
 const (
-	// sharedCompactEvery is the minimum interval between attempts, even if a node crashed or
-	// failed.
+	// sharedCompactEvery is the minimum interval between attempts. It also applies after an attempt
+	// has failed, or after the node that made the attempt has crashed.
 	sharedCompactEvery = 20 * time.Minute
 	assumedSlotBytes   = 256 // a low estimate of a slot's size
 )
@@ -34,7 +34,8 @@ type sharedBase struct {
 	Began int64  // when a node last claimed a compaction, in Unix ns
 }
 
-// A baseChange either claims a compaction (Began) or announces a finished base (the other fields).
+// A baseChange either claims a compaction or announces a finished base. A claim sets only Began,
+// and an announcement sets the other fields.
 type baseChange struct {
 	Began int64  `json:"began,omitempty"`
 	Slot  uint64 `json:"slot,omitempty"`
@@ -51,8 +52,8 @@ func (s *sharedBase) applyChange(c *baseChange) {
 	}
 }
 
-// estimateSince estimates the field Since after restoring a snapshot from an older release, which
-// did not store that field.
+// estimateSince sets s.Since to an estimate if s was restored from the snapshot of an older
+// release, which did not store that field.
 func (s *sharedBase) estimateSince(slot uint64) {
 	if *s == (sharedBase{}) {
 		s.Since = int64(slot) * assumedSlotBytes
@@ -66,7 +67,7 @@ func (s *sharedBase) due(now time.Time, minBytes int64) bool {
 }
 
 // sharedBasePath returns the path of the local copy of a shared base. It differs from basePath,
-// because the node may have used a file store before.
+// because a base from a file store that the node used earlier might still be at that path.
 func (n *Node) sharedBasePath() string { return filepath.Join(n.config.Dir, "log", "base-shared") }
 
 // compactShared compacts a shared log if that is due and no other node claims the compaction first.
@@ -77,8 +78,8 @@ func (n *Node) compactShared(ctx context.Context, log store.Based) error {
 	if !s.due(n.config.Now(), minBytes) {
 		return nil
 	}
-	// Get the newest base first. The state does not always name it: a log that was moved here from
-	// a file store has a base that no slot announces, so also check for trimmed slots.
+	// Fetch the newest base first. The state does not always know that there is one: if the log was
+	// moved here from a file store, no slot announces its base. A trimmed slot reveals such a base.
 	_, err := log.Get(ctx, n.base.Slot()+1)
 	if s.Slot > n.base.Slot() || errors.Is(err, sharedlog.ErrTrimmed) {
 		if err := n.fetchBase(ctx, log); err != nil {
@@ -174,8 +175,8 @@ func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	return nil
 }
 
-// removeSharedBaseCopy deletes the copy of the base from an earlier run, because the store may have
-// been restored from a backup since.
+// removeSharedBaseCopy deletes the copy of the base from an earlier run. The copy might be wrong,
+// because the store might have been restored from a backup in the meantime.
 func (n *Node) removeSharedBaseCopy() error {
 	n.base = &base.File{}
 	if err := os.Remove(n.sharedBasePath()); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -79,7 +79,7 @@ const (
 	old       = "old"
 )
 
-// table is a live shard table and its state.
+// table is a shard table that nodes still use, with its state: preparing, active or old.
 type table struct {
 	Table *shard.Table
 	State string
@@ -250,7 +250,7 @@ func (s *state) applyChange(c *change, now int64) {
 		s.Tables = slices.DeleteFunc(s.Tables, func(t *table) bool { return t.State == preparing })
 		s.Tables = append(s.Tables, &table{Table: c.Table, State: preparing, Since: now})
 		s.rebuildDerived()
-	case t == nil: // the remaining changes refer to a table, which no longer exists
+	case t == nil: // the cases below need the table, but it no longer exists
 	case c.Holds != "" && !slices.Contains(t.Ready, c.Holds):
 		t.Ready, t.Since = append(slices.Clone(t.Ready), c.Holds), now
 		slices.Sort(t.Ready)

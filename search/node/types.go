@@ -30,7 +30,7 @@ var (
 // Write creates, replaces or deletes one listing.
 type Write struct {
 	ID       string
-	Document *segment.Document // nil: delete
+	Document *segment.Document // nil deletes the listing
 }
 
 // Written is the result of a batch of writes.
@@ -39,7 +39,7 @@ type Written struct {
 	Replayed bool   `json:"-"`        // the writes were already applied under the same idempotency key
 }
 
-// Search is a search request. Its strings are as the client sent them.
+// Search is a search request. Its string fields are unparsed, exactly as the client sent them.
 type Search struct {
 	Q       string
 	Match   text.Mode
@@ -69,10 +69,10 @@ type Found struct {
 	Places    []string // the query words that were used as places
 }
 
-// FillPage builds a page from the results of package interpret: results[0] has the matches, and
-// results[1], if present, has the guesses. If the matches end on this page, FillPage fills the rest
-// of the page with guesses. Before it builds them, it lowers s.Limit to the number of items that
-// still fit, which may be 0.
+// FillPage builds a page from the results of package interpret. The element results[0] has the
+// matches. The element results[1], if present, has the guesses, which only a wider query finds. If
+// the matches end on this page, FillPage fills the rest of the page with guesses. Before it calls
+// build for the guesses, it lowers s.Limit to the number of items that still fit, which can be 0.
 func FillPage[R any](s *Search, results []R, build func(R) (Found, error)) (Found, error) {
 	page, err := build(results[0])
 	if err != nil || page.Next != "" || len(results) == 1 {

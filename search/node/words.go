@@ -19,15 +19,16 @@ import (
 )
 
 const (
-	// A search recounts the words itself if the last count took at most maxInlineCountTime, or if
-	// there are at most maxInlineCountListings listings.
+	// The words are recounted during a search, rather than only in the background, if the last
+	// count took at most maxInlineCountTime, or if there are at most maxInlineCountListings
+	// listings.
 	maxInlineCountTime     = 5 * time.Millisecond
 	maxInlineCountListings = 10_000
 	countShare             = 20 // counting uses at most 1/countShare of the time
 	fetchWordsTimeout      = time.Second
 )
 
-// shardLexicon has the word counts of one shard. Its version changes when they do.
+// shardLexicon has the word counts of one shard. Its version changes whenever the counts change.
 type shardLexicon struct {
 	lexicon *segment.Lexicon
 	version int64
@@ -100,7 +101,8 @@ func (n *Node) mergeWordCounts() error {
 	}
 	w.parts = parts
 	w.placeholderSeller.Store(n.hasPlaceholderSeller(targets))
-	// If fewer shards are known than before, the previous counts are more accurate.
+	// Replace the merged counts only if they cover at least as many shards as before. Otherwise the
+	// previous counts are more accurate.
 	knownShare := float64(len(all)) / float64(len(targets))
 	if w.merged.Load() == nil || knownShare >= w.knownShare && !slices.Equal(all, w.mergedParts) {
 		lexicons := make([]*segment.Lexicon, len(all))
@@ -144,7 +146,7 @@ type wordsResponse struct {
 	Data    []byte
 }
 
-// fetchRemoteWords requests the word counts of remote shards, if they have changed.
+// fetchRemoteWords fetches the word counts of those remote shards whose counts have changed.
 func (n *Node) fetchRemoteWords(ctx context.Context) error {
 	ctx, cancel := n.withTimeout(ctx, fetchWordsTimeout)
 	defer cancel()
@@ -195,8 +197,9 @@ func (n *Node) fetchWordsFrom(ctx context.Context, node string, versions map[str
 	return nil
 }
 
-// handlePeerWords returns the word counts of the requested local shards whose version differs from
-// the caller's.
+// handlePeerWords responds to another node's request for word counts. The request has the version
+// that the caller knows for each shard. The response has the counts of only those shards whose
+// version is different here.
 func (n *Node) handlePeerWords(body []byte) (any, error) {
 	var versions map[string]int64
 	if err := json.Unmarshal(body, &versions); err != nil {

@@ -42,10 +42,10 @@ func (n *Node) proposeChange(ctx context.Context, c *change) error {
 	return err
 }
 
-// Write applies writes in order. If it succeeds, they are durable and visible to searches on this
-// node. A large batch uses several log slots, so it may be partly applied after an error. A retry
-// with the same idempotency key applies only the rest. If the key was used for other writes, Write
-// returns ErrKeyReused.
+// Write applies writes in order. If it succeeds, the writes are durable and visible to searches on
+// this node. A large batch uses several log slots, so it might be partly applied after an error. A
+// retry with the same idempotency key applies only the rest. If the key was used for other writes,
+// Write returns ErrKeyReused.
 func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, error) {
 	if err := n.fatalError(); err != nil {
 		return Written{}, err
@@ -104,8 +104,8 @@ func (n *Node) splitIntoProposals(key string, writes []Write) []*proposal {
 	return proposals
 }
 
-// encode appends the command for a write. A listing without a location gets the center of its
-// region, and retains that location even if the region changes.
+// encode appends the log command for a write to buf. A listing without a location gets the center
+// of its region as its location, and retains that location even if the region changes.
 func (n *Node) encode(buf []byte, w *Write) []byte {
 	if w.Document == nil {
 		return append(append(buf, deleteCommand), w.ID...)
@@ -253,7 +253,8 @@ func (n *Node) Activate(ctx context.Context, plan string) error {
 	})
 }
 
-// Rollback activates the previous table. It waits like Activate.
+// Rollback activates the previous table. It returns when that table is active, or after 10 s if the
+// nodes are still building their shards.
 func (n *Node) Rollback(ctx context.Context) error {
 	return n.activate(ctx, func(s *state) (*shard.Table, error) {
 		if s.Before == nil {
