@@ -170,7 +170,7 @@ func (n *Node) searchNode(
 	}
 	var response peerResponse
 	err := n.callPeer(ctx, node, kindSearch, &subrequest, &response)
-	if err != nil || response.Found == nil && peerErrors[response.Refused] == nil {
+	if err != nil || (response.Found == nil && peerErrors[response.Refused] == nil) {
 		return &shardResult{Missing: subrequest.Shards}, nil
 	}
 	return response.Found, peerErrors[response.Refused]

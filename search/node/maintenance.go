@@ -250,7 +250,8 @@ func (t *table) canActivate(oneReplicaSuffices bool) bool {
 		notReady := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool {
 			return slices.Contains(t.Ready, node)
 		})
-		if len(notReady) == len(s.Nodes) || len(notReady) > 0 && !oneReplicaSuffices {
+		noneReady := len(notReady) == len(s.Nodes)
+		if noneReady || (len(notReady) > 0 && !oneReplicaSuffices) {
 			return false
 		}
 	}

@@ -47,7 +47,8 @@ import (
 )
 
 const (
-	purpose   = "dongne-search-1" // part of all that nodes sign; the digit is the format version
+	// purpose is included in everything that nodes sign. Its digit is the format version.
+	purpose   = "dongne-search-1"
 	secretLen = 32
 )
 

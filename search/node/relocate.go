@@ -39,7 +39,8 @@ func (n *Node) Relocate(ctx context.Context, lookUp Places, allLocal bool) (move
 func (n *Node) ownShardKeys(allLocal bool) (keys []string) {
 	t := n.activeTable()
 	for i, s := range t.Table.Shards {
-		if replica := slices.Index(s.Nodes, n.config.Name); replica == 0 || allLocal && replica > 0 {
+		replica := slices.Index(s.Nodes, n.config.Name)
+		if replica == 0 || (allLocal && replica > 0) {
 			keys = append(keys, t.keys[i])
 		}
 	}

@@ -42,7 +42,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	}
 	// Check the query's syntax. All match modes find the same errors, and text.Whole is the
 	// fastest.
-	typed, err := query.Parse(s.Q, text.Whole) // every mode finds the same errors; this one is the fastest
+	typed, err := query.Parse(s.Q, text.Whole)
 	if err != nil {
 		return Found{}, err
 	}
@@ -388,7 +388,10 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 		t = n.state.active()
 		for _, liveTable := range n.state.Tables {
 			states = append(states, TableState{
-				liveTable.Table.Version, liveTable.State, len(liveTable.keys), append([]string{}, liveTable.Ready...),
+				Version: liveTable.Table.Version,
+				State:   liveTable.State,
+				Shards:  len(liveTable.keys),
+				Ready:   append([]string{}, liveTable.Ready...),
 			})
 		}
 	})

@@ -195,7 +195,11 @@ func (s *state) extendRegion(header listingHeader) {
 	}
 	e := s.extents[string(header.region)]
 	if e == nil {
-		e = &extent{string(header.region), header.lon, header.lat, header.lon, header.lat}
+		e = &extent{
+			Region: string(header.region),
+			West:   header.lon, East: header.lon,
+			South: header.lat, North: header.lat,
+		}
 		s.extents[e.Region] = e
 		s.Extents = append(s.Extents, e)
 	}
@@ -329,7 +333,8 @@ func (k *idempotencyKeys) UnmarshalJSON(text []byte) error {
 	}
 	*k = idempotencyKeys{uses: map[digest]keyUse{}}
 	for entry := range slices.Chunk(data, 40) {
-		k.add(digest(entry[:16]), keyUse{digest(entry[16:32]), binary.LittleEndian.Uint64(entry[32:])})
+		slot := binary.LittleEndian.Uint64(entry[32:])
+		k.add(digest(entry[:16]), keyUse{request: digest(entry[16:32]), slot: slot})
 	}
 	return nil
 }
