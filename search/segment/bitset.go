@@ -25,13 +25,13 @@ func (s bitset) add(doc uint32)      { s[doc/64] |= 1 << (doc % 64) }
 func (s bitset) has(doc uint32) bool { return s[doc/64]>>(doc%64)&1 != 0 }
 
 // next returns the lowest document in the set that is >= from, or noDoc.
-func (s bitset) next(from uint32) uint32 {
-	i := int(from / 64)
+func (s bitset) next(start uint32) uint32 {
+	i := int(start / 64)
 	if i >= len(s) {
 		return noDoc
 	}
 	// Clear the bits of the documents before from.
-	word := s[i] >> (from % 64) << (from % 64)
+	word := s[i] >> (start % 64) << (start % 64)
 	for word == 0 {
 		i++
 		if i == len(s) {
@@ -45,14 +45,14 @@ func (s bitset) next(from uint32) uint32 {
 // firstInAll returns the lowest document that is >= from and is in all sets, or noDoc. If there are
 // no sets, every document qualifies, so it returns from itself. It is fastest if the first set is
 // the smallest.
-func firstInAll(sets []bitset, from uint32) uint32 {
+func firstInAll(sets []bitset, start uint32) uint32 {
 	if len(sets) == 0 {
-		return from
+		return start
 	}
 	first, others := sets[0], sets[1:]
 	// The mask hides the documents before from, and applies only to the first word.
-	mask := ^uint64(0) << (from % 64)
-	for i := int(from / 64); i < len(first); i++ {
+	mask := ^uint64(0) << (start % 64)
+	for i := int(start / 64); i < len(first); i++ {
 		if word := first[i] & mask; word != 0 {
 			for _, s := range others {
 				word &= s[i]

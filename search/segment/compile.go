@@ -74,27 +74,27 @@ func (r *search) leafIterator(l *query.Leaf) iterator {
 
 // patternIterator returns an iterator over the documents with a word that matches p. pattern is the
 // index of p in the query.
-func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
+func (r *search) patternIterator(p *text.Pattern, patternIndex int) *wordIterator {
 	w := &wordIterator{}
 	if p.Mode == text.Whole {
 		if n, ok := r.dictionary.find([]byte(p.Word)); ok && int(n) < r.words {
-			w.open(r, r.postingList(n), pattern, text.Exact.Eighths())
+			w.open(r, r.postingList(n), patternIndex, text.Exact.Eighths())
 		} else {
-			w.first.openMerged(r, &mergedPostings{}, pattern)
+			w.first.openMerged(r, &mergedPostings{}, patternIndex)
 		}
 		return w
 	}
 	e := r.expansions.get(r.Segment, patternKey{p.Word, p.Mode}, func() *expansion { return r.expand(p) })
 	// A weight of 0 means that no word matches. e.rest is then empty, and so is the iterator.
 	if e.weight == 0 {
-		w.first.openMerged(r, &e.rest, pattern)
+		w.first.openMerged(r, &e.rest, patternIndex)
 		return w
 	}
-	w.open(r, e.longest, pattern, e.weight)
+	w.open(r, e.longest, patternIndex, e.weight)
 	if len(e.rest.docs) > 0 {
 		r.countSteps(len(e.rest.docs))
 		w.second, w.bits = &cursor{}, e.bits
-		w.second.openMerged(r, &e.rest, pattern)
+		w.second.openMerged(r, &e.rest, patternIndex)
 	}
 	return w
 }

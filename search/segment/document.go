@@ -60,9 +60,9 @@ func (d *Document) Append(buf []byte) []byte {
 	}
 	buf = binary.AppendUvarint(buf, uint64(d.Price+1))
 	if d.Placed {
-		buf = append(buf, placed)
+		buf = append(buf, withLocation)
 		if d.Derived {
-			buf[len(buf)-1] = derived
+			buf[len(buf)-1] = withDerivedRegion
 		}
 		buf = binary.LittleEndian.AppendUint64(buf, math.Float64bits(d.Lon))
 		buf = binary.LittleEndian.AppendUint64(buf, math.Float64bits(d.Lat))
@@ -79,8 +79,8 @@ func (d *Document) Append(buf []byte) []byte {
 
 // The values of the byte that precedes a document's coordinates.
 const (
-	placed  = 1
-	derived = 2
+	withLocation      = 1
+	withDerivedRegion = 2
 )
 
 // Decode returns the document that Append encoded, or ErrDocument. All of its strings share one
@@ -100,7 +100,7 @@ func Decode(data []byte) (Document, error) {
 	}
 	d.Price = int64(r.Uvarint()) - 1
 	kind := r.Byte()
-	d.Placed, d.Derived = kind == placed || kind == derived, kind == derived
+	d.Placed, d.Derived = kind == withLocation || kind == withDerivedRegion, kind == withDerivedRegion
 	if d.Placed {
 		d.Lon, d.Lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
 	}
