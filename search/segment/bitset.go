@@ -24,13 +24,13 @@ func (s bitset) window(start int) *window { return (*window)(s[start:]) }
 func (s bitset) add(doc uint32)      { s[doc/64] |= 1 << (doc % 64) }
 func (s bitset) has(doc uint32) bool { return s[doc/64]>>(doc%64)&1 != 0 }
 
-// next returns the lowest document in the set that is >= from, or noDoc.
+// next returns the lowest document in the set that is at least start, or noDoc.
 func (s bitset) next(start uint32) uint32 {
 	i := int(start / 64)
 	if i >= len(s) {
 		return noDoc
 	}
-	// Clear the bits of the documents before from.
+	// Clear the bits of the documents before start.
 	word := s[i] >> (start % 64) << (start % 64)
 	for word == 0 {
 		i++
@@ -42,15 +42,15 @@ func (s bitset) next(start uint32) uint32 {
 	return uint32(i*64 + bits.TrailingZeros64(word))
 }
 
-// firstInAll returns the lowest document that is >= from and is in all sets, or noDoc. If there are
-// no sets, every document qualifies, so it returns from itself. It is fastest if the first set is
-// the smallest.
+// firstInAll returns the lowest document that is at least start and is in all sets, or noDoc. If
+// there are no sets, every document qualifies, so the result is start. The function is fastest if
+// the first set is the smallest.
 func firstInAll(sets []bitset, start uint32) uint32 {
 	if len(sets) == 0 {
 		return start
 	}
 	first, others := sets[0], sets[1:]
-	// The mask hides the documents before from, and applies only to the first word.
+	// The mask hides the documents before start, and applies only to the first word.
 	mask := ^uint64(0) << (start % 64)
 	for i := int(start / 64); i < len(first); i++ {
 		if word := first[i] & mask; word != 0 {
@@ -67,9 +67,11 @@ func firstInAll(sets []bitset, start uint32) uint32 {
 }
 
 // A bitmap is a posting list in the form of a bitset, which makes lookups in long lists faster.
+// Most documents have a term only in their title. A document that has the term in its body is
+// called an exception.
 type bitmap struct {
 	bits              bitset
-	exceptions        []uint32 // the sorted documents that have the term in the body
+	exceptions        []uint32 // sorted document numbers
 	tooManyExceptions bool     // exceptions is incomplete, and must not be used
 }
 

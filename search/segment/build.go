@@ -31,8 +31,9 @@ type termCollector struct {
 	occurrences []occurrence
 }
 
-// An occurrence is one use of a term in a document. Its position counts the words before it in the
-// title or, if the inBody bit is set, in the body.
+// An occurrence is one use of a term in a document. Its position is the number of words that
+// precede it in the title. If the position's inBody bit is set, it is the number of words that
+// precede it in the body.
 type occurrence struct{ term, doc, position uint32 }
 
 // A docPosition has the document number of an occurrence in its upper 32 bits, and the word
@@ -108,7 +109,7 @@ func (b *builder) addText(n uint32, s string, fieldBit uint32) uint16 {
 // empty value.
 func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 	if value != "" {
-		// The term has the same form as the result of keywordTerm.
+		// The term is "\x01" + prefix + field + "\x01" + value. It is built in a reused buffer.
 		b.keyword = append(append(b.keyword[:0], 1), prefix...)
 		b.keyword = append(append(append(b.keyword, field...), 1), value...)
 		term := b.keywords.add(b.keyword)
@@ -173,8 +174,9 @@ func (w *postingsWriter) finishTerm(lengths [][rank.Fields]uint16) {
 	w.list, w.ends, w.start = w.list[:0], w.ends[:0], len(w.positions)
 }
 
-// write writes each term's number of postings, and the sizes of its postings and positions. Then it
-// writes all postings and all positions.
+// write writes three numbers for each term: its number of postings, the size of its postings, and
+// the size of its positions. Then it writes all postings, readAhead bytes of padding, and all
+// positions.
 func (w *postingsWriter) write(out *writer) {
 	for _, data := range [][]byte{w.termInfos, w.postings, make([]byte, readAhead), w.positions} {
 		out.write(data)

@@ -11,8 +11,8 @@ import (
 // seller whose titles have the same words in the same order. Its collapse key is a number that is
 // the same in every segment. The key is 0 for a document without a seller.
 //
-// The key is a sum of hashes of the seller and the title's words. These are all in the index, so
-// computing the key does not require reading any document.
+// The key is the sum of a hash of the seller and a hash of each word in the title. The seller and
+// the words are all in the index, so computing the key does not require reading any document.
 
 // SellerField is the attribute that identifies the seller.
 const SellerField = "seller"
@@ -25,7 +25,8 @@ type CollapseGroup struct {
 	Seq    uint64 // the log position of the hit
 }
 
-// GroupMatches describes the matches in a collapse group other than its hit.
+// GroupMatches describes the matches in a collapse group, excluding the hit that represents the
+// group.
 type GroupMatches struct {
 	Count int64 // the number of matches
 	First Key   // the sort key of the best match
@@ -63,7 +64,8 @@ func (s *Segment) collapseKeys() []uint64 {
 	return s.collapse.keys
 }
 
-// addWordToKeys adds a hash to a document's collapse key for each occurrence of word in its title.
+// addWordToKeys adds one hash to a document's collapse key for each occurrence of the given word in
+// the document's title. It skips the documents whose key is 0.
 func (s *Segment) addWordToKeys(keys []uint64, word uint32) {
 	l, text := s.postingList(word), s.term(word)
 	positions := l.positions

@@ -64,10 +64,12 @@ func (c *Collector) At() uint64 { return c.request.At }
 
 func (c *Collector) isFull() bool { return len(c.hits) >= c.request.Limit }
 
-// minCompetitiveScore returns the lowest score with which a document written at seq would enter the
-// full heap. A tie goes to the newer write, so a document that is older than the worst hit needs
-// one more point. mayRise reports that the search has not reached such documents yet, so the caller
-// must call again for later ones.
+// minCompetitiveScore returns the lowest score with which a document that was written at the log
+// position seq would enter the full heap. A tie goes to the newer write, so a document that is
+// older than the worst hit needs one more point than a newer one.
+//
+// The result mayRise is true if the document is newer than the worst hit. The search visits older
+// documents later, so the caller must then call minCompetitiveScore again for the next document.
 func (c *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) {
 	if len(c.hits) == 0 {
 		return math.MaxInt64, false

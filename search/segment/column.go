@@ -74,6 +74,7 @@ func readRows(r *decoder) (values docValues, idHashes []uint32) {
 		values.seqs.set(i, seq)
 		values.lengths[i] = [...]uint16{uint16(r.uvarint()), uint16(r.uvarint())}
 		values.prices.set(i, r.uvarint())
+		// Decode a signed varint, which encoding/binary stores in zigzag encoding.
 		zigzag := r.uvarint()
 		created += int64(zigzag>>1) ^ -int64(zigzag&1)
 		values.created.set(i, uint64(created))
@@ -102,8 +103,8 @@ func (v *docValues) price(n uint32) int64 { return int64(v.prices.get(n)) - 1 }
 
 func (v *docValues) createdAt(n uint32) int64 { return int64(v.created.get(n)) }
 
-// A column stores one number per version. All numbers have the same width, which is the fewest
-// bytes that fit the largest number. The width is 0 if all numbers are 0.
+// A column stores one number per version. All numbers have the same width, which is the smallest
+// number of bytes that can hold the largest number. The width is 0 if all numbers are 0.
 type column struct {
 	data  []byte // followed by readAhead bytes of padding
 	count int

@@ -33,9 +33,9 @@ func (r *search) buildIterator() iterator {
 	}
 	w, isWord := parts[0].(*wordIterator)
 	if len(parts) == 1 && isWord && w.second != nil && w.bits != nil {
-		// The query is a single common word that matches several words of the dictionary. Wrap it
-		// in an orIterator, only to use that iterator's wordFilter, which skips the titles that are
-		// too long to score well enough.
+		// The query is a single common word that matches several words of the dictionary. Wrap its
+		// iterator in an orIterator, although there is nothing to combine. An orIterator has a
+		// wordFilter, which skips the titles that are too long to score well enough.
 		return newOr(r.Segment, parts)
 	}
 	return newAnd(parts)
@@ -72,8 +72,8 @@ func (r *search) leafIterator(l *query.Leaf) iterator {
 	return newPhrase(words)
 }
 
-// patternIterator returns an iterator over the documents with a word that matches p. pattern is the
-// index of p in the query.
+// patternIterator returns an iterator over the documents with a word that matches p. The argument
+// patternIndex is the index of p in the query.
 func (r *search) patternIterator(p *text.Pattern, patternIndex int) *wordIterator {
 	w := &wordIterator{}
 	if p.Mode == text.Whole {

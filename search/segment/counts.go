@@ -1,7 +1,7 @@
 package segment
 
-// NewLexicon returns the lexicon of a collection that is indexed elsewhere. counts has the number
-// of documents that contain each folded word.
+// NewLexicon returns the lexicon of a collection that another search engine has indexed. The map
+// counts has the number of documents that contain each folded word.
 func NewLexicon(counts map[string]int64, documents int64) *Lexicon {
 	l := &Lexicon{dictionary: &dictionary{}, documents: documents}
 	l.grow(2 * len(counts))

@@ -28,7 +28,7 @@ type cursor struct {
 	blockMaxUpTo uint32 // the last document of boundBlock
 
 	positionsStart                uint32 // offset of the loaded block's word positions
-	skippedPostings, skippedBytes int    // the postings of the loaded block that positions has skipped
+	skippedPostings, skippedBytes int    // how much of the loaded block the method positions has passed
 }
 
 // open positions the cursor at the first posting of l.

@@ -58,8 +58,8 @@ func (r *decoder) uvarint() uint64 {
 	return v
 }
 
-// count reads the length of a sequence whose elements have at least one byte each. It fails if the
-// remaining input is too short for that.
+// count reads the number of elements in a sequence whose elements have at least one byte each. It
+// fails if the remaining input has fewer bytes than that number.
 func (r *decoder) count() int {
 	n := r.uvarint()
 	if n > uint64(r.remaining()) {

@@ -132,11 +132,12 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, wordCount
 	return found
 }
 
-// prepare builds the index for partial matches, unless it exists. For a large dictionary this takes
-// longer than a search's timeout, so callers do it before the first search.
+// prepare builds the index for partial matches, unless the index exists. For a large dictionary,
+// building takes longer than a search's timeout, so callers call prepare before the first search.
 func (d *dictionary) prepare(wordCount int) { d.indexOnce.Do(func() { d.buildIndex(wordCount) }) }
 
-// smallestBucket returns the words in the smallest of the keys' buckets.
+// smallestBucket looks up the bucket of each key, and returns the words in the smallest of those
+// buckets.
 func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	var best []uint32
 	for i, key := range keys {

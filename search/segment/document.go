@@ -34,7 +34,8 @@ const (
 	LongValue = "(longer than 100 bytes)"
 )
 
-// Term returns the value that filters and facets see: the field's value, or LongValue.
+// Term returns the value that filters and facets use. It is the field's value, or LongValue if that
+// value is longer than MaxTermBytes.
 func (f Field) Term() string {
 	if len(f.Value) > MaxTermBytes {
 		return LongValue
@@ -83,8 +84,8 @@ const (
 	withDerivedRegion = 2
 )
 
-// Decode returns the document that Append encoded, or ErrDocument. All of its strings share one
-// copy of data.
+// Decode returns the document that Append encoded, or ErrDocument. All strings in the document
+// share one copy of the input.
 func Decode(data []byte) (Document, error) {
 	r, encoded := wire.NewReader(data), string(data)
 	readString := func() string {

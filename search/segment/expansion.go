@@ -15,8 +15,8 @@ type mergedPostings struct {
 }
 
 // An expansion holds the postings of all words that match a pattern. The longest list stays
-// encoded, and the other lists are merged into rest. If a document is in both, rest has its
-// combined frequency.
+// encoded, and the other lists are merged into the field rest. If a document is in both the longest
+// list and rest, then rest has the document's combined frequency.
 type expansion struct {
 	longest postingList
 	weight  int // weight of an occurrence in longest, in eighths; 0 if no word matches
@@ -109,8 +109,8 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	return e
 }
 
-// mergePostings returns the union of the lists. weights has the weight of one occurrence for each
-// list, in eighths.
+// mergePostings returns the union of the lists. The element weights[i] is the weight of one
+// occurrence in lists[i], in eighths.
 func mergePostings(lists []postingList, weights []int) mergedPostings {
 	total := 0
 	for _, l := range lists {

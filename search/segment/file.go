@@ -42,7 +42,7 @@ func (w *writer) write(data []byte) {
 	}
 }
 
-// flush writes the complete pages in the buffer once it holds at least bufferBytes.
+// flush writes the complete pages in the buffer, if the buffer holds at least bufferBytes.
 func (w *writer) flush() {
 	if len(w.buffer) >= bufferBytes {
 		w.writePages(len(w.buffer) / pageBytes * pageBytes)
@@ -79,7 +79,7 @@ func (w *writer) finish(documentBytes int64) error {
 // A pageReader reads a segment's content, and verifies the checksum of each page that it reads.
 type pageReader struct {
 	from          io.ReaderAt
-	length        int64 // of the content, without checksums and footer
+	length        int64 // the content's length, without checksums and footer
 	documentBytes int64
 	checksums     []byte
 }

@@ -67,9 +67,10 @@ func (w *wordIterator) score() int64 {
 	return c.search.scoreDoc(c.pattern, c.termFreq(), c.doc)
 }
 
-// blockMaxScore uses the first cursor's bound, but ends the range before the second cursor's next
-// document. Such a document gets a range of its own, with its exact score. The second cursor
-// usually has few documents, so the ranges stay long.
+// blockMaxScore returns the first cursor's bound, but ends the range before the second cursor's
+// next document. Each document of the second cursor gets a range of its own, whose bound is the
+// document's exact score. The second cursor usually has few documents, so the other ranges stay
+// long.
 func (w *wordIterator) blockMaxScore(from uint32) (int64, uint32) {
 	maxScore, upTo := w.first.blockMaxScore(from)
 	if w.second == nil {
@@ -216,8 +217,8 @@ func (a *andIterator) maxScore() (sum int64) {
 	return sum
 }
 
-// setMinScore gives each child the score that it must reach if all other children reach their
-// maximum.
+// setMinScore passes a minimum score to each child. That is the score that the child must reach
+// even if all other children reach their maximum.
 func (a *andIterator) setMinScore(score int64) {
 	slack := score - a.maxScore()
 	for _, child := range a.children {
@@ -276,8 +277,8 @@ func (p *phraseIterator) wordsAreAdjacent() bool {
 	return len(starts[0])+len(starts[1]) > 0
 }
 
-// keepFollowed filters starts in place. It keeps a start only if positions contains start+distance.
-// Both slices must be sorted.
+// keepFollowed filters starts in place. It keeps an element s only if positions contains
+// s+distance. Both slices must be sorted.
 func keepFollowed(starts, positions []uint32, distance uint32) []uint32 {
 	kept := starts[:0]
 	for _, s := range starts {

@@ -16,7 +16,7 @@ import (
 // A Lexicon holds the words of a collection and the number of documents that contain each. It is
 // immutable.
 type Lexicon struct {
-	*dictionary         // if shared with a segment, it also has keywords, after the words
+	*dictionary         // can also have a segment's keywords, after the words
 	counts      []int64 // indexed by word; 0 if all documents with the word were deleted
 	documents   int64
 	words       [rank.Fields]int64

@@ -139,12 +139,13 @@ func (l postingList) hasKeptDoc(docMap []uint32) bool {
 	return false
 }
 
-// addKept adds the postings that docMap keeps to the current term, with their new numbers.
+// addKept adds postings from the given list to the current term. It adds only those whose documents
+// docMap keeps, and gives the documents their new numbers.
 func (w *postingsWriter) addKept(from postingList, docMap []uint32) {
 	positions := from.positions
 	for doc, counts := range from.all() {
-		// Measure the posting's positions. Each is a uvarint, whose last byte is below 0x80.
-		// Keywords have no positions.
+		// Measure the size of the posting's positions in bytes. Each position is a uvarint, whose
+		// last byte is below 0x80. Keywords have no positions.
 		size := 0
 		remaining := int(counts[rank.Title]) + int(counts[rank.Body])
 		for ; remaining > 0 && size < len(positions); size++ {

@@ -97,8 +97,8 @@ func (o *orIterator) score() (sum int64) {
 }
 
 // blockMaxScore adds up the block bounds of the essential children. For the non-essential children
-// it uses their overall maximum, because their scores are so low that tighter bounds would skip
-// little more.
+// it uses their overall maximum. Their scores are so low that tighter bounds would not let the
+// search skip many more documents.
 func (o *orIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
 	if o.filter != nil {
 		return o.maxScore(), noDoc

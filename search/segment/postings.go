@@ -14,7 +14,7 @@ const (
 	// noDoc is the position of an iterator that has passed its last document.
 	noDoc = ^uint32(0)
 
-	// unscored takes the place of a pattern's index in a cursor that only filters.
+	// unscored is the pattern index of a cursor that filters documents but does not score them.
 	unscored = -1
 	// exactWeight is the weight of an exact match, in eighths.
 	exactWeight = 8
@@ -40,8 +40,9 @@ type posting struct {
 	counts
 }
 
-// An impact limits the scores of a set of postings. For each field, it has the highest term
-// frequency, and the shortest length in words among the documents that have the term in that field.
+// An impact gives an upper bound for the scores of a set of postings. For each field, it has the
+// highest term frequency. It also has the field's shortest length in words, among the documents
+// that have the term in that field.
 type impact struct {
 	maxFreq   [rank.Fields]int
 	minLength [rank.Fields]int
@@ -74,9 +75,9 @@ func readImpact(data []byte) impact {
 	}
 }
 
-// appendList appends a term's postings in blocks of blockLen. The last block may be shorter. ends
-// has the offset at which each posting's positions end, and lengths has the field lengths of each
-// document.
+// appendList appends a term's postings in blocks of blockLen. The last block can be shorter. The
+// slice ends has the offset at which each posting's positions end. The slice lengths has the field
+// lengths of each document.
 //
 // If there are several blocks, they are preceded by the impact of the entire list and by one skip
 // entry per block. A skip entry has:

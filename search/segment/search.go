@@ -12,7 +12,7 @@ import (
 )
 
 // maxSteps is the maximum number of postings and documents that a search may visit in one segment.
-// The search checks this limit and its context once every checkEvery steps.
+// Once every checkEvery steps, the search checks this limit, and whether its context is done.
 const (
 	maxSteps   = 200_000_000
 	checkEvery = 1 << 16
@@ -141,8 +141,8 @@ func (r *search) collectTop(it iterator) {
 	}
 }
 
-// A scoreBound states that the matches from the current document up to and including the document
-// numbered upTo score at most maxScore.
+// A scoreBound is an upper bound for the scores in a range of documents. The range starts at the
+// current document, and upTo is its last document.
 type scoreBound struct {
 	maxScore int64
 	upTo     uint32
@@ -271,7 +271,7 @@ func (r *search) countFacet(field string, matches bitset, count int) {
 		}
 		if n > 0 {
 			value := r.dictionary.term(term)
-			// The value follows the field's name and two separator bytes; see keywordTerm.
+			// The term is "\x01" + field + "\x01" + value.
 			counts[string(value[len(field)+2:])] += n
 		}
 	}
@@ -280,7 +280,7 @@ func (r *search) countFacet(field string, matches bitset, count int) {
 	}
 }
 
-// fieldOf returns the field of a keyword.
+// fieldOf returns the field name in a keyword term, which is "\x01" + field + "\x01" + value.
 func fieldOf(term []byte) string {
 	field, _, _ := strings.Cut(string(term[1:]), "\x01")
 	return field

@@ -38,8 +38,8 @@ import (
 	"sync"
 )
 
-// readAhead is the padding after packed numbers, which allows reading any of them with one 8-byte
-// load.
+// readAhead is the number of padding bytes after packed numbers. The padding allows any of the
+// numbers to be read with one 8-byte load.
 const readAhead = 8
 
 // A Segment is an open segment file. It is immutable and safe for concurrent use.
@@ -184,7 +184,7 @@ type versionCache struct {
 
 const (
 	minCachedVersions     = 64
-	versionsPerCacheEntry = 32 // the capacity grows by one for this many versions in the segment
+	versionsPerCacheEntry = 32 // young gets one more entry per this many versions
 )
 
 func (c *versionCache) get(n uint32) (v Version, ok bool) {

@@ -7,23 +7,23 @@ import (
 )
 
 // A wordFilter skips the documents that contain too few of the query's frequent words to reach the
-// minimum score. Longer titles score less. For each subset of the words, there is therefore a title
-// length from which a document with only those words scores too low. The filter applies these
-// length limits to 64 documents at a time. A subset is a bit mask with one bit per word.
+// minimum score. Longer titles score less. Each subset of the words therefore has a length limit: a
+// document with only those words scores too low if its title is that long or longer. The filter
+// applies these limits to 64 documents at a time. A subset is a bit mask with one bit per word.
 type wordFilter struct {
 	sets []bitset // the documents of each word
 	// maxScores[word][n] is the word's highest score in a title of at least n words.
 	maxScores   [][titleLengthCap]int64
 	shortTitles *[titleLengthCap + 1]bitset // see shortTitleSets
-	// A title that has exactly a given subset of the words must have fewer than limits[subset]
-	// words. A superset never has a lower limit.
+	// A title that has exactly a given subset of the query's words is a candidate only if it is
+	// shorter than limits[subset] words. A superset never has a lower limit.
 	limits [1 << maxFilterWords]int8
 	doc    uint32 // the current document
 	// windowStart is the index in the bitsets at which the window starts, or -1 if the window must
 	// be recomputed.
 	windowStart int
 	window      window                 // the candidates at the time when the window was computed
-	scratch     [maxFilterWords]window // buffers for the recursion of candidates
+	scratch     [maxFilterWords]window // buffers for the recursive method candidates
 }
 
 const (
@@ -92,10 +92,13 @@ func (w *wordFilter) next(from uint32) uint32 {
 	return noDoc
 }
 
-// candidates returns the documents in the current window whose title is short enough for the words
-// that it contains. It decides on one word per level of recursion. The words before nextWord are
-// already decided, and subset has those that are assumed to be present. It combines the results for
-// the presence and the absence of nextWord. The result might be stored in out.
+// candidates returns the documents in the current window whose title is short enough for the query
+// words that it contains.
+//
+// Each level of the recursion handles one word. Earlier levels have handled the words before
+// nextWord, and subset has those of them that are assumed to be present. This level recurses once
+// with nextWord present and once with it absent, and combines the two results. The result is either
+// out or a window of w.shortTitles.
 func (w *wordFilter) candidates(subset, nextWord int, out *window) *window {
 	if nextWord == len(w.sets) {
 		return w.shortTitles[w.limits[subset]].window(w.windowStart)
@@ -114,8 +117,8 @@ func (w *wordFilter) candidates(subset, nextWord int, out *window) *window {
 	return out
 }
 
-// shortTitleSets returns bitsets in which element n has the documents whose title has fewer than n
-// words. The last element has all documents.
+// shortTitleSets returns an array of bitsets. Element n has the documents whose title has fewer
+// than n words. The last element has all documents.
 func (s *Segment) shortTitleSets() *[titleLengthCap + 1]bitset {
 	s.shortTitles.Do(func() {
 		s.shortTitles.byLength = new([titleLengthCap + 1]bitset)
