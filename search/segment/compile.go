@@ -22,7 +22,8 @@ func (r *search) buildIterator() iterator {
 		if c.Values == nil {
 			continue // matchesRanges checks numeric conditions
 		}
-		if it := r.keywordIterator(c.Field, c.Values); c.Not {
+		it := r.keywordIterator(c.Field, c.Values)
+		if c.Not {
 			parts = append(parts, newNot(it, uint32(r.Len())))
 		} else {
 			parts = append(parts, it)

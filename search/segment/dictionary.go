@@ -143,7 +143,8 @@ func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	for i, key := range keys {
 		// The number of buckets is a power of two, and bucketStarts has one more entry than that.
 		bucket := key & uint32(len(d.bucketStarts)-2)
-		if list := d.bucketTerms[d.bucketStarts[bucket]:d.bucketStarts[bucket+1]]; i == 0 || len(list) < len(best) {
+		list := d.bucketTerms[d.bucketStarts[bucket]:d.bucketStarts[bucket+1]]
+		if i == 0 || len(list) < len(best) {
 			best = list
 		}
 	}
