@@ -210,17 +210,17 @@ func widen[P any](
 	matches, err := runQuery(q, run)
 	var guesses Result[P]
 
-	steps := []func(found bool) bool{r.addOtherLayout, r.addSplits, r.addSimilar, r.allowMissing}
+	steps := []func(hasHits bool) bool{r.addOtherLayout, r.addSplits, r.addSimilar, r.allowMissing}
 	for _, step := range steps {
 		if err != nil || matches.Partial || matches.Hits+guesses.Hits >= wantedHits {
 			break
 		}
-		found := matches.Hits > 0
-		changed := step(found)
+		hasHits := matches.Hits > 0
+		changed := step(hasHits)
 		if !changed {
 			continue
 		}
-		if found {
+		if hasHits {
 			r.excluded = matches.Query.Text
 		}
 		wider, rewriteErr := r.rewrite()
@@ -228,7 +228,7 @@ func widen[P any](
 		if rewriteErr != nil {
 			continue
 		}
-		if !found && wider.Parts == nil {
+		if !hasHits && wider.Parts == nil {
 			matches, err = runQuery(wider, run)
 			continue
 		}
@@ -239,7 +239,7 @@ func widen[P any](
 		q = matches.Query.forGuesses(next)
 		q.Parsed, q.Corrected = wider.Parsed, wider.Corrected
 		result, runErr := runQuery(q, run)
-		if found && (runErr != nil || result.Partial) {
+		if hasHits && (runErr != nil || result.Partial) {
 			continue // keep the complete result of the narrower query
 		}
 		guesses, err = result, runErr

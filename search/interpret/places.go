@@ -74,8 +74,8 @@ func (p Places) narrow(regions, names []string) []string {
 	return regions
 }
 
-// nextName returns the number of words in the longest place name at the start of words, or 0.
-func (p Places) nextName(regions, words []string) int {
+// leadingNameLen returns the number of words in the longest place name at the start of words, or 0.
+func (p Places) leadingNameLen(regions, words []string) int {
 	n := len(words)
 	for n > 0 && len(p.narrow(regions, []string{strings.Join(words[:n], " ")})) == 0 {
 		n--
@@ -95,7 +95,7 @@ func (p Places) candidates(typed Query) []Query {
 	}
 	combinations := [][]string{nil}
 	for i := 0; i < len(words) && len(combinations) < 1<<maxPlaces; i++ {
-		n := p.nextName(typed.Regions, words[i:])
+		n := p.leadingNameLen(typed.Regions, words[i:])
 		if n == 0 {
 			continue
 		}

@@ -71,7 +71,7 @@ func (r *rewriter) nounFrequency(noun string) int64 {
 // addOtherLayout handles words that no listing contains, which may have been typed in the wrong
 // keyboard layout. It adds the word that the same keys produce in the other layout, Korean or
 // English, if listings contain that word.
-func (r *rewriter) addOtherLayout(found bool) bool {
+func (r *rewriter) addOtherLayout(hasHits bool) bool {
 	added := false
 	for i, word := range r.words {
 		if r.frequency(word, text.Parts) > 0 {
@@ -93,7 +93,7 @@ func (r *rewriter) addOtherLayout(found bool) bool {
 			}
 		}
 	}
-	if added && !found {
+	if added && !hasHits {
 		r.corrected = true
 	}
 	return added
@@ -129,7 +129,7 @@ func (r *rewriter) formsInUse(word string) []string {
 // addSplits adds the completions of an unfinished word (자전거 for 자저), or else the pieces of a
 // joined word (접이식자전거). If there already are hits, each piece must be more frequent than the
 // joined word: 아이패드 (iPad) is not a 패드 (pad) for an 아이 (child).
-func (r *rewriter) addSplits(found bool) bool {
+func (r *rewriter) addSplits(hasHits bool) bool {
 	added := false
 	for i, word := range r.words {
 		frequency := r.frequency(word, text.Parts)
@@ -142,10 +142,10 @@ func (r *rewriter) addSplits(found bool) bool {
 			continue
 		}
 		pieces, rarest := r.split(word, minPieceRunes, r.wordFrequency)
-		if pieces == nil && frequency == 0 && !found {
+		if pieces == nil && frequency == 0 && !hasHits {
 			pieces = r.splitOffKnown(word)
 		}
-		if pieces != nil && (!found || rarest > frequency) {
+		if pieces != nil && (!hasHits || rarest > frequency) {
 			r.addPieces(i, pieces)
 			added = true
 		}
@@ -169,7 +169,7 @@ func (r *rewriter) addPieces(i int, pieces []string) {
 
 // addSimilar adds words that differ in one letter, if the typed word is in no listing or is much
 // rarer than they are.
-func (r *rewriter) addSimilar(found bool) bool {
+func (r *rewriter) addSimilar(hasHits bool) bool {
 	added := false
 	for i, word := range r.words {
 		frequency := r.frequency(word, text.Parts)
@@ -187,7 +187,7 @@ func (r *rewriter) addSimilar(found bool) bool {
 		}
 		added = true
 	}
-	if added && !found {
+	if added && !hasHits {
 		r.corrected = true
 	}
 	return added
@@ -195,13 +195,13 @@ func (r *rewriter) addSimilar(found bool) bool {
 
 // allowMissing lets a listing lack one of the words. If a query of two words already has hits,
 // only the more frequent word may be missing, such as 팝니다 (for sale).
-func (r *rewriter) allowMissing(found bool) bool {
+func (r *rewriter) allowMissing(hasHits bool) bool {
 	if !r.typed.Parsed.Plain() {
 		return false
 	}
 	// Split joined words, unless a correction has hits. The word was then misspelled, and only
 	// happens to contain other words.
-	splitJoined := !found || !r.corrected
+	splitJoined := !hasHits || !r.corrected
 	parts := r.operands(splitJoined)
 	if len(parts) > maxParts {
 		parts = r.operands(false) // without splitting
@@ -210,10 +210,10 @@ func (r *rewriter) allowMissing(found bool) bool {
 		return false
 	}
 	r.parts = parts
-	if !found { // the corrections did not help
+	if !hasHits { // the corrections did not help
 		r.corrected = false
 	}
-	if found && len(parts) == 2 {
+	if hasHits && len(parts) == 2 {
 		r.required = 1
 		if r.partFrequency(parts[0]) < r.partFrequency(parts[1]) {
 			r.required = 0
