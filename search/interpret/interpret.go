@@ -1,9 +1,9 @@
 // Package interpret decides what a search query means. It does no I/O, and every search engine
 // calls it, so that all engines find the same listings.
 //
-// Start at FirstPage. It rewrites the query in the syntax of package query, and has the engine run
-// each version until there are enough hits. Each step only adds alternatives for the typed words.
-// The steps are:
+// Start at FirstPage. It rewrites the query in several steps, in the syntax of package query. The
+// engine runs each rewritten version, until there are enough hits. Each step only adds alternatives
+// for the typed words. The steps are:
 //
 //  1. Equivalents: 자전거 for 자전거가, iphone for 아이폰, 케익 for 케이크, and "아이폰 케이스" for
 //     아이폰케이스.
@@ -12,12 +12,13 @@
 //  4. Words that differ in one letter.
 //  5. Listings that lack one of the words.
 //
-// The first version that has hits provides the matches. The listings that later steps add are
-// guesses, and so are all listings that lack a word. Guesses have their own query, which excludes
-// the matches, so they follow the matches in every sort order and are not counted.
+// The hits of the first version that has any are the matches. The listings that later steps add are
+// guesses, and so are all listings that lack a word. The guesses have their own query, which
+// excludes the matches. They therefore follow the matches in every sort order, and are not counted.
 //
-// Words that name regions are also tried as places. The engine stores the Text, Scoring and
-// Reading of the query that ended a page in its cursor, and passes them to NextPage.
+// Words that name regions are also tried as places, which restrict the search to those regions. The
+// engine's cursor stores the Text, Scoring and Reading of the query that ended a page, and the
+// engine passes them to NextPage.
 package interpret
 
 import (
@@ -27,8 +28,8 @@ import (
 	"dongne/search/segment"
 )
 
-// enoughHits is the number of hits at which a plain query is not widened further. A query with
-// quotes, OR or - is widened only if it has no hits.
+// enoughHits is the number of hits at which a plain query is not widened further. A query is plain
+// if it has no quotes, OR or minus sign. Other queries are widened only if they have no hits.
 const enoughHits = 20
 
 // Vocabulary has the words of a collection and the number of listings that contain each. See
@@ -74,14 +75,15 @@ type Reading struct {
 	Places []string `json:",omitempty"`
 	// Guess is set if the query finds guesses.
 	Guess bool `json:",omitempty"`
-	// All is set together with Guess. It is the query for the matches, which totals and facets
-	// count instead of the guesses.
+	// All is set together with Guess, and is the query for the matches. Totals and facets count the
+	// hits of this query, and not the guesses.
 	All string `json:",omitempty"`
 	// Guesses, if set, is the query for the guesses, which follow the last hit of this query.
 	Guesses *Guesses `json:",omitempty"`
 }
 
-// Guesses has the fields in which the query for the guesses differs from the one for the matches.
+// Guesses describes the query for the guesses. It has only the fields that differ from the query
+// for the matches.
 type Guesses struct {
 	Text    string
 	Scoring rank.Scoring
@@ -121,8 +123,9 @@ func FirstPage[P any](
 		if err != nil {
 			return nil, err
 		}
-		// Many place names are also ordinary words: 전동 is a neighborhood, but 전동 킥보드 is an
-		// electric scooter. A word is a place only if that finds at least as many listings.
+		// Many place names are also ordinary words: 전동 is a neighborhood, but 전동 킥보드 is an electric
+		// scooter. A word is treated as a place only if that finds at least as many listings as the
+		// best candidate so far.
 		if best == nil || results[0].Total >= max(best[0].Total, 1) {
 			best = results
 		}
@@ -130,9 +133,9 @@ func FirstPage[P any](
 	return best, nil
 }
 
-// NextPage continues a query that FirstPage chose, and returns its result, followed by the result
-// for any guesses that come after it. Text, Scoring and Reading come from the cursor, and all
-// other fields from the client's request.
+// NextPage continues a query that FirstPage chose. It returns the query's result, followed by the
+// result for the guesses if there are any. The fields Text, Scoring and Reading of q come from the
+// cursor. All other fields come from the client's request.
 func NextPage[P any](
 	index Index, q Query, run func(Query) (Result[P], error),
 ) ([]Result[P], error) {
@@ -162,7 +165,7 @@ func NextPage[P any](
 	return []Result[P]{result}, err
 }
 
-// runQuery parses a query if necessary, runs it, and records it in the result.
+// runQuery parses q if necessary, and runs it. It stores q in the result's Query field.
 func runQuery[P any](q Query, run func(Query) (Result[P], error)) (Result[P], error) {
 	if q.Parsed == nil {
 		if err := q.parse(); err != nil {
@@ -258,8 +261,9 @@ func (q *Query) parse() (err error) {
 	return err
 }
 
-// CompileLacks returns a function that lists the typed words that a listing does not contain in any
-// of their accepted forms. It is slow, because it parses q.Parts, so call it only once for a page.
+// CompileLacks returns a function that lists the typed words that a listing lacks. A listing lacks
+// a word if it contains neither the word nor one of its alternatives. CompileLacks is slow, because
+// it parses q.Parts, so call it only once for a page.
 func (q Query) CompileLacks() func(*segment.Document) []string {
 	type compiledPart struct {
 		typed  string

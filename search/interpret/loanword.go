@@ -17,8 +17,8 @@ const (
 	maxLoanwordSyllables = 8
 )
 
-// These are the initial and final consonants of a syllable, in Unicode's order. An open syllable is
-// one without a final consonant, which noFinal represents.
+// These are the initial and final consonants of a syllable, in Unicode's order. An open syllable
+// has no final consonant. The placeholder noFinal ('_') represents the missing consonant.
 var (
 	initials = []rune("ㄱㄲㄴㄷㄸㄹㅁㅂㅃㅅㅆㅇㅈㅉㅊㅋㅌㅍㅎ")
 	finals   = []rune("_ㄱㄲㄳㄴㄵㄶㄷㄹㄺㄻㄼㄽㄾㄿㅀㅁㅂㅄㅅㅆㅇㅈㅊㅋㅌㅍㅎ")
@@ -78,8 +78,9 @@ func (s spelling) replace(i, n int, with ...syllable) spelling {
 
 func oneOf(letters string, letter rune) bool { return strings.ContainsRune(letters, letter) }
 
-// looksForeign reports whether a word has a syllable that is typical of loanwords and rare in
-// other Korean nouns. This keeps 모래 (sand) and 모레 (the day after tomorrow) apart.
+// looksForeign reports whether a word has a syllable that is typical of loanwords and rare in other
+// Korean nouns. Other words are not respelled, so a search for 모래 (sand) does not find 모레 (the day
+// after tomorrow).
 func (s spelling) looksForeign() bool {
 	return s[0].initial == 'ㄹ' || slices.ContainsFunc(s, func(c syllable) bool {
 		open := c.final == noFinal
@@ -109,7 +110,7 @@ type vowelRule struct {
 	finals     string
 	onlyFirst  bool // applies only to the first syllable
 	notFirst   bool // does not apply to the first syllable, which usually has the stress
-	minLetters int  // shorter words would turn into other words
+	minLetters int  // a shorter word would turn into an unrelated word
 }
 
 var vowelRules = []vowelRule{
@@ -120,7 +121,7 @@ var vowelRules = []vowelRule{
 	{a: 'ㅗ', b: 'ㅛ', initials: "ㅈㅊ"}, // 초코, 쵸코
 	{a: 'ㅜ', b: 'ㅠ', initials: "ㅈㅊ"}, // 주스, 쥬스
 
-	// These write the same English sound.
+	// These represent the same English sound.
 	{a: 'ㅗ', b: 'ㅛ', initials: "ㅅ", finals: "_", onlyFirst: true},  // 소파, 쇼파
 	{a: 'ㅠ', b: 'ㅜ', initials: "ㅅ", finals: "_", onlyFirst: true},  // 슈트, 수트
 	{a: 'ㅣ', b: 'ㅟ', initials: "ㅅ", notFirst: true},                // 브러시, 브러쉬
@@ -160,7 +161,7 @@ func changeVowel(all []spelling, s spelling, i int) []spelling {
 	return all
 }
 
-// changeFirstConsonant appends the spellings that write the first sound differently: 선글라스 and
+// changeFirstConsonant appends the spellings that represent the first sound differently: 선글라스 and
 // 썬글라스, or 프라이팬 and 후라이팬.
 func changeFirstConsonant(all []spelling, s spelling) []spelling {
 	changed := s[0]
@@ -186,8 +187,8 @@ var stops = []struct{ final, initial rune }{
 	{'ㄱ', 'ㅋ'}, {'ㅅ', 'ㅌ'}, {'ㅅ', 'ㅊ'}, {'ㅂ', 'ㅍ'}, {'ㅍ', 'ㅍ'},
 }
 
-// changeEnding appends the spellings that write a last k, t, ts or p differently: 케익 and 케이크,
-// 로봇 and 로보트, 도넛 and 도너츠, or 테잎 and 테이프.
+// changeEnding appends the spellings that represent a final k, t, ts or p sound differently: 케익 and
+// 케이크, 로봇 and 로보트, 도넛 and 도너츠, or 테잎 and 테이프.
 func changeEnding(all []spelling, s spelling) []spelling {
 	i := len(s) - 1
 	for _, stop := range stops {
@@ -204,8 +205,9 @@ func changeEnding(all []spelling, s spelling) []spelling {
 	return all
 }
 
-// changeDoubling appends the spelling that adds or removes a final consonant in syllable i, where
-// that consonant only doubles the start of the next syllable: 세트 and 셋트, 러닝 and 런닝, or 초코렛 and 초콜렛.
+// changeDoubling appends the spelling that adds or removes a final consonant in syllable i. It does
+// so only if that consonant repeats the first sound of the next syllable: 세트 and 셋트, 러닝 and 런닝, or
+// 초코렛 and 초콜렛.
 func changeDoubling(all []spelling, s spelling, i int) []spelling {
 	open := syllable{s[i].initial, s[i].vowel, noFinal}
 	doubled := open
@@ -241,9 +243,10 @@ func (s spelling) changesAt(all []spelling, i int) []spelling {
 	return changeDoubling(all, s, i)
 }
 
-// possibleSpellings returns the spellings that differ from a word in one or two syllables, those
-// with one difference first. The word or its other spelling must look like a loanword. A syllable
-// changes only once, because two changes lead to other words: 레인 (rain), 래인, 라인 (line).
+// possibleSpellings returns the spellings that differ from a word in one or two syllables. Those
+// with one difference come first. Either the word or the new spelling must look like a loanword.
+// Each syllable changes at most once, because two changes lead to unrelated words: 레인 (rain) would
+// become 래인, and then 라인 (line).
 func possibleSpellings(word string) []string {
 	typed := decompose(word)
 	if len(typed) < minLoanwordSyllables || len(typed) > maxLoanwordSyllables {

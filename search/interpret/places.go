@@ -10,7 +10,8 @@ import (
 	"dongne/search/shard"
 )
 
-// maxPlaces is the number of place names in a query that are tried, as in 강남구 역삼동 자전거.
+// maxPlaces is the maximum number of place names that are tried in one query. For example, 강남구 역삼동
+// 자전거 has two.
 const maxPlaces = 2
 
 // article matches an article at the start of a name, which people usually omit, as in la Sagrada
@@ -58,8 +59,8 @@ func NewPlaces(regions []shard.Region) Places {
 	return places
 }
 
-// narrow returns those of the given regions that are inside all of the named places. A nil slice of
-// regions means all regions.
+// narrow filters regions, and returns those that are inside all of the named places. If regions is
+// nil, it starts from all regions.
 func (p Places) narrow(regions, names []string) []string {
 	for _, name := range names {
 		inside := []string{}
@@ -83,8 +84,8 @@ func (p Places) leadingNameLen(regions, words []string) int {
 	return n
 }
 
-// candidates returns a query for each combination of the place names in a plain query.
-// Each of them searches for the remaining words in the regions of those places.
+// candidates returns a query for each combination of the place names in a plain query. Each
+// returned query searches for the remaining words in the regions of those places.
 func (p Places) candidates(typed Query) []Query {
 	if !typed.Parsed.Plain() || typed.Parsed.Root.Op != query.And {
 		return nil

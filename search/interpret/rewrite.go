@@ -17,9 +17,9 @@ type rewriter struct {
 	Index
 	typed Query
 
-	alternatives map[int][]string // queries that are ORed with a word, by the index of its pattern
-	pieces       map[int][]string // the words that a joined word was split into, by the same index
-	joined       map[int]string   // queries that replace phrases such as t-shirts, by the same index
+	alternatives map[int][]string // ORed with a word; by pattern index
+	pieces       map[int][]string // the pieces of a joined word; by pattern index
+	joined       map[int]string   // replace phrases such as t-shirts; by pattern index
 	excluded     string           // if not empty, a query whose matches are omitted
 	corrected    bool
 	parts        []Operand // if not nil, a listing may lack one of these
@@ -60,8 +60,8 @@ func (r *rewriter) words(yield func(i int, word string) bool) {
 	}
 }
 
-// isHangul reports whether a word starts with a Hangul syllable, or with one of the rare
-// characters that follow them in Unicode.
+// isHangul reports whether a word starts with a Hangul syllable. It also returns true for the rare
+// characters that come after the Hangul syllables in Unicode.
 func isHangul(word string) bool { return word >= "가" }
 
 // add adds alternatives for the word of pattern i.
@@ -120,8 +120,9 @@ func (r *rewriter) rewrite() (Query, error) {
 	return q, nil
 }
 
-// allButOne returns a query for listings that lack at most one part, but not the required one. A
-// listing with all parts matches several of the query's branches, so it scores higher.
+// allButOne returns a query for the listings that lack at most one part. The part with the index
+// required must be present, unless required is -1. A listing with all parts matches several of the
+// query's branches, so it scores higher.
 func allButOne(parts []Operand, required int) string {
 	var branches []string
 	for missing := range parts {
@@ -175,9 +176,9 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 	return scoring
 }
 
-// alternativeFrequency returns the frequency to assume for each word of an alternative, so that its
-// words together weigh half as much as the typed word. It inverts the formula for idf in package
-// rank.
+// alternativeFrequency returns the frequency to assume for each word of an alternative, so that the
+// alternative's words together weigh half as much as the typed word. It inverts package rank's
+// formula for the inverse document frequency.
 func alternativeFrequency(typedFrequency, documents int64, wordCount int) int64 {
 	odds := (float64(max(documents-typedFrequency, 0)) + 0.5) / (float64(typedFrequency) + 0.5)
 	odds = math.Pow(odds, 1/float64(2*wordCount))

@@ -32,9 +32,10 @@ func (r *rewriter) equivalents(word string) []string {
 var adjacentNumbers = regexp.MustCompile(`\d\pP\d`)
 
 // respellJoined adds alternatives for each phrase in the subtree n whose words are joined by
-// hyphens or apostrophes, such as t-shirts. It includes negated phrases. The alternatives are the
-// phrase as one word (tshirts), and the phrase with its last word in another spelling, the singular
-// or the plural ("t shirt").
+// hyphens or apostrophes, such as t-shirts. It also handles negated phrases. The alternatives are:
+//
+//   - the phrase as one word (tshirts)
+//   - the phrase with another spelling, the singular or the plural of its last word ("t shirt")
 func (r *rewriter) respellJoined(n *query.Node) {
 	if n == nil {
 		return
@@ -76,9 +77,12 @@ func (r *rewriter) spellings(word string) []string {
 }
 
 // shortSpelling returns queries for a spelling of two syllables. Such a spelling often occurs by
-// chance in an unrelated word, as 베트 (for 배트, a bat) does in 베트남 (Vietnam). shortSpelling examines
-// the most frequent words that contain the spelling. If all are related, it returns the spelling
-// itself. Otherwise it returns an exact query for each related word.
+// chance in an unrelated word. For example, 베트 is a spelling of 배트 (a bat), but it also occurs in
+// 베트남 (Vietnam).
+//
+// shortSpelling examines the most frequent words that contain the spelling. If it is a meaningful
+// component of all of them, the result is the spelling itself. Otherwise the result has an exact
+// query for each word of which it is a meaningful component.
 func (r *rewriter) shortSpelling(spelling string) []string {
 	words := r.Words.Suggest(text.Compile(spelling, text.Parts), maxCompounds)
 	var queries []string

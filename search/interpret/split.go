@@ -16,9 +16,9 @@ const (
 	maxRarity      = 10 // a one-character piece may be this many times rarer than the joined word
 )
 
-// phrases returns quoted phrases that write a joined word as separate words or their synonyms,
-// such as "nintendo switch" for 닌텐도스위치. A single character is accepted as a piece only if it is
-// often used as a word, as in "골프 채".
+// phrases splits a joined word into separate words, and returns them as quoted phrases. The phrases
+// can use synonyms, such as "nintendo switch" for 닌텐도스위치. A single character is accepted as a piece
+// only if it is often used as a word, as in "골프 채".
 func (r *rewriter) phrases(word string) []string {
 	joined := r.frequency(word, text.Parts)
 	short := utf8.RuneCountInString(word) <= minPieceRunes
@@ -61,9 +61,12 @@ func (r *rewriter) wordFrequency(word string) int64 {
 	return highest
 }
 
-// splitOffKnown cuts a Korean word in two if listings have at least one of the pieces, and returns
-// nil otherwise. It prefers the longest known piece. A known piece of two syllables must be a whole
-// word and come last, where a compound has its main noun: 아이스크림 is not about an 아이 (child).
+// splitOffKnown cuts a Korean word in two so that at least one piece is known, which means that it
+// occurs in listings. It prefers the longest known piece, and returns nil if there is none.
+//
+// A known piece of only two syllables must occur as a complete word, and must be the last piece,
+// because a Korean compound ends with its main noun. For example, 아이스크림 (ice cream) is not about an
+// 아이 (child).
 func (r *rewriter) splitOffKnown(word string) []string {
 	runes := []rune(word)
 	if decompose(word) == nil || len(runes) > maxJoinedRunes {
@@ -85,8 +88,9 @@ func (r *rewriter) splitOffKnown(word string) []string {
 }
 
 // split returns the likeliest way to cut a word into two or more pieces of at least minRunes
-// characters, and the frequency of the rarest piece. It returns nil if every way has a piece with
-// a frequency of 0. The method is from Norvig, "Natural Language Corpus Data" (2009).
+// characters. It also returns the frequency of the rarest piece. It returns nil if every possible
+// split has a piece with a frequency of 0. The method is from Norvig, "Natural Language Corpus
+// Data" (2009).
 func (r *rewriter) split(
 	word string, minRunes int, frequency func(piece string) int64,
 ) (pieces []string, rarest int64) {

@@ -10,8 +10,8 @@ import (
 	"dongne/search/query"
 )
 
-// This file has the steps that the package comment lists. Each step after the first has a parameter
-// found, which is true if the previous query had hits, and reports whether it changed the query.
+// This file has the steps that the package comment lists. Each step after the first reports whether
+// it changed the query. Its parameter hasHits is true if the previous query had hits.
 
 const (
 	maxCorrections = 2 // the number of words that are tried for a misspelled word
@@ -47,9 +47,13 @@ func (r *rewriter) addEquivalents() {
 	}
 }
 
-// hasParticle reports whether a word is a noun followed by a particle. It assumes so if listings
-// mostly have the noun in other forms than this word, and never have a particle after the word
-// itself. For example, 고양이 (cat) occurs as 고양이를, so it is not 고양 (a city) with the particle 이.
+// hasParticle reports whether a word is a noun followed by a particle. It assumes so if both of
+// these conditions hold:
+//
+//   - Listings mostly have the noun in other forms than this word.
+//   - No listing has another particle after this word.
+//
+// For example, 고양이 (cat) occurs as 고양이를, so it is not 고양 (a city) with the particle 이.
 func (r *rewriter) hasParticle(word string) bool {
 	noun := text.Bare(word)
 	if noun == word {
@@ -59,7 +63,7 @@ func (r *rewriter) hasParticle(word string) bool {
 	return r.nounFrequency(word) == exact && r.nounFrequency(noun) > 2*exact
 }
 
-// nounFrequency counts the listings that have a word without a particle, or with a common one.
+// nounFrequency counts the listings that have the noun either alone or with a common particle.
 func (r *rewriter) nounFrequency(noun string) int64 {
 	var sum int64
 	for _, particle := range []string{"", "이", "가", "은", "는", "을", "를"} {
@@ -99,7 +103,7 @@ func (r *rewriter) addOtherLayout(hasHits bool) bool {
 	return added
 }
 
-// originalCase returns a folded word of the query as it was typed.
+// originalCase takes a folded word of the query, and returns it in the case that the user typed.
 func (r *rewriter) originalCase(word string) string {
 	typed := r.typed.Text
 	for start, end := text.Next(typed, 0); start < len(typed); start, end = text.Next(typed, end) {
@@ -126,9 +130,9 @@ func (r *rewriter) formsInUse(word string) []string {
 	return append(forms, r.phrases(word)...)
 }
 
-// addSplits adds the completions of an unfinished word (자전거 for 자저), or else the pieces of a
-// joined word (접이식자전거). If there already are hits, each piece must be more frequent than the
-// joined word: 아이패드 (iPad) is not a 패드 (pad) for an 아이 (child).
+// addSplits adds the completions of an unfinished word (자전거 for 자저), or else the pieces of a joined
+// word (접이식자전거). If there already are hits, each piece must be more frequent than the joined word.
+// This prevents 아이패드 (iPad) from being split into 아이 (child) and 패드 (pad).
 func (r *rewriter) addSplits(hasHits bool) bool {
 	added := false
 	for i, word := range r.words {
@@ -153,8 +157,8 @@ func (r *rewriter) addSplits(hasHits bool) bool {
 	return added
 }
 
-// addPieces adds an alternative for the joined word of pattern i, which matches a listing that has
-// all of the pieces in any order.
+// addPieces adds an alternative for the joined word of pattern i. The alternative matches a listing
+// that has all of the pieces, in any order.
 func (r *rewriter) addPieces(i int, pieces []string) {
 	if pieces == nil {
 		return
@@ -167,8 +171,8 @@ func (r *rewriter) addPieces(i int, pieces []string) {
 	r.pieces[i] = pieces
 }
 
-// addSimilar adds words that differ in one letter, if the typed word is in no listing or is much
-// rarer than they are.
+// addSimilar adds the words that differ from a typed word in one letter. It does so if the typed
+// word is in no listing, or is much rarer than those words.
 func (r *rewriter) addSimilar(hasHits bool) bool {
 	added := false
 	for i, word := range r.words {
@@ -199,8 +203,8 @@ func (r *rewriter) allowMissing(hasHits bool) bool {
 	if !r.typed.Parsed.Plain() {
 		return false
 	}
-	// Split joined words, unless a correction has hits. The word was then misspelled, and only
-	// happens to contain other words.
+	// Split joined words, unless a corrected query has hits. In that case the word was misspelled,
+	// and contains other words only by chance.
 	splitJoined := !hasHits || !r.corrected
 	parts := r.operands(splitJoined)
 	if len(parts) > maxParts {
