@@ -148,7 +148,8 @@ func NextPage[P any](
 		guesses, err := runQuery(q.forGuesses(*q.Guesses), run)
 		return []Result[P]{result, guesses}, err
 	}
-	if q.All == "" || !q.Count && len(q.Facets) == 0 {
+	needsCounts := q.Count || len(q.Facets) > 0
+	if q.All == "" || !needsCounts {
 		return []Result[P]{result}, nil
 	}
 
