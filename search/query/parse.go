@@ -264,7 +264,7 @@ var joinedWords = regexp.MustCompile(`^([\pL\pN\pM]+(?:[-'’][\pL\pN\pM]+)+)[.!
 
 // leaf returns the node for the text at a byte offset: a word, a phrase if the text has several
 // words, or nil if it has none. It fails if the query then has too many words.
-func (p *parser) leaf(at int, typed string, mode text.Mode) (*Node, error) {
+func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 	folded := string(text.Fold(nil, typed))
 	var words []string
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
@@ -275,7 +275,7 @@ func (p *parser) leaf(at int, typed string, mode text.Mode) (*Node, error) {
 	case len(words) == 0:
 		return nil, nil
 	case first+len(words) > p.maxPatterns:
-		return nil, p.fail(at, "the query exceeds the limit of %d words", p.maxPatterns)
+		return nil, p.fail(offset, "the query exceeds the limit of %d words", p.maxPatterns)
 	case len(words) > 1:
 		if m := joinedWords.FindStringSubmatch(folded); m != nil && mode == text.Parts {
 			joined = m[1]
