@@ -71,8 +71,8 @@ func (c *cluster) open(t *testing.T, i int) {
 	c.serving[i].Store(c.nodes[i])
 }
 
-// hang delays the failure of a request across a partition, for long enough that the caller tries
-// another replica first.
+// hang blocks a request that crosses a partition before that request fails. The delay is long
+// enough for the caller to try another replica in the meantime.
 func hang(ctx context.Context) {
 	select {
 	case <-ctx.Done():

@@ -154,7 +154,8 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	}
 	s.Limit, s.Explain = 9, true
 	f := search(t, n, s)
-	// These are the adjustments of each hit, with "+" for a bonus and "-" for a penalty.
+	// These are the expected adjustments of each hit in wantIDs, with "+" for a bonus and "-" for a
+	// penalty.
 	for i, want := range []string{"+age", "+age", "", "+age-price", "+age"} {
 		got, sum := "", 0.0
 		for _, p := range f.Items[i].Explanation {

@@ -18,8 +18,8 @@ import (
 )
 
 // TestCompactionLosesNoListings restarts a node from the files that a crash at each step of a
-// compaction would leave, both with and without its indexes. Finally, it reshards the compacted
-// log.
+// compaction would leave, both with and without the node's indexes. Finally, it changes the number
+// of shards, so that new shards are built from the compacted log.
 func TestCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -80,7 +80,7 @@ func (r *filterReader) skipSpace() bool {
 	return r.pos > start
 }
 
-// consume skips s and returns true if the remaining text starts with it.
+// consume reports whether the remaining text starts with s. If so, it skips s.
 func (r *filterReader) consume(s string) bool {
 	ok := strings.HasPrefix(r.text[r.pos:], s)
 	if ok {
@@ -161,7 +161,8 @@ func (r *filterReader) readValue(stop string) (string, error) {
 	return "", r.fail(start, `unclosed quote; add a closing ", or write \" for a literal quote`)
 }
 
-// readRange reads a single value or a range of price or created_at into c.
+// readRange reads the value of a price or created_at condition, which is a single value or a range.
+// It sets c.Min and c.Max.
 func (r *filterReader) readRange(c *Condition) error {
 	start := r.pos
 	typed, err := r.readValue("")
@@ -193,7 +194,7 @@ func (r *filterReader) readRange(c *Condition) error {
 	return nil
 }
 
-// priceBounds parses one bound of a price range, and returns the price as both low and high. For an
+// priceBounds parses one bound of a price range, and returns that price in both results. For an
 // empty string, it returns the lowest and the highest possible price.
 func priceBounds(s string) (low, high int64, ok bool) {
 	if s == "" {
@@ -203,8 +204,9 @@ func priceBounds(s string) (low, high int64, ok bool) {
 	return int64(n), int64(n), err == nil
 }
 
-// timeBounds returns the first and the last millisecond of a day or an RFC 3339 time. It returns
-// the full range for an empty string.
+// timeBounds parses one bound of a time range. For a date, it returns the first and the last
+// millisecond of that day. For an RFC 3339 time, both results are that time. For an empty string,
+// it returns the earliest and the latest possible time.
 func timeBounds(s string, zone *time.Location) (first, last int64, ok bool) {
 	if s == "" {
 		return math.MinInt64, math.MaxInt64, true
@@ -261,7 +263,8 @@ func (c Condition) String() string {
 	return b.String()
 }
 
-// formatRange formats a range, and omits a bound that does not restrict it.
+// formatRange formats the range from low to high. It omits low if that equals lowest, and omits
+// high if that is math.MaxInt64, because such bounds restrict nothing.
 func formatRange(low, high, lowest int64, format func(int64) string) string {
 	if low == high {
 		return format(low)

@@ -13,9 +13,9 @@ import (
 // A Span is a range of bytes in a string.
 type Span struct{ Start, End int }
 
-// Highlight returns the ranges of s that match a word of the query. The ranges are in order and do
-// not touch. If a word contains the query word, as 삼천리자전거 and Kinderfahrrad do, the range
-// covers only that part.
+// Highlight returns the ranges of s that match a word of the query. The ranges are in order, and
+// are neither overlapping nor adjacent. If a longer word contains the query word, as Kinderfahrrad
+// contains fahrrad, the range covers only that part.
 func (q *Query) Highlight(s string) []Span {
 	var spans []Span
 	for _, h := range q.hits(s) {

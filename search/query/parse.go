@@ -23,8 +23,8 @@ const (
 	maxRewordedPatterns = 256
 )
 
-// SimilarSign after a word makes it also match similar words. It is a Unicode private use
-// character, so users do not type it.
+// SimilarSign is a suffix that makes a query word also match similar words. It is a Unicode private
+// use character, so users do not type it.
 const SimilarSign = "\ue000"
 
 const listSeparators = ",;/·、" // these separate words, except between two digits
@@ -64,8 +64,8 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	return &Query{root, p.patterns}, nil
 }
 
-// checkText rejects a string that is too long or is not valid UTF-8. The error calls the string by
-// the given kind, which is "query" or "filter".
+// checkText rejects a string that is too long or is not valid UTF-8. The argument kind is "query"
+// or "filter", and is used in the error message.
 func checkText(s string, maxBytes int, kind string) error {
 	if len(s) > maxBytes {
 		return errorAt(s, 0, "the %s is %d bytes long, which exceeds the limit of %d", kind, len(s), maxBytes)
@@ -142,7 +142,7 @@ func (p *parser) parseGroup() (*Node, error) {
 func isSeparator(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(listSeparators, r) }
 
 // join combines the non-nil children with op, and flattens children that have the same op. It
-// returns nil if there are none.
+// returns nil if all children are nil.
 func join(op Op, children []*Node) *Node {
 	n := &Node{Op: op}
 	for _, child := range children {
@@ -258,12 +258,13 @@ func nextToken(s string) string {
 	return s
 }
 
-// joinedWords matches words with hyphens or apostrophes between them, and any punctuation at the
-// end of a sentence.
+// joinedWords matches words that are joined by hyphens or apostrophes. A period, an exclamation
+// mark or a question mark may follow them.
 var joinedWords = regexp.MustCompile(`^([\pL\pN\pM]+(?:[-'’][\pL\pN\pM]+)+)[.!?]*$`)
 
-// leaf returns the node for the text at a byte offset: a word, a phrase if the text has several
-// words, or nil if it has none. It fails if the query then has too many words.
+// leaf returns the node for the typed text, which starts at the given byte offset of the query. The
+// node is a word, or a phrase if the text has several words. It is nil if the text has no words.
+// leaf fails if the query then has too many words.
 func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 	folded := string(text.Fold(nil, typed))
 	var words []string

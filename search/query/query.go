@@ -58,8 +58,8 @@ const (
 	Match
 )
 
-// A Node is a node of a query's syntax tree. And and Or have at least two children. No child has
-// the same Op as its parent.
+// A Node is a node of a query's syntax tree. A node whose Op is And or Or has at least two
+// children. No child has the same Op as its parent.
 type Node struct {
 	Op       Op
 	Children []*Node
@@ -71,8 +71,9 @@ type Leaf struct {
 	Patterns []*text.Pattern // one for each word
 	First    int             // the index of the first pattern in Query.Patterns
 
-	// Joined is the folded text of a phrase such as t-shirts or women's, if it was typed without
-	// quotes in the mode text.Parts. Package interpret adds its other spellings.
+	// Joined is the folded text of a phrase such as t-shirts or women's. It is set only if the
+	// phrase was typed without quotes, and the match mode is text.Parts. Package interpret uses it
+	// to add the phrase's other spellings.
 	Joined string
 }
 
@@ -109,8 +110,8 @@ func (q *Query) Plain() bool {
 	return q.Root != nil && !hasOperator(q.Root) && !slices.ContainsFunc(q.Root.Children, hasOperator)
 }
 
-// Reworded formats the query like String, but replaces some of its words. replacements maps a
-// pattern's index to the query text to use instead.
+// Reworded formats the query like String, but replaces some of its words. The map replacements has
+// the new query text for each word to replace, by the index of the word's pattern.
 func (q *Query) Reworded(replacements map[int]string) string {
 	if q.Root == nil {
 		return ""

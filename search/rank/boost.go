@@ -3,7 +3,7 @@ package rank
 // Age and price adjust a score by a percentage of its text score, so they decide only between
 // listings that match about equally well.
 const (
-	newBonusPercent           = 4 // for the first week; one point less in each later week
+	newBonusPercent           = 4 // in a listing's first week; falls by 1 each week
 	placeholderPenaltyPercent = 20
 	weekMillis                = 7 * 24 * 60 * 60 * 1000
 )
@@ -38,8 +38,13 @@ func (r *Scorer) pricePenalty(textScore, price int64) int64 {
 }
 
 // isPlaceholder reports whether a price in won was probably entered only because the form requires
-// a price. That is true for 1 and 11, and for three or more digits that are all the same, as in
-// 999999, or count up from 1, as in 1234. A free item costs 0, which is not a placeholder.
+// a price. These prices are placeholders:
+//
+//   - 1 and 11
+//   - three or more equal digits, such as 999999
+//   - three or more digits that count up from 1, such as 1234
+//
+// A free item costs 0, which is not a placeholder.
 func isPlaceholder(price int64) bool {
 	last := price % 10
 	if price <= 0 || last == 0 { // most prices are round

@@ -18,8 +18,9 @@
 // A weak match, such as a plural or another spelling, gets only a tenth of the usual advantage of
 // a short field. It therefore does not outrank an exact match in a title of ordinary length.
 //
-// If Scoring.Now is set, age and price adjust the sum. In its first four weeks, a listing gains 4%,
-// 3%, 2% and 1%. A listing with a placeholder price, such as 1, 1234 or 99999999, loses 20%.
+// If Scoring.Now is set, age and price adjust the sum. A listing gains 4% in its first week, 3% in
+// its second, 2% in its third and 1% in its fourth. A listing with a placeholder price, such as 1,
+// 1234 or 99999999, loses 20%.
 //
 // Each term is rounded to a fixed-point number before it is added. The sum therefore does not
 // depend on the order of addition, and bounds, ties and cursors are exactly the same on every node.
@@ -50,8 +51,9 @@ var weights = [Fields]float64{1, 0.4}
 // Unit is the fixed-point representation of the score 1.
 const Unit = 1 << 32
 
-// These limits cap the occurrences of a word in a field, the total weight of the words that match
-// a pattern, and the number of words.
+// These limits apply to each field of a listing. MaxOccurrences caps the occurrences of one word.
+// MaxEighths caps the total weight of the words that match a pattern. MaxLength caps the number of
+// words.
 const (
 	MaxOccurrences = 255
 	MaxEighths     = 1<<16 - 1
@@ -93,9 +95,10 @@ func New(s Scoring) *Scorer {
 	return r
 }
 
-// PatternScore returns the contribution of pattern i to a listing's fixed-point score. For each
-// field, eighths has the weight of the matching words (see text.Class.Eighths), and lengths has the
-// number of words. The result never decreases when a weight increases or a length decreases.
+// PatternScore returns the contribution of pattern i to a listing's fixed-point score. The argument
+// eighths has the weight of the matching words in each field (see text.Class.Eighths). The argument
+// lengths has the number of words in each field. The result never decreases when a weight increases
+// or a length decreases.
 func (r *Scorer) PatternScore(i int, eighths, lengths [Fields]int) int64 {
 	tf := 0.0
 	for f := range Fields {

@@ -39,7 +39,7 @@ var markerWords = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
 type Load struct {
 	Model
 	Client            servetest.Client // takes complete URLs
-	Steady            bool             // no faults: every request must succeed, with complete results
+	Steady            bool             // no faults, so all requests must fully succeed
 	Complete, Partial atomic.Int64     // the number of results; all pages of a search count as one
 
 	t                testing.TB
@@ -152,7 +152,8 @@ func (l *Load) write(ctx context.Context, w *writer, server *Process) {
 	w.body = ""
 }
 
-// decode reads a successful response. It fails the test and returns false for any other.
+// decode decodes the JSON body of a successful response into result. For any other response, it
+// fails the test and returns false.
 func (l *Load) decode(reply *servetest.Reply, result any) bool {
 	ok := reply.Status == http.StatusOK && json.Unmarshal([]byte(reply.Body), result) == nil
 	if !ok {

@@ -47,8 +47,8 @@ type state struct {
 	sent, acknowledged time.Time
 }
 
-// begin records writes that are about to be sent. A nil listing is a deletion. The caller calls
-// done with the position in the acknowledgment.
+// begin records writes that are about to be sent. A nil listing is a deletion. When the server
+// acknowledges the writes, the caller must call done with the log position from the response.
 func (m *Model) begin(writes map[string]*Listing) (done func(position string) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,9 +109,12 @@ func (m *Model) possibleStates(id string, since, until time.Time) (all []*Listin
 	return append(all, nil)
 }
 
-// Check verifies the results of a search that ran in the given time range. It returns an error for
-// a duplicate, for a version that the listing cannot have had then, and for a listing that does not
-// match. If complete is set, it also returns an error for a missing listing.
+// Check verifies the results of a search that ran in the given time range. It returns an error if:
+//
+//   - a listing appears twice
+//   - a listing appears in a version that it cannot have had in that time range
+//   - a listing does not match the query
+//   - complete is set, and a listing is missing
 func (m *Model) Check(q *Query, since, until time.Time, got []Listing, complete bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -144,7 +147,7 @@ func (m *Model) Check(q *Query, since, until time.Time, got []Listing, complete 
 func describe(possible []*Listing) string {
 	var texts []string
 	for _, l := range possible {
-		texts = append(texts, fmt.Sprintf("%+v", l)) // <nil> if it was not there
+		texts = append(texts, fmt.Sprintf("%+v", l)) // <nil> if the listing did not exist
 	}
 	return strings.Join(texts, ", or before that ")
 }

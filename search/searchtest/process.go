@@ -70,7 +70,8 @@ func (p *Process) Damage(t testing.TB, alsoIndex bool) (file string) {
 	}
 	end := len(largest)
 	if !alsoIndex {
-		// Read the length of the documents from the segment's footer.
+		// The documents are at the start of the file. Their length is in the footer, 12 bytes
+		// before the end.
 		end = int(binary.LittleEndian.Uint64(largest[end-12:]))
 	}
 	const strideBytes = 500

@@ -47,8 +47,8 @@ func (l *Load) Search(ctx context.Context, server *Process, parameters url.Value
 	return p
 }
 
-// Walk requests all pages of a search, each from a random one of the nodes, and checks the results
-// against the model. It returns false if a request failed or a page was incomplete.
+// Walk requests all pages of a search, and checks the results against the model. It picks a random
+// node for each page. It returns false if a request failed or a page was incomplete.
 func (l *Load) Walk(ctx context.Context, q *Query, rng *rand.Rand, nodes ...*Process) bool {
 	since, position := l.snapshot()
 	var until time.Time
@@ -92,8 +92,8 @@ func (l *Load) Walk(ctx context.Context, q *Query, rng *rand.Rand, nodes ...*Pro
 // Everything is the search that matches all listings.
 var Everything = &Query{url.Values{}, func(*Listing) bool { return true }}
 
-// randomSearch runs and checks a search by region, by distance, by word or for everything, or a
-// lookup by ID.
+// randomSearch runs one random request and checks the result. The request is a search by region, by
+// distance or by word, a search for all listings, or a lookup by ID.
 func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process) {
 	r, word := &l.regions[rng.IntN(len(l.regions))], markerWords[rng.IntN(len(markerWords))]
 	q := Everything
@@ -130,8 +130,8 @@ func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process
 	l.Walk(ctx, q, rng, l.nodes...)
 }
 
-// lookUp requests one listing from a node, and checks it. A search with min_position first makes
-// the node apply all acknowledged writes.
+// lookUp requests one listing from a node, and checks it. Before that, it sends a search with
+// min_position, which makes the node apply all acknowledged writes.
 func (l *Load) lookUp(ctx context.Context, id string, server *Process) {
 	since, position := l.snapshot()
 	// This search queries only one shard, so other nodes can still lag, and the lookup must cope

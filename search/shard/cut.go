@@ -7,21 +7,28 @@ import (
 	"slices"
 )
 
-// The regions are partitioned on several levels, as in graph partitioners (G. Karypis, V. Kumar, A
-// fast and high quality multilevel scheme for partitioning irregular graphs, 1998). First, regions
-// that the same queries need are merged into larger and larger pieces, until there is one piece per
-// shard. Then each level is refined, from the largest pieces to single regions, by moving pieces to
-// an adjacent shard at random. A move becomes less likely with its cost and with time (S.
-// Kirkpatrick, C. D. Gelatt, M. P. Vecchi, Optimization by simulated annealing, 1983). Entire towns
-// therefore move before single regions do. No move may disconnect a shard.
+// The regions are partitioned on several levels, as in graph partitioners [1]. First, regions that
+// the same queries need are merged into larger and larger pieces, until there is one piece per
+// shard. Then each level is refined, from the largest pieces to single regions, so entire towns
+// move before single regions do.
+//
+// A level is refined by simulated annealing [2], which moves random pieces to an adjacent shard.
+// The more a move costs, and the later it is tried, the less likely it is to be accepted. No move
+// may disconnect a shard.
 //
 // The cost is the average number of shards per query, plus each shard's squared deviation from the
 // mean load.
+//
+// [1] G. Karypis, V. Kumar, A fast and high quality multilevel scheme for partitioning irregular
+// graphs, 1998.
+//
+// [2] S. Kirkpatrick, C. D. Gelatt, M. P. Vecchi, Optimization by simulated annealing, 1983.
 
 const (
 	movesPerPiece = 200 // the number of attempted moves per piece on each level
-	// The temperatures apply at the start and at the end of a level. A move whose cost equals the
-	// temperature divided by the number of pieces is accepted with probability 1/e.
+	// The annealing of a level starts at startTemperature and cools to endTemperature. If a move's
+	// cost equals the temperature divided by the number of pieces, the move is accepted with
+	// probability 1/e.
 	startTemperature = 3.0
 	endTemperature   = 0.1
 	moveCost         = 0.1 // the cost of moving all documents, in shards per query
@@ -89,17 +96,17 @@ func (g *regionGraph) finestLevel(k int) *level {
 	return l
 }
 
-// matchPieces pairs adjacent pieces that the same queries need, preferring light pieces. It then
-// attaches each unpaired piece to an adjacent pair. At least k groups remain. It returns the group
-// of each piece, and the number of groups.
+// matchPieces groups the pieces for the next level. It pairs adjacent pieces that the same queries
+// need, and prefers pieces with a low load. It then attaches each unpaired piece to an adjacent
+// pair. At least k groups remain. It returns the group of each piece, and the number of groups.
 func (l *level) matchPieces(k int) ([]int32, int) {
 	type pair struct {
 		affinity float64
 		a, b     int32
 	}
 	var pairs []pair
-	// marks[region] is set to a+1 if the region's queries need piece a. The value changes with a,
-	// so the slice never has to be cleared.
+	// marks[region] equals a+1 if the region's queries need the piece a of the loop below. Each
+	// piece uses a different mark, so the slice never has to be cleared.
 	marks := make([]int32, len(l.queryShares))
 	for a := range l.edges {
 		for _, region := range l.neededBy[a] {
@@ -136,7 +143,8 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 	return groups.setNumbers(), groups.count
 }
 
-// coarsen returns the next level, which has n pieces. parent maps each piece of l to one of them.
+// coarsen returns the next level, which has n pieces. Piece i of l becomes part of piece parent[i]
+// of the next level.
 func (l *level) coarsen(parent []int32, n int) *level {
 	coarse := &level{
 		loads:       make([]float64, n),

@@ -10,8 +10,9 @@ const (
 	queryKm            = 6  // the planner assumes that a query covers a circle of this radius
 	neighborCandidates = 24 // derived neighbors are chosen from this many nearest regions
 	// Two regions are assumed to have sea between them, and so are not neighbors, if their distance
-	// exceeds both seaKm and seaFactor times the shortest distance from either of them to any
-	// region.
+	// exceeds both of these limits:
+	//   - seaKm
+	//   - seaFactor times the shortest distance from either of the two regions to any other region
 	seaKm     = 25
 	seaFactor = 4
 )
@@ -128,8 +129,8 @@ func (g *regionGraph) gabrielNeighbors() [][]int32 {
 }
 
 // connectComponents returns the neighbor lists with extra edges that make the graph connected. It
-// connects each component except the largest, smallest first, to the nearest region outside it, and
-// then treats the two components as one.
+// handles all components except the largest, starting with the smallest. It adds an edge from each
+// to the nearest region outside it, and from then on treats the two connected components as one.
 func (g *regionGraph) connectComponents() [][]int32 {
 	edges, sets := make([][]int32, len(g.neighbors)), newUnionFind(len(g.neighbors))
 	for i, others := range g.neighbors {
@@ -155,13 +156,13 @@ func (g *regionGraph) connectComponents() [][]int32 {
 	return edges
 }
 
-// shortestBridge returns the closest pair of a region in regions and a region in another component.
-// Another component must exist.
+// shortestBridge returns the shortest link from one of the given regions to a region in another
+// component. Another component must exist.
 func (g *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int32) {
 	shortest := math.Inf(1)
 	for _, i := range regions {
-		// Double the search radius until it has covered the length of the shortest bridge so far.
-		// The distances are squared, and km/2 is the previous radius.
+		// Double the search radius until the previous radius, km/2, is at least as long as the
+		// shortest bridge so far. The variable shortest is a squared distance.
 		for km := 1.0; km*km/4 < shortest; km *= 2 {
 			for j, km2 := range g.within(int(i), km) {
 				if km2 < shortest && componentOf[j] != componentOf[i] {

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	maxCellKm   = 8  // the radius of a cell that no other region limits
+	maxCellKm   = 8  // the radius of a cell without nearby regions
 	cellCorners = 12 // the number of corners of such a cell
 	kmPerLat    = 111.2
 )
@@ -14,7 +14,8 @@ const (
 // A planePoint is a position on a map, in km to the east and to the north.
 type planePoint struct{ x, y float64 }
 
-// A planMap is a plan projected onto a plane.
+// A planMap is a plan projected onto a plane. Each region is drawn as a polygon, which is called
+// its cell.
 type planMap struct {
 	*regionGraph
 	kmPerLon float64
@@ -33,6 +34,7 @@ func newPlanMap(regions []Region, p *Plan) *planMap {
 		south, north = min(south, r.Lat), max(north, r.Lat)
 	}
 	m.kmPerLon = kmPerLat * math.Cos((south+north)/2*math.Pi/180)
+	// Build a table without nodes, only to look up each region's shard.
 	shardByID := NewTable(0, p, nil, 0, nil).shardByRegion
 	for i, r := range m.regions {
 		m.centers = append(m.centers, planePoint{r.Lon * m.kmPerLon, r.Lat * kmPerLat})

@@ -6,7 +6,7 @@ import (
 )
 
 // A shard moves to another node only if the loads of the two nodes differ by more than the shard's
-// own load plus maxImbalance. The value is half the load of an average shard.
+// own load plus maxImbalance. An average shard has a load of 1.
 const maxImbalance = 0.5
 
 // A placement assigns shards to nodes, both of which it refers to by index.
@@ -16,9 +16,9 @@ type placement struct {
 	nodeLoads []float64 // the total load of each node's shards
 }
 
-// placeShards assigns shards with the given loads to nodes. The results have no regions yet. A
-// shard stays on the nodes that hold it in the previous table, unless that leaves the nodes
-// unbalanced.
+// placeShards assigns shards with the given loads to nodes. It leaves the Regions of each result
+// empty. A shard stays on the nodes that hold it in the previous table, unless that leaves the
+// nodes unbalanced.
 func placeShards(loads []float64, nodes []string, replicas int, previous *Table) []Placed {
 	p := &placement{
 		loads:     loads,
@@ -101,8 +101,9 @@ func (p *placement) rebalanceOnce() bool {
 	return true
 }
 
-// balanceFirstReplicas reorders each shard's nodes. Searches go to a shard's first replica, so each
-// node should be the first replica for about the same load.
+// balanceFirstReplicas reorders each shard's nodes. Searches go to a shard's first replica. The
+// shards for which a node is the first replica should therefore have about the same total load on
+// every node.
 func (p *placement) balanceFirstReplicas() {
 	firstLoads := make([]float64, len(p.nodeLoads))
 	for i, holders := range p.replicas {

@@ -63,12 +63,12 @@ type Measures struct {
 	// MaxOverMean is the highest load divided by the mean. A single heavy region raises it, because
 	// regions cannot be split.
 	MaxOverMean float64 `json:"max_over_mean"`
-	// ShardsPerQuery is the average number of shards that a circle of 6 km around a region needs,
-	// weighted by queries.
+	// ShardsPerQuery is the average number of shards that a search needs if it covers a circle of 6
+	// km around a region. The average is weighted by each region's number of queries.
 	ShardsPerQuery float64 `json:"shards_per_query"`
 	DocumentsMoved float64 `json:"documents_moved"` // the share of documents that change their shard
-	// Islands counts the extra pieces of shards that are not connected. It is 0 if every shard is
-	// one connected area.
+	// Islands is the number of connected areas in all shards, minus one for each shard that has
+	// regions. It is 0 if every shard is one connected area.
 	Islands int `json:"islands"`
 }
 
@@ -143,8 +143,8 @@ func (t *Table) Plan(regions []Region, w Weights) *Plan {
 	return g.buildPlan(g.shardsIn(t), len(t.Shards), nil)
 }
 
-// buildPlan converts the shard of each region to a Plan. It computes the measures from their
-// definitions, independently of the annealer's estimates.
+// buildPlan returns the Plan in which region i belongs to shard[i]. It computes the measures from
+// their definitions, independently of the annealer's estimates.
 func (g *regionGraph) buildPlan(shard []int32, k int, previous *Table) *Plan {
 	p := &Plan{
 		K:       k,

@@ -69,13 +69,15 @@ func (g *regionGraph) renumber(shard []int32, k int, previous *Table) []int32 {
 	return shard
 }
 
-// maxAssignment assigns a different column to each row of a square matrix, so that the sum of their
-// values is as large as possible. It uses the Hungarian method (H. W. Kuhn, 1955), and adds one row
-// at a time along a shortest augmenting path (R. Jonker, A. Volgenant, 1987).
+// maxAssignment assigns a different column to each row of a square matrix, so that the sum of the
+// selected values is as large as possible. It returns the column of each row. It uses the Hungarian
+// method (H. W. Kuhn, 1955), and adds one row at a time along a shortest augmenting path (R.
+// Jonker, A. Volgenant, 1987).
 func maxAssignment(values [][]float64) []int32 {
 	n := len(values)
 	rowPrice, colPrice := make([]float64, n), make([]float64, n+1)
-	// row has the row of each column. The extra column n holds the row that is being added.
+	// row[col] is the row that is assigned to a column, or -1. The extra column n holds the row
+	// that is being added.
 	row := slices.Repeat([]int{-1}, n+1)
 	for r := range n {
 		previous, done := make([]int, n), make([]bool, n+1)

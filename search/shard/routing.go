@@ -20,8 +20,9 @@ func RoutingValue(shard, shards int) string {
 	}
 }
 
-// shardForRouting returns the shard that Elasticsearch chooses for a routing value. The value's
-// hash selects a routing shard, and each shard has an equal range of those.
+// shardForRouting returns the shard that Elasticsearch chooses for a routing value. Elasticsearch
+// divides each shard into the same number of routing shards. The value's hash selects one routing
+// shard.
 func shardForRouting(routing string, shards int) int {
 	total := routingShards(shards)
 	hash := int(int32(murmur3(routing)))
@@ -29,12 +30,13 @@ func shardForRouting(routing string, shards int) int {
 	return routingShard / (total / shards)
 }
 
-// routingShards returns the default index.number_of_routing_shards. That is the number of shards,
-// doubled as often as possible without exceeding 1024, but at least once
-// (MetadataCreateIndexService.calculateNumRoutingShards, since version 7.0).
+// routingShards returns the default of Elasticsearch's setting index.number_of_routing_shards. The
+// default is the number of shards, doubled as often as possible without exceeding 1024, but at
+// least once. The source is MetadataCreateIndexService.calculateNumRoutingShards in Elasticsearch
+// 7.0 and later.
 func routingShards(shards int) int { return shards << max(1, 10-bits.Len(uint(shards-1))) }
 
-// murmur3 returns A. Appleby's MurmurHash3_x86_32, with seed 0, of s encoded as UTF-16LE.
+// murmur3 encodes s as UTF-16LE, and hashes it with A. Appleby's MurmurHash3_x86_32 and the seed 0.
 func murmur3(s string) uint32 {
 	const c1, c2 = 0xcc9e2d51, 0x1b873593
 	units := utf16.Encode([]rune(s))

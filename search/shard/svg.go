@@ -15,7 +15,7 @@ const (
 	legendWidth       = 310 // the width of one column of the legend
 	legendLineHeight  = 22
 	hueCount          = 16
-	enoughHueDistance = 3 // hues this many steps apart are easy to tell apart
+	enoughHueDistance = 3 // hues this many steps apart are easy to distinguish
 )
 
 const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(prefers-color-scheme:dark){.shards{color:#ddd}}` +
@@ -93,8 +93,8 @@ func svgPath(polygon []planePoint, toPixels func(planePoint) (x, y int)) string 
 	return string(b)
 }
 
-// shardColors chooses a color for each of k shards. Among the hues that differ enough from those of
-// adjacent shards, it picks the least used.
+// shardColors chooses a color for each of k shards. It considers the hues that differ enough from
+// the hues of the adjacent shards, and picks the least used one.
 func (m *planMap) shardColors(k int) []string {
 	adjacentHues := make([][hueCount]bool, k) // for each shard, the hues of the adjacent shards so far
 	hues, used := make([]int, k), [hueCount]int{}
@@ -107,7 +107,7 @@ func (m *planMap) shardColors(k int) []string {
 					distance = min(distance, d, hueCount-d)
 				}
 			}
-			// Distance decides first, because no hue is used as often as MaxShards times.
+			// A greater distance always wins, because used[hue] is less than MaxShards.
 			if score := distance*MaxShards - used[hue]; score > bestScore {
 				best, bestScore = hue, score
 			}
@@ -129,8 +129,8 @@ func (m *planMap) shardColors(k int) []string {
 	return cssColors
 }
 
-// labelRegions returns the region on which to draw each shard's number, which is the one closest to
-// the shard's centroid. It is -1 for an empty shard.
+// labelRegions returns, for each shard, the region on which to draw the shard's number. That is the
+// region closest to the shard's centroid, or -1 if the shard is empty.
 func (m *planMap) labelRegions(k int) []int {
 	sums, areas, best := make([]planePoint, k), make([]float64, k), slices.Repeat([]int{-1}, k)
 	for i, s := range m.shard {

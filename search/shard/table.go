@@ -31,10 +31,10 @@ type Placed struct {
 	Nodes   []string `json:"nodes"`   // the first is queried first
 }
 
-// NewTable returns the table for a plan. It assigns each shard to the given number of replicas, or
-// to all nodes if there are fewer. It moves as few shards as possible away from their nodes in the
-// previous table, which may be nil. If the plan has no regions, all regions are routed by their
-// hash.
+// NewTable returns the table for a plan. It assigns each shard to as many nodes as replicas
+// specifies, or to all nodes if there are fewer. It moves as few shards as possible away from their
+// nodes in the previous table, which may be nil. If the plan has no regions, all regions are routed
+// by their hash.
 func NewTable(version uint64, p *Plan, nodes []string, replicas int, previous *Table) *Table {
 	loads := slices.Repeat([]float64{1}, p.K)
 	copy(loads, p.Loads)
@@ -121,7 +121,7 @@ func (t *Table) Verify(key []byte) error {
 
 func (t *Table) mac(key []byte) []byte {
 	mac := hmac.New(sha256.New, key)
-	// The prefix separates tables from other data that the key signs.
+	// The prefix keeps a table's signature from being valid for other data.
 	mac.Write(mustMarshal([]any{"search table", t.Version, t.Shards}))
 	return mac.Sum(nil)
 }
