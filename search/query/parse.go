@@ -61,7 +61,7 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	if err != nil {
 		return nil, err
 	}
-	return &Query{root, p.patterns}, nil
+	return &Query{Root: root, Patterns: p.patterns}, nil
 }
 
 // checkText rejects a string that is too long or is not valid UTF-8. The argument kind is "query"
@@ -116,7 +116,8 @@ func (p *parser) parseGroup() (*Node, error) {
 	var alternatives, conjuncts []*Node // the finished operands of OR, and the operands since the last OR
 	for negated := false; ; {
 		p.pos = len(p.text) - len(strings.TrimLeftFunc(p.text[p.pos:], isSeparator))
-		if p.pos == len(p.text) || p.text[p.pos] == ')' && p.depth > 0 {
+		atEnd := p.pos == len(p.text)
+		if atEnd || (p.text[p.pos] == ')' && p.depth > 0) {
 			return join(Or, append(alternatives, join(And, conjuncts))), nil
 		}
 		switch p.parseOperator() {
@@ -286,5 +287,5 @@ func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 	for _, word := range words {
 		p.patterns = append(p.patterns, text.Compile(word, mode))
 	}
-	return &Node{Op: Match, Leaf: &Leaf{p.patterns[first:], first, joined}}, nil
+	return &Node{Op: Match, Leaf: &Leaf{Patterns: p.patterns[first:], First: first, Joined: joined}}, nil
 }

@@ -38,9 +38,11 @@ var markerWords = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
 // response.
 type Load struct {
 	Model
-	Client            servetest.Client // takes complete URLs
-	Steady            bool             // no faults, so all requests must fully succeed
-	Complete, Partial atomic.Int64     // the number of results; all pages of a search count as one
+	Client servetest.Client // takes complete URLs
+	Steady bool             // no faults, so all requests must fully succeed
+	// Complete and Partial count the searches with complete and with incomplete results. All
+	// pages of a search count as one.
+	Complete, Partial atomic.Int64
 
 	t                testing.TB
 	seed             uint64
@@ -123,10 +125,15 @@ func (w *writer) composeBatch(m *Model, count int) {
 			d = w.nextListing()
 		}
 		listing := &Listing{
-			id,
-			d.Title + " " + markerWords[w.rng.IntN(len(markerWords))],
-			d.Body, d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
-			time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano),
+			ID:       id,
+			Title:    d.Title + " " + markerWords[w.rng.IntN(len(markerWords))],
+			Body:     d.Body,
+			Category: d.Category,
+			Price:    max(d.Price, 0),
+			Region:   d.Region,
+			Lon:      d.Lon,
+			Lat:      d.Lat,
+			Created:  time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano),
 		}
 		writes[id] = listing
 		json.NewEncoder(&lines).Encode(listing)

@@ -178,7 +178,9 @@ type annealer struct {
 	// needs.
 	needs []uint16
 
-	visit int32 // numbers the calls of staysConnected, which marks pieces in seen with it
+	// These fields are scratch space for staysConnected. Each call increments visit, and sets
+	// seen[piece] to that number for each piece that it reaches.
+	visit int32
 	seen  []int32
 	queue []int32
 }

@@ -112,7 +112,10 @@ func GeoJSON(regions []Region, p *Plan) []byte {
 			properties["shard"] = m.shard[i]
 		}
 		features = append(features, feature{
-			"Feature", r.ID, geometry{"Polygon", [][][2]float64{ring}}, properties,
+			Type:       "Feature",
+			ID:         r.ID,
+			Geometry:   geometry{Type: "Polygon", Coordinates: [][][2]float64{ring}},
+			Properties: properties,
 		})
 	}
 	return mustMarshal(map[string]any{"type": "FeatureCollection", "features": features})
