@@ -37,8 +37,8 @@ function changeSearch(changes, { isTyping = false } = {}) {
 
 const quote = (text) => '"' + text.replace(/[\\"]/g, '\\$&') + '"';
 
-// searchPath returns the path and query of the request for some criteria. extra has further
-// parameters, such as the limit.
+// searchPath returns the path and query of the request for some criteria. The argument extra
+// has further parameters, such as the limit.
 function searchPath({ q, place, km, category, price, sort }, extra) {
   const parameters = new URLSearchParams({ facet: 'category', count: true });
   if (q) parameters.set('q', q);

@@ -51,8 +51,8 @@ $('place').oninput = () => {
 $('km').onchange = () => changeSearch({ km: $('km').value });
 $('sort').onchange = () => changeSearch({ sort: $('sort').value });
 
-// showForm updates the controls from the criteria. It leaves the query field alone, because the
-// user may be composing a syllable there.
+// showForm updates the controls from the criteria. It does not change the query field, because the
+// user might be composing a syllable there.
 function showForm() {
   const region = regions.get(criteria.place);
   const placeText = region ? regionLabel(region) : criteria.place;
@@ -64,9 +64,9 @@ function showForm() {
   siteHeader.setTitle(criteria.q ? `${criteria.q} · 동네 search` : '동네 search');
 }
 
-// showFilters lists the categories and price ranges. facets has a { value, count } for each
-// category with results. Selected categories without results are listed too, so that they can be
-// deselected.
+// showFilters lists the categories and price ranges. The array facets has one { value, count }
+// for each category with results. Selected categories without results are listed too, so that they
+// can be deselected.
 function showFilters(facets) {
   const activeCount = criteria.category.length + (criteria.price ? 1 : 0);
   $('filters').querySelector('summary').textContent = `${t('filters')} ${activeCount || ''}`;

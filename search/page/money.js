@@ -20,8 +20,8 @@ function formatMoney(amount, decimals) {
   }).format(amount);
 }
 
-// formatPrice formats a price in minor units. It passes a string such as "999e-2" instead of
-// dividing, to avoid rounding errors.
+// formatPrice formats a price in minor units. Dividing the price could cause rounding errors, so it
+// passes a string such as "999e-2" to the formatter.
 const formatPrice = (price) => formatMoney(`${price}e-${currency.decimals}`, currency.decimals);
 
 // toMinorUnits converts a price range from the URL, such as 9.99..50, to the units of the API. A
@@ -33,7 +33,8 @@ function toMinorUnits(range) {
   });
 }
 
-// The upper bound of the lowest price range, with the currencies that use it. All others use 10.
+// A currency's price step is the upper bound of its lowest price range. Each key here is a step,
+// and its value lists the currencies with that step. All other currencies have a step of 10.
 const currenciesByPriceStep = {
   100: 'CZK DKK EGP HKD INR MXN NOK PHP RUB SEK THB TRY TWD UAH ZAR',
   1_000: 'HUF ISK JPY KES LKR PKR RSD',

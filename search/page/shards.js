@@ -94,8 +94,8 @@ function otherPlanCard(plan) {
   );
 }
 
-// planCard returns a card with a plan's map and figures. version is part of the image's URL, so
-// that the browser does not reuse the image of a previously active plan.
+// planCard returns a card with a plan's map and figures. The given version becomes part of the
+// image's URL, so that the browser does not reuse the image of a previously active plan.
 function planCard(title, plan, version, actionButton) {
   const query = new URLSearchParams({ ...plan.weights, version });
   const src = `shards/plans/${encodeURIComponent(plan.id)}/map?${query}`;

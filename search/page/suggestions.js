@@ -55,8 +55,8 @@ function acceptSuggestion(word) {
   updateSuggestions();
 }
 
-// moveActiveSuggestion highlights the next (1) or previous (-1) option. The cycle has one extra
-// position after the last option, at which none is highlighted.
+// moveActiveSuggestion highlights the next option if step is 1, or the previous one if it is -1.
+// Between the last and the first option is one extra position, at which none is highlighted.
 function moveActiveSuggestion(options, step) {
   const positions = options.length + 1;
   activeSuggestion = (activeSuggestion + step + positions) % positions;
