@@ -133,11 +133,11 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	c.nodes[0].Close()
 	c.open(t, 0) // after the restart, it does not know the sizes of the remote shards
 	f, err = c.nodes[0].Search(t.Context(), node.Search{})
-	v := f.Coverage
-	if err != nil || v.Complete || math.Abs(v.DocShare-float64(v.Answered)/float64(v.ShardsTotal)) > 1e-9 {
+	restartedCoverage := f.Coverage
+	if err != nil || restartedCoverage.Complete || math.Abs(restartedCoverage.DocShare-float64(restartedCoverage.Answered)/float64(restartedCoverage.ShardsTotal)) > 1e-9 {
 		t.Errorf("Search with unknown shard sizes: coverage %+v, error %v; "+
 			"want a DocShare equal to the share of shards",
-			v, err)
+			restartedCoverage, err)
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)

@@ -15,9 +15,9 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), searchTimeout)
 		defer cancel()
-		l, endless := newSearchLimiter(1), 4*runtime.GOMAXPROCS(0)
-		results := make(chan error, endless)
-		for range endless {
+		l, endlessCount := newSearchLimiter(1), 4*runtime.GOMAXPROCS(0)
+		results := make(chan error, endlessCount)
+		for range endlessCount {
 			go func() {
 				results <- l.run(ctx, func(ctx context.Context) error {
 					<-ctx.Done()
@@ -35,14 +35,14 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 			}
 		}
 		busy := 0
-		for range endless {
+		for range endlessCount {
 			if err := <-results; errors.Is(err, ErrBusy) {
 				busy++
 			} else if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("run of an endless search = %v, want ErrBusy or DeadlineExceeded", err)
 			}
 		}
-		if want := endless - cap(l.heavy); busy != want {
+		if want := endlessCount - cap(l.heavy); busy != want {
 			t.Errorf("%d endless searches were rejected, want %d", busy, want)
 		}
 		if len(l.light)+len(l.heavy) > 0 || l.waiting.Load() != 0 {

@@ -69,20 +69,20 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 		return regions, nil
 	}
 	calls := 0
-	first, err := n.Relocate(t.Context(), func(ctx context.Context, places [][2]float64) ([]string, error) {
+	movedFirst, err := n.Relocate(t.Context(), func(ctx context.Context, places [][2]float64) ([]string, error) {
 		calls++
 		if calls == 2 { // simulates a crash
 			return nil, errors.New("away")
 		}
 		return newBorders(ctx, places)
 	}, firstReplicasOnly)
-	if err == nil || first != 500-concurrent { // one batch
-		t.Errorf("interrupted Relocate() = %d, %v, want 498 and an error", first, err)
+	if err == nil || movedFirst != 500-concurrent { // one batch
+		t.Errorf("interrupted Relocate() = %d, %v, want 498 and an error", movedFirst, err)
 	}
 	moved, err := n.Relocate(t.Context(), newBorders, firstReplicasOnly)
-	if want := count - outside - concurrent; first+moved != want || err != nil {
+	if want := count - outside - concurrent; movedFirst+moved != want || err != nil {
 		t.Errorf("Relocate moved %d and then %d listings, want %d in total; error %v",
-			first, moved, want, err)
+			movedFirst, moved, want, err)
 	}
 	if moved, err := n.Relocate(t.Context(), newBorders, allLocalShards); moved != 0 || err != nil {
 		t.Errorf("third Relocate() = %d, %v, want 0", moved, err)

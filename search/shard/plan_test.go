@@ -138,9 +138,9 @@ func remeasure(regions []shard.Region, p *shard.Plan, previous *shard.Table) *sh
 }
 
 func haversine(a, b shard.Region) float64 {
-	half := func(a, b float64) float64 { return math.Pow(math.Sin((a-b)*math.Pi/360), 2) }
-	return 2 * 6371.009 * math.Asin(math.Sqrt(half(a.Lat, b.Lat)+
-		math.Cos(a.Lat*math.Pi/180)*math.Cos(b.Lat*math.Pi/180)*half(a.Lon, b.Lon)))
+	haversineOfDifference := func(a, b float64) float64 { return math.Pow(math.Sin((a-b)*math.Pi/360), 2) }
+	return 2 * 6371.009 * math.Asin(math.Sqrt(haversineOfDifference(a.Lat, b.Lat)+
+		math.Cos(a.Lat*math.Pi/180)*math.Cos(b.Lat*math.Pi/180)*haversineOfDifference(a.Lon, b.Lon)))
 }
 
 // countComponents returns the number of connected components, using only edges within a shard.
