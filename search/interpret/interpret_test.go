@@ -50,7 +50,8 @@ func (v vocabulary) Scoring(q *query.Query) rank.Scoring {
 }
 
 // search runs a query on some titles, without an index and without the built-in synonyms. It
-// returns the distinct hits from best to worst, each followed by "-word" for a word that it lacks.
+// returns the distinct titles that it finds, from best to worst. If a title lacks a query word, a
+// minus sign and that word are appended, as in "kinder -fahrrad".
 func search(t *testing.T, titles []string, typed string) []string {
 	t.Helper()
 	words := vocabulary{counts: map[string]int64{}, documents: int64(len(titles))}
@@ -106,6 +107,7 @@ func wantHits(t *testing.T, titles []string, typed string, want ...string) {
 }
 
 func TestLoanwordSpellings(t *testing.T) {
+	// Each pair has two spellings of the same word.
 	const pairs = `케이크/케익 자켓/재킷 캐리어/케리어 쇼파/소파 초콜릿/초콜렛 초콜릿/초코렛 텔레비전/텔레비젼
 		메트리스/매트리스 주스/쥬스 슈트/수트 브러시/브러쉬 셰이크/쉐이크 워크숍/워크샵 메시지/메세지
 		리모컨/리모콘 디지털/디지탈 센터/센타 캐러멜/카라멜 선글라스/썬글라스 프라이팬/후라이팬 로봇/로보트
@@ -122,6 +124,7 @@ func TestLoanwordSpellings(t *testing.T) {
 }
 
 func TestDifferentWordsStayApart(t *testing.T) {
+	// Each pair has two words that look similar, but have different meanings.
 	const pairs = `개/게 모래/모레 결재/결제 재고/제고 팬/펜 커피/코피 카트/커트 마트/매트 마스크/머스크 바지/배지
 		레인/라인 플러그/플래그 플레이/플라이 브러시/블러시 이슈/이수 사인/샤인 마크/막 세트/셋 밴드/반드시
 		배트/베트남`
@@ -157,6 +160,7 @@ func TestJoinedWordsBehaveLikeSeparateWords(t *testing.T) {
 		}
 		wantHits(t, withUnrelated(titles...), "아디다스운동화", want...)
 	}
+	// 아이스크림 (ice cream) starts with 아이 (child), but must find nothing here.
 	wantHits(t, withUnrelated("아이 장난감"), "아이스크림")
 	wantHits(t, withUnrelated("접이식자전거", "접이식 자전거", "자전거 가벼운 접이식"), "접이식자전거",
 		"접이식자전거", "접이식 자전거", "자전거 가벼운 접이식")

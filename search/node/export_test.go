@@ -1,7 +1,7 @@
 package node
 
-// BytesSinceBase restores a snapshot, and returns its count of the bytes written after the shared
-// base.
+// BytesSinceBase restores a snapshot, and returns the number of bytes that the restored state
+// counts as written since the shared base.
 func BytesSinceBase(snapshot []byte) (int64, error) {
 	n := &Node{}
 	err := machine{n}.Restore(snapshot)

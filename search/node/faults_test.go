@@ -34,15 +34,16 @@ import (
 	"dongne/search/node"
 )
 
-// TestClusterToleratesPartitions writes and searches on every node. With one node partitioned, the
-// other replicas cover its shards. With two, searches report their partial coverage. After the
-// partition heals, every node finds everything.
+// TestClusterToleratesPartitions writes and searches on every node. While one node is partitioned,
+// the other replicas cover its shards. While two nodes are partitioned, searches report partial
+// coverage. After the partition heals, every node finds all listings.
 func TestClusterToleratesPartitions(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 2)
 	m := newModel(1, regions(30))
 	testcheck.NoError(t, c.nodes[1].SetRegions(t.Context(), m.regions))
-	// round writes on each of the given nodes, and checks the result there and on the last node.
+	// round writes on each of the given nodes in turn. After each write, it checks the listings on
+	// the last of the given nodes, and on the node that wrote.
 	round := func(nodes ...int) {
 		t.Helper()
 		for _, i := range nodes {
@@ -54,7 +55,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	round(0, 1, 2)
 	c.partitioned[1].Store(true)
 	round(0, 2)
-	for c.nodes[0].Count(t.Context()) != nil { // retry, because it may have called the partitioned node
+	for c.nodes[0].Count(t.Context()) != nil { // retry; Count can call the partitioned node
 	}
 	c.partitioned[2].Store(true)
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
@@ -67,8 +68,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 			"want 4 of 6 shards and a matching DocShare",
 			f.Total, len(m.regionByID), f.Coverage, err)
 	}
-	// Prepare the second page of two searches. One has already returned all available hits, and the
-	// other has no hits.
+	// Get the cursor for the second page of two searches. The first search returns all available
+	// hits on its first page, and the second search has no hits.
 	var secondPages []node.Search
 	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.regionByID)}, {Q: "없는말"}} {
 		f, err := c.nodes[0].Search(t.Context(), s)
@@ -90,7 +91,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	c.partitioned[2].Store(false)
 	for _, s := range secondPages {
 		f, err := c.nodes[0].Search(t.Context(), s)
-		// Retry, because a node that failed recently gets a short timeout.
+		// Retry until the result is complete, because a node that failed recently gets a short
+		// timeout.
 		for errors.Is(err, node.ErrIncomplete) || err == nil && !f.Coverage.Complete {
 			f, err = c.nodes[0].Search(t.Context(), s)
 		}
@@ -147,8 +149,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 }
 
-// TestListingStaysVisibleWhileMovingBetweenShards looks up a listing while it moves, although the
-// nodes apply each move at different times.
+// TestListingStaysVisibleWhileMovingBetweenShards looks up a listing while it moves between shards.
+// Every lookup must find it, although the nodes apply each move at different times.
 func TestListingStaysVisibleWhileMovingBetweenShards(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 1)
@@ -182,6 +184,7 @@ func TestConcurrentRelocateMovesEachListingOnce(t *testing.T) {
 	write(t, c.nodes[0], derivedListings(count, "old")...)
 	var moved atomic.Int64
 	var wg sync.WaitGroup
+	// lookUp spreads the listings over the regions new0 to new6, by longitude.
 	lookUp := func(_ context.Context, places [][2]float64) ([]string, error) {
 		regions := make([]string, len(places))
 		for i, p := range places {
@@ -264,9 +267,9 @@ func TestFrequentRestartsStillCompact(t *testing.T) {
 	})
 }
 
-// TestSharedCompactionSurvivesCrashAtEveryWrite disconnects a compacting node after each possible
-// number of writes to the store. A new node must then find everything, with or without the old
-// disk, and a compaction must eventually succeed.
+// TestSharedCompactionSurvivesCrashAtEveryWrite disconnects a compacting node from the store after
+// its first write, after its second write, and so on. Each time, a new node must find all listings,
+// with or without the old node's disk. A compaction must eventually succeed.
 func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	etcd := etcdtest.Start(t, 1).Endpoints()[0]
@@ -276,6 +279,7 @@ func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 	m := newModel(1, regions(10))
 	var closing sync.WaitGroup // closing is slow, because the node cannot reach the store
 	defer closing.Wait()
+	// The number of allowed writes grows by 1 in long runs, and by a larger step otherwise.
 	for writes, done := int64(1), false; !done; writes += int64(8 / testsize.Fewer(8)) {
 		var writesLeft *atomic.Int64
 		config.Store, writesLeft = failingEtcdProxy(t, etcd)
@@ -287,6 +291,7 @@ func TestSharedCompactionSurvivesCrashAtEveryWrite(t *testing.T) {
 		for !done && writesLeft.Load() >= 0 {
 			done = now.pollOrAdvance(compacted)
 		}
+		// A negative value disconnects the node from the store.
 		writesLeft.Store(-1)
 		disk := copyDir(t, config.Dir)
 		closing.Go(func() { n.Close() })
@@ -318,6 +323,7 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	lagging := open(t, config.WithMinCompactBytes(1<<40)) // this node never compacts
 	defer lagging.Close()
 	m.check(t, lagging)
+	// A negative value disconnects the lagging node from the store.
 	writesLeft.Store(-1)
 	for range 3 {
 		m.writeTimes(t, n, 50)
@@ -328,6 +334,7 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	if first := firstSlot(t, "etcd://"+etcd); first < 50 {
 		t.Errorf("the log starts at slot %d, want at least 50", first)
 	}
+	// Reconnect the lagging node.
 	writesLeft.Store(1 << 40)
 	testwait.Eventually(t, "the node has caught up", func() bool {
 		_, err := lagging.Search(t.Context(), node.Search{MinPosition: m.position, RequireComplete: true})
@@ -338,8 +345,8 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 	m.check(t, n)
 }
 
-// failingEtcdProxy starts a proxy for etcd. Each write decrements writesLeft, and all requests fail
-// once it is negative.
+// failingEtcdProxy starts a proxy for etcd. Each write decrements writesLeft, which starts at a
+// very large value. All requests fail while writesLeft is negative.
 func failingEtcdProxy(t *testing.T, etcd string) (storeURL string, writesLeft *atomic.Int64) {
 	t.Helper()
 	writesLeft = &atomic.Int64{}

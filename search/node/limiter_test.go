@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// TestSlowSearchesDoNotBlockFastOnes also checks that endless searches are rejected or time out,
-// and then release their places in the pools.
+// TestSlowSearchesDoNotBlockFastOnes runs instant searches while the limiter is full of searches
+// that never finish. It also checks that those endless searches are rejected or time out, and then
+// release their places in the pools.
 func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), searchTimeout)

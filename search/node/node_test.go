@@ -70,7 +70,8 @@ func wantFound(t testing.TB, n *node.Node, s node.Search, want []string) {
 	}
 }
 
-// reshard has one node plan k shards, and another activate the plan.
+// reshard computes a plan with k shards on the node planner, and activates it on the node
+// activator.
 func reshard(t testing.TB, planner, activator *node.Node, k int) error {
 	p, err := planner.Plan(t.Context(), k, shard.Weights{})
 	if err != nil {
@@ -102,8 +103,8 @@ func listing(id, region, title string) segment.Document {
 }
 
 // allMatchIDs pages through a search, and returns the IDs of the listings that have all query
-// words, in order. It checks that these come before any partial matches, and that Total counts
-// exactly them.
+// words, in order. It checks that these listings come before those that lack a word, and that Total
+// equals their number.
 func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 	t.Helper()
 	s.Count = true
@@ -127,6 +128,8 @@ func allMatchIDs(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 	return ids
 }
 
+// regions returns regions named r0, r1 and so on. They form a grid with ten regions per row, 0.05
+// degrees apart.
 func regions(count int) []shard.Region {
 	all := make([]shard.Region, count)
 	for i := range all {
@@ -196,8 +199,9 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	}
 }
 
-// TestSuggestOrdersByFrequency checks that the most frequent word comes first, even before a word
-// that could be the typed text with a particle (작은).
+// TestSuggestOrdersByFrequency checks that the most frequent completion comes first. The query ends
+// with an unfinished 자. The completion 작동 is in two listings, so it must precede 작은, although 작은
+// could be 작 with a particle.
 func TestSuggestOrdersByFrequency(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{})
@@ -284,8 +288,11 @@ func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 		if f.Next == "" {
 			break
 		}
+		// Between pages, replace a listing that was already returned, move one that has not been
+		// returned yet, and add a new one.
 		write(t, n, listing(got[len(got)-1], "r1", "의자"), listing("d0", "r9", "자전거"),
 			listing(fmt.Sprint("new", len(got)), "r2", "자전거"))
+		// Restart the node after the second page.
 		if len(got) == 14 {
 			n.Close()
 			n = open(t, node.Config{Dir: dir})
@@ -305,8 +312,8 @@ func TestLaterPagesIgnoreNewWrites(t *testing.T) {
 	}
 }
 
-// TestRenamedNodeNeedsNewPlan restarts a node under another name. It has no shards, and logs the
-// reason, until a new plan assigns them to it.
+// TestRenamedNodeNeedsNewPlan restarts a node under another name. The node then has no shards until
+// a new plan assigns some to it, and its log must name the node that the shards belong to.
 func TestRenamedNodeNeedsNewPlan(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
@@ -380,6 +387,7 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	if _, err := n.Document(t.Context(), "none"); !errors.Is(err, node.ErrUnknown) {
 		t.Errorf("Document(none) = %v, want %v", err, node.ErrUnknown)
 	}
+	// The first position is not a number in base 36, and the second is ahead of the log.
 	for _, position := range []string{"?", "zzzzzzzzz"} {
 		_, err := n.Search(context.Background(), node.Search{MinPosition: position})
 		if !errors.Is(err, node.ErrPosition) {

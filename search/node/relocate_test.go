@@ -31,8 +31,9 @@ func countInRegions(t *testing.T, n *node.Node, regions ...string) int64 {
 	return search(t, n, node.Search{Regions: regions, Count: true, RequireComplete: true}).Total
 }
 
-// TestRelocateUpdatesOnlyDerivedRegions interrupts and resumes a relocation, during which two
-// listings are written. The new regions must survive a restart without any lookup.
+// TestRelocateUpdatesOnlyDerivedRegions interrupts and resumes a relocation. While it runs, a
+// client overwrites one listing and deletes another. The new regions must survive a restart without
+// another lookup.
 func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	t.Parallel()
 	config := node.Config{Dir: t.TempDir(), Shards: 4}
@@ -76,7 +77,7 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 		}
 		return newBorders(ctx, places)
 	}, firstReplicasOnly)
-	if err == nil || movedFirst != 500-concurrent { // one batch
+	if err == nil || movedFirst != 500-concurrent { // one batch has 500 listings
 		t.Errorf("interrupted Relocate() = %d, %v, want 498 and an error", movedFirst, err)
 	}
 	moved, err := n.Relocate(t.Context(), newBorders, firstReplicasOnly)
@@ -89,7 +90,8 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	}
 	for range 2 {
 		east, west := countInRegions(t, n, "east"), countInRegions(t, n, "west")
-		// The listing "named" and the rewritten listing also stay in the old region.
+		// Two more listings stay in the old region: "named", whose region is not derived, and the
+		// listing that the client overwrote.
 		old := countInRegions(t, n, "old")
 		if east != 300-concurrent || west != 950 || old != outside+2 {
 			t.Errorf("the regions east, west and old have %d, %d and %d listings; want 298, 950 and 52",

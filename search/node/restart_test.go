@@ -11,8 +11,8 @@ import (
 	"dongne/search/node"
 )
 
-// TestOpenRejectsDifferentStore checks that a node rejects a STORE that its directory does not
-// belong to, and loses no data.
+// TestOpenRejectsDifferentStore checks that Open fails if STORE is not the store that the data
+// directory belongs to. The failed attempt must not lose any data.
 func TestOpenRejectsDifferentStore(t *testing.T) {
 	t.Parallel()
 	files := node.Config{Dir: t.TempDir(), Shards: 3}
@@ -33,7 +33,8 @@ func TestOpenRejectsDifferentStore(t *testing.T) {
 	}
 }
 
-// A logWatcher signals on seen when a log line contains text.
+// A logWatcher receives log lines. When a line contains the watcher's text, it sends on the channel
+// seen.
 type logWatcher struct {
 	text string
 	seen chan struct{}

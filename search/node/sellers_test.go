@@ -39,5 +39,5 @@ func TestPlaceholderSeller(t *testing.T) {
 	add(3, "passat", "gewerblich")
 	wantHits(26) // 66 of 69 listings have the seller "privat"
 	add(30, "astra", "dealer")
-	wantHits(1) // now only 66 of 99 do
+	wantHits(1) // only 66 of 99 have that seller now
 }

@@ -74,8 +74,8 @@ func (m *model) check(t testing.TB, n *node.Node) {
 	wantFound(t, n, node.Search{Regions: []string{region}, Limit: 10, MinPosition: m.position}, want)
 }
 
-// during runs change in the background, and calls work repeatedly until change returns. It fails
-// the test if change fails.
+// during runs the function change in the background, and calls the function work repeatedly until
+// change returns. It fails the test if change returns an error.
 func during(t testing.TB, change func() error, work func()) {
 	t.Helper()
 	done := make(chan error, 1)
@@ -190,8 +190,8 @@ func corruptShards(t testing.TB, dir string, rng *rand.Rand) {
 	}
 }
 
-// TestDamagedShardIsReportedAndRebuilt corrupts a document. A search must skip its shard and report
-// that in its coverage, and the shard must then recover.
+// TestDamagedShardIsReportedAndRebuilt corrupts a document. A search must skip the document's
+// shard, and report the shard as failed in its coverage. The shard must then recover.
 func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -30,6 +30,7 @@ func (c *clock) pollOrAdvance(watcher *logWatcher) bool {
 	}
 }
 
+// await advances the clock until the watcher sees its log line.
 func (c *clock) await(watcher *logWatcher) {
 	for !c.pollOrAdvance(watcher) {
 	}
@@ -68,8 +69,8 @@ func TestSharedCompactionLosesNoListings(t *testing.T) {
 	}
 }
 
-// A compacted log is moved from files to a shared store. It must still have all documents, and be
-// compacted again there.
+// TestBaseMovedFromFiles moves a compacted log from files to a shared store. The log must still
+// have all listings, and must be compacted again in the new store.
 func TestBaseMovedFromFiles(t *testing.T) {
 	t.Parallel()
 	var now clock
@@ -98,7 +99,7 @@ func TestBaseMovedFromFiles(t *testing.T) {
 		testcheck.NoError(t, other.Close())
 	}
 	checkEmptyDisk()
-	n = open(t, config) // it has its indexes, so only the compaction needs the base
+	n = open(t, config) // the indexes exist, so only compaction needs the base
 	for range 2 {
 		m.writeTimes(t, n, 10)
 		now.advance(21 * time.Minute)
@@ -139,8 +140,9 @@ func firstSlot(t *testing.T, storeURL string) uint64 {
 	}
 }
 
-// A snapshot from a release that did not count the log's bytes gets an estimated count, so that the
-// log is compacted soon.
+// An older release did not count the bytes written since the base. Restoring its snapshot must
+// estimate that count at 256 bytes per slot, so that the log is compacted soon. A snapshot that has
+// the count keeps it.
 func TestOldSnapshotGetsEstimatedLogSize(t *testing.T) {
 	for snapshot, want := range map[string]int64{
 		`{"Slot":1000000,"Keys":""}`: 256_000_000,

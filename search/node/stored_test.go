@@ -7,8 +7,8 @@ import (
 	"dongne/search/segment"
 )
 
-// Logs store these digests, so they must not change. Otherwise a retry would not be recognized
-// after an upgrade.
+// Logs store the digests of idempotency keys and of requests, so these digests must not change.
+// Otherwise a retry would not be recognized after an upgrade.
 func TestIdempotencyDigestsAreStable(t *testing.T) {
 	writes := []Write{
 		{ID: "a", Document: &segment.Document{

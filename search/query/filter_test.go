@@ -24,6 +24,7 @@ func dayStartMillis(t *testing.T, date string) int64 {
 
 func TestParseFilter(t *testing.T) {
 	const dayMs = 24 * 60 * 60 * 1000
+	// Each case has a filter, its canonical form, and the expected conditions.
 	for _, c := range []struct {
 		filter, formatted string
 		want              Filter
@@ -116,8 +117,8 @@ func TestParseFilterErrors(t *testing.T) {
 	}
 }
 
-// checkFilter fails unless the filter is rejected with a valid column, or survives a round trip
-// through String.
+// checkFilter parses a filter. It fails the test unless the filter is either rejected with a valid
+// column, or is unchanged by formatting and parsing it again.
 func checkFilter(t rapid.TB, filter string) {
 	t.Helper()
 	f, err := ParseFilter(filter, time.UTC)
@@ -138,8 +139,8 @@ func checkFilter(t rapid.TB, filter string) {
 	}
 }
 
-// TestFilterStringRoundTrips generates conditions instead of text, to check that String can express
-// any of them.
+// TestFilterStringRoundTrips generates conditions instead of text, to check that String can format
+// any condition so that ParseFilter reads it back.
 func TestFilterStringRoundTrips(t *testing.T) {
 	value := rapid.StringOfN(rapid.SampledFrom([]rune(`a가 ",:\-.`)), 0, 5, -1)
 	rapid.Check(t, func(t *rapid.T) {

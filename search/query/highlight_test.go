@@ -19,7 +19,8 @@ func marked(s string, spans []Span) string {
 }
 
 func TestHighlight(t *testing.T) {
-	// input is the query. want is the text to search, with brackets around the expected highlights.
+	// In each case, input is the query. The field want is the text to search, with brackets around
+	// the expected highlights.
 	for _, c := range []struct{ input, want string }{
 		{"자전거", "[자전거] 팝니다, 새 [자전거]."},
 		{"자전거", "삼천리[자전거]보관대"},

@@ -55,8 +55,9 @@ func checkTreeInvariants(t rapid.TB, q *Query) {
 	}
 }
 
-// checkQuery fails unless the input is rejected with a valid column, or parses to a valid tree that
-// survives a round trip through String.
+// checkQuery parses a query, and returns nil if it is rejected. A rejection must have a valid
+// column. An accepted query must have a valid tree, and must be unchanged by formatting and parsing
+// it again.
 func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	t.Helper()
 	q, err := Parse(input, mode)

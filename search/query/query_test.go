@@ -88,6 +88,7 @@ func TestParseGrammar(t *testing.T) {
 }
 
 func TestParseErrors(t *testing.T) {
+	// Each Error has the expected column and message.
 	for _, c := range []struct {
 		input string
 		want  Error
@@ -124,6 +125,7 @@ func TestPatternModesWantedAndReworded(t *testing.T) {
 		t.Errorf("modes (-want +got):\n%s", diff)
 	}
 
+	// The last pattern, with index 7, is negated.
 	if diff := cmp.Diff([]int{0, 1, 2, 3, 4, 5, 6}, q.Wanted()); diff != "" {
 		t.Errorf("Wanted() (-want +got):\n%s", diff)
 	}

@@ -15,8 +15,8 @@ func TestPlaceholderPrices(t *testing.T) {
 	}
 }
 
-// TestMinTextScoreIsTightLowerBound checks that a text score under the bound never reaches the
-// total, and that a slightly higher one does.
+// TestMinTextScoreIsTightLowerBound checks the bound that MinTextScore returns for a total score. A
+// lower text score must never reach that total, and a slightly higher one must reach it.
 func TestMinTextScoreIsTightLowerBound(t *testing.T) {
 	const now = 1 << 40
 	r := New(Scoring{Now: now})
@@ -30,6 +30,7 @@ func TestMinTextScoreIsTightLowerBound(t *testing.T) {
 			t.Errorf("MinTextScore(%d) = %d is far too low: 200 more give only %d", total, bound, got)
 		}
 	}
+	// A listing that is five weeks old gets no bonus, and a placeholder price costs 20%.
 	if got := r.Total(1000, now-5*weekMillis, 1234); got != 800 {
 		t.Errorf("Total of an old listing with text score 1000 and price 1234 = %d, want 800", got)
 	}

@@ -2,7 +2,8 @@ package rank
 
 import "testing"
 
-// TestPatternScoreIsMonotonic checks the property that lets a search skip blocks by their bounds.
+// TestPatternScoreIsMonotonic checks that a score never falls when the weight of the matches grows,
+// and never rises when a field gets longer. A search relies on this to skip blocks of postings.
 func TestPatternScoreIsMonotonic(t *testing.T) {
 	r := New(Scoring{Documents: 1000, Words: [Fields]int64{5000, 8000}, Frequencies: []int64{7}})
 	for field := range Fields {

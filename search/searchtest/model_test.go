@@ -16,7 +16,8 @@ func TestCheck(t *testing.T) {
 	other := Listing{ID: "b", Region: "1"}
 	unacknowledged := Listing{ID: "c", Region: "1"}
 	deleted := Listing{ID: "d", Region: "1"}
-	// Each line begins a write, and acknowledges it with a position in base 36.
+	// The function write begins a write, and returns a function that acknowledges it. Each line
+	// calls that function immediately, with a log position in base 36.
 	write("a", &old)("1")
 	write("b", &other)("2")
 	write("d", &deleted)("3")
@@ -28,6 +29,8 @@ func TestCheck(t *testing.T) {
 	inRegion := func(region string) *Query {
 		return &Query{nil, func(l *Listing) bool { return l.Region == region }}
 	}
+	// Each case searches one region in a time range. The boolean is true if the result is allowed
+	// to be incomplete.
 	for _, c := range []struct {
 		name         string
 		region       string

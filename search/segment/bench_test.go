@@ -17,8 +17,8 @@ import (
 
 const benchDocuments = 200_000
 
-// measureCPU starts a measurement, and returns a function that ends it and reports the CPU time per
-// item. Unlike wall time, CPU time hardly depends on other load on the machine.
+// measureCPU starts a measurement. The returned function stops the measurement, and reports the CPU
+// time per item. Unlike wall time, CPU time hardly depends on other load on the machine.
 func measureCPU(b *testing.B, unit string, itemsPerOp int) func() {
 	start := testsize.CPUTime(b)
 	return func() { b.ReportMetric(float64(testsize.CPUTime(b)-start)/float64(b.N*itemsPerOp), unit) }

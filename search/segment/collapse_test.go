@@ -11,9 +11,9 @@ import (
 	"dongne/search/segment"
 )
 
-// TestCollapseGroupsMatchBruteForce takes the collapse groups of a search's hits. It checks the
-// counts of their other matches, and the results of a search that skips these groups, against a
-// brute-force search.
+// TestCollapseGroupsMatchBruteForce runs a search, and takes the collapse groups of its hits. It
+// compares two things with a brute-force search: the number of other matches in each group, and the
+// results of a search that skips these groups.
 func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 8))

@@ -70,8 +70,8 @@ func buildSegment(t testing.TB, versions []segment.Version) *segment.Segment {
 	return s
 }
 
-// buildByMerging returns a segment with the given versions. It merges two segments that also
-// contain extra versions, which the merge drops.
+// buildByMerging returns a segment with the given versions. It builds the segment by merging two
+// others. Those also contain extra versions, which the merge drops.
 func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *segment.Segment {
 	t.Helper()
 	var parts []*segment.Segment
@@ -86,6 +86,8 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 		newNumbers := make([]uint32, s.Len())
 		for n := range newNumbers {
 			newNumbers[n] = kept
+			// The given versions have the Seqs 1, 4, 7 and so on, and an extra version has one of
+			// those plus 1.
 			if s.Seq(uint32(n))%3 == 2 { // randomVersions uses 1, 4, 7 …, so this is an extra version
 				newNumbers[n] = segment.Dropped
 				continue
@@ -232,8 +234,9 @@ func randomRequest(rng *rand.Rand, writes int) *segment.Request {
 		request.Scoring.Frequencies = append(request.Scoring.Frequencies, rng.Int64N(int64(writes)+2))
 	}
 	if rng.IntN(2) == 0 {
-		// The listings were created within one second. Now is a whole number of weeks later than a
-		// moment in that second, so the listings get different age bonuses.
+		// The listings were created in the first second of Unix time. Scoring.Now is a moment in
+		// that second plus 0 to 5 weeks, so some listings are a week older than others when their
+		// age is rounded down. They then get different age bonuses.
 		request.Scoring.Now = rng.Int64N(6)*7*24*3600_000 + rng.Int64N(1000)
 	}
 	request.Collapse = rng.IntN(2) == 0
@@ -351,6 +354,8 @@ func passesFilters(request *segment.Request, d segment.Document) bool {
 	return true
 }
 
+// distance returns a document's distance from request.Near in km. It rounds the coordinates to 1e-7
+// degrees, as a segment does.
 func distance(request *segment.Request, d segment.Document) float64 {
 	round := func(x float64) float64 { return float64(int32(x*1e7+0.5)) / 1e7 }
 	return segment.Distance(request.Near.Lon, request.Near.Lat, round(d.Lon), round(d.Lat))

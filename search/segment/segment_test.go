@@ -54,8 +54,9 @@ func TestDocumentRoundTrip(t *testing.T) {
 	})
 }
 
-// TestDocumentEncodingIsStable pins the bytes that logs and segments store. The first case is from
-// release aa7bca6, which had no derived regions.
+// TestDocumentEncodingIsStable pins the bytes that logs and segments store. The first iteration has
+// an ordinary region (location kind 01), as release aa7bca6 stored it. The second has a derived
+// region (location kind 02), which that release did not support.
 func TestDocumentEncodingIsStable(t *testing.T) {
 	d := segment.Document{
 		ID: "a", Title: "b", Region: "c", Price: 4, Placed: true, Lon: 127, Lat: 37.5, Created: 5,

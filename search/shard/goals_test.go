@@ -41,7 +41,8 @@ func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 }
 
 // kMeans is a baseline for Compute. It is weighted k-means (S. P. Lloyd, Least squares quantization
-// in PCM, 1982), starting from random regions that are weighted by their documents.
+// in PCM, 1982). The initial centers are random regions, and a region with more documents is more
+// likely to be chosen.
 func kMeans(regions []shard.Region, k int) [][]string {
 	rng, centers := rand.New(rand.NewPCG(1, 1)), make([][2]float64, k)
 	for c := range centers {

@@ -51,8 +51,8 @@ func syntheticRegions(seed uint64, n int) []shard.Region {
 	return regions
 }
 
-// bisected is a baseline for Compute. It recursively splits the regions across their longer side,
-// into parts of proportional load.
+// bisected is a baseline for Compute. It recursively cuts the longer side of the regions' bounding
+// box in two. Each part gets a share of the documents that is proportional to its number of shards.
 func bisected(regions []shard.Region, k int) [][]string {
 	if k == 1 {
 		var ids []string

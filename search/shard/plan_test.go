@@ -137,6 +137,7 @@ func remeasure(regions []shard.Region, p *shard.Plan, previous *shard.Table) *sh
 	return q
 }
 
+// haversine returns the distance between the centers of two regions in km.
 func haversine(a, b shard.Region) float64 {
 	haversineOfDifference := func(a, b float64) float64 { return math.Pow(math.Sin((a-b)*math.Pi/360), 2) }
 	return 2 * 6371.009 * math.Asin(math.Sqrt(haversineOfDifference(a.Lat, b.Lat)+
@@ -204,6 +205,7 @@ func TestReplanningMovesFewDocuments(t *testing.T) {
 func TestComputeRejectsInvalidInput(t *testing.T) {
 	good := []shard.Region{{ID: "a"}, {ID: "b"}}
 	with := func(r shard.Region) []shard.Region { return append(slices.Clone(good), r) }
+	// Each case has the regions, the number of shards, the weights, and part of the expected error.
 	for _, test := range []struct {
 		regions []shard.Region
 		k       int

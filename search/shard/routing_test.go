@@ -28,8 +28,8 @@ func TestMurmur3(t *testing.T) {
 	}
 }
 
-// Elastic's documentation on splitting an index gives 640 for 5 shards. The other values follow
-// from its rule.
+// Elastic's documentation on splitting an index says that an index with 5 shards has 640 routing
+// shards. The other values follow from the rule that it describes.
 func TestRoutingShards(t *testing.T) {
 	for shards, want := range map[int]int{
 		1: 1024, 2: 1024, 3: 768, 5: 640, 16: 1024, 17: 544, 512: 1024, 513: 1026, 1024: 2048,
@@ -50,8 +50,9 @@ func TestRoutingValue(t *testing.T) {
 			}
 		}
 	}
-	// "hello" hashes to 0xd7c31989, which is -675079799 = 640·(-1054813) + 521 as a signed number.
-	// Each shard has 128 routing shards, so 521 is in shard 4.
+	// "hello" hashes to 0xd7c31989, which is -675079799 as a signed number. Five shards have 640
+	// routing shards, and the hash modulo 640 is 521. Each shard has 128 routing shards, so routing
+	// shard 521 is in shard 4.
 	if got := shardForRouting("hello", 5); got != 4 {
 		t.Errorf("shardForRouting(hello, 5) = %d, want 4", got)
 	}

@@ -26,6 +26,7 @@ var genTable = rapid.Custom(func(t *rapid.T) *shard.Table {
 	p := &shard.Plan{K: rapid.IntRange(1, 4).Draw(t, "k")}
 	p.Shards = make([][]string, p.K)
 	for _, id := range allRegionIDs {
+		// The value -1 leaves the region unlisted.
 		if s := rapid.IntRange(-1, p.K-1).Draw(t, id); s >= 0 {
 			p.Shards[s] = append(p.Shards[s], id)
 		}
@@ -163,6 +164,7 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			for range p.K {
 				p.Loads = append(p.Loads, rapid.Float64Range(0.8, 1.2).Draw(t, "load"))
 			}
+			// Any distinct strings can serve as node names.
 			nodes := allRegionIDs[:rapid.IntRange(1, 6).Draw(t, "nodes")]
 			replicas := rapid.IntRange(1, 3).Draw(t, "replicas")
 			table = shard.NewTable(version, p, nodes, replicas, table)
