@@ -136,7 +136,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	c.open(t, 0) // after the restart, it does not know the sizes of the remote shards
 	f, err = c.nodes[0].Search(t.Context(), node.Search{})
 	restartedCoverage := f.Coverage
-	if err != nil || restartedCoverage.Complete || math.Abs(restartedCoverage.DocShare-float64(restartedCoverage.Answered)/float64(restartedCoverage.ShardsTotal)) > 1e-9 {
+	shardShare := float64(restartedCoverage.Answered) / float64(restartedCoverage.ShardsTotal)
+	if err != nil || restartedCoverage.Complete || math.Abs(restartedCoverage.DocShare-shardShare) > 1e-9 {
 		t.Errorf("Search with unknown shard sizes: coverage %+v, error %v; "+
 			"want a DocShare equal to the share of shards",
 			restartedCoverage, err)

@@ -52,7 +52,8 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 		}
 		unskippedSeqs := []uint64{}
 		for _, m := range matches {
-			if key, requested := keyByGroup[collapseGroupOf(&m.Document)]; requested && !isHit[m.Seq] {
+			key, requested := keyByGroup[collapseGroupOf(&m.Document)]
+			if requested && !isHit[m.Seq] {
 				want[key] = want[key].Merge(segment.GroupMatches{Count: 1, First: m.Key})
 			} else if !requested {
 				unskippedSeqs = append(unskippedSeqs, m.Seq)

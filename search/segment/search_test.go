@@ -88,7 +88,7 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 			newNumbers[n] = kept
 			// The given versions have the Seqs 1, 4, 7 and so on, and an extra version has one of
 			// those plus 1.
-			if s.Seq(uint32(n))%3 == 2 { // randomVersions uses 1, 4, 7 …, so this is an extra version
+			if s.Seq(uint32(n))%3 == 2 {
 				newNumbers[n] = segment.Dropped
 				continue
 			}

@@ -126,7 +126,8 @@ func TestFind(t *testing.T) {
 	for i := range 1000 {
 		id := fmt.Sprint("d", i)
 		n, ok, err := s.Find(id)
-		if seq, exists := newest[id]; err != nil || ok != exists || ok && s.Seq(n) != seq {
+		seq, exists := newest[id]
+		if err != nil || ok != exists || (ok && s.Seq(n) != seq) {
 			t.Fatalf("Find(%q) = %d, %v, %v; want the version of write %d, %v", id, n, ok, err, seq, exists)
 		}
 	}

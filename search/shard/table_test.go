@@ -186,7 +186,8 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			if most-least > 1.2+0.5+1e-9 { // the heaviest possible shard plus the tolerated imbalance
 				t.Errorf("node loads = %v, want a spread of at most 1.7", nodeLoads)
 			}
-			if again := shard.NewTable(version, p, nodes, replicas, table); !cmp.Equal(again.Shards, table.Shards) {
+			again := shard.NewTable(version, p, nodes, replicas, table)
+			if !cmp.Equal(again.Shards, table.Shards) {
 				t.Errorf("placing the same plan again moved shards (-want +got):\n%s",
 					cmp.Diff(table.Shards, again.Shards))
 			}
