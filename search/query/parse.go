@@ -61,7 +61,7 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	if err != nil {
 		return nil, err
 	}
-	return &Query{Root: root, Patterns: p.patterns}, nil
+	return &Query{root, p.patterns}, nil
 }
 
 // checkText rejects a string that is too long or is not valid UTF-8. The argument kind is "query"
@@ -287,5 +287,5 @@ func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 	for _, word := range words {
 		p.patterns = append(p.patterns, text.Compile(word, mode))
 	}
-	return &Node{Op: Match, Leaf: &Leaf{Patterns: p.patterns[first:], First: first, Joined: joined}}, nil
+	return &Node{Op: Match, Leaf: &Leaf{p.patterns[first:], first, joined}}, nil
 }

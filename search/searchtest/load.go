@@ -125,15 +125,10 @@ func (w *writer) composeBatch(m *Model, count int) {
 			d = w.nextListing()
 		}
 		listing := &Listing{
-			ID:       id,
-			Title:    d.Title + " " + markerWords[w.rng.IntN(len(markerWords))],
-			Body:     d.Body,
-			Category: d.Category,
-			Price:    max(d.Price, 0),
-			Region:   d.Region,
-			Lon:      d.Lon,
-			Lat:      d.Lat,
-			Created:  time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano),
+			id,
+			d.Title + " " + markerWords[w.rng.IntN(len(markerWords))],
+			d.Body, d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
+			time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano),
 		}
 		writes[id] = listing
 		json.NewEncoder(&lines).Encode(listing)

@@ -84,11 +84,7 @@ func (b *builder) add(v *Version) {
 	for _, f := range d.Fields {
 		b.addKeyword(n, "fields.", f.Name, f.Term())
 	}
-	b.rowWriter.add(row{
-		size: size, seq: v.Seq, lengths: lengths,
-		price: d.Price, created: d.Created,
-		idHash: hashID(d.ID), location: pointOf(d),
-	})
+	b.rowWriter.add(row{size, v.Seq, lengths, d.Price, d.Created, hashID(d.ID), pointOf(d)})
 }
 
 // addText records the words of s as occurrences in document n, and returns the number of words.

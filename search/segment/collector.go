@@ -91,7 +91,7 @@ func (r *search) collect(value int64, doc uint32) bool {
 	if c.isFull() && (len(c.hits) == 0 || !key.before(c.hits[0].Key)) {
 		return false
 	}
-	h := hit{Key: key, segment: r.Segment, doc: doc, collapseKey: r.collapseKeyOf(doc)}
+	h := hit{key, r.Segment, doc, r.collapseKeyOf(doc)}
 	if h.collapseKey != 0 {
 		if slices.Contains(c.request.SkipGroups, h.collapseKey) {
 			return false

@@ -131,12 +131,7 @@ func (c *column) set(n int, v uint64) {
 
 // widen changes the width of the column, and preserves its first n numbers.
 func (c *column) widen(n, width int) {
-	wide := column{
-		data:  make([]byte, c.count*width+readAhead),
-		count: c.count,
-		width: width,
-		mask:  1<<(8*width) - 1,
-	}
+	wide := column{make([]byte, c.count*width+readAhead), c.count, width, 1<<(8*width) - 1}
 	for i := range n {
 		binary.LittleEndian.PutUint64(wide.data[i*width:], c.get(uint32(i)))
 	}

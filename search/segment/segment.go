@@ -140,10 +140,10 @@ func (s *Segment) readTerms(r *decoder) {
 func (s *Segment) postingList(term uint32) postingList {
 	info, next := s.termInfos[term], s.termInfos[term+1]
 	return postingList{
-		data:      s.postings[info.postings : next.postings+readAhead],
-		positions: s.positions[info.positions:next.positions],
-		count:     int(info.count),
-		term:      term,
+		s.postings[info.postings : next.postings+readAhead],
+		s.positions[info.positions:next.positions],
+		int(info.count),
+		term,
 	}
 }
 

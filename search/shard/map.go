@@ -112,10 +112,7 @@ func GeoJSON(regions []Region, p *Plan) []byte {
 			properties["shard"] = m.shard[i]
 		}
 		features = append(features, feature{
-			Type:       "Feature",
-			ID:         r.ID,
-			Geometry:   geometry{Type: "Polygon", Coordinates: [][][2]float64{ring}},
-			Properties: properties,
+			"Feature", r.ID, geometry{"Polygon", [][][2]float64{ring}}, properties,
 		})
 	}
 	return mustMarshal(map[string]any{"type": "FeatureCollection", "features": features})
