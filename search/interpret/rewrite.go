@@ -17,9 +17,10 @@ type rewriter struct {
 	Index
 	typed Query
 
-	alternatives map[int][]string // ORed with a word; by pattern index
-	pieces       map[int][]string // the pieces of a joined word; by pattern index
-	joined       map[int]string   // replace phrases such as t-shirts; by pattern index
+	// The keys of these three maps are indexes of the typed query's patterns.
+	alternatives map[int][]string // queries that are ORed with the word
+	pieces       map[int][]string // the words that a joined word was split into
+	joined       map[int]string   // the query that replaces a phrase such as t-shirts
 	excluded     string           // if not empty, a query whose matches are omitted
 	corrected    bool
 	parts        []Operand // if not nil, a listing may lack one of these

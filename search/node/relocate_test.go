@@ -70,7 +70,9 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 		return regions, nil
 	}
 	calls := 0
-	movedFirst, err := n.Relocate(t.Context(), func(ctx context.Context, places [][2]float64) ([]string, error) {
+	movedFirst, err := n.Relocate(t.Context(), func(
+		ctx context.Context, places [][2]float64,
+	) ([]string, error) {
 		calls++
 		if calls == 2 { // simulates a crash
 			return nil, errors.New("away")

@@ -178,7 +178,7 @@ type annealer struct {
 	// needs.
 	needs []uint16
 
-	// These fields are scratch space for staysConnected. Each call increments visit, and sets
+	// These fields are scratch space for staysConnected. It increments visit, and then sets
 	// seen[piece] to that number for each piece that it reaches.
 	visit int32
 	seen  []int32
