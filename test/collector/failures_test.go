@@ -65,26 +65,26 @@ func TestLogsIsKilled(t *testing.T) {
 	p := newPipeline(t)
 	cart := p.newContainer(t, "shop", "cart-1", "cart")
 	p.startCollectors(t)
-	const step = 5000
+	const batchLines = 5000
 	rounds := max(2, testsize.Kills(t))
 	for round := range rounds {
-		first := round * 3 * step
-		p.storeUnacknowledged(t, cart, orderLines(first, step))
+		first := round * 3 * batchLines
+		p.storeUnacknowledged(t, cart, orderLines(first, batchLines))
 		p.logs.Kill()
 		p.logs.dropResponses.Store(false)
-		cart.print(t, "stdout", orderLines(first+step, step)...)
+		cart.print(t, "stdout", orderLines(first+batchLines, batchLines)...)
 		p.logs.start(t)
 
 		// The second kill interrupts the consumer while it catches up.
-		p.logs.awaitCount(t, fmt.Sprint("order:>=", first+step), 1)
+		p.logs.awaitCount(t, fmt.Sprint("order:>=", first+batchLines), 1)
 		p.logs.Kill()
-		cart.print(t, "stdout", orderLines(first+2*step, step)...)
+		cart.print(t, "stdout", orderLines(first+2*batchLines, batchLines)...)
 		p.logs.start(t)
 	}
 	t.Logf("killed logs %d times", 2*rounds)
 	// After each kill, the consumer sends one Kafka message per partition again. That stores a
 	// duplicate only if the message has a single line.
-	p.wantOrders(t, rounds*3*step, 2*rounds*partitions)
+	p.wantOrders(t, rounds*3*batchLines, 2*rounds*partitions)
 }
 
 func TestConsumerIsKilled(t *testing.T) {
@@ -117,15 +117,15 @@ func TestAgentRestartsWhileReading(t *testing.T) {
 	p := newPipeline(t)
 	cart := p.newContainer(t, "shop", "cart-1", "cart")
 	p.startCollectors(t)
-	const step = 20000
+	const batchLines = 20000
 	restarts := testsize.Kills(t)
 	for i := range restarts {
-		cart.print(t, "stdout", orderLines(i*step, step)...)
-		p.logs.awaitCount(t, fmt.Sprint("order:>=", i*step), 1)
+		cart.print(t, "stdout", orderLines(i*batchLines, batchLines)...)
+		p.logs.awaitCount(t, fmt.Sprint("order:>=", i*batchLines), 1)
 		p.agent.End(t)
 		startCollector(t, p.agent)
 	}
-	p.wantOrders(t, restarts*step, restarts*readBatchLines)
+	p.wantOrders(t, restarts*batchLines, restarts*readBatchLines)
 }
 
 func TestAgentRestartsWhileKafkaIsDown(t *testing.T) {
