@@ -30,8 +30,8 @@ func buildAndRun(m *testing.M) error {
 	sources := filepath.Join(dir, "src")
 	collectorBinary = filepath.Join(dir, "otelcol")
 
-	// Let the builder only generate the source. It would compile without cgo, and so could not
-	// share the build cache with the tests.
+	// Use the builder only to generate the source. The builder would compile without cgo, so its
+	// build could not reuse the packages that the tests have put in Go's build cache.
 	generate := exec.Command("go", "run", builder, "--config=builder.yaml", "--skip-compilation")
 	generate.Env = append(os.Environ(), "dist.output_path="+sources)
 	generate.Env = append(generate.Env, "TMPDIR="+dir) // the builder leaves a directory there
@@ -42,6 +42,6 @@ func buildAndRun(m *testing.M) error {
 			return fmt.Errorf("%v: %w\n%s", cmd, err, out)
 		}
 	}
-	m.Run() // the test binary exits with its result
+	m.Run() // the test binary exits with the result of Run
 	return nil
 }

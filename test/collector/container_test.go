@@ -28,8 +28,9 @@ func (p *pipeline) newContainer(t *testing.T, namespace, pod, name string) *cont
 	return &container{path: filepath.Join(dir, "0.log"), now: time.Now().Add(-time.Minute)}
 }
 
-// print appends texts to a stream, which is stdout or stderr. A text can have several lines. As in
-// the CRI format, the last part of a line is marked F (full), and the others P (partial).
+// print appends texts to the log file as output on the given stream, which is stdout or stderr. A
+// text can have several lines. A line longer than maxPartBytes is split into parts. As the CRI
+// format requires, the last part of a line is marked F (full), and the other parts P (partial).
 func (c *container) print(t *testing.T, stream string, texts ...string) {
 	t.Helper()
 	var out []byte

@@ -19,6 +19,7 @@ func TestJSONLines(t *testing.T) {
 	// ones end in the middle of a UTF-8 character.
 	long := `{"level":"error","order":9000,"msg":"`
 	long += strings.Repeat("x", maxPartBytes-len(long)-1) + " " + strings.Repeat("결제 ", 5000) + `"}`
+	// The agent must skip this first container, because it is the agent's own.
 	p.newContainer(t, "logging", "log-agent-x2k", "otelcol").print(t, "stderr", orderLines(0, 10)...)
 	p.newContainer(t, "shop", "cart-1", "cart").print(t, "stdout", orderLines(0, 3000)...)
 	p.newContainer(t, "shop", "cart-2", "cart").print(t, "stdout", orderLines(3000, 2000)...)
@@ -84,6 +85,8 @@ func TestJSONLines(t *testing.T) {
 // A lokiResult is a stream or a sample in a response of Loki's API.
 type lokiResult struct {
 	Metric map[string]string
+	// Value is a sample: a timestamp and a number. Each element of Values is an entry of a stream:
+	// a timestamp and a line.
 	Value  []any
 	Values [][]any
 }
@@ -131,7 +134,7 @@ func TestTextLines(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t)
 	_, uncaught, _ := strings.Cut(pythonTrace, "\n")
-	events := map[string][]string{ // by container
+	events := map[string][]string{ // keyed by the container's name
 		"java":   {"starting", javaTrace, "stopping"},
 		"go":     {"starting", goTrace, "starting"},
 		"python": {"starting", pythonTrace, "stopping"},
@@ -150,6 +153,7 @@ func TestTextLines(t *testing.T) {
 	p.newContainer(t, "shop", "cart-1", "binary").print(t, "stdout", "bad \xff byte")
 	events["binary"] = []string{`bad \xff byte`}
 	p.startCollectors(t)
+	// There are 3 events for each language, 3 in "mixed" and 1 in "binary".
 	p.logs.awaitCount(t, "", 13)
 
 	for name, want := range events {
@@ -168,7 +172,8 @@ func TestTextLines(t *testing.T) {
 	}
 }
 
-// Kafka and logs both reject more than about 1 MB, so the agent must split larger events.
+// Kafka and the logs service both reject messages of more than about 1 MB, so the agent must split
+// larger events.
 func TestLargeEventsAreSplit(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t)

@@ -22,7 +22,7 @@ import (
 // stopped in the middle of a batch, it reads that batch again after the restart.
 const readBatchLines = 100
 
-// awaitOrders waits until logs has every order from 0 to n-1.
+// awaitOrders waits until the logs service has every order from 0 to n-1.
 func (s *logsService) awaitOrders(t *testing.T, n int) {
 	t.Helper()
 	s.awaitCount(t, "", n)
@@ -38,7 +38,8 @@ func (s *logsService) awaitOrders(t *testing.T, n int) {
 	})
 }
 
-// wantOrders waits for n orders, and fails the test if logs has more than maxDuplicates other lines.
+// wantOrders waits until the logs service has every order from 0 to n-1. It fails the test if the
+// service has more than maxDuplicates additional lines.
 func (p *pipeline) wantOrders(t *testing.T, n, maxDuplicates int) {
 	t.Helper()
 	p.logs.awaitOrders(t, n)
@@ -50,8 +51,9 @@ func (p *pipeline) wantOrders(t *testing.T, n, maxDuplicates int) {
 	}
 }
 
-// storeUnacknowledged prints lines, and waits until logs has stored a request whose response the
-// consumer did not receive. Responses are dropped until the caller resets dropResponses.
+// storeUnacknowledged prints lines, and waits until the logs service has stored a request without
+// the consumer receiving the response. The proxy keeps dropping responses until the caller sets
+// dropResponses to false.
 func (p *pipeline) storeUnacknowledged(t *testing.T, c *container, lines []string) {
 	t.Helper()
 	before := p.logs.dropped.Load()
@@ -132,6 +134,8 @@ func TestAgentRestartsWhileKafkaIsDown(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t)
 	var down, rejected atomic.Bool
+	// The control function's last result reports whether it handled the request. If it is false,
+	// the broker handles the request normally.
 	p.kafka.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 		p.kafka.KeepControl()
 		if !down.Load() {
@@ -161,7 +165,8 @@ func TestAgentRestartsWhileKafkaIsDown(t *testing.T) {
 	p.wantOrders(t, 4000, readBatchLines)
 }
 
-// The consumer never skips a message that fails, so expired lines must not be an error.
+// The consumer retries a failed message forever. The logs service must therefore not respond with
+// an error to lines that are older than its retention period.
 func TestExpiredLinesDoNotBlockTheConsumer(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, "RETENTION=24h")

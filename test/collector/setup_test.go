@@ -32,8 +32,9 @@ const (
 	partitions = 3
 )
 
-// readConfig returns the first YAML block after a heading of a page in docs. The replacements are
-// pairs of old and new text, and the block must contain each old text.
+// readConfig returns the first YAML block after the given heading in a page of the docs, with the
+// replacements applied. The replacements are pairs of old and new text. The test fails if the block
+// lacks one of the old texts.
 func readConfig(t *testing.T, page, heading string, replacements ...string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../docs", page))
@@ -75,7 +76,8 @@ type logsService struct {
 	auth     *servetest.Auth
 	proxyURL string
 
-	// If true, the proxy closes the connection instead of forwarding a 200 response.
+	// While dropResponses is true, the proxy closes the connection instead of forwarding a 200
+	// response.
 	dropResponses atomic.Bool
 	dropped       atomic.Int64 // the number of 200 responses that were dropped
 }
@@ -160,7 +162,9 @@ func (s *logsService) search(t *testing.T, query string) (hits []hit) {
 	}
 }
 
-// A pipeline is everything between the log files of pods and a search.
+// A pipeline carries lines from the log files of pods to the logs service. The agent is a Collector
+// that reads the files and writes to Kafka. The consumer is a Collector that reads from Kafka and
+// sends to the logs service.
 type pipeline struct {
 	podsDir         string
 	agent, consumer *servetest.Process
@@ -168,7 +172,7 @@ type pipeline struct {
 	logs            *logsService
 }
 
-// newPipeline starts Kafka and logs, but not the Collectors.
+// newPipeline starts Kafka and the logs service, but not the Collectors.
 func newPipeline(t *testing.T, logsEnv ...string) *pipeline {
 	t.Helper()
 	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, topic))
