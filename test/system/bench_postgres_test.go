@@ -25,9 +25,9 @@ import (
 )
 
 const (
-	benchRounds   = 3
-	benchDuration = 4 * time.Second // of one measurement
-	benchRooms    = 48
+	benchRounds         = 3
+	measurementDuration = 4 * time.Second // of one measurement
+	benchRooms          = 48
 )
 
 // BenchmarkWriters compares several processes of pay and of chat with one, on a PostgreSQL server
@@ -221,7 +221,7 @@ func (t *benchTarget) measureHighestRate(clientCount int) float64 {
 	start := time.Now()
 	for range clientCount {
 		clients.Go(func() {
-			for time.Since(start) < benchDuration {
+			for time.Since(start) < measurementDuration {
 				if err := t.write(); err == nil {
 					succeeded.Add(1)
 				}
@@ -235,7 +235,7 @@ func (t *benchTarget) measureHighestRate(clientCount int) float64 {
 // sendAtFixedRate starts each write at its planned time, even if earlier writes are still waiting.
 // As in wrk2, a write's latency is measured from its planned time.
 func (t *benchTarget) sendAtFixedRate(perSecond float64) (p99 time.Duration, failures []string) {
-	latencies := make([]time.Duration, int(perSecond*benchDuration.Seconds()))
+	latencies := make([]time.Duration, int(perSecond*measurementDuration.Seconds()))
 	errs := make([]error, len(latencies))
 	var writes sync.WaitGroup
 	start := time.Now()

@@ -68,9 +68,9 @@ type installation struct {
 	}
 	want           map[string]string // responses that must not change, by path
 	webhook        chan string
-	transfers      []string // their IDs
-	room           string   // its path
-	messages       []string // their IDs
+	transferIDs    []string // their IDs
+	roomPath       string   // its path
+	messageIDs     []string // their IDs
 	eventsCursor   string   // the cursor of pay's events, before the last transfer
 	streamPosition string   // the position of chat's stream, before the last message
 }
@@ -109,7 +109,7 @@ func (m *installation) startFirstTime() {
 	hook := map[string]any{"url": receiver.URL, "types": []string{"dongne.pay.transfer.posted"}}
 	m.admin.Post("/pay/webhooks", hook, "Idempotency-Key", "hook").Want(201)
 	room := m.admin.Post("/chat/rooms", `{"kind":"group","name":"movers"}`, "Idempotency-Key", "room")
-	m.room = "/chat/rooms/" + idOf(room.Want(201))
+	m.roomPath = "/chat/rooms/" + idOf(room.Want(201))
 	m.write()
 }
 
@@ -123,7 +123,7 @@ func (m *installation) pay(c servetest.Client, round int) string {
 }
 
 func (m *installation) send(c servetest.Client, round int) string {
-	return idOf(c.Post(m.room+"/messages", `{"text":"hello"}`, "Idempotency-Key", strconv.Itoa(round)))
+	return idOf(c.Post(m.roomPath+"/messages", `{"text":"hello"}`, "Idempotency-Key", strconv.Itoa(round)))
 }
 
 // write saves the current cursors, and then adds something to every service.
@@ -135,14 +135,14 @@ func (m *installation) write() {
 		m.streamPosition = stream.Next().ID
 	}
 	transfer := m.pay(m.admin, m.round)
-	m.transfers = append(m.transfers, transfer)
-	m.messages = append(m.messages, m.send(m.admin, m.round))
+	m.transferIDs = append(m.transferIDs, transfer)
+	m.messageIDs = append(m.messageIDs, m.send(m.admin, m.round))
 	// Delivery is at least once, so the previous event may be repeated, but no earlier one.
 	for delivered := false; !delivered; {
 		testwait.Eventually(m.t, "the webhook receives an event", func() bool { return len(m.webhook) > 0 })
 		event := <-m.webhook
 		delivered = strings.Contains(event, transfer)
-		if !delivered && (m.round == 1 || !strings.Contains(event, m.transfers[m.round-2])) {
+		if !delivered && (m.round == 1 || !strings.Contains(event, m.transferIDs[m.round-2])) {
 			m.t.Fatalf("the webhook received %s, want the transfer %s", event, transfer)
 		}
 	}
@@ -155,9 +155,9 @@ func (m *installation) write() {
 func (m *installation) checkRetries(c servetest.Client) {
 	for i := range m.round {
 		transfer, message := m.pay(c, i+1), m.send(c, i+1)
-		if transfer != m.transfers[i] || message != m.messages[i] {
+		if transfer != m.transferIDs[i] || message != m.messageIDs[i] {
 			m.t.Errorf("the retries of round %d returned %q and %q, want %q and %q",
-				i+1, transfer, message, m.transfers[i], m.messages[i])
+				i+1, transfer, message, m.transferIDs[i], m.messageIDs[i])
 		}
 	}
 	c.Get("/pay/accounts/shop").WantText(fmt.Sprintf(`"%d"`, 5000*m.round))
@@ -182,8 +182,8 @@ func (m *installation) resume() {
 			}
 		}
 	}
-	wantOnlyLast("/pay/events?after="+url.QueryEscape(m.eventsCursor), m.transfers)
-	wantOnlyLast(m.room+"/messages?since="+url.QueryEscape(m.streamPosition), m.messages)
+	wantOnlyLast("/pay/events?after="+url.QueryEscape(m.eventsCursor), m.transferIDs)
+	wantOnlyLast(m.roomPath+"/messages?since="+url.QueryEscape(m.streamPosition), m.messageIDs)
 	m.write()
 }
 

@@ -319,11 +319,11 @@ func upgradePay(r *rollout) {
 		c.As("admin").Post("/accounts", account, "Idempotency-Key", name).Want(201)
 		transfers[name] = idOf(transfer(c, name))
 	})
-	payLogin := func() *servetest.Reply {
+	transferToLogin := func() *servetest.Reply {
 		const body = `{"from":"bank","recipient":"@hana","amount":{"amount":"1","currency":"KRW"}}`
 		return r.new.Client(t).As("admin").Post("/transfers", body, "Idempotency-Key", "login")
 	}
-	payLogin().WantProblem(409, "upgrade-unconfirmed")
+	transferToLogin().WantProblem(409, "upgrade-unconfirmed")
 	r.rollBack(func(c servetest.Client) {
 		for name, id := range transfers {
 			transfer(c, name).WantText(id) // a retry
@@ -331,7 +331,7 @@ func upgradePay(r *rollout) {
 		c.As("admin").Get("/accounts/bank").Want(200).WantText("10000")
 	})
 	r.confirm()
-	payLogin().Want(201)
+	transferToLogin().Want(201)
 	r.wantExitOnUnreadable("shard-1", []byte{1, 0, 200})
 }
 
