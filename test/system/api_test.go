@@ -42,8 +42,10 @@ func listAPI(t *testing.T, dir string) (api []string) {
 	return api
 }
 
-// listMembers describes a type by its exported fields and methods, or by its underlying type if it
-// is not a struct. An interface is one item, because a new method breaks its implementations.
+// listMembers describes a type as a list of items. A struct has an item for each exported field,
+// and any other type has one item for its underlying type. Each exported method adds an item. An
+// interface's methods are all in one item, because adding a method breaks the interface's
+// implementations.
 func listMembers(name string, typ types.Type) (members []string) {
 	if structure, ok := typ.Underlying().(*types.Struct); ok {
 		for field := range structure.Fields() {
@@ -62,7 +64,8 @@ func listMembers(name string, typ types.Type) (members []string) {
 	return members
 }
 
-// formatType writes a type without the names of parameters, which callers do not depend on.
+// formatType formats a type without the names of parameters, because callers do not depend on those
+// names.
 func formatType(typ types.Type) string {
 	switch typ := typ.(type) {
 	case *types.Signature:

@@ -45,8 +45,8 @@ func backupReport(t *testing.T, binary string, env ...string) string {
 	return result.Stderr
 }
 
-// TestBackupCounts checks the counts that a backup reports. It uses data from a released version,
-// whose directories have no store.json to identify their store.
+// TestBackupCounts checks the counts that a backup reports. It uses data from a released version.
+// That version did not write store.json, the file that identifies a data directory's store.
 func TestBackupCounts(t *testing.T) {
 	dir := t.TempDir()
 	var want []string

@@ -26,13 +26,14 @@ import (
 
 const (
 	benchRounds         = 3
-	measurementDuration = 4 * time.Second // of one measurement
+	measurementDuration = 4 * time.Second
 	benchRooms          = 48
 )
 
-// BenchmarkWriters compares several processes of pay and of chat with one, on a PostgreSQL server
-// behind relays that delay its traffic. If DONGNE_BENCH_PROGRAMS is a directory with the programs of
-// another version, it also measures those.
+// BenchmarkWriters measures how pay and chat perform with several processes, compared with a single
+// process. The processes reach a PostgreSQL server through relays that delay the traffic. If
+// DONGNE_BENCH_PROGRAMS is a directory with the programs of another version, the benchmark also
+// measures those programs.
 //
 //	go test -tags system -run '^$' -bench Writers -v -timeout 30m ./test/system
 func BenchmarkWriters(b *testing.B) {
@@ -65,14 +66,18 @@ func BenchmarkWriters(b *testing.B) {
 // A benchLoad is the traffic that all setups get.
 type benchLoad struct {
 	service string
-	entry   string // "gateway", or "direct" for round robin
-	shards  int
-	// clients is the number of clients that measure the highest rate. With 1,000, two CPU cores are
-	// the limit. With 96, the clients mostly wait for the store.
+	// entry is "gateway" if the clients send through the gateway, or "direct" if they send to the
+	// processes in turn.
+	entry  string
+	shards int
+	// clients is the number of concurrent clients while the highest rate is measured. With 1,000
+	// clients, the rate is limited by a two-core CPU. With 96, the clients mostly wait for the
+	// store.
 	clients int
 }
 
-// A benchSetup is a version of the programs, and each process's round trip to the database.
+// A benchSetup selects a version of the programs and a number of processes. Each element of
+// roundTrips adds one process, and is that process's round-trip time to the database.
 type benchSetup struct {
 	programs   string // a directory, or "" for this checkout
 	roundTrips []time.Duration
@@ -194,7 +199,7 @@ func (t *benchTarget) createData(c servetest.Client, service string) {
 	t.body = `{"text":"Is the bicycle still available?"}`
 }
 
-// write sends one write. Every URL gets every path.
+// write sends one write request. Consecutive calls cycle through all combinations of URL and path.
 func (t *benchTarget) write() error {
 	n := int(t.sent.Add(1))
 	url := t.urls[n%len(t.urls)] + t.paths[n/len(t.urls)%len(t.paths)]
@@ -214,7 +219,8 @@ func (t *benchTarget) write() error {
 	return err
 }
 
-// measureHighestRate returns the successful writes per second of clients that wait for each response.
+// measureHighestRate returns the number of successful writes per second. Each client sends its next
+// write as soon as it has the response to the previous one.
 func (t *benchTarget) measureHighestRate(clientCount int) float64 {
 	var succeeded atomic.Int64
 	var clients sync.WaitGroup

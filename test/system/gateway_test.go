@@ -17,10 +17,12 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// noUsers leaves out the development users, for tests that do not log in.
+// noUsers is a setting that keeps auth from creating the development users. It is for tests that do
+// not log in.
 const noUsers = "SEED=[]"
 
-// withGo lets a gateway find the go command, with which it builds its services.
+// withGo is a setting that lets a gateway find the go command, which the gateway needs to build its
+// services.
 var withGo = "PATH=" + os.Getenv("PATH")
 
 func TestMain(m *testing.M) {
@@ -75,7 +77,8 @@ func newProcess(t *testing.T, binary string, words ...string) *servetest.Process
 	return p
 }
 
-// launch starts the gateway. See newProcess for the remaining arguments.
+// launch starts the gateway. Each word is an environment variable if it contains "=", and otherwise
+// a command-line argument.
 func launch(t *testing.T, binary string, words ...string) *gateway {
 	t.Helper()
 	g := &gateway{Process: newProcess(t, binary, words...), t: t, tempDir: t.TempDir()}

@@ -60,19 +60,21 @@ type installation struct {
 	binary, dir, store string
 	gateway            *gateway
 	admin              servetest.Client
-	round              int // how often the method write was called
+	round              int // the number of calls to the method write
 
 	tokens struct {
 		Access  string `json:"access_token"`
 		Refresh string `json:"refresh_token"`
 	}
-	want           map[string]string // responses that must not change, by path
-	webhook        chan string
-	transferIDs    []string // their IDs
-	roomPath       string   // its path
-	messageIDs     []string // their IDs
-	eventsCursor   string   // the cursor of pay's events, before the last transfer
-	streamPosition string   // the position of chat's stream, before the last message
+	want        map[string]string // responses that must not change, by path
+	webhook     chan string
+	transferIDs []string
+	roomPath    string
+	messageIDs  []string
+	// eventsCursor is the cursor in pay's events just before the last transfer.
+	eventsCursor string
+	// streamPosition is the position in chat's stream just before the last message.
+	streamPosition string
 }
 
 func (m *installation) settings(dir string) []string {
@@ -137,7 +139,8 @@ func (m *installation) write() {
 	transfer := m.pay(m.admin, m.round)
 	m.transferIDs = append(m.transferIDs, transfer)
 	m.messageIDs = append(m.messageIDs, m.send(m.admin, m.round))
-	// Delivery is at least once, so the previous event may be repeated, but no earlier one.
+	// Delivery is at least once, so the webhook might receive the previous transfer's event again.
+	// It must not receive any older event.
 	for delivered := false; !delivered; {
 		testwait.Eventually(m.t, "the webhook receives an event", func() bool { return len(m.webhook) > 0 })
 		event := <-m.webhook
@@ -211,7 +214,8 @@ func (m *installation) backUpAndRestore(target string) {
 
 func idOf(reply *servetest.Reply) string { return servetest.Decode[struct{ ID string }](reply).ID }
 
-// writeEverywhere creates the nth item in search, market, desk and photos, and returns their paths.
+// writeEverywhere creates the nth item in each of search, market, desk and photos, and returns the
+// paths of those four items.
 func writeEverywhere(t *testing.T, c servetest.Client, n int) []string {
 	number := strconv.Itoa(n)
 	c.Post("/search/documents:bulk", `{"id":"d`+number+`","title":"bicycle","region":"a"}`).WantText(`"accepted":1`)

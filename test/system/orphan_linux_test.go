@@ -13,7 +13,7 @@ import (
 // process become its children, so that it can wait for them.
 const prSetChildSubreaper = 36
 
-// A gateway that is killed cannot stop its services, so the kernel has to.
+// A gateway that is killed cannot stop its services, so the kernel must stop them.
 func TestNoOrphans(t *testing.T) {
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, prSetChildSubreaper, 1, 0); errno != 0 {
 		t.Fatal(errno)
@@ -27,7 +27,8 @@ func TestNoOrphans(t *testing.T) {
 	g.Wait(t)
 	g.wantNoTempFiles()
 	testwait.Eventually(t, "the service exits", func() bool {
-		syscall.Wait4(auth, nil, syscall.WNOHANG, nil) // fails if the gateway's last thread reaped it
+		// Reap the service. This call fails if the gateway's last thread has already reaped it.
+		syscall.Wait4(auth, nil, syscall.WNOHANG, nil)
 		return !isRunning(auth)
 	})
 }

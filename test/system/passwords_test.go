@@ -17,9 +17,9 @@ import (
 var urlSetting = regexp.MustCompile(
 	`^(\w+_URL\w*|\w+_FULL_URI|\w+_ENDPOINT|ISSUER|PEERS|PUSH_CONTACT|STORE|STORAGE) |://user:`)
 
-// urlForms has the values to try for the settings that do not take a plain http:// URL. CREDENTIALS
-// stands for a user and password. Every part that a program could mistake for a host ends in
-// .invalid, so that it never resolves.
+// urlForms lists the values to try for each setting that does not take a plain http:// URL.
+// CREDENTIALS stands for a user and password. A program might mistake another part of a value for
+// the host. Every such part ends in .invalid, so that it never resolves.
 var urlForms = map[string][]string{
 	"PEERS":   {"n2=http://CREDENTIALS@host.invalid:80"},
 	"MAIL":    {"smtp://CREDENTIALS@host.invalid:587/?from=me@host.invalid"},
@@ -33,8 +33,8 @@ var urlForms = map[string][]string{
 	},
 }
 
-// TestPasswordsInURLs checks that every setting that takes a URL rejects a password with unescaped
-// characters, and does not print any part of it.
+// TestPasswordsInURLs gives each URL setting a password with unescaped characters. The program must
+// reject the setting, and must not print any part of the password.
 func TestPasswordsInURLs(t *testing.T) {
 	// Occupy the programs' port, so that a program exits even if it wrongly accepts the value.
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -61,6 +61,8 @@ func TestPasswordsInURLs(t *testing.T) {
 	}
 }
 
+// checkPasswords runs a program with several invalid passwords in the named setting. Each password
+// contains the word "hunter", which must not appear in the output.
 func checkPasswords(t *testing.T, binary, port, name, form string) {
 	for _, password := range []string{
 		"hunter@hunter.invalid/hunter#hunter", "1/hunter", "1?hunter", "1,hunter,hunter%zz",

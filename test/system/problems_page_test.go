@@ -26,9 +26,11 @@ var (
 	errorStatus = regexp.MustCompile(`^([45]\d\d|http\.Status\w+|status\w*)$`)
 )
 
-// findProblemCodes returns the problem codes in the files of one package. A string literal is a
-// code if it follows an HTTP status, or is the value of a field, constant or first parameter that
-// is named code.
+// findProblemCodes returns the problem codes in the files of one package. A string literal counts
+// as a code in these cases:
+//   - It follows an HTTP error status in a call or a composite literal.
+//   - It is the value of a field or constant whose name matches codeName.
+//   - It is the first argument of a function whose first parameter is named "code".
 func findProblemCodes(files []*ast.File) (codes []string) {
 	takesCode := map[string]bool{}
 	for _, file := range files {
@@ -90,10 +92,12 @@ func TestFindProblemCodes(t *testing.T) {
 	}
 }
 
-// listProblemCodes returns the problem codes in the packages that a program links, and those that
-// the program's spec lists. It needs the spec because findProblemCodes misses the codes that state
-// machines keep in a table. It caches each package's codes in codesByPackage. It fails the test if
-// the spec's list lacks a code from the program's own packages.
+// listProblemCodes returns the problem codes of the program in dir. It combines the codes in the
+// packages that the program links with the codes that the program's spec lists. The spec is needed
+// because findProblemCodes misses the codes that state machines keep in a table.
+//
+// Each package's codes are cached in codesByPackage. The test fails if the spec's list lacks a code
+// from the program's own packages.
 func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]string) []string {
 	listed := listSpecCodes(t, dir)
 	codes := slices.Clone(listed)
@@ -101,10 +105,10 @@ func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]stri
 	for line := range strings.Lines(goTool.MustRun(t, "list", "-deps", "-f", format, "./"+dir)) {
 		importPath, names, _ := strings.Cut(line, " ")
 		_, packageDir, _ := strings.Cut(importPath, "/")
-		if packageDir == "logs/elastic" { // it returns Elasticsearch's errors
+		if packageDir == "logs/elastic" { // its errors imitate Elasticsearch's
 			continue
 		}
-		if packageDir == "internal/edge" && dir != "." { // only the gateway sends its codes
+		if packageDir == "internal/edge" && dir != "." { // only the gateway sends this package's codes
 			continue
 		}
 		if _, ok := codesByPackage[packageDir]; !ok {

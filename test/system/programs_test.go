@@ -89,7 +89,8 @@ func checkTrace(t *testing.T, admin servetest.Client) {
 	})
 }
 
-// While auth hangs, tokens still work, but pay stops writing because it cannot learn of revocations.
+// While auth hangs, tokens still work, but pay rejects writes because it cannot learn of
+// revocations.
 func TestAuthHangs(t *testing.T) {
 	g := launch(t, install(t), "chat", "pay")
 	auth := g.awaitChild("auth")
@@ -115,7 +116,7 @@ func TestAuthHangs(t *testing.T) {
 	g.stop(auth)
 }
 
-// A gateway that has the URL of every service starts none and needs no toolchain.
+// A gateway that is given the URL of every service starts no service, and needs no Go toolchain.
 func TestRemoteServices(t *testing.T) {
 	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, "remote "+r.URL.Path)
@@ -184,7 +185,8 @@ func TestSubsetOfServices(t *testing.T) {
 	c := g.awaitUp()
 	wantServices(t, c, "chat")
 	c.As("minji").Get("/chat/rooms", "Host", "localhost").Want(200)
-	c.As("minji").Get("/chat/rooms", "Host", "a.example").Want(421) // a page of another site
+	// A request for another host could come from another site's page, so the gateway rejects it.
+	c.As("minji").Get("/chat/rooms", "Host", "a.example").Want(421)
 	g.stop()
 
 	g = launch(t, binary, "chat", "DATA_DIR="+dir, "ROUTES="+routes, "HOST=0.0.0.0", withGo)
@@ -220,7 +222,7 @@ func TestSecondSignal(t *testing.T) {
 	chat := g.awaitChild("chat")
 	g.awaitUp()
 	signal(t, chat, syscall.SIGSTOP)
-	// Signals that arrive close together count as one.
+	// Signals that arrive close together count as one, so keep sending until the process is gone.
 	testwait.Eventually(t, "the gateway exits", func() bool {
 		return syscall.Kill(g.Pid(), syscall.SIGTERM) != nil
 	})

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// The tests of the examples in 99e0cae3 import these packages, which have moved since.
+// The tests of the examples in commit 99e0cae3 import these packages. The packages have moved since
+// then, but their old import paths must keep working.
 func TestReleasedImportPaths(t *testing.T) {
 	for dir, items := range map[string][]string{
 		"internal/testcheck": {"type T", "NoError func(testcheck.T, error) ()"},

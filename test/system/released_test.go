@@ -99,8 +99,9 @@ func listOptions(t *testing.T, command string) (options []string) {
 	return options
 }
 
-// listStrings returns the string literals in all of our code that a program links. A problem code
-// that is not among them can no longer be sent. The services' tests check when each is sent.
+// listStrings returns the string literals in all of this module's packages that a program links. If
+// a released problem code is not among the literals, the program can no longer send that code. The
+// services' own tests check when each code is sent.
 func listStrings(t *testing.T, dir string) (literals []string) {
 	const format = `{{if .Module}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
 	for name := range strings.Lines(goTool.MustRun(t, "list", "-deps", "-f", format, "./"+dir)) {
@@ -119,8 +120,8 @@ func listStrings(t *testing.T, dir string) (literals []string) {
 var metricType = regexp.MustCompile(`(?m)^# TYPE (.*)$`)
 
 // listMetrics starts a program and returns the names and types of its metrics. The command is a
-// package directory, followed by arguments and environment variables. In those, $ETCD and $AUTH are
-// replaced with the addresses of test servers.
+// package directory, followed by arguments and environment variables. $ETCD and $AUTH in the
+// command are replaced with the addresses of test servers.
 func listMetrics(t *testing.T, command string) (metrics []string) {
 	auth := servetest.NewAuth(t)
 	command = os.Expand(command, func(name string) string {

@@ -34,7 +34,8 @@ func programName(dir string) string {
 	return path.Base(dir)
 }
 
-// checkGenerated fails unless a file has the given text. With -update, it writes the file instead.
+// checkGenerated fails unless a file has the given text. With -update, it first writes the text to
+// the file.
 func checkGenerated(t *testing.T, name, text string) {
 	if *update {
 		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
@@ -53,8 +54,9 @@ type setting struct{ name, defaultValue, help string }
 func readSettings(t *testing.T, dir string) (settings []setting) {
 	result := (&servetest.Process{Binary: servetest.Program(t, "./"+dir)}).Run(t, "-h")
 	help := result.Stdout + result.Stderr
-	// HOST is the first row. The positions of its default and its help text give the columns of all
-	// rows.
+	// HOST is the first row of the table. All rows are aligned, so this row shows in which columns
+	// the default and the help text start. host[0], host[2] and host[4] are the offsets of the row,
+	// its default and its help text.
 	host := regexp.MustCompile(`(?m)^  HOST +(\S+) +(\S)`).FindStringSubmatchIndex(help)
 	if host == nil {
 		t.Fatalf("%s -h does not list HOST:\n%s", dir, help)
@@ -119,6 +121,8 @@ func TestSettingsPage(t *testing.T) {
 		}
 	}
 	all := len(documentedPrograms)
+	// A setting is common if every program has its name, and most programs have the same default
+	// and help text for it.
 	isCommon := func(s setting) bool { return programsWithName[s.name] == all && programsWith[s] > all/2 }
 	// Several services have the same settings for their store and its credentials.
 	isStorage := func(s setting) bool {

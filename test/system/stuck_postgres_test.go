@@ -13,8 +13,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestReadsWithoutSynchronousStandby makes PostgreSQL wait for a standby that does not exist, which
-// blocks a write in every shard of two pay processes. Reads must keep working.
+// TestReadsWithoutSynchronousStandby runs two pay processes, and makes PostgreSQL wait for a
+// standby that does not exist. That blocks a write in every shard. Reads must keep working.
 func TestReadsWithoutSynchronousStandby(t *testing.T) {
 	const accounts = 24
 	database := postgrestest.Start(t)
@@ -40,6 +40,7 @@ func TestReadsWithoutSynchronousStandby(t *testing.T) {
 	}
 	admin(0).Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 
+	// "*" requires any one standby, and "" requires none.
 	setStandbys("*")
 	var writes sync.WaitGroup
 	for i := range accounts {

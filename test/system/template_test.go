@@ -36,8 +36,8 @@ func TestReleasedTemplate(t *testing.T) {
 
 // TestReleasedTemplateWithSnapshots runs the service that the command "new" generated in commit
 // 99e0cae3, on data that the service wrote in that version. The data has a snapshot with items 1
-// and 2. It also has a log that deletes item 2 and creates item 3, after which the service was
-// killed. The idempotency keys of items 1 and 3 are their texts.
+// and 2. It also has a log that deletes item 2 and creates item 3. The service was killed after it
+// wrote that log. Items 1 and 3 were each created with their text as the idempotency key.
 func TestReleasedTemplateWithSnapshots(t *testing.T) {
 	template := filepath.Join(checkOutRelease(t, "99e0cae3"), "internal/project/testdata/example")
 	root, tool := newWorkspace(t)
@@ -77,7 +77,7 @@ var (
 
 // TestYourServiceGuide follows docs/your-service.md. It makes each edit, and runs the service's
 // tests wherever the page does. The final version of the service must then read the data that the
-// first version wrote, and delete the reviews of deleted users.
+// first version wrote. It must also delete the reviews of deleted users.
 func TestYourServiceGuide(t *testing.T) {
 	root, tool := newWorkspace(t)
 	data := "DATA_DIR=" + t.TempDir()
@@ -124,7 +124,8 @@ func TestYourServiceGuide(t *testing.T) {
 	c := p.Client(t)
 	c.Get("/items/1").Want(200).WantText(`"author":"minji"`, "in the snapshot")
 	c.Get("/items/2").Want(200).WantText(`"author":"junho"`, "in the log")
-	// The service learns of the second deletion after its initial resync with auth.
+	// The service might learn of the first deletion from its initial resync with auth. The second
+	// deletion happens after that resync, so it checks that the service keeps following auth.
 	for i, user := range []string{"minji", "junho"} {
 		auth.SetStatus(user, "deleted")
 		testwait.Eventually(t, "the deletion of a review by "+user, func() bool {
@@ -147,14 +148,15 @@ func newWorkspace(t *testing.T) (root string, tool *servetest.Process) {
 	(&servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: root}).MustRun(t, "new", "reviews")
 
 	testcheck.NoError(t, os.Remove(goMod))
-	// The exchanges are not recorded, because this service is not part of the tree.
+	// An empty DONGNE_EXCHANGES keeps the tests from recording their HTTP requests and responses.
+	// This service is not part of the tree, so no spec in the tree describes them.
 	tool = &servetest.Process{Binary: "go", Dir: root, Env: []string{"DONGNE_EXCHANGES="}}
 	tool.MustRun(t, "mod", "init", "dongne/guide")
 	tool.MustRun(t, "work", "init", ".", checkout)
 	return root, tool
 }
 
-// saveSource writes a file. A Go file must be formatted.
+// saveSource writes a file. It fails the test if the file is Go source that gofmt would change.
 func saveSource(t *testing.T, name, text string) {
 	t.Helper()
 	if filepath.Ext(name) == ".go" {

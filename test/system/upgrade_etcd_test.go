@@ -26,10 +26,12 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// previousRelease is the commit whose processes must keep running next to the current ones.
+// previousRelease is the commit of the previous release. Its processes must be able to share a
+// store with processes of the current version.
 const previousRelease = "69627d4"
 
-// reviewsSource is a service with a journal, as the previous release generated it.
+// reviewsSource is the directory of a service that the previous release's command "new" generated.
+// The service stores its state in a journal.
 const reviewsSource = "./test/system/testdata/" + previousRelease + "/reviews"
 
 // TestRollingUpgrade runs the previous release and the current version of each service on one etcd.
@@ -95,9 +97,12 @@ func (r *rollout) onBoth(f func(c servetest.Client, name string)) {
 	f(r.new.Client(r.t), "new")
 }
 
-// rollBack restarts the old process. It then runs the old version on the new process's data
-// directory, which has the new version's snapshot, and finally the new version again. It calls
-// check after each of the three starts.
+// rollBack checks that both versions can start on the current data. It calls check after each of
+// these steps:
+//   - Restart the old process.
+//   - Run the old version on the new process's data directory, which has a snapshot from the new
+//     version.
+//   - Run the new version on that directory again.
 func (r *rollout) rollBack(check func(c servetest.Client)) {
 	r.old.End(r.t)
 	r.run(r.old)
@@ -125,8 +130,8 @@ func (r *rollout) confirm() {
 	}
 }
 
-// wantExitOnUnreadable appends a command that the current version cannot read to the named log. The
-// new process must exit, and must fail to start again.
+// wantExitOnUnreadable appends a command to the named log. The caller passes a command that the
+// current version cannot read. The new process must exit, and its next start must fail too.
 func (r *rollout) wantExitOnUnreadable(log string, command []byte) {
 	t := r.t
 	s, err := store.Open(r.store, t.TempDir(), r.service)
@@ -135,6 +140,7 @@ func (r *rollout) wantExitOnUnreadable(log string, command []byte) {
 	testcheck.NoError(t, err)
 	defer engine.Close()
 	next := sharedlog.Batch{Slot: 1, Time: 1, Commands: []sharedlog.Command{{Data: command}}}
+	// Follow the log's chain of batches to the first empty slot, and write the command there.
 	for {
 		data, err := engine.Get(t.Context(), next.Slot)
 		if errors.Is(err, sharedlog.ErrAbsent) {
@@ -168,7 +174,7 @@ func upgradeAuth(r *rollout) {
 	t := r.t
 	const seed = `SEED=[{"login":"admin","password":"` + upgradePassword +
 		`","email":"admin@example.com","groups":["admin"]}]`
-	env := []string{seed, "ISSUER=http://localhost"} // with a loopback issuer, auth logs its codes
+	env := []string{seed, "ISSUER=http://localhost"} // if the issuer is localhost, auth logs one-time codes
 	r.old = r.start(r.oldBinary, env...)
 	r.new = r.start(r.newBinary, env...)
 	login := logInAsAdmin(r.old.Client(t))
@@ -221,10 +227,12 @@ func upgradeAuth(r *rollout) {
 	if sessions := admin.Get("/sessions").Want(200).Body; strings.Contains(sessions, "bound") {
 		t.Errorf("the app's session has outlived its login: %s", sessions)
 	}
+	// The command has the unknown request type 200.
 	r.wantExitOnUnreadable("realm", []byte{1, 200})
 }
 
-// addAddress verifies a user's first address at the new process, and returns its path.
+// addAddress adds a user's first email address through the new process, and verifies it with the
+// logged code. It returns the API path of the address.
 func addAddress(r *rollout, user servetest.Client, address string) string {
 	sent := user.Post("/login/code", map[string]string{"to": address}).Want(202)
 	challenge := servetest.Decode[struct{ Challenge string }](sent).Challenge
@@ -234,8 +242,9 @@ func addAddress(r *rollout, user servetest.Client, address string) string {
 	return "/identities/" + list.Items[0].ID
 }
 
-// wantPasswordReset signs a user up through c, and has the administrator create a reset code. The
-// process behind c, which can be another one, must accept the code.
+// wantPasswordReset signs a user up through the client c, and has the administrator create a reset
+// code for that user. The process that c calls must accept the code, even if the administrator
+// called a different process.
 func wantPasswordReset(admin, c servetest.Client, login string) {
 	c.Post("/signup", map[string]string{"login": login, "password": upgradePassword}).Want(202)
 	created := admin.Post("/users/"+login+"/reset-code", map[string]any{}).Want(201)
@@ -294,8 +303,9 @@ func upgradePay(r *rollout) {
 	r.old.Client(t).As("admin").Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 	r.new = r.start(r.newBinary, "TZ=Asia/Seoul", "SHARDS=2")
 
-	// Version aa7bca6 can read only ledgers without UTC offsets. The new process therefore sets
-	// none until an account needs one for its daily limit.
+	// Commit aa7bca6 can read only ledgers without UTC offsets. The new process therefore stores no
+	// offset until the first account needs one for its daily limit. Accounts that are opened after
+	// that one get an offset too.
 	for _, account := range []struct{ id, fields, offset string }{
 		{"plain", "", ""},
 		{"limited", `,"limits":{"per_day":"100"}`, "+09:00"},
@@ -332,6 +342,7 @@ func upgradePay(r *rollout) {
 	})
 	r.confirm()
 	transferToLogin().Want(201)
+	// The command has the unknown kind 200.
 	r.wantExitOnUnreadable("shard-1", []byte{1, 0, 200})
 }
 
@@ -396,7 +407,8 @@ func upgradeSearch(r *rollout) {
 
 func upgradeMarket(r *rollout) {
 	t := r.t
-	// One response serves for geo's regions, chat's rooms and pay's transfers.
+	// The fake sends the same response to every request. It has the fields that market reads from
+	// geo's regions, chat's rooms and pay's transfers.
 	fakeServices := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, `{"id":"x","status":"captured","regions":[{"id":"a"}]}`)
 	}))

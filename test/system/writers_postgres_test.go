@@ -19,7 +19,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A replica is a process behind a relay that adds its own address to each response.
+// A replica is a process behind a relay. The relay adds the header Replica, with the relay's URL,
+// to each response.
 type replica struct {
 	*servetest.Process
 	url string
@@ -47,10 +48,11 @@ func startReplicas(t *testing.T, service string, env ...string) (replicas []repl
 	return replicas, urls
 }
 
-// TestPreferredWriters runs three processes each of pay and chat on PostgreSQL behind a gateway,
-// which must send each write to its preferred process. A busy machine can make any process look
-// stalled for a moment, so the test repeats each write until the expected process gets it three
-// times in a row. Round robin never does that.
+// TestPreferredWriters runs three processes each of pay and chat on PostgreSQL, behind a gateway.
+// The gateway must send each write to the process that is preferred for that write. On a busy
+// machine, any process can look stalled for a moment, and the gateway then chooses another. The
+// test therefore repeats each write until the expected process gets it three times in a row, which
+// never happens with round robin.
 func TestPreferredWriters(t *testing.T) {
 	const shards = 5
 	auth := servetest.NewAuth(t)
