@@ -82,7 +82,7 @@ func TestInstallationPrefix(t *testing.T) {
 			t.Errorf("store.json of %s is %s, %v; want the prefix town/%[1]s", name, marker, err)
 		}
 		if !strings.Contains(report, counted) {
-			t.Errorf("the backup reports\n%swant %s", report, counted)
+			t.Errorf("the backup reports\n%swant a count that contains %q", report, counted)
 		}
 	}
 }

@@ -141,11 +141,15 @@ func (m *installation) write() {
 	m.messageIDs = append(m.messageIDs, m.send(m.admin, m.round))
 	// Delivery is at least once, so the webhook might receive the previous transfer's event again.
 	// It must not receive any older event.
-	for delivered := false; !delivered; {
+	for {
 		testwait.Eventually(m.t, "the webhook receives an event", func() bool { return len(m.webhook) > 0 })
 		event := <-m.webhook
-		delivered = strings.Contains(event, transfer)
-		if !delivered && (m.round == 1 || !strings.Contains(event, m.transferIDs[m.round-2])) {
+		delivered := strings.Contains(event, transfer)
+		if delivered {
+			break
+		}
+		isPrevious := m.round > 1 && strings.Contains(event, m.transferIDs[m.round-2])
+		if !isPrevious {
 			m.t.Fatalf("the webhook received %s, want the transfer %s", event, transfer)
 		}
 	}
