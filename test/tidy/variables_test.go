@@ -81,10 +81,10 @@ var sharedVariables = strings.Fields(`CLIENT_ID CLIENT_SECRET CURRENCY GATEWAY_U
 // If two services read the same variable, the gateway needs a way to set it for each.
 func TestVariablesDoNotClash(t *testing.T) {
 	readers := map[string][]string{}
-	var mains []file
+	var serviceFiles []file
 	for _, f := range goFiles(false) {
 		if f.dir() != "." && slices.Contains(serviceDirs(), f.dir()) {
-			mains = append(mains, f)
+			serviceFiles = append(serviceFiles, f)
 			for _, v := range declaredVariables(f) {
 				readers[v.Name] = append(readers[v.Name], f.dir())
 			}
@@ -103,6 +103,6 @@ func TestVariablesDoNotClash(t *testing.T) {
 		}
 		return problems
 	})
-	separate.check(t, mains)
+	separate.check(t, serviceFiles)
 	separate.wantProblems(t, file{"geo/main.go", `package main; var v = serve.Var{Name: "ENGINE"}`}, "GEO_ENGINE")
 }
