@@ -10,8 +10,10 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// storedFormats pins the declarations that define what a service writes to a shared store, together
-// with the service's newest format. Each value is the result of describeDeclaration.
+// storedFormats pins the declarations that define what a service writes to a shared store. Each row
+// has a service, the service's newest format, the directory and name of a declaration, and the
+// expected result of describeDeclaration. That result is a count of elements or constants, or the
+// JSON names of a struct's fields.
 var storedFormats = []struct {
 	service   string
 	format    int
@@ -40,7 +42,7 @@ var storedFormats = []struct {
 }
 
 // A new kind of entry or a new field would make the previous release exit or misread the data. A
-// service must therefore write it only after the upgrade to a new format was confirmed.
+// service must therefore write such data only after the upgrade to a new format has been confirmed.
 func TestStoredFormats(t *testing.T) {
 	for _, pinned := range storedFormats {
 		got := ""

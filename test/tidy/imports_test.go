@@ -23,8 +23,9 @@ var cores = strings.Fields(`
 	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
 	geo/diff geo/outline logs/logql/metric`)
 
-// pureImports are the packages that a core may import. The result of porcupine's search depends
-// only on the history, unless its caller sets a timeout.
+// pureImports are the packages outside this module that a core may import. The list includes
+// porcupine, the linearizability checker, because its result depends only on the history that it
+// checks, unless the caller sets a timeout.
 var pureImports = strings.Fields(`
 	bufio bytes cmp container/heap crypto crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hmac
 	crypto/rsa crypto/sha256 crypto/x509 encoding encoding/base32 encoding/base64 encoding/binary
@@ -33,7 +34,8 @@ var pureImports = strings.Fields(`
 	text/template text/template/parse time unicode
 	unicode/utf16 unicode/utf8 ` + porcupine)
 
-// impureNames are the names in pureImports that a core must not use, by package.
+// impureNames maps packages in pureImports to those of their functions and variables that a core
+// must not use.
 var impureNames = map[string][]string{
 	"time": strings.Fields("Now Since Until Sleep After AfterFunc Tick NewTicker NewTimer Local LoadLocation"),
 	"fmt":  strings.Fields("Print Printf Println Scan Scanf Scanln"),
@@ -82,9 +84,10 @@ func TestCoresArePure(t *testing.T) {
 		}
 	}
 	pure().check(t, withDependencies(goFiles(false), cores...))
-	// This package uses locks and atomics, but its results depend only on the calls.
+	// Package quota uses locks and atomics, but its results depend only on the sequence of calls.
 	pure("sync", "sync/atomic").check(t, withDependencies(goFiles(false), "internal/gateway/quota"))
-	// Package interpret uses only the in-memory types of package segment, which also reads files.
+	// Package interpret imports package segment, which reads files. It uses only segment's
+	// in-memory types, so check interpret without its dependencies.
 	pure("embed").check(t, slices.DeleteFunc(goFiles(false), func(f file) bool {
 		return !strings.HasPrefix(f.name, "search/interpret/")
 	}))
@@ -118,13 +121,15 @@ func TestServicesUseOnlyTheStandardLibrary(t *testing.T) {
 	standard.wantProblems(t, needed[len(needed)-1], "example.com/lib")
 }
 
-// Only tests and the harness may use these modules.
+// TestRequirements pins the direct dependencies in go.mod. Only tests and the test harness are
+// allowed to use them.
 func TestRequirements(t *testing.T) {
 	goMod, err := fs.ReadFile(root, "go.mod")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var direct []string
+	// The line of an indirect dependency ends with a comment, so the pattern skips it.
 	for _, match := range regexp.MustCompile(`(?m)(\S+) v\S+$`).FindAllStringSubmatch(string(goMod), -1) {
 		direct = append(direct, match[1])
 	}

@@ -77,6 +77,8 @@ func TestLinksAndAnchorsExist(t *testing.T) {
 	for _, problem := range deadLinks(allFiles()) {
 		t.Error(problem)
 	}
+	// In the sample, links 1 and 3 are valid. Link 2 refers to a heading inside a code block, link
+	// 4 refers to a missing page, and link 5 is code and not a link.
 	got := deadLinks([]file{
 		{"docs/a.md", "# A `b`, c\n[1](#a-b-c) [2](#code) [3](../x) [4](b.md) `[5](c.md)`\n```\n# code\n```"},
 		{"x/main.go", "// See docs/a.md#a-b-c and docs/gone.md."},

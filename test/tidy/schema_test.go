@@ -30,13 +30,13 @@ func visitNodes(spec *openapi.Document, roots []*yaml.Node, visit func(*yaml.Nod
 		visit(n)
 		roots = append(roots, n.Children()...)
 		if n.Key == "$ref" {
-			target, _ := spec.Resolve(n) // Parse has checked it
+			target, _ := spec.Resolve(n) // Parse has checked that every $ref resolves
 			roots = append(roots, target)
 		}
 	}
 }
 
-// closedResponseProblems rejects a response schema that forbids new fields.
+// closedResponseProblems reports each response schema that forbids new fields.
 func closedResponseProblems(f file) (problems []string) {
 	spec, err := openapi.Parse([]byte(f.text))
 	if err != nil {
@@ -75,8 +75,9 @@ components:
 `}, "line 11: remove unevaluatedProperties", "line 14: remove additionalProperties")
 }
 
-// wideIntegerProblems requires the format int64 for the integers that evidently need it: sizes in
-// bytes, positions in a log, and those with a large maximum.
+// wideIntegerProblems reports integers that evidently need the format int64 but lack it. An integer
+// with a maximum needs the format if the maximum exceeds 32 bits. An integer without a maximum
+// needs it if its name suggests a size in bytes or a position in a log.
 func wideIntegerProblems(f file) (problems []string) {
 	spec, err := openapi.Parse([]byte(f.text))
 	if err != nil {
@@ -116,10 +117,14 @@ type enumSource struct {
 	service string
 	schema  string // a path under components.schemas, without "properties"
 	file    string
-	names   string   // space-separated; each names a function, or a constant or variable in a block
-	except  []string // literals in those declarations that are not values of the enum
+	// names lists declarations in the file, separated by spaces. A name of a constant or variable
+	// selects the entire block that declares it. A name of a function selects that function.
+	names  string
+	except []string // literals in those declarations that are not values of the enum
 }
 
+// Each row has the service's directory, the schema, the Go file, the names of the declarations, and
+// the literals to ignore.
 var enumSources = []enumSource{
 	{".", "Switch.mode", "internal/gateway/control/switch.go", "Over", nil},
 	{".", "RouteStatus.mode", "internal/gateway/control/switch.go", "Over", nil},
@@ -157,7 +162,7 @@ func declares(declaration ast.Decl, names []string) bool {
 	return false
 }
 
-// valuesInCode returns the non-empty string literals of the source's declarations, sorted.
+// valuesInCode returns the non-empty string literals in the declarations that s names, sorted.
 func (s enumSource) valuesInCode(t *testing.T) (values []string) {
 	text, err := fs.ReadFile(root, s.file)
 	testcheck.NoError(t, err)
@@ -194,8 +199,9 @@ func (s enumSource) valuesInSpec(t *testing.T) (values []string) {
 	return values
 }
 
-// The contract tests see only the values that tests happen to produce, and generated clients reject a
-// value that the spec lacks.
+// The tests that compare responses with the spec see only the enum values that they happen to
+// produce. This test compares all values, because generated clients reject a value that the spec
+// lacks.
 func TestEnumsMatchCode(t *testing.T) {
 	for _, s := range enumSources {
 		got, want := s.valuesInSpec(t), s.valuesInCode(t)

@@ -24,7 +24,8 @@ func TestServicesEmbedTheirSpec(t *testing.T) {
 	embeds.wantProblems(t, file{"chat/main.go", "// openapi.yaml"}, "does not embed")
 }
 
-// mechanisms maps a string that reveals a mechanism to the one package that may implement it.
+// mechanisms lists code that must be implemented only once. Each key is a string that occurs in any
+// implementation, and its value is the only package that is allowed to contain that string.
 var mechanisms = map[string]string{
 	"syscall.Flock(":   "internal/disk",
 	"crc32.MakeTable(": "internal/wire",
@@ -49,7 +50,8 @@ var (
 	startsProcess = regexp.MustCompile(`"os/exec"|servetest\.(Process|Programs?|Build)\b`)
 )
 
-// A plain "go test ./..." must not start other programs. Tests that do have the build tag "system".
+// A plain "go test ./..." must not start other programs. A test that starts one must have the build
+// tag "system".
 func TestFirstTierStartsNoProcess(t *testing.T) {
 	inProcess := rule(func(f file) []string {
 		mayStart := strings.Contains(f.text, "os/exec") || strings.Contains(f.text, "servetest.")
@@ -90,8 +92,8 @@ func TestPropertyTestsAreSeeded(t *testing.T) {
 var localPathOrRegistry = regexp.MustCompile(`(^|[^\w.~-])/(work|root|home/[a-z]+|Users/[a-z]+|tmp)/` +
 	`|(proxy|sum)\.golang\.org|registry\.npmjs\.org|deb\.debian\.org|index\.crates\.io|\bpypi\.org`)
 
-// Every match of localPathOrRegistry contains one of matchHints. Checking for them first is ten
-// times faster.
+// Every match of localPathOrRegistry contains one of matchHints. Checking for the hints before
+// running the pattern makes the test ten times faster.
 var matchHints = strings.Fields("work/ root/ home/ Users/ tmp/ .org .io")
 
 func TestNoLocalPathsOrRegistries(t *testing.T) {

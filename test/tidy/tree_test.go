@@ -45,7 +45,8 @@ func (f file) imports() map[string]string {
 	return names
 }
 
-// allFiles returns every file in the tree except git's and those that running services create.
+// allFiles returns every file in the tree, except those in .git, node_modules and the data
+// directories that running services create.
 var allFiles = sync.OnceValue(func() (files []file) {
 	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {

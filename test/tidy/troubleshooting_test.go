@@ -13,8 +13,8 @@ var (
 	concatenation = regexp.MustCompile(`"\s*\+\s*"`)
 )
 
-// missingMessages returns the messages in the first column of a page's tables that the source does
-// not contain. An ellipsis in a message stands for a part that varies.
+// missingMessages reads the messages in the first column of a page's tables, and returns those that
+// do not occur in the source. An ellipsis in a message stands for a part that varies.
 func missingMessages(page, source string) (missing []string) {
 	source = concatenation.ReplaceAllString(source, "")
 	isMissing := func(part string) bool { return !strings.Contains(source, strings.TrimSpace(part)) }

@@ -45,8 +45,8 @@ var (
 		`^[A-Z_]*(KEY|SECRET|TOKEN|PASSWORD|SEED)|\ba secret\b|\bid:secret\b|:password@`)
 	// secretByName matches the names that serve.Var automatically treats as secret.
 	secretByName = regexp.MustCompile(`(SECRET|TOKEN|PASSWORD)$`)
-	// notSecret lists the variables that only look like secrets: numbers, files, an algorithm, and
-	// an address that is shown without its password.
+	// notSecret lists the variables that only look like secrets. Their values are numbers, file
+	// names, the name of an algorithm, and a URL that is shown without its password.
 	notSecret = strings.Fields(`KEY_CACHE PASSWORD_MIN STORE STORE_KEY TLS_KEY TOKEN_ALG
 		PGSSLKEY AWS_WEB_IDENTITY_TOKEN_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE`)
 )
@@ -73,12 +73,13 @@ func TestSecretsAreDeclared(t *testing.T) {
 	}`}, "AUTH_KEY", "PEPPERS", "ENGINE")
 }
 
-// sharedVariables need no override for each service. Either all services can use the same value, or
-// the gateway already sets the variable for each service.
+// sharedVariables are read by several services, but need no per-service override. Either all
+// services can use the same value, or the gateway already sets the variable for each service.
 var sharedVariables = strings.Fields(`CLIENT_ID CLIENT_SECRET CURRENCY GATEWAY_URL NODE_ID PEERS
 	PEER_SECRET WEBHOOKS_PRIVATE`)
 
-// If two services read the same variable, the gateway needs a way to set it for each.
+// If two services read the same variable, the gateway needs a way to give each service its own
+// value.
 func TestVariablesDoNotClash(t *testing.T) {
 	readers := map[string][]string{}
 	var serviceFiles []file
