@@ -21,18 +21,18 @@ const maxLoggedBytes = 3 << 10 // of each pod's output, in the log of a failed t
 
 // A sandbox is the network namespace and the root file system of a pod.
 type sandbox struct {
-	cluster *cluster
-	pod     *corev1.Pod
-	name    string // of the network namespace
-	ip      string
-	dir     string
-	mounted bool
+	cluster   *cluster
+	pod       *corev1.Pod
+	netnsName string // of the network namespace
+	ip        string
+	dir       string
+	mounted   bool
 }
 
 func newSandbox(c *cluster, pod *corev1.Pod, number int) *sandbox {
 	name := fmt.Sprint("pod", number)
 	return &sandbox{
-		cluster: c, pod: pod, name: name,
+		cluster: c, pod: pod, netnsName: name,
 		ip:  fmt.Sprint(podPrefix, number),
 		dir: filepath.Join(stateDir, name),
 	}
@@ -44,7 +44,7 @@ func (s *sandbox) setUp() error {
 	if len(spec.Containers) != 1 || len(spec.InitContainers) > 0 {
 		return errors.New("the test supports only pods with one container")
 	}
-	return runScript("mkdir " + s.dir + "\n" + podNetworkScript(s.name, s.ip))
+	return runScript("mkdir " + s.dir + "\n" + podNetworkScript(s.netnsName, s.ip))
 }
 
 func runScript(script string) error {
@@ -99,7 +99,7 @@ func (s *sandbox) start(ctx context.Context) (*container, error) {
 func (c *container) command(args ...string) *exec.Cmd {
 	s := c.sandbox
 	security := s.pod.Spec.SecurityContext
-	cmd := exec.Command("nsenter", "--net=/run/netns/"+s.name, "--root="+s.dir+"/root",
+	cmd := exec.Command("nsenter", "--net=/run/netns/"+s.netnsName, "--root="+s.dir+"/root",
 		"--wd="+s.dir+"/root", fmt.Sprint("--setuid=", *security.RunAsUser),
 		fmt.Sprint("--setgid=", *security.RunAsGroup))
 	cmd.Args = append(cmd.Args, args...)
@@ -232,24 +232,24 @@ func (s *sandbox) mountRoot(ctx context.Context) error {
 		(cd layer && mkdir -p %s)
 		echo '%s' > layer/etc/resolv.conf
 		mount -t overlay -o ro,lowerdir=layer:%s overlay root
-		%s`, s.dir, mountPoints, resolvConf(s.pod.Namespace), filepath.Join(images, image), mounts))
+		%s`, s.dir, mountPoints, resolvConf(s.pod.Namespace), filepath.Join(imagesRoot, image), mounts))
 }
 
 // createVolume creates a volume and returns its directory. A claim's directory outlives the pod.
 func (s *sandbox) createVolume(ctx context.Context, volume corev1.Volume) (string, error) {
 	dir := filepath.Join(s.dir, "volumes", volume.Name)
 	files := map[string][]byte{}
-	permissions := "true"
+	setPermissions := "true"
 	var err error
 	switch {
 	case volume.EmptyDir != nil:
-		permissions = "chmod 777 ."
+		setPermissions = "chmod 777 ."
 	case volume.PersistentVolumeClaim != nil && s.pod.Spec.Containers[0].Image == stuckImage:
 		err = errors.New("this image does not start with a volume claim")
 	case volume.PersistentVolumeClaim != nil:
 		dir = filepath.Join(stateDir, "claims", volume.PersistentVolumeClaim.ClaimName)
 		if group := s.pod.Spec.SecurityContext.FSGroup; group != nil {
-			permissions = fmt.Sprintf("chgrp %d . && chmod g+rwxs .", *group)
+			setPermissions = fmt.Sprintf("chgrp %d . && chmod g+rwxs .", *group)
 		}
 	case volume.Secret != nil:
 		files, err = s.secretFiles(ctx, volume.Secret)
@@ -261,7 +261,7 @@ func (s *sandbox) createVolume(ctx context.Context, volume corev1.Volume) (strin
 	if err != nil {
 		return "", err
 	}
-	err = runScript(fmt.Sprintf("mkdir -p %s && cd %[1]s && %s", dir, permissions))
+	err = runScript(fmt.Sprintf("mkdir -p %s && cd %[1]s && %s", dir, setPermissions))
 	for name, content := range files {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), content, 0o644))
 	}

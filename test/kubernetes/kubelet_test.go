@@ -30,7 +30,7 @@ type kubelet struct {
 	cluster *cluster
 
 	mu         sync.Mutex
-	pods       map[types.UID]bool
+	seenPods   map[types.UID]bool
 	containers map[string]*container // the latest of each pod, by the pod's name
 }
 
@@ -38,7 +38,7 @@ func (c *cluster) startKubelet() {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: nodeName}}
 	node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: nodeIP}}
 	testcheck.NoError(c, c.api.Create(c.Context(), node))
-	k := &kubelet{cluster: c, pods: map[types.UID]bool{}, containers: map[string]*container{}}
+	k := &kubelet{cluster: c, seenPods: map[types.UID]bool{}, containers: map[string]*container{}}
 	c.kubelet = k
 
 	var workers sync.WaitGroup
@@ -48,11 +48,11 @@ func (c *cluster) startKubelet() {
 			var pods corev1.PodList
 			c.cache.List(ctx, &pods, client.UnsafeDisableDeepCopy) // fails only when the test ends
 			for _, pod := range pods.Items {
-				if k.pods[pod.UID] {
+				if k.seenPods[pod.UID] {
 					continue
 				}
-				k.pods[pod.UID] = true
-				w := &worker{kubelet: k, sandbox: newSandbox(c, pod.DeepCopy(), len(k.pods))}
+				k.seenPods[pod.UID] = true
+				w := &worker{kubelet: k, sandbox: newSandbox(c, pod.DeepCopy(), len(k.seenPods))}
 				workers.Go(func() { w.run(ctx) })
 			}
 		})

@@ -41,15 +41,15 @@ var imageDirs = map[string]string{
 	"registry.example/dongne-operator:1.2.3": "operator",
 }
 
-// images is the directory that contains imageDirs.
-var images = os.Getenv(imagesVariable)
+// imagesRoot is the directory that contains imageDirs.
+var imagesRoot = os.Getenv(imagesVariable)
 
 func TestMain(m *testing.M) {
-	if images != "" {
+	if imagesRoot != "" {
 		os.Exit(m.Run())
 	}
 	var err error
-	images, err = os.MkdirTemp("", "images")
+	imagesRoot, err = os.MkdirTemp("", "images")
 	if err == nil {
 		err = buildImages()
 	}
@@ -59,7 +59,7 @@ func TestMain(m *testing.M) {
 	} else {
 		fmt.Println(err)
 	}
-	os.RemoveAll(images)
+	os.RemoveAll(imagesRoot)
 	os.Exit(code)
 }
 
@@ -76,7 +76,7 @@ func buildImages() error {
 		{".", "broken" + programDir + "/chat", []string{"./testdata/broken"}},
 	} {
 		cmd := exec.Command("go", "-C", build.dir, "build", "-tags=cheaphash", "-ldflags=-s -w",
-			"-o", images+"/"+build.output)
+			"-o", imagesRoot+"/"+build.output)
 		cmd.Args = append(cmd.Args, build.packages...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if output, err := cmd.CombinedOutput(); err != nil {
@@ -99,7 +99,7 @@ func withCluster(t *testing.T, test func(c *cluster)) {
 	}
 	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child",
 		self, "-test.v", "-test.run=^"+t.Name()+"$", "-test.timeout="+(5*testwait.Timeout).String())
-	cmd.Env = append(os.Environ(), imagesVariable+"="+images)
+	cmd.Env = append(os.Environ(), imagesVariable+"="+imagesRoot)
 	output, err := cmd.CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil {

@@ -111,15 +111,15 @@ func (c *cluster) checkVariables(hasDatabase bool) {
 	}
 }
 
-// A market is the users of useServices, and the direct room in which they talk.
-type market struct {
+// A scenario is the users of useServices, and the direct room in which they talk.
+type scenario struct {
 	root, minji, junho user
 	room               string
 }
 
 // useServices uses every service through the gateway.
-func (c *cluster) useServices() market {
-	m := market{root: c.logInAsRoot(), minji: c.signUp("minji"), junho: c.signUp("junho")}
+func (c *cluster) useServices() scenario {
+	m := scenario{root: c.logInAsRoot(), minji: c.signUp("minji"), junho: c.signUp("junho")}
 	root := m.root.authenticate(c.gateway())
 	minji := m.minji.authenticate(c.gateway())
 	junho := m.junho.authenticate(c.gateway())
@@ -153,7 +153,7 @@ func (c *cluster) useServices() market {
 }
 
 // checkData verifies the results of useServices.
-func (m market) checkData(c *cluster) {
+func (m scenario) checkData(c *cluster) {
 	junho := m.junho.authenticate(c.gateway())
 	junho.Get("/chat"+m.room+"/messages").Want(200).WantText("is it still there?", "네")
 	junho.Get("/pay/accounts/acct_junho:KRW").Want(200).WantText(`"7531"`)
@@ -162,7 +162,7 @@ func (m market) checkData(c *cluster) {
 
 // deleteUser deletes junho, and verifies that chat and pay have the OAuth clients that they need to
 // learn of the deletion.
-func (m market) deleteUser(c *cluster) {
+func (m scenario) deleteUser(c *cluster) {
 	root := m.root.authenticate(c.gateway())
 	root.Delete("/auth/users/junho").Want(204)
 	c.awaitText(root, "/pay/accounts/acct_junho:KRW", `"closed":true`)
@@ -186,7 +186,7 @@ func (c *cluster) awaitText(caller servetest.Client, path, text string) {
 }
 
 // useReplicas is the test of an overlay with several replicas.
-func (c *cluster) useReplicas() market {
+func (c *cluster) useReplicas() scenario {
 	m := c.useServices()
 	c.run("chat across replicas", func(c *cluster) {
 		for i := range 3 {
@@ -218,7 +218,7 @@ func (c *cluster) useReplicas() market {
 
 // chatAcross has minji type and send a message on one pod, while junho follows the stream on
 // another pod. The stream's ticket comes from the first pod.
-func (m market) chatAcross(c *cluster, from, to string) {
+func (m scenario) chatAcross(c *cluster, from, to string) {
 	minji, junho := c.pod(from).Bearer(c.token(m.minji)), c.pod(from).Bearer(c.token(m.junho))
 	ticket := servetest.Decode[struct{ Ticket string }](junho.Post("/stream/tickets", nil)).Ticket
 	stream := c.pod(to).Stream("/stream?ticket=" + ticket)

@@ -18,9 +18,9 @@ import (
 const (
 	password = "sunny day in seoul"
 
-	loadUsers    = 40 // enough that a canary step practically always has users on both sides
-	loadInterval = 20 * time.Millisecond
-	maxLoad      = 50_000 // requests
+	loadUsers       = 40 // enough that a canary step practically always has users on both sides
+	loadInterval    = 20 * time.Millisecond
+	maxLoadRequests = 50_000 // requests
 )
 
 // A user has an API key, because a token could expire during a slow test.
@@ -107,7 +107,7 @@ func (c *cluster) startLoad(users []user) *load {
 	c.Cleanup(l.stop)
 	gateway := c.gateway()
 	running.Go(func() {
-		for i := 0; i < maxLoad && wait.Sleep(ctx, loadInterval) == nil; i++ {
+		for i := 0; i < maxLoadRequests && wait.Sleep(ctx, loadInterval) == nil; i++ {
 			u := users[i%len(users)]
 			key := fmt.Sprint(c.Name(), i)
 			reply, err := u.authenticate(gateway).Try("POST", u.room+"/messages", `{"text":"hello"}`,
