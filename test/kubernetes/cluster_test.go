@@ -62,7 +62,8 @@ func startCluster(t *testing.T) *cluster {
 		"--secure-port=0", "--leader-elect=false", "--root-ca-file="+stateDir+"/apiserver.crt",
 		"--controllers=statefulset,deployment,replicaset,endpointslice,garbagecollector,disruption,"+
 			"serviceaccount,root-ca-cert-publisher")
-	// The zeros keep kube-proxy from changing the machine's connection tracking settings.
+	// The connection tracking flags are 0, which keeps kube-proxy from changing those settings on
+	// the machine.
 	c.launch("kube-proxy", "--kubeconfig="+os.Getenv("KUBECONFIG"), "--proxy-mode=nftables",
 		"--hostname-override="+nodeName, "--oom-score-adj=0", "--conntrack-max-per-core=0",
 		"--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0")
@@ -96,7 +97,8 @@ func (c *cluster) startAPIServer() {
 		"--service-account-issuer=https://kubernetes.default.svc",
 		"--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key",
 		"--token-auth-file=tokens.csv", "--authorization-mode=RBAC",
-		"--watch-cache=false", // with Debian's etcd 3.4, some requests wait for it until they time out
+		// With Debian's etcd 3.4, some requests wait for the watch cache until they time out.
+		"--watch-cache=false",
 	}}
 	server.Launch(t)
 	server.AwaitLine(t, "Serving securely")
@@ -126,7 +128,7 @@ func (c *cluster) launch(program string, args ...string) {
 	(&servetest.Process{Binary: program, Args: args}).Launch(c)
 }
 
-// run runs a subtest on the same cluster. It stops the test if that fails.
+// run runs a subtest on the same cluster. If the subtest fails, run stops the parent test too.
 func (c *cluster) run(name string, test func(c *cluster)) {
 	passed := c.Run(name, func(t *testing.T) {
 		sub := *c
@@ -183,9 +185,9 @@ func (c *cluster) pods() []corev1.Pod {
 	return pods.Items
 }
 
-// apply applies the text of a kustomization.yaml, in which the path "dongne" refers to the
-// repository. It fails the test if kubectl prints a warning, as it does for a violation of a pod
-// security level.
+// apply runs kubectl apply on the given text of a kustomization.yaml. In that text, the path
+// "dongne" refers to the repository. The test fails if kubectl prints a warning, for example about
+// a violation of a pod security level.
 func (c *cluster) apply(kustomization string, flags ...string) {
 	c.Helper()
 	dir, err := os.MkdirTemp(stateDir, "kustomization")
@@ -196,7 +198,8 @@ func (c *cluster) apply(kustomization string, flags ...string) {
 	testcheck.NoError(c, os.WriteFile(dir+"/kustomization.yaml", []byte(kustomization), 0o644))
 	output := c.kubectl(append([]string{"apply", "-k", dir}, flags...)...)
 	for line := range strings.Lines(output) {
-		// The docs create the namespace with kubectl create, before they apply it.
+		// One warning is expected. The docs create the namespace with kubectl create, so the
+		// namespace lacks the annotation that kubectl apply looks for.
 		if strings.Contains(line, "Warning") && !strings.Contains(line, "namespaces/dongne is missing") {
 			c.Errorf("kubectl apply: %s", line)
 		}

@@ -17,13 +17,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-const maxLoggedBytes = 3 << 10 // of each pod's output, in the log of a failed test
+// maxLoggedBytes is how much of each pod's output a failed test logs.
+const maxLoggedBytes = 3 << 10
 
 // A sandbox is the network namespace and the root file system of a pod.
 type sandbox struct {
 	cluster   *cluster
 	pod       *corev1.Pod
-	netnsName string // of the network namespace
+	netnsName string
 	ip        string
 	dir       string
 	mounted   bool
@@ -38,7 +39,8 @@ func newSandbox(c *cluster, pod *corev1.Pod, number int) *sandbox {
 	}
 }
 
-// setUp creates the pod's network. It fails if the pod uses a feature that would be ignored.
+// setUp creates the pod's directory and network. It fails if the pod has init containers or more
+// than one container, because the test's kubelet would ignore them.
 func (s *sandbox) setUp() error {
 	spec := s.pod.Spec
 	if len(spec.Containers) != 1 || len(spec.InitContainers) > 0 {
@@ -138,7 +140,8 @@ func (s *sandbox) lastOutput() string {
 	return output[max(0, len(output)-maxLoggedBytes):]
 }
 
-// environment returns the container's variables. The last value of a name wins.
+// environment returns the container's environment variables. If a name occurs more than once, the
+// last value applies.
 func (s *sandbox) environment(ctx context.Context) ([]string, error) {
 	env := []string{
 		"PATH=" + programDir,
@@ -239,6 +242,8 @@ func (s *sandbox) mountRoot(ctx context.Context) error {
 func (s *sandbox) createVolume(ctx context.Context, volume corev1.Volume) (string, error) {
 	dir := filepath.Join(s.dir, "volumes", volume.Name)
 	files := map[string][]byte{}
+	// setPermissions is a shell command that runs in the volume's directory. The command "true"
+	// does nothing.
 	setPermissions := "true"
 	var err error
 	switch {

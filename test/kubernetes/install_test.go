@@ -14,12 +14,14 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// example returns the first code block of a page in docs/ that contains a text.
+// example searches a page in docs/ for the first code block that contains the given text, and
+// returns the block's code.
 func (c *cluster) example(page, text string) string {
 	c.Helper()
 	content, err := os.ReadFile(repository + "/docs/" + page)
 	testcheck.NoError(c, err)
 	for i, block := range strings.Split(string(content), "```") {
+		// Splitting at the fences puts the code blocks at the odd indexes.
 		if i%2 == 1 && strings.Contains(block, text) {
 			_, code, _ := strings.Cut(block, "\n") // the first line names the language
 			return code
@@ -29,7 +31,8 @@ func (c *cluster) example(page, text string) string {
 	return ""
 }
 
-// kustomization returns the kustomization.yaml from the docs, for an overlay.
+// kustomization returns the kustomization.yaml from the docs, changed to use the given overlay
+// instead of the base.
 func (c *cluster) kustomization(overlay string) string {
 	example := c.example("operate-containers.md", "resources:")
 	return strings.Replace(example, "kubernetes/base", "kubernetes/"+overlay, 1)
@@ -40,7 +43,8 @@ func (c *cluster) createSecret() {
 	shell(c.T, c.example("operate-containers.md", "create secret"))
 }
 
-// startPostgres starts a database with TLS, and adds it to the Secret as the docs do.
+// startPostgres starts a database with TLS, and adds the database's URL and CA certificate to the
+// Secret as the docs do.
 func (c *cluster) startPostgres() {
 	certificates := testcert.New(c)
 	tls := &postgres.TLS{Cert: certificates.ServerCert, Key: certificates.ServerKey}

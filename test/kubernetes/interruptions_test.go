@@ -23,9 +23,10 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// interruptiblePatches is an addition to the kustomization that sends the operator's requests
-// through a saboteur. To save time, it also runs fewer replicas, and turns off leader election,
-// which would wait for the lease of every killed process.
+// interruptiblePatches is an addition to the kustomization. It sends the operator's requests to the
+// gateway through a saboteur, which is a proxy that can kill the operator. To save time, it also
+// runs fewer replicas and turns off leader election. With leader election, each new operator
+// process would wait until the lease of the killed process expires.
 const interruptiblePatches = `
 patches:
   - patch: |
@@ -45,14 +46,16 @@ patches:
 replicas: [{name: auth, count: 1}, {name: chat, count: 1}, {name: pay, count: 1}]
 `
 
-// TestInterruptedReleases interrupts releases of pay in every way. It sends no traffic, so a release stays
-// in its first step unless its guard is off.
+// TestInterruptedReleases interrupts releases of pay in various ways. The test sends no traffic,
+// and a release's guard waits for enough requests before it allows the next step. A release
+// therefore stays in its first step unless its guard is turned off.
 func TestInterruptedReleases(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.installOperator(interruptiblePatches)
 		root := c.logInAsRoot()
 		saboteur := c.startSaboteur()
-		// interrupt runs a test, and verifies that it leaves nothing behind.
+		// interrupt runs a subtest, and then verifies that pay has its old image and no release in
+		// progress.
 		interrupt := func(name string, test func(c *cluster)) {
 			c.run(name, func(c *cluster) {
 				test(c)
@@ -179,8 +182,9 @@ func unguardedRelease(name, image string) *v1alpha1.Release {
 	return release
 }
 
-// createFinished creates a release with the status that the operator of 99e0cae3 leaves behind. The
-// operator must be down.
+// createFinished creates a release with the status that the operator of commit 99e0cae3 gave to a
+// finished release. The parameter ready is the status of the condition Ready. The operator must be
+// down during the call.
 func (c *cluster) createFinished(name string, phase v1alpha1.Phase, ready metav1.ConditionStatus,
 	reason, message string) {
 	release := newRelease(name, "pay", newImage)
@@ -199,7 +203,8 @@ func (c *cluster) candidateName(root user) string {
 	return strings.TrimPrefix(c.route(root, "pay").Canary.Candidate, "http://")
 }
 
-// startStuckPromotion creates a release of stuckImage, and waits until it has taken pay's pod down.
+// startStuckPromotion creates the given release, which must use stuckImage. It waits until the
+// operator has replaced pay's pod with one that cannot start.
 func (c *cluster) startStuckPromotion(release *v1alpha1.Release) {
 	c.create(release)
 	c.awaitMessage(release.Name, "waiting for the rollout")
@@ -237,7 +242,9 @@ func (s *saboteur) arm() {
 	s.armed, s.attempted, s.applied = true, map[string]bool{}, nil
 }
 
-// wantSteps verifies that the gateway has applied exactly these steps, once each.
+// wantSteps verifies that the gateway has applied exactly the given steps, in order and once each.
+// The steps are separated by spaces. A step's name includes its weight if it has one, as in
+// "canary30".
 func (s *saboteur) wantSteps(c *cluster, want string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -261,6 +268,8 @@ func (s *saboteur) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	json.Unmarshal(body, &step)
 	name := step.Do + step.Weight.String()
+	// Drop the first attempt at a step, and forward the later attempts. The deferred call kills the
+	// operator in both cases.
 	if s.attempted[name] {
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		response := httptest.NewRecorder()

@@ -31,7 +31,7 @@ type kubelet struct {
 
 	mu         sync.Mutex
 	seenPods   map[types.UID]bool
-	containers map[string]*container // the latest of each pod, by the pod's name
+	containers map[string]*container // each pod's latest container, by the pod's name
 }
 
 func (c *cluster) startKubelet() {
@@ -71,7 +71,7 @@ type worker struct {
 	kubelet *kubelet
 	*sandbox
 
-	running                      *container // nil between two runs
+	running                      *container // nil while no container is running
 	startErr                     error
 	restarts                     int32
 	startup, liveness, readiness prober
@@ -121,7 +121,8 @@ func (w *worker) sync(ctx context.Context) {
 		w.liveness = newProber(spec.LivenessProbe)
 		w.readiness = newProber(spec.ReadinessProbe)
 	case w.running.hasExited():
-		// On a stalled machine, the operator exits because it cannot renew its lease.
+		// A container must exit only when the test kills it. The exception is the operator, which
+		// exits on a stalled machine because it cannot renew its lease.
 		if !w.running.killed.Load() && !strings.Contains(w.lastOutput(), "leader election lost") {
 			w.cluster.Errorf("the container of %s exited: %v", w.pod.Name, w.running.cmd.ProcessState)
 		}
@@ -161,8 +162,9 @@ func (w *worker) terminate(ctx context.Context) {
 	}
 }
 
-// awaitNoTraffic extends the preStop hook if kube-proxy is late, as it can be on a busy machine.
-// It gives up after a while, because kube-proxy keeps a Service's last pod until it has stopped.
+// awaitNoTraffic waits until kube-proxy no longer routes to the pod. This extends the preStop hook
+// if kube-proxy is late, as it can be on a busy machine. The wait is limited, because kube-proxy
+// keeps routing to a Service's last pod until that pod has stopped.
 func (w *worker) awaitNoTraffic(ctx context.Context) {
 	service := w.pod.Spec.Containers[0].Args[0]
 	for range 100 {
@@ -172,7 +174,8 @@ func (w *worker) awaitNoTraffic(ctx context.Context) {
 	}
 }
 
-// report updates the pod's status if it has changed. After a conflict, the next call tries again.
+// report updates the pod's status if it has changed. If the update fails because of a conflict, the
+// next call tries again.
 func (w *worker) report(ctx context.Context, pod *corev1.Pod) {
 	spec := w.pod.Spec.Containers[0]
 	isReady := w.running != nil && w.startup.passing && w.readiness.passing
@@ -192,6 +195,7 @@ func (w *worker) report(ctx context.Context, pod *corev1.Pod) {
 	status.ContainerStatuses = []corev1.ContainerStatus{container}
 	status.PodIP = w.ip
 	status.PodIPs = []corev1.PodIP{{IP: w.ip}}
+	// Keep the old transition time for now, so that the comparison finds only real changes.
 	for _, old := range pod.Status.Conditions {
 		status.Conditions[0].LastTransitionTime = old.LastTransitionTime
 	}
@@ -203,7 +207,8 @@ func (w *worker) report(ctx context.Context, pod *corev1.Pod) {
 	w.cluster.api.Status().Update(ctx, pod)
 }
 
-// A prober runs one HTTP probe of a container. Without a probe, it always passes.
+// A prober runs one HTTP probe of a container. If the container does not define that probe, spec is
+// nil and the prober always passes.
 type prober struct {
 	spec     *corev1.Probe
 	due      time.Time

@@ -18,7 +18,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// imagesVariable holds the directory of the images. It is set only inside the namespaces.
+// imagesVariable names the environment variable that holds the directory of the images. The
+// variable is set only in the test process that runs inside the new namespaces.
 const imagesVariable = "DONGNE_TEST_IMAGES"
 
 const (
@@ -41,7 +42,7 @@ var imageDirs = map[string]string{
 	"registry.example/dongne-operator:1.2.3": "operator",
 }
 
-// imagesRoot is the directory that contains imageDirs.
+// imagesRoot is the parent of the directories in imageDirs.
 var imagesRoot = os.Getenv(imagesVariable)
 
 func TestMain(m *testing.M) {
@@ -86,7 +87,8 @@ func buildImages() error {
 	return nil
 }
 
-// withCluster runs the current test again in new namespaces, where it calls test with a new cluster.
+// withCluster runs the current test again in a child process with new Linux namespaces. In the
+// child process, withCluster starts a cluster and passes it to the function test.
 func withCluster(t *testing.T, test func(c *cluster)) {
 	if os.Getenv(imagesVariable) != "" {
 		test(startCluster(t))

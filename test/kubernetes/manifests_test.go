@@ -17,7 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestBaseManifests starts with the keys that the previous release's Secret had, and adds the others later.
+// TestBaseManifests starts with a Secret that has only the keys of the previous release. It adds
+// the newer keys later.
 func TestBaseManifests(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.createSecret()
@@ -89,8 +90,9 @@ func TestEtcd(t *testing.T) {
 	})
 }
 
-// checkVariables verifies that each program has the variables that its pod sets, and that only the
-// services that use the database get its password.
+// checkVariables verifies that each program supports all variables that its pod sets. It also
+// verifies that only the services that use the database get STORE, which contains the database's
+// password.
 func (c *cluster) checkVariables(hasDatabase bool) {
 	for _, pod := range c.pods() {
 		spec := pod.Spec.Containers[0]
@@ -111,7 +113,8 @@ func (c *cluster) checkVariables(hasDatabase bool) {
 	}
 }
 
-// A scenario is the users of useServices, and the direct room in which they talk.
+// A scenario holds the users that useServices created, and the path of the direct room in which
+// minji and junho talk.
 type scenario struct {
 	root, minji, junho user
 	room               string
@@ -152,7 +155,7 @@ func (c *cluster) useServices() scenario {
 	return m
 }
 
-// checkData verifies the results of useServices.
+// checkData verifies that the data that useServices wrote can still be read.
 func (m scenario) checkData(c *cluster) {
 	junho := m.junho.authenticate(c.gateway())
 	junho.Get("/chat"+m.room+"/messages").Want(200).WantText("is it still there?", "네")
@@ -167,7 +170,8 @@ func (m scenario) deleteUser(c *cluster) {
 	root.Delete("/auth/users/junho").Want(204)
 	c.awaitText(root, "/pay/accounts/acct_junho:KRW", `"closed":true`)
 
-	// The deletion has no visible effect in chat, so try its credentials instead.
+	// The deletion has no visible effect in chat, so check instead that auth accepts chat's client
+	// credentials.
 	form := url.Values{"grant_type": {"client_credentials"}, "scope": {"auth:departures"}}
 	for _, variable := range c.kubelet.container("chat-0").env {
 		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "CLIENT_") {
@@ -185,7 +189,7 @@ func (c *cluster) awaitText(caller servetest.Client, path, text string) {
 	})
 }
 
-// useReplicas is the test of an overlay with several replicas.
+// useReplicas runs the checks for an overlay in which services have several replicas.
 func (c *cluster) useReplicas() scenario {
 	m := c.useServices()
 	c.run("chat across replicas", func(c *cluster) {
@@ -216,18 +220,21 @@ func (c *cluster) useReplicas() scenario {
 	return m
 }
 
-// chatAcross has minji type and send a message on one pod, while junho follows the stream on
-// another pod. The stream's ticket comes from the first pod.
+// chatAcross has minji send a typing event and a message to the pod named from. Meanwhile, junho
+// must receive both on a stream from the pod named to. The ticket for junho's stream is issued by
+// the first pod.
 func (m scenario) chatAcross(c *cluster, from, to string) {
 	minji, junho := c.pod(from).Bearer(c.token(m.minji)), c.pod(from).Bearer(c.token(m.junho))
 	ticket := servetest.Decode[struct{ Ticket string }](junho.Post("/stream/tickets", nil)).Ticket
 	stream := c.pod(to).Stream("/stream?ticket=" + ticket)
 	defer stream.Close()
+	// chat sends the event "ticket" when it rejects a stream's ticket.
 	if first := stream.Next(); first.Name == "ticket" {
 		c.Fatalf("%s rejected a ticket from %s", to, from)
 	}
 	c.await("a typing event from "+from+" reaches "+to, func() bool {
-		minji.Post(m.room+"/typing", nil).Want(204) // it is sent only once, and may be dropped
+		// chat sends a typing event only once and might drop it, so each attempt posts a new one.
+		minji.Post(m.room+"/typing", nil).Want(204)
 		for {
 			select {
 			case event, ok := <-stream.Events:

@@ -28,8 +28,9 @@ const (
 	dnsSuffix    = ".svc.cluster.local."
 )
 
-// setUpNodeNetwork gives the node its address, and lets it route between pods. The route for
-// Services leads nowhere, but a connection needs one before kube-proxy's rules redirect it.
+// setUpNodeNetwork gives the node its address, and lets it route between pods. It also adds a route
+// for the Services' addresses. That route leads nowhere, but the kernel needs some route to open a
+// connection, which kube-proxy's rules then redirect.
 func setUpNodeNetwork(t *testing.T) {
 	shell(t, fmt.Sprintf(`ip link set lo up
 		ip link add name node type bridge
@@ -53,12 +54,13 @@ func podNetworkScript(name, ip string) string {
 
 // proxyRules returns the rules with which kube-proxy implements the Services.
 func proxyRules() string {
-	rules, _ := exec.Command("nft", "list", "table", "ip", "kube-proxy").Output() // none at first
+	// Fails until the table exists.
+	rules, _ := exec.Command("nft", "list", "table", "ip", "kube-proxy").Output()
 	return string(rules)
 }
 
-// hasEndpoint reports whether kube-proxy's rules route a Service to an address. They have a chain
-// for each endpoint, with a name such as endpoint-HASH-dongne/chat/tcp/http__10.244.1.5/8082.
+// hasEndpoint reports whether kube-proxy's rules route a Service to an address. The rules have a
+// chain for each endpoint, with a name such as endpoint-HASH-dongne/chat/tcp/http__10.244.1.5/8082.
 func hasEndpoint(rules, service, ip string) bool {
 	pattern := fmt.Sprintf(`goto endpoint-[^/]+/%s/tcp/\w+__%s/`, service, regexp.QuoteMeta(ip))
 	return regexp.MustCompile(pattern).MatchString(rules)
@@ -70,7 +72,8 @@ func resolvConf(namespace string) string {
 		"search %s.svc.cluster.local svc.cluster.local cluster.local\n", nodeIP, namespace)
 }
 
-// serveDNS resolves SERVICE.NAMESPACE.svc.cluster.local to the Service's address, and no other name.
+// serveDNS starts a DNS server that resolves SERVICE.NAMESPACE.svc.cluster.local to the Service's
+// address. It resolves no other names.
 func (c *cluster) serveDNS() {
 	resolve := func(w dns.ResponseWriter, query *dns.Msg) {
 		reply := new(dns.Msg).SetReply(query)

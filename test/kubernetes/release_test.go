@@ -22,16 +22,19 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// lenientGuard needs few requests, and ignores latency, which varies widely on a busy machine.
+// lenientGuard configures a release's guard to need only a few requests, and to ignore latency,
+// which varies widely on a busy machine.
 const lenientGuard = `{"samples_min":20,"latency_more_ms":100000}`
 
-// installOperator installs the overlay "operator" as the docs do, with additions to the
-// kustomization. To save time, it does not install the overlay "postgres" first, so it also skips
-// the docs' restart of auth.
+// installOperator installs the overlay "operator" as the docs do, and appends the given additions
+// to the kustomization. The docs first install the overlay "postgres", and restart auth after they
+// register the operator's OAuth client. To save time, installOperator skips that installation, so
+// it needs no restart.
 func (c *cluster) installOperator(additions string) {
 	c.createSecret()
 	c.seedUsers()
 	c.startPostgres()
+	// Run the docs' example only up to the end of its here-document, which leaves out the restart.
 	register, _, _ := strings.Cut(c.example("operate-releases.md", "OPERATOR_SECRET"), "END\nkubectl")
 	shell(c.T, register+"END")
 	c.apply(c.example("operate-releases.md", "resources:") + additions)
@@ -72,7 +75,8 @@ func isFinished(status v1alpha1.ReleaseStatus) bool {
 	return meta.IsStatusConditionFalse(status.Conditions, v1alpha1.Progressing)
 }
 
-// awaitMessage waits until a release reports that it is waiting for something.
+// awaitMessage waits until the message of a release's Progressing condition contains the given
+// text.
 func (c *cluster) awaitMessage(name, text string) {
 	c.Helper()
 	c.awaitStatus(name, "reports "+text, func(status v1alpha1.ReleaseStatus) bool {
@@ -81,7 +85,9 @@ func (c *cluster) awaitMessage(name, text string) {
 	})
 }
 
-// wantResult waits until a release has finished, and checks the reason and the message.
+// wantResult waits until a release has finished. The release's Ready condition must have the given
+// reason, and a message that contains the given text. The condition must be true only if the reason
+// is "Promoted".
 func (c *cluster) wantResult(name, reason, text string) {
 	c.Helper()
 	c.awaitStatus(name, "has finished", isFinished)
@@ -98,7 +104,8 @@ func (c *cluster) wantResult(name, reason, text string) {
 	}
 }
 
-// wantKstatus verifies how kstatus, and therefore Flux, judges a release.
+// wantKstatus verifies the status that the library kstatus computes for a release. Flux uses that
+// library to judge whether a resource is healthy.
 func (c *cluster) wantKstatus(name string, want kstatus.Status) {
 	c.Helper()
 	release := &unstructured.Unstructured{}
@@ -112,8 +119,9 @@ func (c *cluster) wantKstatus(name string, want kstatus.Status) {
 	}
 }
 
-// startPipeline starts the guide's command for a pipeline. The returned function waits for it, and
-// verifies its exit status.
+// startPipeline starts the command with which a CI pipeline waits for the named release, as shown
+// in docs/operate-releases.md. The returned function waits for the command, and verifies its exit
+// status.
 func (c *cluster) startPipeline(name string) (wantExit func(code int)) {
 	script := strings.ReplaceAll(c.example("operate-releases.md", " wait --for"), "chat-1.3.0", name)
 	var output strings.Builder
@@ -149,8 +157,9 @@ func (c *cluster) step(root user, route, body string) {
 	root.authenticate(c.service("gateway-admin")).Post("/admin/routes/"+route+"/canary", body).Want(200)
 }
 
-// wantNoRelease verifies that the route is unlocked and leads to the StatefulSet, that the
-// StatefulSet has the image, and that there is no candidate.
+// wantNoRelease verifies that a service has no release in progress. The service's route must be
+// unlocked and lead to the StatefulSet, the StatefulSet must have the given image, and no candidate
+// may remain.
 func (c *cluster) wantNoRelease(root user, service, image string) {
 	c.Helper()
 	canary := *c.route(root, service).Canary

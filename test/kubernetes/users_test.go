@@ -18,12 +18,14 @@ import (
 const (
 	password = "sunny day in seoul"
 
-	loadUsers       = 40 // enough that a canary step practically always has users on both sides
+	// With this many users, a canary step practically always sends some of them to the candidate
+	// and some to the primary.
+	loadUsers       = 40
 	loadInterval    = 20 * time.Millisecond
-	maxLoadRequests = 50_000 // requests
+	maxLoadRequests = 50_000
 )
 
-// A user has an API key, because a token could expire during a slow test.
+// A user authenticates with an API key, because an access token could expire during a slow test.
 type user struct {
 	name, password, key string
 	room                string // the path of a channel that the user owns
@@ -65,7 +67,8 @@ func (c *cluster) logInWithChannel(name string) user {
 	return u
 }
 
-// seedUsers adds the users of logInMany to the Secret, because sign-ups are rate limited.
+// seedUsers adds the users that logInMany needs to the Secret. They cannot sign up instead, because
+// sign-ups are rate limited.
 func (c *cluster) seedUsers() {
 	secret := get[corev1.Secret](c, "dongne")
 	seed := bytes.TrimSuffix(secret.Data["SEED"], []byte("]"))
@@ -88,7 +91,7 @@ func idOf(reply *servetest.Reply) string {
 	return servetest.Decode[struct{ ID string }](reply).ID
 }
 
-// A load sends chat messages through the gateway, one user after the other.
+// A load sends chat messages through the gateway. The users take turns.
 type load struct {
 	cluster  *cluster
 	stop     func()
@@ -122,8 +125,8 @@ func (c *cluster) startLoad(users []user) *load {
 	return l
 }
 
-// finish stops the load, verifies that the acknowledged messages are stored, and returns the
-// requests that failed.
+// finish stops the load, verifies that each user's last 100 acknowledged messages are stored, and
+// returns a description of each request that failed.
 func (l *load) finish() (failures []string) {
 	l.stop()
 	total := 0
