@@ -215,8 +215,10 @@ func (c *cluster) awaitRollout() {
 		testcheck.NoError(c, c.api.List(c.Context(), &sets))
 		for _, set := range sets.Items {
 			status := set.Status
-			if status.ObservedGeneration != set.Generation || status.ReadyReplicas != *set.Spec.Replicas ||
-				status.CurrentRevision != status.UpdateRevision {
+			isObserved := status.ObservedGeneration == set.Generation
+			isReady := status.ReadyReplicas == *set.Spec.Replicas
+			isUpdated := status.CurrentRevision == status.UpdateRevision
+			if !isObserved || !isReady || !isUpdated {
 				return false
 			}
 		}

@@ -28,7 +28,7 @@ func TestOperator(t *testing.T) {
 			failures := load.finish()
 			for _, failure := range failures {
 				if !strings.HasPrefix(failure, "500 broken") {
-					c.Fatalf("a request failed that the candidate did not get: %s", failure)
+					c.Fatalf("a request failed without reaching the broken candidate: %s", failure)
 				}
 			}
 			if len(failures) == 0 {
@@ -102,8 +102,9 @@ func testInvalidSpecs(c *cluster) {
 	} {
 		release := newRelease("invalid", "chat", newImage)
 		mutate(&release.Spec)
-		if err := c.api.Create(c.Context(), release); err == nil || !strings.Contains(err.Error(), want) {
-			c.Errorf("the error is %v, want %q", err, want)
+		err := c.api.Create(c.Context(), release)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			c.Errorf("creating an invalid release returned %v, want an error that contains %q", err, want)
 		}
 	}
 }
