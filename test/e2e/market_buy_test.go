@@ -113,10 +113,10 @@ func (m *marketTest) cancelAndBuyAgain(id string) {
 // reportHandover sells a new listing to a buyer who never confirms receipt. The seller reports the
 // handover, and an operator releases the money. The new listing has the location of the listing
 // with the ID original.
-func (m *marketTest) reportHandover(original string, operator *tab) {
+func (m *marketTest) reportHandover(originalID string, operator *tab) {
 	seller, buyer := m.seller, m.buyer
 	origin := eval[string](seller, "location.origin")
-	place := eval[string](buyer, "getListing("+quoted(original)+").then((l) => `lon: ${l.lon}, lat: ${l.lat}`)")
+	place := eval[string](buyer, "getListing("+quoted(originalID)+").then((l) => `lon: ${l.lon}, lat: ${l.lat}`)")
 	id := eval[string](seller, "api('POST', 'listings', { title: 'Teapot', price: 500, category: 'home', "+
 		place+" }).then((l) => l.id)")
 	eval[bool](buyer, "getListing("+quoted(id)+").then(sendPayment).then(() => true)")
