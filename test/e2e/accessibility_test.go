@@ -30,9 +30,10 @@ const listViolations = `axe.run({ resultTypes: ['violations'] }).then((results) 
   return results.violations.filter((violation) => violation.impact !== 'minor').map(describe);
 })`
 
-// checkAccessibility checks that a page does not overflow at a phone's width or at a desktop's, and
-// that axe finds no violations. It does both in the light and the dark color scheme, and saves a
-// screenshot of each combination. The argument axe is the script that loadAxe returns.
+// checkAccessibility checks that a page does not overflow at phone or desktop width, and that the
+// accessibility checker axe finds no violations. It does both in the light and the dark color
+// scheme, and saves a screenshot of each combination. The parameter axe is the script that loadAxe
+// returns, and name identifies the page in screenshots and failures.
 func (p *tab) checkAccessibility(axe, name string) {
 	t := p.t
 	t.Helper()

@@ -23,13 +23,14 @@ func (p *tab) waitForMethods(list string, want ...string) {
 	p.waitFor(fmt.Sprint("the login methods ", want), fmt.Sprintf(entriesJS, list, strings.Join(want, ", ")))
 }
 
-// pressLabeled clicks the button of a list's entry, such as "Remove: ana@example.com".
+// pressLabeled clicks the button with the given aria-label, such as "Remove: ana@example.com".
 func (p *tab) pressLabeled(label string) {
 	p.t.Helper()
 	p.do(chromedp.Click(chromedp.CSS(fmt.Sprintf("button[aria-label=%q]", label))))
 }
 
-// A user signs up, changes their address, recovers from an intruder, and loses a group.
+// A user signs up, changes their email address, and recovers the account from an intruder. The user
+// is then added to the group admin, and removed from it again.
 func TestAccountLifecycle(t *testing.T) {
 	t.Parallel()
 	const work, home, stolen = "sora@work.example", "sora@home.example", "thief@example.com"

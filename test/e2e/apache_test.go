@@ -20,15 +20,15 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// The paths of Debian's packages.
+// These are the paths at which Debian's packages install Apache.
 const (
 	apacheBinary  = "/usr/sbin/apache2"
 	apacheModules = "/usr/lib/apache2/modules"
 )
 
-// apacheConfig precedes the documented example. ListenCoresBucketsRatio turns on SO_REUSEPORT,
-// which Apache needs to listen on the address that reserveAddress keeps bound. User and Group apply
-// only if the test runs as root.
+// apacheConfig is the start of Apache's configuration, to which the example from the docs is
+// appended. ListenCoresBucketsRatio turns on SO_REUSEPORT. Apache needs that option because
+// reserveAddress keeps the same address bound. User and Group apply only if the test runs as root.
 const apacheConfig = `
 ServerName 127.0.0.1
 Listen %s
@@ -40,8 +40,9 @@ DefaultRuntimeDir .
 ErrorLog "|/bin/cat"
 `
 
-// TestApacheBackChannelLogout uses mod_auth_openidc as docs/auth-oidc.md configures it. Apache keeps
-// its own sessions and never calls auth for them, so only a logout token can end one.
+// TestApacheBackChannelLogout uses mod_auth_openidc as docs/auth-oidc.md configures it. Apache
+// keeps its own sessions and never checks them with auth. A session therefore ends only when auth
+// sends Apache a logout token.
 func TestApacheBackChannelLogout(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{apacheBinary, apacheModules + "/mod_auth_openidc.so"} {

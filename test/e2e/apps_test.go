@@ -44,8 +44,9 @@ func TestAppAndOtherSites(t *testing.T) {
 	p.logIn("minji", sys.passwords["minji"])
 	p.waitFor("the app", "document.body.innerText === '/cart for minji'")
 
-	// The payment page is on another site, so its form is posted without cookies. The browser does
-	// send them when it follows the redirect.
+	// The payment page is on another site, so the browser posts its form without the user's
+	// cookies. The browser does send the cookies when it follows the app's redirect. The app
+	// therefore sees no user for the POST, and sees minji for the next page.
 	payment := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		io.WriteString(w, `<form method="post" action="`+app+`/paid/"><input name="order" value="7"></form>`)

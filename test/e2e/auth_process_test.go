@@ -16,8 +16,8 @@ const (
 		`","name":"민지","email":"minji@example.com","groups":["book,club","neighbours"]}]`
 )
 
-// An authProcess is a running auth. It is behind a relay, so that its issuer URL is known before it
-// starts.
+// An authProcess is a running auth service. It is behind a relay, so that its issuer URL is known
+// before the process starts.
 type authProcess struct {
 	*servetest.Process
 	issuer string

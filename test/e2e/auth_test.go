@@ -38,7 +38,7 @@ func (p *tab) waitForStatus(section, text string) {
 }
 
 // enrollSecondFactor turns on two-factor authentication on the account page, and returns the
-// recovery codes. The password is "" for a user who has none.
+// recovery codes. Pass an empty userPassword for a user who has no password.
 func (p *tab) enrollSecondFactor(userPassword string) []string {
 	p.t.Helper()
 	p.waitFor("the account", "$('factor-state').textContent === 'off'")
@@ -163,6 +163,7 @@ func TestAuthLoginAndAccountPages(t *testing.T) {
 	root.press("rotate")
 	root.waitForStatus("system", "is published")
 	root.fill("stage-route", "chat")
+	// The text of a row is its cells joined: the route "chat" and the stage "legacy".
 	root.waitFor("the stage", "$('stages').textContent === 'chatlegacy'")
 	root.press("refresh-events")
 	root.waitFor("the new event", "$('events').textContent.includes('stage-set')")
@@ -234,7 +235,9 @@ func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) 
 	root.waitForError("No users found.")
 }
 
-// checkScreenSizes checks a page for overflow and saves screenshots: wide and narrow, light and dark.
+// checkScreenSizes checks that a page does not overflow horizontally. It does so on a wide and a
+// narrow screen, in the light and the dark color scheme, and saves a screenshot of each
+// combination.
 func (p *tab) checkScreenSizes(name string) {
 	p.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {

@@ -41,7 +41,9 @@ func newBrowser(t *testing.T) context.Context {
 // launchBrowser starts Chromium with additional options, and returns a function that stops it.
 func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (context.Context, func()) {
 	t.Helper()
-	program := "" // Prefer the headless shell, which needs half the CPU because it draws no window.
+	// Use the first of these programs that is installed. The headless shell comes first because it
+	// draws no window, and so needs half as much CPU.
+	program := ""
 	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil && program == "" {
 			program = found
@@ -89,7 +91,8 @@ func newTab(t *testing.T, browser context.Context, name, address string) *tab {
 		chromedp.WithListener(p.recordEvent))
 	t.Cleanup(cancel)
 	p.ctx = ctx
-	// This context must have no deadline, because the tab closes when it expires.
+	// The first action opens the tab, and the tab closes when that action's context expires. This
+	// context must therefore have no deadline.
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("%s: open a tab: %v", name, err)
 	}
@@ -135,9 +138,9 @@ func (p *tab) recordEvent(event any) {
 	}
 }
 
-// checkConsole fails the test for each console error since the last call, unless it contains one of
-// the ignored strings. It always ignores the header's requests for the unread count, which fail
-// whenever chat is down.
+// checkConsole fails the test for each console error since the last call, unless the error contains
+// one of the ignored strings. It always ignores the site header's failed requests for chat's unread
+// count, because those fail whenever chat is down.
 func (p *tab) checkConsole(ignored ...string) {
 	p.t.Helper()
 	ignored = append(ignored, "/chat/unread: ")
@@ -177,8 +180,9 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// staleNode matches Chromium's errors for an element that the page replaced after an action had found
-// it. The action has sent no input at that point, so it is safe to repeat with the new element.
+// staleNode matches the errors that Chromium returns if the page replaces an element after an
+// action has found the element. The action has sent no input at that point, so repeating it is
+// safe.
 var staleNode = regexp.MustCompile(
 	`Could not find node with given id|No node with given id found|Node is detached from document`)
 
@@ -233,10 +237,10 @@ func (p *tab) waitFor(description, condition string) {
 	}
 }
 
-// oneLineJS is the page's visible text on one line.
+// oneLineJS evaluates to the page's visible text on one line.
 const oneLineJS = `document.body.innerText.replace(/\s+/g, ' ')`
 
-// summaryJS is the page's URL, its visible error messages, and the start of its text.
+// summaryJS evaluates to the page's URL, its visible error messages, and the start of its text.
 const summaryJS = `[
 	location.href.slice(0, 80),
 	...[...document.querySelectorAll('[role=alert], .error')]
@@ -260,8 +264,8 @@ func (p *tab) await(promise string) bool {
 	}
 }
 
-// watchFor sets the page's global variable "noticed" as soon as a condition is true. A test that
-// then waits for "noticed" catches a state that lasts only a moment.
+// watchFor makes the page set its global variable "noticed" as soon as a condition is true. By then
+// waiting for "noticed", a test can detect a state that lasts only a moment.
 func (p *tab) watchFor(condition string) {
 	p.t.Helper()
 	eval[bool](p, `globalThis.noticed = false, new MutationObserver(() => { noticed ||= Boolean(`+condition+`); })
@@ -306,8 +310,9 @@ func (p *tab) sendMessage(text string) {
 	p.do(chromedp.SendKeys(chromedp.CSS("#text"), text), enter)
 }
 
-// enter presses Enter with a single keydown event that the page can cancel, like a real keyboard.
-// SendKeys would send two events, and insert a line break after the page has sent the message.
+// enter presses Enter like a real keyboard does, with a single keydown event that the page can
+// cancel. chromedp.SendKeys would send a separate event for the character, which would insert a
+// line break after the page has sent the message.
 var enter = chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 	press := input.DispatchKeyEventParams{
 		Key: "Enter", Code: "Enter", WindowsVirtualKeyCode: '\r', NativeVirtualKeyCode: '\r',
@@ -347,7 +352,8 @@ func (p *tab) waitForBadge(title, count string) {
 	p.waitFor("no count outside the badge", roomJS(title)+".lastChild.nodeType === Node.ELEMENT_NODE")
 }
 
-// createRoom creates a room through the dialog.
+// createRoom creates a room through the dialog. The name is empty for a direct room, and members is
+// a comma-separated list of users.
 func (p *tab) createRoom(kind, name, members string) {
 	p.t.Helper()
 	p.do(chromedp.Click(chromedp.CSS("#new-room-button")),
@@ -359,8 +365,9 @@ func (p *tab) createRoom(kind, name, members string) {
 	p.waitFor("the new room open", "!$('new-room').open && !$('log').hidden && currentRoom().floor === ''")
 }
 
-// pressMessageButton presses one of a message's buttons, twice if it asks for confirmation. It
-// waits for the button, because a message has none until it has been sent.
+// pressMessageButton presses the button with the given label on the message with the given text. If
+// the button asks for confirmation, it is pressed twice. The method waits for the button, because a
+// message has no buttons until it has been sent.
 func (p *tab) pressMessageButton(text, label string) {
 	p.t.Helper()
 	button := fmt.Sprintf(

@@ -17,8 +17,8 @@ import (
 
 // These tests cover the features that chat's page needs for a marketplace.
 
-// TestChatWithBuyer follows a seller from the first message of a buyer, whose ID is generated,
-// until the buyer deletes their account.
+// TestChatWithBuyer follows a seller from a buyer's first message until the buyer deletes their
+// account. The buyer signs up by phone, so their user ID is generated and must never be shown.
 func TestChatWithBuyer(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -92,7 +92,8 @@ func TestChatItemBar(t *testing.T) {
 	t.Parallel()
 	browser, axe := newBrowser(t), loadAxe(t)
 	chatURL := &url.URL{Scheme: "http", Host: start(t, "chat").Addr}
-	var status atomic.Value // "" makes the shop fail
+	// status is the item's status in the mock shop. If it is empty, the shop responds with 503.
+	var status atomic.Value
 	status.Store("On sale")
 	mux := http.NewServeMux()
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(chatURL))
@@ -121,7 +122,8 @@ func TestChatItemBar(t *testing.T) {
 	openRequest("sora") // puts a badge on the back button
 
 	p := newTab(t, browser, "minji", userPageURL(site.URL+"/", "minji", ""))
-	t.Cleanup(func() { p.do(chromedp.Navigate("about:blank")) }) // site.Close waits for the stream
+	// Leave the page first, because site.Close waits until the page's event stream is closed.
+	t.Cleanup(func() { p.do(chromedp.Navigate("about:blank")) })
 	p.do(chromedp.EmulateViewport(390, 800))
 	p.waitFor("the list", "loaded")
 	eval[bool](p, "services.set('shop', '/shop/'), goToRoom("+quoted(id)+"), true")
@@ -202,8 +204,8 @@ func TestChatOnPhone(t *testing.T) {
 }
 
 // TestServiceWorkerNotifications runs the service worker's script with a fake global scope whose
-// language is Korean. The fake records each action as one string, with "|" between the arguments. A
-// notification is recorded as its title, body, tag and room.
+// language is Korean. The fake records each of the worker's actions as one string, with "|" between
+// the arguments. A notification is recorded as "title|body|tag|room".
 func TestServiceWorkerNotifications(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -246,12 +248,15 @@ func TestServiceWorkerNotifications(t *testing.T) {
 		return actions;
 	})()`)
 	want := []string{
+		// The notifications for the five pushes:
 		"수진 · 자전거|네|r1|r1",
 		"자전거|거래 완료|r1|r1",
 		"junho|lookups fail|r2|r2",
 		"채팅|lookups fail|r2|r2",
 		"채팅|새 메시지가 도착했어요.||",
+		// A click while no tab is open:
 		"close", "open|http://chat.example/chat/#room=r1",
+		// A click while chat is open in a tab:
 		"close", "post|http://chat.example/chat/#|r1", "focus|http://chat.example/chat/#",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -144,8 +144,8 @@ func TestMarkupIsText(t *testing.T) {
 	}
 }
 
-// TestChatPageSurvivesNodeRestart stops a node while both users write. Its page must reconnect,
-// show every message exactly once, and send its own pending message exactly once.
+// TestChatPageSurvivesNodeRestart stops junho's node while both users write. The page on that node
+// must reconnect, show every message exactly once, and send its pending message exactly once.
 func TestChatPageSurvivesNodeRestart(t *testing.T) {
 	t.Parallel()
 	for _, shutdown := range []struct {
@@ -172,12 +172,14 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 				want = append(want, text)
 			}
 			minji.waitForMessages(want...)
-			// Do this last, because the page stops retrying after a few seconds.
+			// Send junho's message just before the restart, because the page stops retrying after a
+			// few seconds.
 			junho.sendMessage("from here")
 			junho.waitForMessages("before", "[from here]")
 
 			c.start("n2")
-			const gaveUp = "document.querySelector('.failure')" // This appears if the restart was slow.
+			// If the restart is slow, the page gives up and marks the message as failed.
+			const gaveUp = "document.querySelector('.failure')"
 			junho.waitFor("the message sent, or given up", "!currentRoom().pending.length || "+gaveUp)
 			if eval[bool](junho, "Boolean("+gaveUp+")") {
 				junho.pressMessageButton("from here", "Try again")
@@ -192,8 +194,9 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 	}
 }
 
-// TestChatPageSurvivesLostDisk restarts a node without its data, during a partition. Its page
-// receives a reset and is empty. After the partition heals, it must show all messages again.
+// TestChatPageSurvivesLostDisk restarts junho's node without its data, during a partition. The page
+// on that node receives a reset event and becomes empty. After the partition heals, the page must
+// show all messages again.
 func TestChatPageSurvivesLostDisk(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -201,6 +204,7 @@ func TestChatPageSurvivesLostDisk(t *testing.T) {
 	junho.waitForMessages("one")
 	junho.sendMessage("two")
 	minji.waitForMessages("one", "two")
+	// Count the reset events that the page receives.
 	eval[bool](junho,
 		"globalThis.resets = 0, eventHandlers.reset = ((original) => () => { resets++; original(); })(eventHandlers.reset), true")
 	n := c.nodes["n2"]
@@ -246,8 +250,9 @@ func TestMessagesAreOrderedAfterPartition(t *testing.T) {
 func TestOwnMessagesAreShownOnce(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
-	// The page gets the response to each new message only when the global "outcome" resolves. If it
-	// resolves to 'lost', the page gets a network error instead.
+	// Intercept the response to each POST of a message, and hold it until the global variable
+	// "outcome" resolves. If "outcome" is 'lost', the page gets a network error instead of the
+	// response, but only once.
 	eval[bool](minji, `((real) => {
 		globalThis.outcome = new Promise((done) => { globalThis.release = done; });
 		globalThis.fetch = async (url, options) => {
@@ -265,6 +270,7 @@ func TestOwnMessagesAreShownOnce(t *testing.T) {
 	eval[bool](minji, "release('delivered'), true")
 	minji.waitForMessages("hello", "yes?")
 
+	// Lose the next response, so that the page retries a message that the server already has.
 	eval[bool](minji, "outcome = 'lost', true")
 	minji.sendMessage("hello") // The same text again is a separate message.
 	minji.waitForMessages("hello", "yes?", "hello")
@@ -308,6 +314,7 @@ func TestRooms(t *testing.T) {
 	eval[bool](junho, "$('add-name').value = 'no-name!', $('add-member').requestSubmit(), true")
 	junho.waitFor("the API's error",
 		"document.querySelector('#room-info .error').textContent.includes('user must be 1 to 64 characters')")
+	// The second click confirms the first.
 	eval[bool](junho, "$('leave').click(), $('leave').click(), true")
 	junho.waitFor("the room gone", "!("+roomJS("Poetry 시 모임")+") && currentRoomId === ''")
 	minji.waitFor("one member fewer", "$('about').textContent.startsWith('3 members')")
@@ -429,7 +436,8 @@ func TestEventParser(t *testing.T) {
 		"id: 3\n\n" + // a position without an event
 		"id: 4\x00\ndata:  two spaces: and a colon\nretry: soon\nunknown: field\n\n" +
 		"event: empty\n\n" + "data: 동네\n\n" + "data: unfinished"
-	// Each element is one callback: "retry MILLISECONDS", "at POSITION" or "TYPE DATA".
+	// Each element records one callback of the parser: "retry MILLISECONDS" for a reconnection
+	// delay, "at ID" for the last event ID, or "TYPE DATA" for an event.
 	want := []string{
 		"retry 1500", "at ",
 		"at 1", `message {"a":` + "\n1}",
@@ -453,6 +461,7 @@ func TestEventParser(t *testing.T) {
 	if len(results) < len([]rune(stream)) {
 		t.Fatalf("the script returned %d results, want one for each split position", len(results))
 	}
+	// The first result is for single characters, and is reported as a split at -1.
 	for i, got := range results {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Fatalf("split at %d: mismatch (-want +got):\n%s", i-1, diff)
@@ -460,8 +469,8 @@ func TestEventParser(t *testing.T) {
 	}
 }
 
-// TestChatPageContrast checks that all text has the contrast that WCAG 2.2 (1.4.3) requires, in
-// light and dark, and saves screenshots at two widths.
+// TestChatPageContrast checks that all text has the contrast that WCAG 2.2 requires (criterion
+// 1.4.3), in the light and the dark color scheme. It also saves screenshots at two widths.
 func TestChatPageContrast(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -558,6 +567,7 @@ func TestChatRequestFromStranger(t *testing.T) {
 	sora.waitFor("the request", "document.querySelector('#requests a')")
 	sora.do(chromedp.Click(chromedp.CSS("#requests a")))
 	sora.waitFor("the request's buttons", "!$('request').hidden")
+	// The button after Accept blocks the sender. The second click confirms the first.
 	eval[bool](sora, "$('accept').nextSibling.click(), $('accept').nextSibling.click(), true")
 	sora.waitFor("the request gone", "currentRoomId === '' && blocked.has('minji') && rooms.size === 0")
 }
@@ -705,7 +715,8 @@ func TestMessageSearch(t *testing.T) {
 	eval[bool](junho, "$('words').value = '', $('search').requestSubmit(), true")
 	junho.waitFor("the rooms again", "!$('lists').hidden && $('found').hidden")
 
-	// The target message arrives after the user has left the room, but before the hashchange event.
+	// Simulate a race: the page scrolls to a search result after the user has left the room, but
+	// before the hashchange event. The page must not return to the room.
 	room := eval[string](junho, `targetMessageId = currentRoom().messages.at(-1).id,
 		location.hash = hashOf(''),
 		scrollToTarget(currentRoom()).then(() => hashParameter('room'))`)
@@ -714,8 +725,8 @@ func TestMessageSearch(t *testing.T) {
 	}
 }
 
-// checkContrast fails the test for text with low contrast in light or dark, and saves screenshots
-// at two widths.
+// checkContrast fails the test if any text has low contrast in the light or the dark color scheme.
+// It also saves screenshots at two widths.
 func (p *tab) checkContrast() {
 	p.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
@@ -746,6 +757,8 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 		"document.documentElement.lang === 'ko' && $('about').textContent === '접속 중' && $('text').placeholder === '메시지'")
 	eval[bool](junho, "$('info').click(), true")
 	junho.checkContrast()
+	// The script collects the arguments of t(...) in the page's scripts, and the texts and labels
+	// in its HTML. It returns those that are missing from the page's table of Korean translations.
 	const untranslatedJS = `(async () => {
 		const page = new DOMParser().parseFromString(await (await fetch('./')).text(), 'text/html');
 		const script = Array.from(page.scripts, (node) => node.text).filter((text) => !/const t = translator\(\{/.test(text)).join();
@@ -807,8 +820,9 @@ const lowContrastJS = `(() => {
 	return problems;
 })()`
 
-// TestStaleResponseDoesNotUndoAcceptance delays a response from before a chat request was accepted.
-// The room must stay accepted, and its visible messages must be marked as read.
+// TestStaleResponseDoesNotUndoAcceptance delays a response that describes a room as a chat request
+// until the user has accepted that request. The room must stay accepted, and its visible messages
+// must be marked as read.
 func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 	t.Parallel()
 	browser, c := newBrowser(t), startCluster(t)

@@ -13,8 +13,8 @@ import (
 )
 
 // TestSpecsLintAndGenerateClients lints the OpenAPI specs, and compiles the clients that generators
-// produce from them with default options. Like TestTakeCreatesWorkingModule, it does not run in
-// parallel.
+// produce from them with default options. It does not run in parallel, because it uses every CPU
+// and would make the browser tests time out.
 func TestSpecsLintAndGenerateClients(t *testing.T) {
 	tools := installNode(t, "contracts")
 	run := func(dir, program string, args ...string) {
@@ -46,7 +46,8 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	overlay := map[string]string{}
 	var clientPackages []string
 	var specPaths []string
-	var group sync.WaitGroup // Each of these programs uses only one CPU.
+	// Run the generators and linters concurrently, because each uses only one CPU.
+	var group sync.WaitGroup
 	for name, data := range documents {
 		document := write(name+".yaml", data)
 		specPaths = append(specPaths, document)

@@ -25,7 +25,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A deployment is the gateway, its auth and an app, for the scenarios of TestProxiesMatchGateway.
+// A deployment is a gateway, the auth service and an app. TestProxiesMatchGateway runs its
+// scenarios against one.
 type deployment struct {
 	gateway, auth, app string             // addresses
 	key, limitedKey    string             // minji's API keys
@@ -42,7 +43,8 @@ const deploymentUsers = `[
 	{"login": "sora@example.com", "password": "PASSWORD", "email": "sora@example.com"},
 	{"login": "leaver", "password": "PASSWORD"}]`
 
-// deploymentRoutes is the gateway's equivalent of the proxies' configurations.
+// deploymentRoutes configures the gateway to behave like the proxies. The placeholder stands for
+// the fields that all three routes share.
 const deploymentRoutes = `{
 	"defaults": {"rates": []},
 	"routes": {
@@ -102,7 +104,8 @@ func (d *deployment) serveApp(w http.ResponseWriter, r *http.Request) {
 	io.Copy(conn, buffered)
 }
 
-// proxies returns, by name, the functions that start a proxy for a site and return its address.
+// proxies maps each proxy's name to a function that starts the proxy for a site and returns the
+// proxy's address.
 func (d *deployment) proxies() map[string]func(*testing.T, site) string {
 	return map[string]func(*testing.T, site) string{
 		"gateway": func(*testing.T, site) string { return d.gateway },
@@ -123,7 +126,8 @@ func (d *deployment) logIn(t *testing.T, login string) tokens {
 	return servetest.Decode[tokens](d.client(t).Post("/auth/login", body).Want(200))
 }
 
-// cookie logs a browser in, and returns its Cookie header with the access token first.
+// cookie logs a user in as a browser does, and returns a Cookie header line in which the access
+// token comes first.
 func (d *deployment) cookie(t *testing.T, login string) string {
 	t.Helper()
 	form := url.Values{"login": {login}, "password": {minjiPassword}}
@@ -201,7 +205,8 @@ func (d *deployment) send(t *testing.T, address string, s scenario) outcome {
 	response, err := http.ReadResponse(reader, nil)
 	testcheck.NoError(t, err)
 	got := readOutcome(t, response)
-	if strings.HasPrefix(got.Location, "/") { // the gateway redirects within the host first
+	// Follow a relative redirect. The gateway sends one before it redirects to the login host.
+	if strings.HasPrefix(got.Location, "/") {
 		s.request = "GET " + got.Location
 		return d.send(t, address, s)
 	}
@@ -237,8 +242,9 @@ func readOutcome(t *testing.T, response *http.Response) outcome {
 	return got
 }
 
-// readVisit describes a request that reached the app. It reports the request as unexpected if it
-// differs from the host and the request line that the client sent.
+// readVisit describes a request that reached the app. The parameters host and request are the host
+// and the request line that the client sent. The result's field Unexpected reports any change to
+// them, and any header that contains a forged value.
 func readVisit(r *http.Request, host, request string) *visit {
 	value := func(name string) string { return strings.Join(r.Header.Values(name), " and ") }
 	v := &visit{
@@ -263,8 +269,8 @@ func readVisit(r *http.Request, host, request string) *visit {
 	return v
 }
 
-// isUpstreamToken reports whether an Authorization header has a token whose subject is the given
-// user, and which has the claim "act".
+// isUpstreamToken reports whether an Authorization header contains an upstream token for the given
+// user. Such a token has the user as its subject, and has the claim "act".
 func isUpstreamToken(authorization, user string) bool {
 	parts := strings.Split(authorization, ".")
 	if len(parts) != 3 || !strings.HasPrefix(authorization, "Bearer ") {

@@ -51,6 +51,7 @@ func TestDeskCaseFromReportToDecision(t *testing.T) {
 	admin.waitFor("the reporter's name", "document.querySelector('td:nth-child(3)').textContent === '김민지'")
 	admin.waitFor("the question",
 		"document.querySelector('td:nth-child(2)').textContent === 'Where is <b>my</b> listing?'")
+	// The link to a case is its number.
 	admin.pressText("1")
 	admin.pressText("Assign to me")
 	admin.waitFor("the assigned case", "document.querySelector('.state.taken')")
@@ -84,8 +85,8 @@ const uploadPhotoJS = `new Promise((resolve) => make('canvas').toBlob(resolve))
 	.then((body) => fetch('/photos/photos', { method: 'POST', body }))
 	.then((response) => response.json()).then(({ id }) => '/photos/photos/' + id)`
 
-// removeReportedListing has a user report a prohibited listing. An operator removes it, and it can
-// no longer be found.
+// removeReportedListing has a user report a prohibited listing. An operator removes the listing,
+// which must then return 404.
 func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 	testwait.Eventually(operator.t, "geo has built its sample dataset", func() bool {
 		return strings.Contains(operator.fetchText("/geo/regions?limit=1"), `"lon"`)

@@ -169,6 +169,7 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 	}
 	p.fillField("name", awkwardText+"/?#")
 	p.fillField("tag", "a&b, [c]")
+	// A case without a value uploads the file instead of filling in the field.
 	for _, c := range []struct{ mediaType, field, value, want string }{
 		{"text/plain", "Body", "@<img src=x>\n'", "@<img src=x>\n'"},
 		{"application/x-www-form-urlencoded", "note", "a&b=동", "note=a%26b%3D%EB%8F%99"},
@@ -202,8 +203,9 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 	p.checkConsole()
 }
 
-// checkOperations renders every operation of a spec, including the collapsed sections. It validates
-// each example of a JSON request body or response that the page shows.
+// checkOperations renders every operation of a spec, including the collapsed sections. For each
+// example of a JSON request body or response that the page shows, it checks that the example
+// matches its schema.
 func (p *tab) checkOperations(spec string) {
 	p.t.Helper()
 	doc, err := openapi3.NewLoader().LoadFromData([]byte(spec))
@@ -270,7 +272,8 @@ func (p *tab) fillField(name, value string) {
 	})()`, name, quoted(value)))
 }
 
-// sendForm submits the "Try it" form, and waits for a response with a status and some texts.
+// sendForm submits the "Try it" form, and waits for a response that has the given status and
+// contains all given texts.
 func (p *tab) sendForm(status string, texts ...string) {
 	p.t.Helper()
 	p.do(chromedp.Click(chromedp.CSS("#send")))

@@ -67,7 +67,8 @@ func startEnvoy(t *testing.T, s site) (address string) {
 	return server.Listener.Addr().String()
 }
 
-// sanitize changes the headers as the connection manager of an edge proxy does before any filter.
+// sanitize changes the request headers as Envoy's connection manager does before any filter runs,
+// when Envoy is configured as an edge proxy.
 func (e *envoy) sanitize(h http.Header) {
 	if e.Options.Underscores == "DROP_HEADER" {
 		maps.DeleteFunc(h, func(name string, _ []string) bool { return strings.Contains(name, "_") })
@@ -77,8 +78,9 @@ func (e *envoy) sanitize(h http.Header) {
 	h.Set("X-Envoy-External-Address", "127.0.0.1")
 }
 
-// authorize calls auth. If auth allows the request, it updates the request's headers and returns
-// true. Otherwise it writes the denial.
+// authorize asks auth whether to allow a request. If auth allows it, authorize updates the
+// request's headers and returns true. Otherwise authorize writes the error response and returns
+// false.
 func (c *extAuthz) authorize(w http.ResponseWriter, r *http.Request) bool {
 	response, err := c.check(r)
 	if err == nil {
@@ -102,8 +104,8 @@ func (c *extAuthz) authorize(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// check forwards the request to auth, with the path prefix added and only the allowed headers, and
-// without the body.
+// check sends auth a copy of the request. The copy has the path prefix, only the allowed headers,
+// and no body.
 func (c *extAuthz) check(r *http.Request) (*http.Response, error) {
 	request, err := http.NewRequest(r.Method, c.Service.Server.URI, nil)
 	if err != nil {

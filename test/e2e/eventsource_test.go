@@ -25,8 +25,8 @@ const followJS = `(globalThis.received = [], globalThis.follow = (url) => {
 }, true)`
 
 // TestEventSource reads chat's stream through the gateway with a browser's EventSource. One page
-// uses the session cookie, and a page on another origin uses a ticket. The stream must resume after
-// chat was down.
+// uses the session cookie, and a page on another origin uses a ticket. The test then makes chat
+// unreachable for a while, and the stream must resume afterward.
 func TestEventSource(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -83,6 +83,7 @@ func TestEventSource(t *testing.T) {
 	post("after all")
 	minji.waitFor("the message", "received.at(-1) === 'after all'")
 	minji.do(chromedp.Navigate("about:blank"))
+	// Discard the errors that the outage caused.
 	for _, p := range []*tab{minji, other} {
 		p.takeProblems()
 	}

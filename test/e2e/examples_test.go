@@ -56,9 +56,9 @@ var firstRequests = []struct{ user, operation, want string }{
 	{"minji", "desk_report", "question"},
 }
 
-// cannotSucceed lists the operations whose prefilled requests fail, grouped by what they lack. The
-// test does not send them. It also skips each form in which a required field, such as an ID or a
-// file, starts empty.
+// cannotSucceed lists the operations whose prefilled requests fail, grouped by what the requests
+// lack. The test does not send these requests. It also skips each form that has an empty required
+// field, such as an ID or a file.
 var cannotSucceed = map[string][]string{
 	"a code or token from an earlier step": {
 		"auth_resetPassword", "auth_logInByCode", "auth_addIdentity", "auth_acceptInvitation",
@@ -92,8 +92,8 @@ var lastRequests = []struct{ user, operation string }{
 }
 
 // TestExamplesSucceed sends every request that /docs prefills to a gateway that has only its demo
-// data. Unless a list above names the user, the test sends the request as minji, or as admin if
-// minji lacks a scope.
+// data. Unless firstRequests or lastRequests names a user, the test sends the request as minji, or
+// as admin if minji lacks a scope.
 func TestExamplesSucceed(t *testing.T) {
 	t.Parallel()
 	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // "go run ." also enables play money
@@ -159,7 +159,8 @@ type prefilledRequest struct {
 	Headers               map[string]string
 }
 
-// listPrefilled submits every valid form of /docs, and returns the requests instead of sending them.
+// listPrefilled submits every valid form of /docs. It intercepts the requests that the forms would
+// send, and returns them.
 func listPrefilled(p *tab) []prefilledRequest {
 	p.waitFor("the overview", "$('overview')")
 	return eval[[]prefilledRequest](p, `(() => {
@@ -182,7 +183,8 @@ type exampleResponse struct {
 	text    string
 }
 
-// send does not follow redirects. It sends no credentials if token is empty.
+// send sends the request with the given token, or without credentials if the token is empty. It
+// does not follow redirects.
 func (r prefilledRequest) send(t *testing.T, token string) exampleResponse {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), r.Method, r.URL, strings.NewReader(r.Body))
@@ -214,7 +216,8 @@ func (r exampleResponse) check(t *testing.T, want string) {
 	}
 }
 
-// TestWrongExamplesAreRejected shows that TestSpecsAreValid validates examples.
+// TestWrongExamplesAreRejected checks that loadSpec, on which TestSpecsAreValid relies, rejects an
+// example that does not match its schema.
 func TestWrongExamplesAreRejected(t *testing.T) {
 	for _, mutant := range []struct{ service, right, wrong string }{
 		{"chat", "kind: direct\n", "kind: secret\n"},

@@ -35,7 +35,8 @@ func TestProxiesMatchGateway(t *testing.T) {
 			}
 		})
 	}
-	// nginx sends any Host to its default server, where another app's token would then be valid.
+	// nginx passes a request for any unknown host to its default server. That server must reject
+	// the request, or else a token for another app's host would be valid for this app.
 	t.Run("nginx with another app's host", func(t *testing.T) {
 		address := startNginx(t, site{auth: d.auth, app: d.app})
 		token := bearer(d.logIn(t, "minji").Access)
@@ -80,7 +81,7 @@ var mutants = []struct{ proxy, old, new string }{
 
 const (
 	shopHost  = "shop.example.com"
-	staffHost = "staff.example.com" // see site.staff
+	staffHost = "staff.example.com" // requires the group staff or ops
 	otherHost = "shop.example.net"  // is not in COOKIE_DOMAIN
 	loginHost = "id.example.com"
 )
@@ -95,8 +96,8 @@ type scenario struct {
 
 	// revoke, if set, revokes the request's credential after it has been used successfully.
 	revoke func()
-	// forgesIdentity is true if the request has an identity header that auth's response does not
-	// overwrite.
+	// forgesIdentity is true if the request has a forged identity header that the proxy does not
+	// overwrite with a value from auth's response.
 	forgesIdentity bool
 	// malformed is true if a proxy is allowed to reject the request itself, so that any 4xx status
 	// is correct.
@@ -110,23 +111,23 @@ type outcome struct {
 	Page        bool   // whether the problem is an HTML page instead of JSON
 	Location    string
 	Challenge   bool   // whether there is one WWW-Authenticate header, with the scheme Bearer
-	AllowOrigin string // of a preflight response
+	AllowOrigin string // the header Access-Control-Allow-Origin
 	App         *visit // nil if the request does not reach the app
 }
 
 // A visit is what the app receives.
 type visit struct {
 	User, Name, Email, Groups string
-	Authorization             string // an upstream token is shown as upstreamToken
+	Authorization             string // the constant upstreamToken stands for any upstream token
 	Cookie                    string
 	Unexpected                []string // forged headers, and a changed host or target
 }
 
 const upstreamToken = "an upstream token for the user"
 
-// expectedOutcome returns the expected outcome of a scenario behind a proxy. Where several outcomes
-// are correct, it returns the one that fits the actual outcome, got. docs/auth-proxies.md lists the
-// cases under "Differences from the gateway".
+// expectedOutcome returns the expected outcome of a scenario behind a proxy. If several outcomes
+// are correct, it returns the one that matches the actual outcome, which is the parameter got. The
+// section "Differences from the gateway" in docs/auth-proxies.md lists these cases.
 func expectedOutcome(proxy string, s scenario, got outcome) outcome {
 	want := s.want
 	if s.malformed && got.App == nil && got.Status/100 == 4 {
@@ -136,7 +137,8 @@ func expectedOutcome(proxy string, s scenario, got outcome) outcome {
 		return want
 	}
 	if want.App != nil && s.usesCookie() {
-		// Forward auth cannot refresh the session, so it has no access token to exchange.
+		// With forward auth, auth cannot refresh the session. It therefore has no access token to
+		// exchange for an upstream token, and the app gets no Authorization header.
 		app := *want.App
 		app.Authorization = ""
 		want.App = &app
@@ -179,7 +181,7 @@ func allowed(v visit) outcome {
 	return outcome{Status: 200, App: &v}
 }
 
-// scenarios returns the table, with new credentials.
+// scenarios returns all scenarios. Each call creates new credentials for them.
 func (d *deployment) scenarios(t *testing.T) []scenario {
 	return slices.Concat(d.credentialScenarios(t), d.revocationScenarios(t), d.identityScenarios(t),
 		d.groupScenarios(t), d.browserScenarios(t), d.pathScenarios(t))
@@ -202,7 +204,8 @@ func headers(lines ...string) []string { return lines }
 func (d *deployment) credentialScenarios(t *testing.T) []scenario {
 	login, cookie := d.logIn(t, "minji"), d.cookie(t, "minji")
 	token := bearer(login.Access)
-	// A token is valid for five minutes, so one that fails verification stands in for an expired one.
+	// An access token takes five minutes to expire, which is too long to wait. A token with an
+	// invalid signature is used in place of an expired one.
 	access, refresh, _ := strings.Cut(d.cookie(t, "minji"), "; ")
 	name, value, _ := strings.Cut(access, "=")
 	expired := name + "=" + corruptSignature(value) + "; " + refresh
@@ -267,7 +270,8 @@ func (d *deployment) revocationScenarios(t *testing.T) []scenario {
 	}
 }
 
-// forgedHeaders must be overwritten by the proxy. The value "forged" must never reach the app.
+// forgedHeaders are header lines that the proxy must overwrite. The value "forged" must never reach
+// the app.
 var forgedHeaders = []string{
 	"X-Auth-Request-User: forged", "X-Auth-Request-Email: forged", "X-Auth-Request-Groups: forged",
 	"X-Auth-Request-Preferred-Username: forged", "x-auth-request-preferred-username: forged",
@@ -311,7 +315,8 @@ func (d *deployment) identityScenarios(t *testing.T) []scenario {
 		for _, lines := range [][]string{
 			{name + ": forged"},
 			{name + ":", name + ": forged"},
-			{name + ": forged", "Connection: " + name}, // a hop-by-hop header, which auth may not see
+			// Connection marks the header as hop-by-hop, so auth might not receive it.
+			{name + ": forged", "Connection: " + name},
 		} {
 			all = append(all, scenario{name: strings.Join(lines, ", "), headers: append(lines, eve),
 				forgesIdentity: true, want: allowed(asEve)})

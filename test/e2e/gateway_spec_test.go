@@ -43,8 +43,8 @@ func (v *specClient) request(
 	return e.Response.Header, e.Response.Body
 }
 
-// requestUnrouted is like request, for a request that matches no route or that the gateway rejects
-// before routing.
+// requestUnrouted sends a request that matches no route, or that the gateway rejects before
+// routing. It checks the response's status, and that the response is a valid problem.
 func (v *specClient) requestUnrouted(wantStatus int, method, path string, headerLines ...string) {
 	v.t.Helper()
 	v.validate(wantStatus, v.exchange(method, path, "", headerLines))

@@ -21,7 +21,8 @@ import (
 
 // These tests use the entire system as `go run .` starts it.
 
-// A fullSystem is a gateway with all services, and the passwords that it printed, by username.
+// A fullSystem is a gateway with all services. Its field passwords maps each username to the
+// password that the gateway printed.
 type fullSystem struct {
 	*servetest.Process
 	base      string
@@ -58,7 +59,8 @@ func startSystemWith(t *testing.T, startMore func(base string), env ...string) *
 // signedOut is the console error of a page that calls whoami without a session.
 const signedOut = "/whoami: Failed to load resource: the server responded with a status of 401"
 
-// visit opens a path in a new browser context, logs in, and waits until the browser is back there.
+// visit opens a path in a new browser context, logs in, and waits until the browser has returned to
+// that path.
 func (sys *fullSystem) visit(t *testing.T, browser context.Context, login, path string) *tab {
 	t.Helper()
 	p := newTab(t, browser, login, sys.base+path)
@@ -186,8 +188,9 @@ func usersChat(t *testing.T, browser context.Context, sys *fullSystem) {
 	junho.waitForMessages("안녕하세요", "hello", "are you there?")
 }
 
-// loginReturnsToPage checks that the login page returns to the page that the user opened. That page may be on
-// another port, as it is behind a proxy with forward auth.
+// loginReturnsToPage returns a test that checks that, after a login, the browser returns to the
+// page that the user first opened. That page can be on another origin, as is the case behind a
+// proxy with forward auth.
 func loginReturnsToPage(otherOrigin string) func(t *testing.T, browser context.Context, sys *fullSystem) {
 	return func(t *testing.T, browser context.Context, sys *fullSystem) {
 		for i, test := range []struct{ startURL, wantURL string }{
@@ -285,8 +288,8 @@ func messageSurvivesKillSwitch(t *testing.T, browser context.Context, sys *fullS
 	minji.waitForMessages("before", "while it is off")
 }
 
-// checkStartPageLayout checks the start page for overflow and contrast: light and dark, wide and narrow, for
-// an operator and for a visitor.
+// checkStartPageLayout checks the start page for overflow and low contrast, as an operator and as a
+// visitor. It uses the light and the dark color scheme, and a wide and a narrow screen.
 func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem) {
 	visitor, admin := newTab(t, browser, "stranger", sys.base+"/?services"), sys.visit(t, browser, "admin", "/")
 	// The gateway and its six services are seven processes. The examples add more.

@@ -62,8 +62,9 @@ func TestGeoClients(t *testing.T) {
 	})
 }
 
-// topology is the part of npm's world-atlas (TopoJSON from Natural Earth) that lists the countries
-// and their arcs.
+// topology is the part of a TopoJSON file that lists the countries and their arcs. An arc is a
+// segment of a border or coastline. The test's file is from the npm package world-atlas, which is
+// made from Natural Earth data.
 type topology struct {
 	Objects struct {
 		Countries struct {
@@ -99,8 +100,8 @@ func (w *topology) neighbors() map[string]map[string]bool {
 	return all
 }
 
-// eachArc calls f for each arc index in nested lists. In TopoJSON, a negative index means the
-// reversed arc whose index is its bitwise complement.
+// eachArc calls f for each arc index in nested lists. In TopoJSON, a negative index i refers to the
+// arc ^i in reverse direction. In that case, f receives ^i.
 func eachArc(arcs any, f func(arc int)) {
 	switch arcs := arcs.(type) {
 	case []any:

@@ -64,7 +64,7 @@ func (p *tab) pressKey(key string) {
 }
 
 // drag drags the mouse horizontally through the given positions, which are fractions of the map's
-// width.
+// width. With a single position, it is a click.
 func (p *tab) drag(fractions ...float64) {
 	p.t.Helper()
 	box := eval[struct{ X, Y, Width, Height float64 }](p,
@@ -85,8 +85,8 @@ func (p *tab) drag(fractions ...float64) {
 	mouse(input.DispatchMouseEventTypeMouseReleased, fractions[len(fractions)-1])
 }
 
-// pinch touches the map with two fingers, moves them through the given distances in pixels, and
-// lifts them.
+// pinch touches the map with two fingers, and then lifts them. The arguments are the successive
+// distances between the fingers, in pixels.
 func (p *tab) pinch(distances ...float64) {
 	p.t.Helper()
 	middle := eval[[]float64](p,
@@ -108,7 +108,7 @@ func (p *tab) pinch(distances ...float64) {
 	touch(input.DispatchTouchEventTypeTouchEnd)
 }
 
-// headingJS is the name of the region that the side panel shows.
+// headingJS evaluates to the name of the region that the side panel shows.
 const headingJS = "document.querySelector('#place h2')?.textContent"
 
 // TestGeoPageSelectsAndSearchesRegions starts with an empty service and builds the sample country.
@@ -247,8 +247,8 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	p.checkConsole()
 }
 
-// overlappingLabelsJS lists the map labels that overlap others. It also reports a map without any
-// labels.
+// overlappingLabelsJS lists the map labels that overlap other labels. If the map has no labels at
+// all, the list contains a message that says so.
 const overlappingLabelsJS = `(() => {
 	const all = dataset.layers.flatMap(({ labelsByParent, style }) => [...labelsByParent.values()].flat().filter((label) => label.opacity)
 		.map(({ name, x, y, widthPx: width }) => ({ name, x: x * worldSizePx(), y: y * worldSizePx(), width, height: style.label.sizePx })));

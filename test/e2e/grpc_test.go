@@ -28,7 +28,8 @@ type grpcApp struct {
 	canceled chan struct{} // receives when a client cancels a stream
 }
 
-// UnaryCall returns the requested status, or else some of the request's metadata.
+// UnaryCall fails with the status that the request asks for, if any. Otherwise it returns four of
+// the request's metadata values in the field Username.
 func (grpcApp) UnaryCall(ctx context.Context, r *pb.SimpleRequest) (*pb.SimpleResponse, error) {
 	if s := r.ResponseStatus; s != nil {
 		return nil, status.Error(codes.Code(s.Code), s.Message)

@@ -16,9 +16,9 @@ func (p *tab) logOut() {
 	p.waitFor("the login form", atLoginForm)
 }
 
-// logOutWhileNameLoads is like logOut, but the menu receives the user's name after the user has
-// aimed at the logout button and before the click. The name is too long for one line, so it could
-// push the button away from the pointer.
+// logOutWhileNameLoads logs out through the header's menu. It delays the user's name until the
+// pointer is over the logout button, and clicks only after the name has appeared. The name is too
+// long for one line, so it could push the button away from the pointer.
 func (p *tab) logOutWhileNameLoads() {
 	p.t.Helper()
 	eval[bool](p, `{
@@ -119,8 +119,8 @@ func TestSiteHeader(t *testing.T) {
 	checkErrorTexts(t, junho)
 }
 
-// checkErrorTexts checks that the page's function errorText never shows the server's English
-// message in a Korean page.
+// checkErrorTexts checks that the page's function errorText never returns the server's English
+// message when the page is in Korean.
 func checkErrorTexts(t *testing.T, p *tab) {
 	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())

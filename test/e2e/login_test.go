@@ -41,8 +41,8 @@ func receiveCodes(t *testing.T) (env []string, codes <-chan string) {
 
 const hookSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-// startWorkProvider starts a mock provider that logs everyone in as Junho. It also returns the
-// setting that adds it to auth.
+// startWorkProvider starts a mock identity provider that logs everyone in as Junho. It returns the
+// provider, and the setting that makes auth use it.
 func startWorkProvider(t *testing.T) (provider *providertest.Provider, setting string) {
 	provider = providertest.Start(t, time.Now)
 	provider.Claims = map[string]any{"sub": "1158", "name": "Junho"}
@@ -214,7 +214,8 @@ func TestLogInOnAppHost(t *testing.T) {
 	})
 }
 
-// The login page explains each failure. Otherwise the user would only see the login form again.
+// The login page must explain each failure. Without an explanation, the user would just see the
+// login form again.
 func TestLoginPageExplainsFailures(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

@@ -158,6 +158,7 @@ func TestLogsRows(t *testing.T) {
 	servetest.NewClient(t, base).Post("ingest?label=file=/var/log/shop.log",
 		stamp+" \x1b[31mERROR\x1b[0m declined\n\tat shop.Till.pay(Till.java:9)").Want(200)
 	ingestLines(t, base,
+		// The journal exports a message with control characters as bytes. These are "\x1b[mhi".
 		`{"__CURSOR":"s=1","PRIORITY":"2","SYSLOG_IDENTIFIER":"till","MESSAGE":[27,91,109,104,105]}`)
 	p := newTab(t, newBrowser(t), "minji", base)
 	p.waitForLines("hi", "ERROR declined")
@@ -330,7 +331,8 @@ func TestLogsPageReportsDamagedSplit(t *testing.T) {
 	service.End(t)
 }
 
-// TestLogsPageLayoutAndContrast checks contrast and overflow, in light and dark and at two widths.
+// TestLogsPageLayoutAndContrast checks contrast and overflow, in the light and the dark color
+// scheme and at two widths.
 func TestLogsPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -355,6 +357,7 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		for _, width := range []int64{1280, 400} {
 			p.do(chromedp.EmulateViewport(width, 800))
+			// Check the page as it is, with a line expanded, and with the help open.
 			for _, step := range []string{
 				"true", "document.querySelector('#rows summary').click()", "$('help').showPopover()",
 			} {

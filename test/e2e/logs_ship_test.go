@@ -22,9 +22,10 @@ import (
 	"dongne/logs/store"
 )
 
-// These tests run third-party log shippers against the logs service. All shippers but one either
-// give every line an ID or resend a batch unchanged, so no line must be duplicated. No shipper ever
-// stops retrying, so no line must be lost.
+// These tests run third-party log shippers against the logs service. Every shipper retries until it
+// succeeds, so the tests expect no lost lines. Every shipper except shipperWithoutIDs either gives
+// each line an ID or resends a batch unchanged. The service can then detect a repeated line, so the
+// tests expect no duplicates.
 
 const shippedLines = 4000
 
@@ -47,8 +48,8 @@ var shippers = map[string]func(t *testing.T, url, dir string) shipper{
 // response, they are stored twice.
 const shipperWithoutIDs = "winston-elasticsearch"
 
-// nodeShipper returns a function that starts the named script. That function's argument dir is the
-// installed copy of the directory "shippers".
+// nodeShipper returns a function that starts the named script. The returned function's parameter
+// dir is the installed copy of the directory "shippers".
 func nodeShipper(name string, args ...string) func(t *testing.T, url, dir string) shipper {
 	return func(t *testing.T, url, dir string) shipper {
 		_, input, stop := launchNode(t, dir, append([]string{name, url}, args...)...)
@@ -56,8 +57,8 @@ func nodeShipper(name string, args ...string) func(t *testing.T, url, dir string
 	}
 }
 
-// rsyslogConf uses a line's file offset as its ID. Otherwise, lines that are resent after a lost
-// response would be stored twice.
+// rsyslogConf uses each line's offset in the file as the line's ID. Without an ID, a line that is
+// resent after a lost response would be stored twice.
 const rsyslogConf = `global(workDirectory="%[1]s")
 module(load="imfile")
 module(load="omelasticsearch")
@@ -108,9 +109,9 @@ input(type="imfile" file="%[1]s/in.log" tag="till")
 *.* action(type="omfile" file="%[1]s/syslog")
 `
 
-// TestDocumentedRsyslogConfig uses the configuration in docs/logs-clients.md while logs is down,
-// with more lines than fit in rsyslog's memory queue. The local syslog must keep working, and logs
-// must receive every line once it is up.
+// TestDocumentedRsyslogConfig uses the configuration in docs/logs-clients.md while the logs service
+// is down. It writes more lines than fit in rsyslog's memory queue. The local syslog must keep
+// working, and the service must receive every line once it has started.
 func TestDocumentedRsyslogConfig(t *testing.T) {
 	t.Parallel()
 	docs, err := os.ReadFile("../../docs/logs-clients.md")
@@ -176,8 +177,8 @@ func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func(
 	}
 }
 
-// TestShippersDeliverEachLineOnce runs each shipper against a logs that is killed and restarted,
-// and against a store that rejects every third batch.
+// TestShippersDeliverEachLineOnce runs each shipper against a logs service that is killed and
+// restarted, and against a store that rejects every third batch.
 func TestShippersDeliverEachLineOnce(t *testing.T) {
 	t.Parallel()
 	dir, program := installNode(t, "shippers"), "logs"

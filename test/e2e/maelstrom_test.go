@@ -31,8 +31,9 @@ type harnessRun struct {
 // 30 seconds.
 const maxConcurrentRuns = 6
 
-// runAll executes the runs concurrently, and checks their exit codes and output. It returns each
-// run's report directory relative to store, or "" if there is none.
+// runAll executes the runs concurrently, and checks their exit codes and output. It returns the
+// directory of each run's report, relative to the directory store. The element is "" for a run
+// without a report.
 func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []string) {
 	t.Helper()
 	outputs := make([]string, len(runs))
@@ -45,7 +46,8 @@ func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []
 			semaphore <- true
 			defer func() { <-semaphore }()
 			args := append([]string{"test", "--store", store, "--bin", run.bin}, run.args...)
-			// With unbuffered output, a node that does not flush would pass.
+			// Clear PYTHONUNBUFFERED, because with unbuffered output a node that forgets to flush
+			// would pass.
 			p := &servetest.Process{Binary: harness, Env: []string{"PYTHONUNBUFFERED=", path}}
 			result := p.Run(t, args...)
 			outputs[i], codes[i] = result.Stdout+result.Stderr, result.Code
@@ -115,6 +117,7 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 			})
 	}
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
+		// A concurrency of "2n" means two clients per node.
 		for _, c := range []struct{ program, workload, rate, concurrency string }{
 			{"bank", "bank", "20", "1n"}, {"g_set", "g-set", "40", "1n"},
 			{"kafka", "kafka", "40", "2n"}, {"lin_kv", "lin-kv", "40", "4n"},
@@ -514,8 +517,8 @@ func checkLogSearch(page *tab) {
 		`document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
 }
 
-// inDiagram wraps a JavaScript expression so that its variable "frame" is the document of the
-// diagram's iframe.
+// inDiagram wraps a JavaScript expression so that, within the expression, the variable "frame" is
+// the document of the diagram's iframe.
 func inDiagram(expression string) string {
 	return `((frame) => ` + expression + `)(document.querySelector('iframe[name=diagram]').contentDocument)`
 }

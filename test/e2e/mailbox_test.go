@@ -38,8 +38,9 @@ func startMailServer(t *testing.T) *mailServer {
 	return m
 }
 
-// read waits until the recipient has an unread message that matches a pattern, and marks it as
-// read. It returns the text of the pattern's last capture group.
+// read waits until the recipient has an unread message that matches a pattern, and marks the
+// message as read. It returns the text of the pattern's last capture group, or the entire match if
+// the pattern has no groups.
 func (m *mailServer) read(to, pattern string) (found string) {
 	m.t.Helper()
 	wanted := regexp.MustCompile(pattern)

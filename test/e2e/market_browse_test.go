@@ -6,8 +6,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// uncoveredJS is a function that reports whether an element is on the screen from top to bottom,
-// with nothing on top of it.
+// uncoveredJS is a JavaScript function that reports whether an element's top and bottom edges are
+// both on the screen and not covered by another element.
 const uncoveredJS = `((element) => {
 	const { left, width, top, bottom } = element.getBoundingClientRect();
 	const isAt = (y) => element.contains(document.elementFromPoint(left + width / 2, y));
@@ -77,8 +77,9 @@ func (m *marketTest) checkHistory() {
 	p.do(chromedp.EmulateViewport(390, 844))
 	p.pressControl("Show more")
 	p.waitFor("the second page", cardCountJS+" === 40")
-	// The timer that saves the scroll position can fire between a navigation and its hashchange
-	// event. The script calls savePosition at those moments, so that the race occurs every time.
+	// The page saves its scroll position on a timer, which can fire between a navigation and the
+	// navigation's hashchange event. The script calls savePosition at exactly those moments, so
+	// that the race occurs every time.
 	eval[bool](p, `((card) => {
 		card.scrollIntoView({ block: 'center' });
 		card.focus();

@@ -6,7 +6,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// findAndChat finds a listing by a misspelled word, and opens its room on chat's page.
+// findAndChat finds a listing by searching for a misspelled word, and then opens the chat room
+// about that listing.
 func (m *marketTest) findAndChat(id string) {
 	p := m.buyer
 	testwait.Eventually(m.t, "the listing in the search index", func() bool {
@@ -31,7 +32,8 @@ func (m *marketTest) findAndChat(id string) {
 	p.do(chromedp.Navigate(market))
 }
 
-// reserveAndPay reserves a listing at a lower price, which a buyer without money then pays.
+// reserveAndPay has the seller reserve a listing at a lower price. The buyer, who has no money,
+// then adds play money and pays.
 func (m *marketTest) reserveAndPay(id string) {
 	seller, buyer := m.seller, m.buyer
 	seller.showScreen("l/" + id)
@@ -54,8 +56,9 @@ func (m *marketTest) reserveAndPay(id string) {
 	buyer.checkAccessibility(m.axe, "paid")
 }
 
-// cancelAndBuyAgain cancels a purchase, and then completes one whose price and text change while the
-// buyer confirms it.
+// cancelAndBuyAgain cancels a purchase, and then buys the listing again. During the second
+// purchase, the seller changes the price and the text while the buyer's confirmation dialog is
+// open.
 func (m *marketTest) cancelAndBuyAgain(id string) {
 	seller, buyer := m.seller, m.buyer
 	buyer.pressControl("Ask to cancel")
@@ -111,8 +114,8 @@ func (m *marketTest) cancelAndBuyAgain(id string) {
 }
 
 // reportHandover sells a new listing to a buyer who never confirms receipt. The seller reports the
-// handover, and an operator releases the money. The new listing has the location of the listing
-// with the ID original.
+// handover, and an operator releases the money. The new listing copies its location from an
+// existing listing, whose ID is originalID.
 func (m *marketTest) reportHandover(originalID string, operator *tab) {
 	seller, buyer := m.seller, m.buyer
 	origin := eval[string](seller, "location.origin")

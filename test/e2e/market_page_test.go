@@ -10,7 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// A marketTest has two users on the market's page of one gateway with its demo data.
+// A marketTest is two users who have the market's page open. Both use the same gateway, which has
+// its demo data.
 type marketTest struct {
 	t      *testing.T
 	axe    string
@@ -69,7 +70,8 @@ func (m *marketTest) checkFirstView() {
 	m.seller.checkAccessibility(m.axe, "home")
 }
 
-// signUp opens the market without an account, creates one, and returns logged in.
+// signUp opens the market without an account, and creates one. It returns the tab, in which the new
+// user is logged in.
 func (sys *fullSystem) signUp(t *testing.T, browser context.Context, login string) *tab {
 	t.Helper()
 	p := newTab(t, browser, login, sys.base+"/market/")
@@ -94,8 +96,8 @@ func cardJS(title string) string {
 	return fmt.Sprintf(find, quoted(title))
 }
 
-// pressControl focuses and presses the button or link with a text. It looks only in the open dialog, if
-// there is one.
+// pressControl focuses and presses the button or link with the given text. If a dialog is open, it
+// searches only in that dialog.
 func (p *tab) pressControl(text string) {
 	p.t.Helper()
 	control := fmt.Sprintf(`[...(document.querySelector('dialog[open]') ?? document)

@@ -8,11 +8,12 @@ import (
 
 const bicycle = "파란 자전거"
 
-// pointJS is the form's location in thousandths of a degree: latitude and longitude.
+// pointJS evaluates to the latitude and longitude that the form shows, in thousandths of a degree.
 const pointJS = `document.querySelector('.title-row > [role=status]').textContent.match(/\d+\.\d+/g)` +
 	`.map((n) => Math.round(n * 1000))`
 
-// addPhotosJS chooses two photos, and returns whether the form waits for their upload.
+// addPhotosJS chooses two photos, and returns whether the form's submit button is disabled during
+// their upload.
 const addPhotosJS = `(async () => {
 	const canvas = make('canvas', { width: 640, height: 480 });
 	const files = new DataTransfer();
@@ -107,8 +108,8 @@ func (m *marketTest) moveListing(id string) {
 	p.wantStored(id, "[l.lat, l.lon].map((n) => Math.round(n * 1000))", west)
 }
 
-// checkLostResponse checks that a form which is corrected after a lost response creates one
-// listing, with the correction.
+// checkLostResponse loses the response to a new listing. The seller then corrects the price and
+// submits the form again. The result must be a single listing with the corrected price.
 func (m *marketTest) checkLostResponse() {
 	p := m.seller
 	p.showScreen("mine")
@@ -134,8 +135,8 @@ func (m *marketTest) checkLostResponse() {
 	}
 }
 
-// checkStaleTab edits a listing on a screen that is out of date. Neither that edit nor the edit
-// from the other tab must be lost silently.
+// checkStaleTab edits a listing on a screen that is out of date, because another tab has edited the
+// listing too. The page must not silently lose either edit.
 func (m *marketTest) checkStaleTab() {
 	p := m.seller
 	id := eval[string](p, "currentRoute().id")

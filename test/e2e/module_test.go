@@ -48,17 +48,18 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 	g.End(t)
 }
 
-// publishLocally commits this tree to a local repository, and returns environment variables that
-// make git use it in place of a hosted one. All other modules come from the module cache, so
-// nothing uses the network.
+// publishLocally commits this tree to a local repository. It returns environment variables that
+// make git use that repository in place of github.com/you/dongne. All other modules come from the
+// module cache, so nothing uses the network.
 func publishLocally(t *testing.T) (env []string) {
 	t.Helper()
 	requireProgram(t, "git", "git")
 	repository := filepath.Join(t.TempDir(), "dongne.git")
 	runIn(t, root, nil, "git", "init", "-q", "--bare", "-b", "main", repository)
-	// Fixed dates give the same tree the same version, so that it is compiled only once.
+	// With fixed dates, the same tree always gets the same commit and module version, so Go's build
+	// cache can be reused.
 	fixedDates := []string{"GIT_AUTHOR_DATE=2026-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2026-01-01T00:00:00Z"}
-	// This includes uncommitted changes.
+	// The commit includes the tree's uncommitted changes.
 	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} {
 		runIn(t, root, fixedDates, "git", append([]string{
 			"--git-dir=" + repository, "--work-tree=.",

@@ -40,8 +40,9 @@ func typeCheck(t *testing.T, fset *token.FileSet, imports types.Importer, dir st
 	}
 }
 
-// ogen generates clients that compile from the merged spec and from the spec of each service. Its
-// client for pay works, also if the responses have new fields.
+// TestOgenClients uses ogen to generate a client from the merged spec and from each service's spec.
+// Every client must compile. The client for pay must also work, even if the responses have new
+// fields.
 func TestOgenClients(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -22,7 +22,8 @@ import (
 
 const appSecret = "thirty-two bytes or more of an app"
 
-// publicAppName is the name of the client cli. Pages must show its markup as text.
+// publicAppName is the display name of the OAuth client "cli". Pages must show the markup in the
+// name as text.
 const publicAppName = "A <b>program</b>"
 
 // TestLoginToOIDCApps logs in to apps that use third-party OpenID Connect libraries.
@@ -85,7 +86,8 @@ func testAppsOfAuth(t *testing.T, browser context.Context, dir string) {
 	minji.waitForLoginForm()
 }
 
-// testAppsBehindGateway uses an issuer that has a path, and cookies that the gateway handles.
+// testAppsBehindGateway logs in to apps when auth is behind the gateway. The issuer URL then has a
+// path, and the gateway handles the cookies.
 func testAppsBehindGateway(t *testing.T, browser context.Context, dir string) {
 	passport := confidentialApp{name: "passport", relay: newRelay(t), callback: "/back"}
 	gatewayURL := startAuthBehindGateway(t, clientsVariable(t, passport))
@@ -103,8 +105,8 @@ func testAppsBehindGateway(t *testing.T, browser context.Context, dir string) {
 	minji.waitForLoginForm()
 }
 
-// testFormPost receives an error and a code by form_post, in an app that then redirects to another
-// origin.
+// testFormPost uses the response mode form_post. The app receives first an error and then an
+// authorization code, and afterward redirects to another origin.
 func testFormPost(t *testing.T, browser context.Context, dir string) {
 	passport := confidentialApp{name: "passport", relay: newRelay(t), callback: "/back"}
 	auth := startAuth(t, clientsVariable(t, passport))
@@ -123,7 +125,8 @@ func testFormPost(t *testing.T, browser context.Context, dir string) {
 	minji.waitFor("the other origin", "location.hostname === 'localhost'")
 }
 
-// testConsentOverHTTP posts the consent form to a host for which browsers send no Sec-Fetch-Site.
+// testConsentOverHTTP posts the consent form over plain HTTP to a host other than localhost.
+// Browsers send no Sec-Fetch-Site header to such a host.
 func testConsentOverHTTP(t *testing.T, browser context.Context, _ string) {
 	front := newRelay(t)
 	issuer := withTestHost(front.url(), "auth")
@@ -145,8 +148,8 @@ func testBrowserAppBehindGateway(t *testing.T, browser context.Context, dir stri
 	useBrowserApp(t, browser, page, startAuthBehindGateway(t, clients)+"/auth")
 }
 
-// startBrowserApp serves oidc/browser-app.html over HTTPS, on another site than auth. It returns the
-// page's URL, and the variable CLIENTS that registers it.
+// startBrowserApp serves oidc/browser-app.html over HTTPS, on a different site than auth. It
+// returns the page's URL, and the CLIENTS setting that registers the page as an OAuth client.
 func startBrowserApp(t *testing.T, dir string) (page, clients string) {
 	server := httptest.NewTLSServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(server.Close)
@@ -165,7 +168,8 @@ func useBrowserApp(t *testing.T, browser context.Context, page, issuer string) {
 	minji.waitForText(`{"user":"minji","hasKeys":true,"afterRevocation":401,"metadata":200}`)
 }
 
-// withTestHost replaces 127.0.0.1 in a URL with a name that only the browser resolves to it.
+// withTestHost replaces 127.0.0.1 in a URL with the host NAME.oidc.test. Only the test's browser
+// can resolve that host, which it maps to 127.0.0.1.
 func withTestHost(url, name string) string {
 	return strings.Replace(url, "127.0.0.1", name+".oidc.test", 1)
 }
@@ -193,8 +197,9 @@ type confidentialApp struct {
 	wantText string // on its page after the login
 }
 
-// clientsVariable returns the variable CLIENTS for the public clients in oidc/apps.mjs and for apps.
-// A logout returns to the first of apps.
+// clientsVariable returns a CLIENTS setting that registers the given apps and the two public
+// clients in oidc/apps.mjs. After a logout, the client "cli" redirects to the first of the given
+// apps.
 func clientsVariable(t *testing.T, apps ...confidentialApp) string {
 	t.Helper()
 	clients := []map[string]any{{
@@ -224,8 +229,8 @@ func clientsVariable(t *testing.T, apps ...confidentialApp) string {
 	return "CLIENTS=" + string(text)
 }
 
-// startNodeApps runs oidc/apps.mjs, which is installed in dir. It returns the apps' URLs by the names
-// of their libraries.
+// startNodeApps runs oidc/apps.mjs, which is installed in dir. It returns each app's URL, keyed by
+// the name of the library that the app uses.
 func startNodeApps(t *testing.T, dir, issuer string, passport *relay) map[string]string {
 	t.Helper()
 	node, _, stop := launchNode(t, dir, "apps.mjs", issuer, passport.url(), appSecret)
@@ -287,9 +292,10 @@ func startGoApp(t *testing.T, issuer string, front *relay) {
 	front.forwardTo(app.Listener.Addr().String())
 }
 
-// startOAuth2Proxy runs oauth2-proxy in front of a page that shows the user. It reports false if the
-// program is not installed. To avoid guessing a port, it passes a listener as systemd does, which
-// requires the process ID in LISTEN_PID (see sd_listen_fds(3)).
+// startOAuth2Proxy runs oauth2-proxy in front of a page that shows the user. It returns false if
+// oauth2-proxy is not installed. To avoid guessing a port, it passes oauth2-proxy an open listener,
+// as systemd does. That protocol requires the child's process ID in LISTEN_PID (see
+// sd_listen_fds(3)).
 func startOAuth2Proxy(t *testing.T, issuer string, front *relay) bool {
 	t.Helper()
 	if _, err := exec.LookPath("oauth2-proxy"); err != nil {

@@ -15,22 +15,25 @@ import (
 	"dongne/internal/yaml"
 )
 
-// lastRelease is the commit from whose specs clients may have been generated.
+// lastRelease is the commit of the last release. Users might have generated clients from its specs.
 const lastRelease = "99e0cae3"
 
 // releasedSpecEdits are the edits that the specs of lastRelease need to describe today's responses,
 // by service directory.
 var releasedSpecEdits = map[string]struct{ old, new string }{
-	// The release already returned "literal" from /fields, and never the other three kinds.
+	// The released spec was wrong. /fields already returned the kind "literal", and never bool,
+	// null or empty.
 	"logs": {`[string, number, bool, "null", empty]`, `[string, number, literal]`},
-	// Only a token exchange with the parameter audience gets this error. The release ignored it.
+	// Only a token exchange with the parameter "audience" gets this error. The release ignored that
+	// parameter.
 	"auth": {`invalid_scope,`, `invalid_scope, invalid_target,`},
-	// Only an operator who views a hidden photo gets this Cache-Control. The release hid none.
+	// Only an operator who views a hidden photo gets this Cache-Control value. The release could
+	// not hide photos.
 	"examples/photos": {`"public, max-age=5"]`, `"public, max-age=5", no-store]`},
 }
 
-// allowNewFields makes every object schema under n allow fields that it does not list. The
-// alternatives of a oneOf can then overlap, so it becomes anyOf.
+// allowNewFields makes every object schema under n allow fields that the schema does not list. The
+// alternatives of a oneOf can then overlap, so each oneOf becomes an anyOf.
 func allowNewFields(n *yaml.Node) {
 	for _, child := range n.Children() {
 		allowNewFields(child)
@@ -39,7 +42,8 @@ func allowNewFields(n *yaml.Node) {
 		n.Key = "anyOf"
 	}
 	others := n.Get("additionalProperties")
-	// Otherwise n is a list of fields, and one of them could be named "properties".
+	// A node with the key "properties" is usually a map of field names and not a schema. Its child
+	// "properties" would then be just a field with that name.
 	isSchema := n.Key != "properties" || n.Get("type").Text() == "object"
 	if isSchema && n.Get("properties") != nil && (others == nil || others.Literal() == "false") {
 		n.Set("additionalProperties", yaml.NewMapping())

@@ -159,8 +159,8 @@ func mergedSpec(t *testing.T) []byte {
 // Some tests record thousands.
 const maxSimilarExchanges = 100
 
-// TestRecordedExchangesMatchSpecs validates the exchanges that the services' own tests recorded
-// against their specs.
+// TestRecordedExchangesMatchSpecs validates recorded exchanges against each service's spec. An
+// exchange is a request with its response, and the services' own tests record them.
 func TestRecordedExchangesMatchSpecs(t *testing.T) {
 	t.Parallel() // Most other parallel tests are idle.
 	dir := exchangesDir(t)
@@ -213,8 +213,8 @@ func codeOf(e servetest.Exchange) string {
 	return problem.Code
 }
 
-// newExcessFilter returns a function that reports true for an exchange once it has seen
-// maxSimilarExchanges similar ones.
+// newExcessFilter returns a function that reports whether to skip an exchange. The function returns
+// true once it has already seen maxSimilarExchanges exchanges with the same test, route and status.
 func newExcessFilter() func(e servetest.Exchange) bool {
 	type kind struct {
 		test, route string
@@ -318,7 +318,8 @@ func (c *apiSpec) check(e servetest.Exchange) (operation string, err error) {
 	route, params, err := c.router.FindRoute(r)
 	getRoute := strings.Replace(e.Route, "HEAD ", "GET ", 1)
 	switch {
-	// kin-openapi can match /ready to a pattern such as /{index}/{action}.
+	// A built-in route that is not in the spec needs no validation. Check the matched path too,
+	// because kin-openapi can match /ready to a pattern such as /{index}/{action}.
 	case slices.Contains(serve.BuiltinRoutes, getRoute) && (err != nil || "GET "+route.Path != getRoute):
 		return builtinOperation, nil
 	case err != nil:
@@ -327,8 +328,10 @@ func (c *apiSpec) check(e servetest.Exchange) (operation string, err error) {
 	return route.Operation.OperationID, c.checkRouted(e, r, route, params)
 }
 
-// checkDeclared fails if the response to a valid exchange has a field that the spec does not declare,
-// which kin-openapi allows. It finds the route itself, so e.Route may contain parameter values.
+// checkDeclared returns an error if the response has a field that the spec does not declare.
+// kin-openapi allows such fields, so the method check does not report them. The exchange must have
+// passed check. checkDeclared looks up the route itself, so e.Route is allowed to contain parameter
+// values.
 func (c *apiSpec) checkDeclared(e servetest.Exchange) error {
 	r, err := requestOf(e)
 	if err != nil || e.Route == "" {
@@ -357,7 +360,8 @@ func requestOf(e servetest.Exchange) (*http.Request, error) {
 	if r.URL, err = r.URL.Parse(e.URL); err != nil {
 		return nil, err
 	}
-	// kin-openapi does not support wildcards that span several segments.
+	// kin-openapi does not support wildcards that span several segments, so join the segments of
+	// such a wildcard into one.
 	if _, pattern, ok := strings.Cut(e.Route, "/"); ok && strings.HasSuffix(pattern, "...}") {
 		segments := strings.SplitN(r.URL.Path, "/", strings.Count(pattern, "/")+2)
 		last := len(segments) - 1
@@ -376,8 +380,8 @@ func bodyOf(m servetest.Message) (string, error) {
 	return string(b), err
 }
 
-// checkUnrouted validates the response to a request that was rejected before routing. It must be a
-// problem, with any error status.
+// checkUnrouted validates the response to a request that was rejected before routing. The response
+// must have an error status and a problem+json body.
 func (c *apiSpec) checkUnrouted(e servetest.Exchange) error {
 	kind := e.Response.Header.Get("Content-Type")
 	if e.Response.Status < 400 || kind != "application/problem+json" {
@@ -434,8 +438,9 @@ func (c *apiSpec) checkRouted(
 	})
 }
 
-// checkContent checks that the response's content type is declared, and that it has no body if none
-// is declared. kin-openapi skips these checks, at least when the body is incomplete.
+// checkContent checks that the spec declares the response's content type. If the spec declares no
+// content, the response must have no body. kin-openapi skips these checks, at least when the body
+// is incomplete.
 func checkContent(e servetest.Exchange, responses *openapi3.Responses) error {
 	declared := responses.Status(e.Response.Status)
 	if declared == nil {
@@ -548,8 +553,8 @@ func TestMutants(t *testing.T) {
 		} else {
 			t.Logf("%s: %.120s", name, strings.ReplaceAll(err.Error(), "\n", " "))
 		}
-		// Servetest validates only responses. The cases whose names start with "an accepted" break
-		// the request.
+		// servetest validates only responses. The cases whose names start with "an accepted" break
+		// only the request, so servetest must accept them.
 		if err := c.servetestDoc.Check(e); (err == nil) != strings.HasPrefix(name, "an accepted ") {
 			t.Errorf("%s: servetest's Check = %v, want an error only if the response is invalid", name, err)
 		}

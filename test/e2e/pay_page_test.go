@@ -224,6 +224,7 @@ func TestPayPageParsesAmounts(t *testing.T) {
 	p.waitFor("the accounts", "loaded")
 	// Each case expects an amount in minor units, or "" if the text must be rejected.
 	for _, test := range []struct{ text, currency, want string }{
+		// EUR has two decimal places, KRW has none, and KWD has three.
 		{"12,50", "EUR", "1250"}, {"12.50", "EUR", "1250"}, {"12,5", "EUR", "1250"},
 		{"12.5", "EUR", "1250"}, {" 12 ", "EUR", "1200"}, {"0,05", "EUR", "5"},
 		{"1,250", "EUR", "125000"}, {"1,250.00", "EUR", "125000"}, {"1.250,00", "EUR", "125000"},
@@ -366,8 +367,8 @@ func TestWalletPaysUserByName(t *testing.T) {
 	sys.End(t)
 }
 
-// TestPayPageLayout checks for horizontal overflow in light and dark, at three widths, and in
-// Korean.
+// TestPayPageLayout checks for horizontal overflow in the light and the dark color scheme, at three
+// widths, and in Korean.
 func TestPayPageLayout(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

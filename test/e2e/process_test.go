@@ -48,8 +48,9 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// gatewayData returns the setting DATA_DIR for a new directory that has only the development users.
-// The gateway then does not run its demo, in which those users would trade alongside the test.
+// gatewayData returns a DATA_DIR setting for a new directory that contains only the development
+// users' logins. With such a directory, the gateway does not run its demo, in which those users
+// would trade during the test.
 func gatewayData(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -78,8 +79,8 @@ func requireProgram(t *testing.T, program, pkg string) {
 }
 
 // start runs the service whose source is in the given directory of the repository, and waits until
-// it listens. See startIn for the remaining arguments. The service gets a new data directory unless
-// they set DATA_DIR.
+// it listens. Each word is an environment variable if it contains "=", and otherwise a command-line
+// argument. The service gets a new data directory unless a word sets DATA_DIR.
 func start(t *testing.T, service string, words ...string) *servetest.Process {
 	t.Helper()
 	return startIn(t, root, servetest.Program(t, "dongne/"+service), words...)
@@ -97,7 +98,8 @@ func startGateway(t *testing.T, words ...string) *servetest.Process {
 		}
 	}
 	binary := filepath.Join(servetest.Programs(t, packages...), "dongne")
-	// With its default timeouts, search returns 503 on a busy machine.
+	// With its default timeouts, search returns 503 on a busy machine. PATIENCE multiplies those
+	// timeouts.
 	return startIn(t, root, binary, append(words, "PATH=", "PATIENCE=10")...)
 }
 
@@ -130,8 +132,9 @@ func runIn(t *testing.T, dir string, env []string, program string, args ...strin
 	return result.Stdout + result.Stderr
 }
 
-// launchNode starts a Node.js program that runs until its standard input is closed. It returns that
-// input, and a function that closes it and expects exit code 0.
+// launchNode starts a Node.js program that runs until its standard input is closed. It returns the
+// process, a writer for the standard input, and a function that closes the input and expects exit
+// code 0.
 func launchNode(t *testing.T, dir string, args ...string) (p *servetest.Process, input io.Writer, stop func()) {
 	t.Helper()
 	r, w, err := os.Pipe()

@@ -39,8 +39,8 @@ func (r storageWithRoles) GetPrivateClaimsFromScopes(
 	return map[string]any{"realm_access": map[string]any{"roles": []string{"pay:write"}}}, nil
 }
 
-// These are the example server's credentials for the client credentials grant. The audience of its
-// tokens is the client itself.
+// These are the example server's credentials for the client credentials grant. The audience of the
+// resulting tokens is the client ID, serviceUser.
 const serviceUser, serviceSecret = "sid1", "verysecret"
 
 // startProvider starts zitadel/oidc's example server, and returns its issuer.
@@ -88,7 +88,8 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 		{gateway.Addr + "/pay", "", 401},
 	} {
 		testwait.Eventually(t, "the provider's keys are loaded", func() bool {
-			// This route checks revocations, and must not trust X-User.
+			// This route also checks for revoked tokens. The method As sets the header X-User,
+			// which the service must ignore.
 			c := servetest.NewClient(t, "http://"+test.base).As("minji").Bearer(test.token)
 			reply := c.Post("/accounts", `{"currency":"KRW"}`, "Idempotency-Key", rand.Text())
 			if reply.Status != 503 {

@@ -27,7 +27,8 @@ type site struct {
 	mutation  []string // pairs of old and new text that turn the documented configuration into a mutant
 }
 
-// corsHeading is the section of the page that has a preflight example for each proxy.
+// corsHeading is the heading of the section in docs/auth-proxies.md that has a preflight example
+// for each proxy.
 const corsHeading = "CORS preflight requests"
 
 // documentedBlocks returns the code blocks in a language under a heading of docs/auth-proxies.md. It
@@ -157,8 +158,8 @@ func launchProxy(t *testing.T, dir, program string, args ...string) {
 	process.Launch(t)
 }
 
-// awaitProxy waits until a proxy has its routes, and returns its address. Traefik listens earlier,
-// and responds with 404 in the meantime.
+// awaitProxy waits until a proxy has loaded its routes, and returns the proxy's address. Traefik
+// starts listening before it has loaded them, and responds with 404 in the meantime.
 func awaitProxy(t *testing.T, address string) string {
 	t.Helper()
 	client := servetest.NewClient(t, "http://"+address)
@@ -169,8 +170,8 @@ func awaitProxy(t *testing.T, address string) string {
 	return address
 }
 
-// reserveAddress returns a free loopback address for a program that listens with SO_REUSEPORT. It
-// stays bound until the test ends, so that no other test is given the port.
+// reserveAddress returns a free loopback address for a program that listens with SO_REUSEPORT. The
+// address stays bound until the test ends, so that no other test is given the same port.
 func reserveAddress(t *testing.T) string {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)

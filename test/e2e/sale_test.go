@@ -36,8 +36,8 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	bank.confirmPayment("Send ₩100,000 to @minji?")
 	minji.waitForBalance("acct_minji:KRW", "₩100,000")
 
-	// The marketplace would create the item's room for the buyer. Chat's page has no button for
-	// that.
+	// In the real flow, the market creates the room about an item. Chat's page has no button for
+	// that, so the test creates the room with a direct request.
 	goTo := func(p *tab, path string) {
 		p.do(chromedp.Navigate(sys.base + path))
 		p.waitFor(path, "loaded && me === "+quoted(p.name))

@@ -229,8 +229,8 @@ func TestSearchPageActivatesShardPlan(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestSearchPageLayoutAndContrast checks contrast and overflow, in light and dark and at two
-// widths.
+// TestSearchPageLayoutAndContrast checks contrast and overflow, in the light and the dark color
+// scheme and at two widths.
 func TestSearchPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, true)

@@ -12,7 +12,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestSocialLogin logs in through the gateway with the npm package oidc-provider, in a browser.
+// TestSocialLogin logs in through the gateway in a browser. The identity provider is the npm
+// package oidc-provider.
 func TestSocialLogin(t *testing.T) {
 	t.Parallel()
 	const secret = "100% secret: a+b & c" // changes when it is form-encoded
@@ -49,7 +50,8 @@ func TestSocialLogin(t *testing.T) {
 		p.waitForText(`"email_verified":true`)
 	}
 
-	// A login on another host returns there after a click, and gets a session for that host.
+	// A user who starts a login on another host must confirm with a click. The browser then returns
+	// to that host with a session for it.
 	otherHost := strings.Replace(front.url(), "127.0.0.1", "localhost", 1)
 	junho := newTab(t, browser, "junho", otherHost+"/gateway/login?next=%2Fwhoami")
 	junho.logInAtProvider("#providers", "Form", "Junho")
@@ -58,7 +60,8 @@ func TestSocialLogin(t *testing.T) {
 	junho.waitForText(`"junho.lee"`)
 	junho.waitFor("the first host", "location.origin === "+quoted(otherHost))
 
-	// The provider is on the same site as auth, so its form arrives with the user's session cookies.
+	// The provider is on the same site as auth, so the browser sends the user's session cookies
+	// with the provider's form.
 	minji := newTab(t, browser, "minji", issuer+"/")
 	minji.waitFor("the login form", "document.getElementById('log-in')?.checkVisibility()")
 	minji.fill("login", "minji", "password", minjiPassword)

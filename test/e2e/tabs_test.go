@@ -23,7 +23,8 @@ func (p *tab) openSiblingTab(name, address string) *tab {
 }
 
 // TestTabsShareOneStream opens seven tabs, although a browser allows only six connections to a
-// host. One tab reads the stream for all of them, and another takes over when it closes.
+// host. One tab reads the stream for all tabs. When that tab leaves the page, another tab takes
+// over.
 func TestTabsShareOneStream(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)

@@ -86,8 +86,9 @@ func registerRedirectURI(provider *providertest.Provider, uri string) {
 	})
 }
 
-// awaitCertificate waits until Traefik serves the certificate in dir. It returns the hash of its
-// public key, with which Chromium trusts only that certificate.
+// awaitCertificate waits until Traefik serves the certificate in dir. It returns the hash of the
+// certificate's public key. The caller passes the hash to Chromium, so that Chromium trusts this
+// one certificate.
 func awaitCertificate(t *testing.T, traefik, dir string) string {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))

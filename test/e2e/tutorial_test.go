@@ -18,8 +18,8 @@ import (
 
 const tutorial = "../../maelstrom/README.md"
 
-// A block is a fenced code block in a page. Its kind is the language after the opening fence, which
-// is empty for commands with their output.
+// A block is a fenced code block in a page. Its kind is the language after the opening fence. The
+// kind is empty for a block that shows commands and their output.
 type block struct {
 	kind, text string
 	file       string // the last Go file that the page named in backquotes before the block
@@ -100,7 +100,11 @@ func (s student) fork(t *testing.T) student {
 	return student{dir: dir, env: s.env, runs: s.runs}
 }
 
-// follow saves, extends or patches a file, or runs commands, depending on the kind of block.
+// follow performs the step that a block describes, depending on the block's kind and text:
+//   - A block without a kind has commands to run.
+//   - A diff is applied to the block's file.
+//   - Go code that starts with "package main" replaces the file.
+//   - Other Go code is appended to the file.
 func (s student) follow(t *testing.T, b block) {
 	t.Helper()
 	text := b.text
@@ -116,9 +120,9 @@ func (s student) follow(t *testing.T, b block) {
 	testcheck.NoError(t, os.WriteFile(filepath.Join(s.dir, b.file), []byte(text), 0o644))
 }
 
-// runCommands runs the commands of a block. A run of the harness spends most of its time waiting,
-// so it runs in the background, in a copy of the directory. It must print the verdict and the
-// advice that the block shows.
+// runCommands runs the commands of a block. A "maelstrom test" command spends most of its time
+// waiting, so it runs in the background, in a copy of the directory. That command must print the
+// verdict and the advice that the block shows.
 func (s student) runCommands(t *testing.T, shown string) {
 	t.Helper()
 	for _, match := range command.FindAllStringSubmatch(shown, -1) {
@@ -143,8 +147,8 @@ func (s student) runCommands(t *testing.T, shown string) {
 	}
 }
 
-// TestTutorial follows the tutorial in an empty directory. The nodes that it builds must be the
-// examples, apart from their package comments.
+// TestTutorial follows the tutorial in an empty directory. The source of each node that the
+// tutorial builds must equal the corresponding example, apart from the package comment.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	modules := strings.TrimSpace(runIn(t, root, nil, "go", "env", "GOMODCACHE"))

@@ -77,7 +77,8 @@ func newJoseVerifier(t *testing.T, dir, issuer, audience string) tokenVerifier {
 }
 
 // TestThirdPartyVerifiers checks that each verifier accepts old and new tokens before, during and
-// after a key rotation. It must reject a token that was altered or has another audience.
+// after a key rotation. Each verifier must also reject a token that was altered or has another
+// audience.
 func TestThirdPartyVerifiers(t *testing.T) {
 	t.Parallel()
 	dir := installNode(t, "jose")

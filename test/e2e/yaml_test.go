@@ -15,7 +15,8 @@ import (
 	reference "go.yaml.in/yaml/v3"
 )
 
-// readReference returns the value of a document as go.yaml.in/yaml reads it, in the types of JSON.
+// readReference parses a document with the reference library, go.yaml.in/yaml. It returns the value
+// in the Go types that encoding/json uses.
 func readReference(t *testing.T, text []byte) (value any) {
 	t.Helper()
 	var root reference.Node
@@ -33,7 +34,7 @@ func readReference(t *testing.T, text []byte) (value any) {
 	return readJSON(t, encoded)
 }
 
-// keepStrings makes keys and timestamps strings, as OpenAPI requires.
+// keepStrings marks all keys and timestamps under n as strings, as OpenAPI requires.
 func keepStrings(n *reference.Node) {
 	for i, child := range n.Content {
 		isKey := n.Kind == reference.MappingNode && i%2 == 0
@@ -52,7 +53,8 @@ func readJSON(t *testing.T, text []byte) (value any) {
 	return value
 }
 
-// checkYAML checks that the library, our parser and both of our writers agree on a document.
+// checkYAML parses a document with our parser, and writes it as JSON and as YAML. Both outputs must
+// have the value that the reference library reads from the original.
 func checkYAML(t *testing.T, name string, text []byte) {
 	t.Helper()
 	root, err := yaml.Parse(text)
@@ -89,8 +91,8 @@ func TestYAMLSpecs(t *testing.T) {
 	}
 }
 
-// TestYAMLStrings tries all pairs of difficult pieces as keys and values, in each style in which
-// the library can write them.
+// TestYAMLStrings joins every pair of difficult pieces into a string, and uses the string as both a
+// key and a value. It does so in each style in which the reference library can write a string.
 func TestYAMLStrings(t *testing.T) {
 	pieces := []string{
 		"", "a", " ", "\n", "a\n\n", "\n a", "a\t", "\r", ":", ": ", " #", "-", "- ", "? ", "'", `"`, `\`,
@@ -115,7 +117,8 @@ func TestYAMLStrings(t *testing.T) {
 	}
 }
 
-// The result of merging a 3.0 spec that uses every feature is valid OpenAPI 3.1.
+// The file merged.yaml is the result of merging an OpenAPI 3.0 spec that uses every feature. It
+// must be valid OpenAPI 3.1.
 func TestMergedSpecIsValid(t *testing.T) {
 	doc, err := openapi3.NewLoader().LoadFromFile("../../internal/openapi/testdata/merged.yaml")
 	if err != nil {
