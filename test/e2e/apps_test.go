@@ -67,8 +67,9 @@ func TestAppAndOtherSites(t *testing.T) {
 		return statuses.join(' ');
 	})(%s, %s)`, quoted(sys.base), quoted(sys.passwords["minji"])))
 	problems := p.takeProblems() // The browser logs why it blocked the request.
-	if got != "200 200 blocked" || len(problems) != 1 ||
-		!strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
+	hasCORSError := len(problems) == 1 &&
+		strings.Contains(problems[0], "Access-Control-Allow-Credentials")
+	if got != "200 200 blocked" || !hasCORSError {
 		t.Errorf("a page on localhost got %s with the console errors %q, "+
 			"want two successes and one CORS error", got, problems)
 	}

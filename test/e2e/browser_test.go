@@ -326,13 +326,21 @@ var enter = chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 	return err
 })
 
+// These conditions describe the open room on chat's page. A room's field floor is the ID of its
+// oldest loaded message. The field is undefined before the first page of messages has loaded, and
+// empty once there are no older messages to load.
+const (
+	firstPageLoadedJS     = "currentRoom().floor !== undefined"
+	entireHistoryLoadedJS = "currentRoom()?.floor === ''"
+)
+
 // openRoom opens the room with this title, and accepts it if it is a chat request.
 func (p *tab) openRoom(title string) {
 	p.t.Helper()
 	p.waitFor("room "+title+" in the list", roomJS(title))
 	eval[bool](p, roomJS(title)+".click(), true")
 	p.waitFor("room "+title+" open", "$('title').textContent === "+quoted(title)+
-		" && !$('log').hidden && currentRoom().floor !== undefined")
+		" && !$('log').hidden && "+firstPageLoadedJS)
 	eval[bool](p, "currentRoom().request && $('accept').click(), true")
 	p.waitFor("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
 }
@@ -362,7 +370,7 @@ func (p *tab) createRoom(kind, name, members string) {
 		p.do(chromedp.SendKeys(chromedp.CSS("#room-name"), name))
 	}
 	p.do(chromedp.SendKeys(chromedp.CSS("#room-members"), members), enter)
-	p.waitFor("the new room open", "!$('new-room').open && !$('log').hidden && currentRoom().floor === ''")
+	p.waitFor("the new room to open", "!$('new-room').open && !$('log').hidden && "+entireHistoryLoadedJS)
 }
 
 // pressMessageButton presses the button with the given label on the message with the given text. If

@@ -37,7 +37,7 @@ func TestChatWithBuyer(t *testing.T) {
 	seller := sys.visit(t, browser, "minji", "/chat/")
 	seller.setLanguage("ko-KR")
 	seller.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
-	seller.waitFor("the list", "loaded && ko")
+	seller.waitFor("the room list in Korean", "loaded && ko")
 	created := buyer.Post("/chat/rooms", object{
 		"kind": "direct", "members": []string{"minji"},
 		"item": object{"id": "1", "title": "빨간 자전거"}, "data": object{"url": "/market/#l/1"},

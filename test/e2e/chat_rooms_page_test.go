@@ -287,7 +287,7 @@ func TestRejectedMessageCanBeRetried(t *testing.T) {
 	junho.do(chromedp.Navigate("about:blank"))
 	// Open the page on n1, which already knows about the block.
 	junho.do(chromedp.Navigate(userPageURL(c.url("n1"), "junho", eval[string](minji, "currentRoomId"))))
-	junho.waitFor("the room", "currentRoom()?.floor === ''")
+	junho.waitFor("the room's history", entireHistoryLoadedJS)
 	junho.sendMessage("hello?")
 	junho.waitFor("the reason",
 		"document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
@@ -390,7 +390,7 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 		t.Errorf("loading older messages moved the first message from %d px to %d px", before, after)
 	}
 	eval[bool](junho, "$('log').scrollTop = 0, true")
-	junho.waitFor("the entire history", "currentRoom().floor === ''")
+	junho.waitFor("the entire history", entireHistoryLoadedJS)
 	if diff := cmp.Diff(all, junho.messageTexts()); diff != "" {
 		t.Errorf("messages mismatch (-want +got):\n%s", diff)
 	}
@@ -792,8 +792,8 @@ func TestPageChecksDetectProblems(t *testing.T) {
 	}
 	eval[bool](minji,
 		"$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor, true")
-	if lowContrast := eval[[]string](minji, lowContrastJS); len(lowContrast) != 1 ||
-		!strings.Contains(lowContrast[0], "(title): contrast 1.00") {
+	lowContrast := eval[[]string](minji, lowContrastJS)
+	if len(lowContrast) != 1 || !strings.Contains(lowContrast[0], "(title): contrast 1.00") {
 		t.Errorf("the contrast check reports %q, want only the invisible title", lowContrast)
 	}
 }

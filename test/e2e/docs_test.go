@@ -34,7 +34,7 @@ func TestDocs(t *testing.T) {
 func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 	sys := startSystem(t)
 	p := newTab(t, browser, "minji", sys.base+"/?services")
-	p.waitFor("the services, which move the link down", routeJS("chat"))
+	p.waitFor("the list of services, whose loading moves the link to the docs", routeJS("chat"))
 	p.do(chromedp.Click(chromedp.CSS("#docs")))
 	p.waitFor("the overview", "$('overview') && !$('nav').querySelector('a[href$=gossip]')")
 	p.waitFor("the introduction", "$('overview').querySelector('h2').textContent === 'Get a token'")

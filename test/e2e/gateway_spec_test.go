@@ -160,8 +160,8 @@ func (v *specClient) checkPublicRoutes(sys *fullSystem) {
 	const form = "Content-Type: application/x-www-form-urlencoded"
 	fields := url.Values{"login": {"minji"}, "password": {"not her password"}, "next": {"/chat/"}}
 	header, _ := v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
-	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" ||
-		len(header["Set-Cookie"]) > 0 {
+	const loginWithError = "/login?next=%2Fchat%2F&refused=credentials-wrong"
+	if to := header.Get("Location"); to != loginWithError || len(header["Set-Cookie"]) > 0 {
 		v.t.Errorf("a wrong password redirects to %q with the cookies %q, "+
 			"want the login page and no cookies", to, header["Set-Cookie"])
 	}

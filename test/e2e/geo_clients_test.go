@@ -150,8 +150,9 @@ func TestWorld(t *testing.T) {
 	pairs := 0
 	for id, want := range world.neighbors() {
 		pairs += len(want)
-		if neighbors, ok := got[id]; !ok || len(neighbors) != len(want) ||
-			slices.ContainsFunc(neighbors, func(other string) bool { return !want[other] }) {
+		neighbors, ok := got[id]
+		hasUnexpected := slices.ContainsFunc(neighbors, func(other string) bool { return !want[other] })
+		if !ok || len(neighbors) != len(want) || hasUnexpected {
 			t.Errorf("%s has the neighbors %v, want %v", id, neighbors, want)
 		}
 	}
@@ -176,8 +177,11 @@ func TestWorld(t *testing.T) {
 	} {
 		var found struct{ Regions []struct{ Name string } }
 		getInto(fmt.Sprintf("lookup?lon=%v&lat=%v", place[0], place[1]), &found)
-		if want == "" && len(found.Regions) > 0 ||
-			want != "" && (len(found.Regions) != 1 || found.Regions[0].Name != want) {
+		isCorrect := len(found.Regions) == 0
+		if want != "" {
+			isCorrect = len(found.Regions) == 1 && found.Regions[0].Name == want
+		}
+		if !isCorrect {
 			t.Errorf("the lookup of %v returned %v, want %q", place, found.Regions, want)
 		}
 	}

@@ -555,7 +555,8 @@ func TestMutants(t *testing.T) {
 		}
 		// servetest validates only responses. The cases whose names start with "an accepted" break
 		// only the request, so servetest must accept them.
-		if err := c.servetestDoc.Check(e); (err == nil) != strings.HasPrefix(name, "an accepted ") {
+		breaksRequest := strings.HasPrefix(name, "an accepted ")
+		if err := c.servetestDoc.Check(e); (err == nil) != breaksRequest {
 			t.Errorf("%s: servetest's Check = %v, want an error only if the response is invalid", name, err)
 		}
 	}

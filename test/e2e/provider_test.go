@@ -82,10 +82,11 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 		base, token string
 		status      int
 	}{
-		{pay.Addr, token, 201}, {gateway.Addr + "/pay", token, 201},
-		{pay.Addr, token + "x", 401},
-		{gateway.Addr + "/pay", token[:len(token)-9], 401},
-		{gateway.Addr + "/pay", "", 401},
+		{base: pay.Addr, token: token, status: 201},
+		{base: gateway.Addr + "/pay", token: token, status: 201},
+		{base: pay.Addr, token: token + "x", status: 401},
+		{base: gateway.Addr + "/pay", token: token[:len(token)-9], status: 401}, // truncated
+		{base: gateway.Addr + "/pay", token: "", status: 401},
 	} {
 		testwait.Eventually(t, "the provider's keys are loaded", func() bool {
 			// This route also checks for revoked tokens. The method As sets the header X-User,

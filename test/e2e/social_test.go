@@ -58,7 +58,7 @@ func TestSocialLogin(t *testing.T) {
 	junho.waitForText("Continue to localhost:")
 	junho.do(chromedp.Click(chromedp.CSS("main a")))
 	junho.waitForText(`"junho.lee"`)
-	junho.waitFor("the first host", "location.origin === "+quoted(otherHost))
+	junho.waitFor("the host on which the login started", "location.origin === "+quoted(otherHost))
 
 	// The provider is on the same site as auth, so the browser sends the user's session cookies
 	// with the provider's form.
