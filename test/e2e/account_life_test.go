@@ -82,7 +82,7 @@ func TestAccountLifecycle(t *testing.T) {
 	root.waitFor("the audit log", "$('events').checkVisibility()")
 	root.fill("find-id", "sora@home")
 	root.waitForMethods("found-methods", home, stolen+" primary")
-	eval[bool](root, "$('found').scrollIntoView(), true")
+	root.runJS("$('found').scrollIntoView()")
 	root.checkScreenSizes("methods")
 
 	sora.do(chromedp.Reload())

@@ -53,7 +53,7 @@ func TestAppAndOtherSites(t *testing.T) {
 	}))
 	t.Cleanup(payment.Close)
 	p.do(chromedp.Navigate(payment.URL))
-	eval[bool](p, "document.forms[0].requestSubmit(), true")
+	p.runJS("document.forms[0].requestSubmit()")
 	p.waitFor("the redirect back to the app", "document.body.innerText === '/thanks?7, for minji'")
 
 	// A page under development on localhost can log in and use a token, but cannot use the cookies.

@@ -20,7 +20,7 @@ const testPassword = "five grey herons wade" // the password of all test users
 func (p *tab) fill(fields ...string) {
 	p.t.Helper()
 	for i := 0; i < len(fields); i += 2 {
-		eval[bool](p, fmt.Sprintf("$(%s).value = '', true", quoted(fields[i])))
+		p.runJS(fmt.Sprintf("$(%s).value = ''", quoted(fields[i])))
 		p.do(chromedp.SendKeys(chromedp.CSS("#"+fields[i]), fields[i+1]))
 	}
 	p.do(enter)
@@ -43,7 +43,7 @@ func (p *tab) enrollSecondFactor(userPassword string) []string {
 	p.t.Helper()
 	p.waitFor("the account", "$('factor-state').textContent === 'off'")
 	if userPassword == "" {
-		eval[bool](p, "$('enroll-button').click(), true")
+		p.runJS("$('enroll-button').click()")
 	} else {
 		p.fill("enroll-password", userPassword)
 	}
@@ -215,7 +215,7 @@ func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) 
 	root.do(chromedp.Click(chromedp.CSS("#reset button")))
 	root.waitFor("the reset code", "!$('reset-created').hidden")
 	code := eval[string](root, "$('reset-code').textContent")
-	eval[bool](guest, "location.hash = "+quoted("login=guest&reset="+code)+", true")
+	guest.runJS("location.hash = " + quoted("login=guest&reset="+code))
 	guest.waitFor("the reset form", atLoginForm+" && location.hash === ''")
 	guest.screenshot("reset")
 	guest.fill("password", "nine loud magpies sing")

@@ -213,6 +213,13 @@ func eval[T any](p *tab, expression string) T {
 	return runAction(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
+// runJS evaluates a JavaScript expression in the page for its side effects. It discards the value,
+// which might not be serializable, and does not wait for a promise.
+func (p *tab) runJS(expression string) {
+	p.t.Helper()
+	eval[bool](p, expression+", true")
+}
+
 // waitFor waits until a JavaScript condition is true. It checks on every change of the document,
 // and also polls, because scrolling and typing do not change the document.
 func (p *tab) waitFor(description, condition string) {
@@ -268,8 +275,8 @@ func (p *tab) await(promise string) bool {
 // waiting for "noticed", a test can detect a state that lasts only a moment.
 func (p *tab) watchFor(condition string) {
 	p.t.Helper()
-	eval[bool](p, `globalThis.noticed = false, new MutationObserver(() => { noticed ||= Boolean(`+condition+`); })
-		.observe(document, { subtree: true, childList: true, characterData: true }), true`)
+	p.runJS(`globalThis.noticed = false, new MutationObserver(() => { noticed ||= Boolean(` + condition + `); })
+		.observe(document, { subtree: true, childList: true, characterData: true })`)
 }
 
 // quoted returns s as a JavaScript string literal.
@@ -338,10 +345,10 @@ const (
 func (p *tab) openRoom(title string) {
 	p.t.Helper()
 	p.waitFor("room "+title+" in the list", roomJS(title))
-	eval[bool](p, roomJS(title)+".click(), true")
+	p.runJS(roomJS(title) + ".click()")
 	p.waitFor("room "+title+" open", "$('title').textContent === "+quoted(title)+
 		" && !$('log').hidden && "+firstPageLoadedJS)
-	eval[bool](p, "currentRoom().request && $('accept').click(), true")
+	p.runJS("currentRoom().request && $('accept').click()")
 	p.waitFor("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
 }
 

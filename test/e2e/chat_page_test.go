@@ -64,18 +64,18 @@ func TestChatWithBuyer(t *testing.T) {
 	seller.waitFor("no ID", "!document.body.textContent.includes("+quoted(buyerID)+")")
 	seller.screenshot("options")
 
-	eval[bool](seller, "$('room-info').close(), goToRoom(''), $('new-room-button').click(), true")
+	seller.runJS("$('room-info').close(), goToRoom(''), $('new-room-button').click()")
 	seller.do(chromedp.SendKeys(chromedp.CSS("#room-members"), "sujn"), enter)
 	seller.waitFor("the unknown username",
 		"$('new-room').querySelector('.error').textContent === '@sujn 아이디를 쓰는 사용자가 없어요.'")
 	seller.do(chromedp.SetValue(chromedp.CSS("#room-members"), "@sujin"), enter)
 	seller.waitFor("a room with the buyer", "partnerOf(currentRoom()) === "+quoted(buyerID))
 
-	eval[bool](seller, "$('settings-button').click(), true")
+	seller.runJS("$('settings-button').click()")
 	seller.do(chromedp.SendKeys(chromedp.CSS("#block-name"), "sujin"), enter)
 	seller.waitFor("the block",
 		"$('blocked').textContent.includes('수진') && blocked.has("+quoted(buyerID)+")")
-	eval[bool](seller, "$('settings').close(), $('unblock').click(), true")
+	seller.runJS("$('settings').close(), $('unblock').click()")
 	seller.waitFor("the composer", "!$('composer').hidden")
 
 	buyer.Do(http.MethodDelete, "/auth/account", object{}).Want(http.StatusNoContent)
@@ -126,7 +126,7 @@ func TestChatItemBar(t *testing.T) {
 	t.Cleanup(func() { p.do(chromedp.Navigate("about:blank")) })
 	p.do(chromedp.EmulateViewport(390, 800))
 	p.waitFor("the list", "loaded")
-	eval[bool](p, "services.set('shop', '/shop/'), goToRoom("+quoted(id)+"), true")
+	p.runJS("services.set('shop', '/shop/'), goToRoom(" + quoted(id) + ")")
 	const summary = "$('item').querySelector('.summary')?.textContent === "
 	p.waitFor("the current item", summary+"'Blue bike₩45,000On sale'")
 	p.waitFor("a small request box", "!$('request').hidden && $('request').offsetHeight < 70")
@@ -174,18 +174,18 @@ func TestChatOnPhone(t *testing.T) {
 	p.waitFor("the room, with no link to another site", "$('item').firstChild.tagName === 'DIV'")
 
 	p.waitFor("the messages", "messageNodes().length === 30")
-	eval[bool](p, "$('log').scrollTop = 200, true")
+	p.runJS("$('log').scrollTop = 200")
 	p.watchFor("$('typing').textContent !== ''")
 	junho.Post(room+"/typing", nil).Want(http.StatusNoContent)
 	p.waitFor("typing", "noticed")
 	if top := eval[float64](p, "$('log').scrollTop"); top != 200 {
 		t.Errorf("scrolled to %v px while junho typed, want 200", top)
 	}
-	eval[bool](p, "stopTyping(currentRoom(), 'junho'), scrollToEnd(), true")
+	p.runJS("stopTyping(currentRoom(), 'junho'), scrollToEnd()")
 	p.waitFor("everything read", "currentRoom().unread === 0")
 
 	const long = "The price has changed. It is now 45,000 won, and that includes the basket."
-	eval[bool](p, "document.hasFocus = () => false, true")
+	p.runJS("document.hasFocus = () => false")
 	notice := object{"type": "price", "text": "?", "data": object{"text": object{"en": long}}}
 	chat.As("market").Post(room+"/messages", notice).Want(http.StatusCreated)
 	p.waitFor("the notice in English", messageTextsJS+".at(-1) === "+quoted(long)+" && readTimer === 0")

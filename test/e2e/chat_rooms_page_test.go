@@ -102,7 +102,7 @@ func TestEditDeleteAndReply(t *testing.T) {
 	minji.sendMessage("never mind")
 	minji.waitForMessages("at six", "never mind")
 	minji.pressMessageButton("at six", "Edit")
-	eval[bool](minji, "setComposerText(''), true")
+	minji.runJS("setComposerText('')")
 	minji.sendMessage("at seven")
 	junho.waitForMessages("at seven", "never mind")
 	junho.waitFor("marked as edited", "document.querySelector('#messages .meta span').textContent === 'edited'")
@@ -205,8 +205,8 @@ func TestChatPageSurvivesLostDisk(t *testing.T) {
 	junho.sendMessage("two")
 	minji.waitForMessages("one", "two")
 	// Count the reset events that the page receives.
-	eval[bool](junho,
-		"globalThis.resets = 0, eventHandlers.reset = ((original) => () => { resets++; original(); })(eventHandlers.reset), true")
+	junho.runJS(
+		"globalThis.resets = 0, eventHandlers.reset = ((original) => () => { resets++; original(); })(eventHandlers.reset)")
 	n := c.nodes["n2"]
 	n.front.forwardTo("")
 	n.Kill()
@@ -267,11 +267,11 @@ func TestOwnMessagesAreShownOnce(t *testing.T) {
 	junho.waitForMessages("hello")
 	junho.sendMessage("yes?")
 	minji.waitForMessages("yes?", "[hello]")
-	eval[bool](minji, "release('delivered'), true")
+	minji.runJS("release('delivered')")
 	minji.waitForMessages("hello", "yes?")
 
 	// Lose the next response, so that the page retries a message that the server already has.
-	eval[bool](minji, "outcome = 'lost', true")
+	minji.runJS("outcome = 'lost'")
 	minji.sendMessage("hello") // The same text again is a separate message.
 	minji.waitForMessages("hello", "yes?", "hello")
 	junho.waitForMessages("hello", "yes?", "hello")
@@ -282,7 +282,7 @@ func TestOwnMessagesAreShownOnce(t *testing.T) {
 func TestRejectedMessageCanBeRetried(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
-	eval[bool](minji, "$('info').click(), $('block').click(), true")
+	minji.runJS("$('info').click(), $('block').click()")
 	minji.waitFor("blocked", "$('block').textContent === 'Unblock junho'")
 	junho.do(chromedp.Navigate("about:blank"))
 	// Open the page on n1, which already knows about the block.
@@ -292,7 +292,7 @@ func TestRejectedMessageCanBeRetried(t *testing.T) {
 	junho.waitFor("the reason",
 		"document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
 	junho.screenshot("refused")
-	eval[bool](minji, "$('block').click(), true")
+	minji.runJS("$('block').click()")
 	minji.waitFor("not blocked", "$('block').textContent === 'Block junho'")
 	junho.pressMessageButton("hello?", "Try again")
 	junho.waitForMessages("hello?")
@@ -307,15 +307,15 @@ func TestRooms(t *testing.T) {
 	junho.openRoom("망원동 book club")
 	junho.waitFor("the members", "$('about').textContent.startsWith('3 members')")
 	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.SetValue(chromedp.CSS("#rename-name"), "Poetry 시 모임"))
-	eval[bool](junho, "$('rename').requestSubmit(), true")
+	junho.runJS("$('rename').requestSubmit()")
 	minji.waitFor("the new name", "$('title').textContent === 'Poetry 시 모임'")
-	eval[bool](junho, "$('add-name').value = 'haneul', $('add-member').requestSubmit(), true")
+	junho.runJS("$('add-name').value = 'haneul', $('add-member').requestSubmit()")
 	minji.waitFor("the new member", "$('about').textContent.startsWith('4 members')")
-	eval[bool](junho, "$('add-name').value = 'no-name!', $('add-member').requestSubmit(), true")
+	junho.runJS("$('add-name').value = 'no-name!', $('add-member').requestSubmit()")
 	junho.waitFor("the API's error",
 		"document.querySelector('#room-info .error').textContent.includes('user must be 1 to 64 characters')")
 	// The second click confirms the first.
-	eval[bool](junho, "$('leave').click(), $('leave').click(), true")
+	junho.runJS("$('leave').click(), $('leave').click()")
 	junho.waitFor("the room gone", "!("+roomJS("Poetry 시 모임")+") && currentRoomId === ''")
 	minji.waitFor("one member fewer", "$('about').textContent.startsWith('3 members')")
 
@@ -381,7 +381,7 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 	junho.waitForMessages(all[count-pageSize:]...)
 	junho.waitFor("the end in view", "isAtEnd()")
 
-	eval[bool](junho, "$('log').scrollTop = 100, true")
+	junho.runJS("$('log').scrollTop = 100")
 	positionJS := fmt.Sprintf(`Math.round([...document.querySelectorAll('#messages .message')].find(
 		(m) => m.querySelector('.text').textContent === 'message %d').getBoundingClientRect().top)`, count-pageSize)
 	before := eval[int](junho, positionJS)
@@ -389,7 +389,7 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 	if after := eval[int](junho, positionJS); after != before {
 		t.Errorf("loading older messages moved the first message from %d px to %d px", before, after)
 	}
-	eval[bool](junho, "$('log').scrollTop = 0, true")
+	junho.runJS("$('log').scrollTop = 0")
 	junho.waitFor("the entire history", entireHistoryLoadedJS)
 	if diff := cmp.Diff(all, junho.messageTexts()); diff != "" {
 		t.Errorf("messages mismatch (-want +got):\n%s", diff)
@@ -510,11 +510,11 @@ func TestChatPageContrast(t *testing.T) {
 			t.Errorf("%s: low contrast: %s", scheme, lowContrast)
 		}
 		for dialog, button := range map[string]string{"new-room": "new-room-button", "info": "info"} {
-			eval[bool](minji, "$("+quoted(button)+").click(), true")
+			minji.runJS("$(" + quoted(button) + ").click()")
 			minji.screenshot(scheme + "-" + dialog)
-			eval[bool](minji, "document.querySelector('dialog[open]').close(), true")
+			minji.runJS("document.querySelector('dialog[open]').close()")
 		}
-		eval[bool](minji, "document.querySelector('.message.mine').focus(), true")
+		minji.runJS("document.querySelector('.message.mine').focus()")
 		minji.screenshot(scheme + "-actions")
 		minji.do(chromedp.EmulateViewport(360, 740))
 		minji.screenshot(scheme + "-narrow")
@@ -540,7 +540,7 @@ func TestChatRequestFromStranger(t *testing.T) {
 	junho.waitForMessages("안녕하세요")
 	junho.waitFor("the request's buttons", "!$('request').hidden && isAtEnd()")
 	junho.checkContrast()
-	eval[bool](junho, "markRead(), true")
+	junho.runJS("markRead()")
 	junho.waitFor("the read timer to expire", "readTimer === 0")
 	if eval[bool](junho, "Boolean(currentRoom().read) || !currentRoom().request") {
 		t.Error("the page sent a read receipt for a request that was not accepted")
@@ -552,14 +552,14 @@ func TestChatRequestFromStranger(t *testing.T) {
 
 	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#block")))
 	junho.waitFor("the block", "$('block').textContent === 'Unblock minji'")
-	eval[bool](junho, "$('room-info').close(), $('settings-button').click(), true")
+	junho.runJS("$('room-info').close(), $('settings-button').click()")
 	junho.waitFor("the block among the settings", "$('blocked').textContent.includes('minji')")
 	junho.screenshot("blocked")
 	junho.do(chromedp.Reload())
 	junho.waitFor("the block after a reload", "blocked.has('minji')")
-	eval[bool](junho, "$('settings-button').click(), $('blocked').querySelector('button').click(), true")
+	junho.runJS("$('settings-button').click(), $('blocked').querySelector('button').click()")
 	junho.waitFor("the empty block list", "!$('none-blocked').hidden")
-	eval[bool](junho, "$('settings').close(), true")
+	junho.runJS("$('settings').close()")
 
 	eval[string](minji,
 		"request('POST', 'rooms', { kind: 'group', name: 'Win a car!', members: ['junho', 'sora'] }, newKey()).then((r) => r.id)")
@@ -568,7 +568,7 @@ func TestChatRequestFromStranger(t *testing.T) {
 	sora.do(chromedp.Click(chromedp.CSS("#requests a")))
 	sora.waitFor("the request's buttons", "!$('request').hidden")
 	// The button after Accept blocks the sender. The second click confirms the first.
-	eval[bool](sora, "$('accept').nextSibling.click(), $('accept').nextSibling.click(), true")
+	sora.runJS("$('accept').nextSibling.click(), $('accept').nextSibling.click()")
 	sora.waitFor("the request gone", "currentRoomId === '' && blocked.has('minji') && rooms.size === 0")
 }
 
@@ -581,7 +581,7 @@ func TestRoomAboutItem(t *testing.T) {
 		item: { id: 'bicycle-17', title: '빨간 자전거', image: location.origin + '/bicycle.png' } }, newKey()).then((r) => r.id)`)
 	for _, p := range []*tab{minji, junho} {
 		p.waitFor("the room in the list", "rooms.has("+quoted(room)+")")
-		eval[bool](p, "goToRoom("+quoted(room)+"), true")
+		p.runJS("goToRoom(" + quoted(room) + ")")
 		p.waitFor("the item", "$('item').querySelector('.name').textContent === '빨간 자전거' && "+
 			"document.querySelector('#rooms .item').textContent === '빨간 자전거'")
 	}
@@ -623,7 +623,7 @@ func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 	other.waitFor("not archived", "document.querySelector('#rooms a') && $('archived').hidden")
 
 	for i, press := range []string{"$('hide').click()", "$('leave').click(), $('leave').click()"} {
-		eval[bool](minji, "$('room-info').open || $('info').click(), "+press+", true")
+		minji.runJS("$('room-info').open || $('info').click(), " + press)
 		for _, p := range []*tab{minji, other} {
 			p.waitFor("the room gone after "+press,
 				"rooms.size === 0 && currentRoomId === '' && !$('room-info').open")
@@ -666,7 +666,7 @@ func TestWebPush(t *testing.T) {
 	})()`)
 	minji.waitFor("the error about blocked notifications",
 		"$('settings').querySelector('.error').textContent.startsWith('Notifications are blocked') && !$('push').checked && !$('push').disabled")
-	eval[bool](minji, "permission = 'granted', $('push').click(), true")
+	minji.runJS("permission = 'granted', $('push').click()")
 	minji.waitFor("the subscription",
 		"chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
 	minji.checkContrast()
@@ -677,13 +677,13 @@ func TestWebPush(t *testing.T) {
 	// Delete the subscription on the server, as chat does when the push service reports that it is
 	// gone.
 	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)")
-	eval[bool](minji, "$('push').click(), true")
+	minji.runJS("$('push').click()")
 	minji.waitFor("no subscription",
 		"!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
 
 	// A user who has a room and has not decided yet is offered notifications.
-	eval[bool](minji, `$('settings').close(), localStorage.clear(),
-		Object.defineProperty(Notification, 'permission', { value: 'default' }), true`)
+	minji.runJS(`$('settings').close(), localStorage.clear(),
+		Object.defineProperty(Notification, 'permission', { value: 'default' })`)
 	minji.createRoom("group", "notes", "")
 	minji.waitFor("the offer", "!$('push-offer').hidden")
 	minji.checkContrast()
@@ -710,9 +710,9 @@ func TestMessageSearch(t *testing.T) {
 	junho.waitFor("the message in focus",
 		"document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !isAtEnd()")
 	junho.screenshot("target")
-	eval[bool](junho, "$('words').value = 'nobody said this', $('search').requestSubmit(), true")
+	junho.runJS("$('words').value = 'nobody said this', $('search').requestSubmit()")
 	junho.waitFor("no results", "$('found-count').textContent === 'No messages found.'")
-	eval[bool](junho, "$('words').value = '', $('search').requestSubmit(), true")
+	junho.runJS("$('words').value = '', $('search').requestSubmit()")
 	junho.waitFor("the rooms again", "!$('lists').hidden && $('found').hidden")
 
 	// Simulate a race: the page scrolls to a search result after the user has left the room, but
@@ -755,7 +755,7 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 	junho.do(chromedp.Reload())
 	junho.waitFor("Korean",
 		"document.documentElement.lang === 'ko' && $('about').textContent === '접속 중' && $('text').placeholder === '메시지'")
-	eval[bool](junho, "$('info').click(), true")
+	junho.runJS("$('info').click()")
 	junho.checkContrast()
 	// The script collects the arguments of t(...) in the page's scripts, and the texts and labels
 	// in its HTML. It returns those that are missing from the page's table of Korean translations.
@@ -779,8 +779,8 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 func TestPageChecksDetectProblems(t *testing.T) {
 	t.Parallel()
 	_, minji, _ := startDirectChat(t)
-	eval[bool](minji, "setTimeout(() => { throw new Error('thrown on purpose'); }), true")
-	eval[bool](minji, "document.body.append(make('script', { textContent: 'hacked = 1' })), true")
+	minji.runJS("setTimeout(() => { throw new Error('thrown on purpose'); })")
+	minji.runJS("document.body.append(make('script', { textContent: 'hacked = 1' }))")
 	minji.sendMessage("<b>no element</b>")
 	minji.waitForMessages("<b>no element</b>")
 	problems := strings.Join(minji.takeProblems(), "\n")
@@ -790,8 +790,8 @@ func TestPageChecksDetectProblems(t *testing.T) {
 	if eval[bool](minji, "typeof hacked !== 'undefined'") {
 		t.Error("the page's policy lets an injected script run")
 	}
-	eval[bool](minji,
-		"$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor, true")
+	minji.runJS(
+		"$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor")
 	lowContrast := eval[[]string](minji, lowContrastJS)
 	if len(lowContrast) != 1 || !strings.Contains(lowContrast[0], "(title): contrast 1.00") {
 		t.Errorf("the contrast check reports %q, want only the invisible title", lowContrast)
@@ -842,16 +842,16 @@ func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 		};
 		return true;
 	})()`)
-	eval[bool](junho, roomJS("minji")+".click(), true")
+	junho.runJS(roomJS("minji") + ".click()")
 	junho.waitFor("a delayed response in which the room is still a request",
 		"held.length === 1 && currentRoom().request")
-	eval[bool](junho, "$('accept').click(), true")
+	junho.runJS("$('accept').click()")
 	junho.waitFor("accepted", "!currentRoom().request")
-	eval[bool](junho, "held[0](), true")
+	junho.runJS("held[0]()")
 	junho.waitFor("the next response", "held.length === 2")
 	if eval[bool](junho, "currentRoom().request") {
 		t.Error("the stale response turned the room back into a request")
 	}
-	eval[bool](junho, "held[1](), held = null, true")
+	junho.runJS("held[1](), held = null")
 	junho.waitForBadge("minji", "")
 }

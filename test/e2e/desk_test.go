@@ -17,7 +17,7 @@ func (p *tab) pressText(label string) {
 		"[...document.querySelectorAll('button, a')].find((b) => b.textContent === %s && !b.disabled)",
 		quoted(label))
 	p.waitFor("the button "+label, button)
-	eval[bool](p, button+".click(), true")
+	p.runJS(button + ".click()")
 }
 
 // TestDeskCaseFromReportToDecision has a user ask a question. An operator replies in chat and
@@ -111,7 +111,7 @@ func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 	operator.screenshot("photo")
 	operator.pressText("Assign to me")
 	operator.waitFor("the assigned case", "document.querySelector('.state.taken')")
-	eval[bool](operator, "window.confirm = () => true, true")
+	operator.runJS("window.confirm = () => true")
 	operator.pressText("Remove the listing")
 	operator.waitFor("the confirmation of the removal",
 		"document.getElementById('notice').textContent.includes('done')")

@@ -97,8 +97,8 @@ func docsOfStandaloneService(t *testing.T, browser context.Context) {
 		t.Errorf("curl created %+v (%v), want a new room named %s", room, err, awkwardText)
 	}
 
-	eval[bool](p, `delete Navigator.prototype.clipboard,
-		document.oncopy = () => { globalThis.copied = String(getSelection()); }, true`)
+	p.runJS(`delete Navigator.prototype.clipboard,
+		document.oncopy = () => { globalThis.copied = String(getSelection()); }`)
 	command := eval[string](p, "$('curl').lastChild.textContent")
 	p.do(chromedp.Click(chromedp.CSS("#curl button")))
 	p.waitFor("a copy without the Clipboard API", "copied === "+quoted(command))

@@ -46,7 +46,7 @@ func TestEventSource(t *testing.T) {
 			fmt.Sprintf("request('POST', 'rooms/%s/messages', {text: %s}).then(() => true)", room, quoted(text)))
 	}
 	eval[bool](minji, followJS)
-	eval[bool](minji, "follow('/chat/stream'), true")
+	minji.runJS("follow('/chat/stream')")
 	minji.waitFor("the stream", "received.at(-1) === 'open'")
 	post("by cookie")
 	minji.waitFor("a message", "received.at(-1) === 'by cookie'")

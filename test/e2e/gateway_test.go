@@ -92,7 +92,7 @@ func (p *tab) pressRouteButton(name, label string) {
 		"[...%s.querySelectorAll('button')].find((b) => b.textContent === %s && b.checkVisibility())",
 		routeJS(name), quoted(label))
 	p.waitFor("the button "+label, button)
-	eval[bool](p, button+".click(), true")
+	p.runJS(button + ".click()")
 }
 
 // switchOff switches a service off. It cancels the confirmation once, and then accepts it.
@@ -101,7 +101,7 @@ func (p *tab) switchOff(name string) {
 	p.pressRouteButton(name, "Switch off")
 	p.waitFor("the confirmation dialog", "$('sure').open && $('sure-title').textContent === 'Switch "+name+" off?'")
 	p.screenshot("sure-" + name)
-	eval[bool](p, "$('sure-not').click(), true")
+	p.runJS("$('sure-not').click()")
 	p.pressRouteButton(name, "Switch off")
 	p.do(chromedp.Click(chromedp.CSS("#sure-off")))
 }
@@ -236,7 +236,7 @@ func operatorSwitchesAndReleases(t *testing.T, browser context.Context, sys *ful
 		t.Helper()
 		admin.pressRouteButton("chat", "Start a release")
 		admin.waitForRoute("chat", "release started by admin")
-		eval[bool](admin, fmt.Sprintf("%s.querySelector('input').value = %s, true",
+		admin.runJS(fmt.Sprintf("%s.querySelector('input').value = %s",
 			routeJS("chat"), quoted(candidate.URL)))
 		admin.pressRouteButton("chat", "Stage")
 		admin.waitForRoute("chat", "release staged by admin")
@@ -244,7 +244,7 @@ func operatorSwitchesAndReleases(t *testing.T, browser context.Context, sys *ful
 	}
 	canary := func(weight string) {
 		t.Helper()
-		eval[bool](admin, fmt.Sprintf("%s.querySelector('input.weight').value = %s, true", routeJS("chat"), weight))
+		admin.runJS(fmt.Sprintf("%s.querySelector('input.weight').value = %s", routeJS("chat"), weight))
 		admin.pressRouteButton("chat", "Set canary %")
 		admin.waitForRoute("chat", "canary release by admin at "+weight+"%")
 	}
@@ -298,7 +298,7 @@ func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem
 	if eval[bool](visitor, "!$('processes').hidden || $('inventory').tBodies.length > 0") {
 		t.Error("a visitor without a session sees the table of processes")
 	}
-	eval[bool](admin, "document.querySelectorAll('#inventory details').forEach((d) => { d.open = true; }), true")
+	admin.runJS("document.querySelectorAll('#inventory details').forEach((d) => { d.open = true; })")
 	admin.pressRouteButton("chat", "Start a release")
 	admin.switchOff("pay")
 	admin.waitForRoute("pay", "switched off")

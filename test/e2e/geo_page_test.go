@@ -133,7 +133,7 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	}
 
 	p.press("to-place")
-	eval[bool](p, "zoomBy(2.5), true")
+	p.runJS("zoomBy(2.5)")
 	p.waitFor("the zoomed-in map", mapReadyJS+" && selectableLayer().name === 'neighbourhood'")
 	name := eval[string](p, "regionAt(map.clientWidth / 2, map.clientHeight / 2).name")
 	p.drag(.5)
@@ -144,7 +144,7 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 		quoted(name)+" && "+mapReadyJS)
 	p.waitFor("the first region among the neighbors",
 		"[...document.querySelectorAll('#place .rows button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
-	eval[bool](p, "history.back(), true")
+	p.runJS("history.back()")
 	p.waitFor("the first region again", headingJS+" === "+quoted(name))
 
 	// Insert the whole name at once. If it were typed slowly, the suggestions for its first letter
@@ -171,7 +171,7 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	uploadDataset(t, base, generateSmallCountry(t), "2026-01-01")
 	p := newTab(t, newBrowser(t), "minji", base)
 	p.waitFor("the entire country", mapReadyJS)
-	eval[bool](p, "map.focus(), true")
+	p.runJS("map.focus()")
 	for range 3 {
 		p.pressKey("+")
 	}
@@ -197,7 +197,7 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	viewURL := eval[string](p, "location.href")
 	p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(viewURL))
 	p.waitFor("the restored view", mapReadyJS+" && location.href === "+quoted(viewURL))
-	eval[bool](p, "map.focus(), true")
+	p.runJS("map.focus()")
 	p.pressKey("0")
 	p.waitFor("the entire country again", mapReadyJS+" && Math.abs(view.z - zoomToFit(dataset.box)) < .01")
 	p.checkConsole()

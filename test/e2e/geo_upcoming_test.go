@@ -18,7 +18,7 @@ func TestGeoPageShowsChangesWithoutActiveDataset(t *testing.T) {
 	const changesButtonJS = "[...document.querySelectorAll('#data .tools button')]" +
 		".find((button) => button.textContent === 'Changes')"
 	p.waitFor("the datasets", changesButtonJS)
-	eval[bool](p, changesButtonJS+".click(), true")
+	p.runJS(changesButtonJS + ".click()")
 	p.waitFor("the changes or an error", "$('data').querySelector('.renamed') || $('error').textContent")
 	if got := eval[string](p, "$('error').textContent"); got != "" {
 		t.Fatalf("after a click on Changes, the page shows the error %q, want none", got)
@@ -26,6 +26,6 @@ func TestGeoPageShowsChangesWithoutActiveDataset(t *testing.T) {
 
 	// The page calls flyToLocation when the user clicks a finding in a dataset's report. It must
 	// not throw, although there is no map.
-	eval[bool](p, "flyToLocation({ lon: 127.5, lat: 36.5 }), true")
+	p.runJS("flyToLocation({ lon: 127.5, lat: 36.5 })")
 	p.checkConsole()
 }

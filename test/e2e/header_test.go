@@ -33,7 +33,7 @@ func (p *tab) logOutWhileNameLoads() {
 		const { x, y, width, height } = $('site-logout').getBoundingClientRect();
 		[x + width / 2, y + height / 2];
 	}`)
-	eval[bool](p, "sendName('김민지 Minji Kim '.repeat(4)), true")
+	p.runJS("sendName('김민지 Minji Kim '.repeat(4))")
 	p.waitFor("the name", "$('site-user').textContent.includes('Minji Kim')")
 	p.do(chromedp.MouseClickXY(aim[0], aim[1]))
 	p.waitFor("the next page", "!window.sendName")
@@ -108,9 +108,9 @@ func TestSiteHeader(t *testing.T) {
 		t.Errorf("GET /chat/unread after the logout = %s, want 401", got)
 	}
 
-	eval[bool](junho, "siteHeader.setUnread(0), true")
+	junho.runJS("siteHeader.setUnread(0)")
 	before := eval[string](junho, tabEdgesJS)
-	eval[bool](junho, "siteHeader.setUnread(100), true")
+	junho.runJS("siteHeader.setUnread(100)")
 	junho.screenshot("unread")
 	if after := eval[string](junho, tabEdgesJS); after != before {
 		t.Errorf("the unread count moved the tabs from %s to %s", before, after)

@@ -58,7 +58,7 @@ const atLoginForm = "$('log-in').checkVisibility()"
 func (p *tab) logIn(login, password string) {
 	p.t.Helper()
 	p.waitFor("the login form", "$('log-in-link')?.checkVisibility() || "+atLoginForm)
-	eval[bool](p, "$('log-in-link')?.click(), true")
+	p.runJS("$('log-in-link')?.click()")
 	p.waitFor("the login form", atLoginForm)
 	p.fill("login", login, "password", password)
 }

@@ -59,7 +59,7 @@ func (p *tab) waitForLines(want ...string) {
 // submitQuery types a query, presses Enter, and waits for the results.
 func (p *tab) submitQuery(q string) {
 	p.t.Helper()
-	eval[bool](p, "$('query').value = '', true")
+	p.runJS("$('query').value = ''")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), q), enter)
 	p.waitFor("the query in the URL", "new URLSearchParams(location.search).get('q') === "+quoted(q)+
 		" && !$('results').hasAttribute('aria-busy')")
@@ -107,7 +107,7 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.waitForLines("just now", "slow", "sent", attack)
 	p.screenshot("live")
 
-	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
+	p.runJS("[...document.querySelectorAll('#rows summary')].at(-1).click()")
 	p.waitFor("a number of 20 digits",
 		"document.querySelector('.line-details').textContent.includes('12345678901234567890')")
 	const renderedJS = "Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'"
@@ -118,11 +118,11 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.do(chromedp.Click(chromedp.CSS(".line-details a")))
 	p.waitForLines("sent", attack)
 	p.waitFor("the trace's query", "$('query').value === 'trace_id:"+trace+"'")
-	eval[bool](p, "document.querySelector('#rows summary').click(), true")
+	p.runJS("document.querySelector('#rows summary').click()")
 	p.do(chromedp.Click(chromedp.CSS("[aria-label='exclude service chat']")))
 	p.waitForLines(attack)
 	p.waitFor("the exclusion", "$('query').value.endsWith(' NOT service:chat')")
-	eval[bool](p, "history.back(), true")
+	p.runJS("history.back()")
 	p.waitForLines("sent", attack)
 
 	p.setLanguage("ko-KR")
@@ -140,12 +140,12 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 		t.Error("parseTime does not parse the result of formatTime")
 	}
 	p.screenshot("korean")
-	eval[bool](p, "$('help').showPopover(), true")
+	p.runJS("$('help').showPopover()")
 	p.screenshot("korean-help")
 
 	// The Unix epoch is the number 0, which must not count as a missing start.
-	eval[bool](p, `criteria = { q: '', from: '1970-01-01T00:00:00Z', to: '' },
-		chartRange().then((range) => (window.epochRange = range)), true`)
+	p.runJS(`criteria = { q: '', from: '1970-01-01T00:00:00Z', to: '' },
+		chartRange().then((range) => (window.epochRange = range))`)
 	p.waitFor("a chart from the epoch until now", "window.epochRange?.[0] === 0 && epochRange[1] > 0")
 	p.checkConsole()
 }
@@ -165,7 +165,7 @@ func TestLogsRows(t *testing.T) {
 	p.waitFor("the services",
 		"[...document.querySelectorAll('#rows .service')].map((s) => s.textContent).join() === 'till,shop.log'")
 	p.waitFor("both levels in the legend", "$('legend').textContent === 'error + fatal 2'")
-	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
+	p.runJS("[...document.querySelectorAll('#rows summary')].at(-1).click()")
 	p.waitFor("the trace, once",
 		"$('rows').querySelector('.line-details') && $('rows').innerText.split('Till.java').length === 2")
 	if eval[bool](p, "$('rows').innerText.includes('[31m')") {
@@ -194,7 +194,7 @@ func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 		t.Helper()
 		p.do(chromedp.SendKeys(chromedp.CSS("#query"), typed))
 		p.waitFor("the suggestion "+want, "$('suggestions').firstChild?.firstChild.textContent === "+quoted(want))
-		eval[bool](p, "moveActiveSuggestion(1), true")
+		p.runJS("moveActiveSuggestion(1)")
 		p.do(enter)
 	}
 	choose("serv", "service")
@@ -244,7 +244,7 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	if diff := cmp.Diff(want, eval[[]string](p, linesJS)); diff != "" {
 		t.Errorf("lines mismatch (-want +got):\n%s", diff)
 	}
-	eval[bool](p, "scrollTo(0, 0), true")
+	p.runJS("scrollTo(0, 0)")
 	box := eval[[]float64](p,
 		"(({ x, y, width, height }) => [x, y, width, height])($('histogram').getBoundingClientRect())")
 	mouse := func(kind input.DispatchMouseEventType, fraction float64) {
@@ -275,14 +275,14 @@ func TestLogsPageLiveTail(t *testing.T) {
 	ingestLines(t, base, lineAgo(time.Minute, "info", "before", ""))
 	p := newTab(t, browser, "minji", base)
 	p.waitForLines("before")
-	eval[bool](p, "document.querySelector('#rows summary').click(), true")
+	p.runJS("document.querySelector('#rows summary').click()")
 	ingestLines(t, base, lineAgo(0, "info", "one", ""))
 	p.waitFor("the notice about a new line",
 		"$('new-lines').textContent === '1 line arrived ↑' && !$('new-lines').hidden")
 	p.screenshot("held")
 	p.do(chromedp.Click(chromedp.CSS("#new-lines")))
 	p.waitForLines("one", "before")
-	eval[bool](p, "document.querySelector('#rows details[open] summary').click(), true")
+	p.runJS("document.querySelector('#rows details[open] summary').click()")
 
 	p.do(chromedp.Click(chromedp.CSS("#live")))
 	p.waitFor("a pause", "$('live').ariaPressed === 'false'")
@@ -361,7 +361,7 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 			for _, step := range []string{
 				"true", "document.querySelector('#rows summary').click()", "$('help').showPopover()",
 			} {
-				eval[bool](p, step+", true")
+				p.runJS(step)
 				p.screenshot(fmt.Sprintf("%s-%d-%d", scheme, width, len(step)))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)
@@ -370,7 +370,7 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 					t.Errorf("%s: %d px wide on a screen of %d", scheme, pageWidth, width)
 				}
 			}
-			eval[bool](p, "$('help').hidePopover(), document.querySelector('#rows summary').click(), true")
+			p.runJS("$('help').hidePopover(), document.querySelector('#rows summary').click()")
 		}
 	}
 }

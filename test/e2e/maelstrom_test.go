@@ -458,7 +458,7 @@ func TestMaelstromReports(t *testing.T) {
 	list.waitFor("their verdicts",
 		`document.querySelectorAll('td.verdict.pass').length === 1 && document.querySelectorAll('td.verdict.fail').length === 2`)
 	list.checkReportLayout("list")
-	eval[bool](list, `document.querySelector('td.verdict.pass').closest('tr').querySelector('a').click(), true`)
+	list.runJS(`document.querySelector('td.verdict.pass').closest('tr').querySelector('a').click()`)
 	list.waitFor("the run's report", `document.querySelector('.banner.pass')`)
 
 	checkPassedReport(t, openReport("passed", 0))
@@ -468,7 +468,7 @@ func TestMaelstromReports(t *testing.T) {
 	forgot.waitFor("the reason",
 		`document.querySelector('.banner li').textContent.includes('missing 7 (acknowledged by')`)
 	forgot.waitFor("the plots and the diagrams of the failure", loadedImageCountJS+" > 3")
-	eval[bool](forgot, `document.querySelector('.banner li a').click(), true`)
+	forgot.runJS(`document.querySelector('.banner li a').click()`)
 	forgot.waitFor("the diagram at the time of the reason", inDiagram(`frame.defaultView.scrollY > 1000`))
 	forgot.checkReportLayout("report")
 
@@ -483,10 +483,10 @@ func TestMaelstromReports(t *testing.T) {
 	checkLogSearch(printed)
 	printed.checkReportLayout("report")
 
-	eval[bool](list, `history.back(), true`)
+	list.runJS(`history.back()`)
 	list.waitFor("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
-	eval[bool](list,
-		`document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click(), true`)
+	list.runJS(
+		`document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click()`)
 	list.waitFor("two runs side by side",
 		`location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+
 			loadedImageCountJS+` === 6`)
@@ -536,7 +536,7 @@ func checkPassedReport(t *testing.T, page *tab) {
 	}
 	page.checkReportLayout("report")
 	checkDiagram(page)
-	eval[bool](page, `document.querySelector('a[href="timeline.html"]').click(), true`)
+	page.runJS(`document.querySelector('a[href="timeline.html"]').click()`)
 	page.waitFor("the timeline",
 		`location.pathname.endsWith('/timeline.html') && document.body.innerText.includes('0 → n0')`)
 	page.screenshot("timeline")
@@ -565,6 +565,6 @@ func checkDiagram(page *tab) {
 			`.find((g) => g.dataset.cause).dataset.m + '"]').dispatchEvent(new MouseEvent('click', { bubbles: true })), true)`))
 	page.waitFor("the message's causal chain",
 		inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
-	eval[bool](page, `document.querySelector('#messages').scrollIntoView(), true`)
+	page.runJS(`document.querySelector('#messages').scrollIntoView()`)
 	page.screenshot("diagram")
 }

@@ -28,12 +28,12 @@ func (m *marketTest) checkPhoneScreens() {
 	p.waitFor("the last category in view", uncoveredJS+"(document.querySelector('[aria-pressed=true]'))")
 
 	p.showScreen("")
-	eval[bool](p, cardJS("Blue city bike")+".click(), true")
+	p.runJS(cardJS("Blue city bike") + ".click()")
 	p.waitForTextIn("h1", "Blue city bike")
 	if eval[bool](p, "$('toolbar').checkVisibility()") {
 		m.t.Error("a listing shows the home screen's toolbar")
 	}
-	eval[bool](p, "document.querySelector('.text').append('\\nA long description'.repeat(50)), true")
+	p.runJS("document.querySelector('.text').append('\\nA long description'.repeat(50))")
 	const nextSteps = "[...document.querySelectorAll('[data-key=chat], [data-key=pay]')]"
 	for _, y := range []int{0, 400, 10_000} {
 		reachable := eval[int](p, fmt.Sprintf("scrollTo(0, %d), %s.filter(%s).length", y, nextSteps, uncoveredJS))
@@ -91,7 +91,7 @@ func (m *marketTest) checkHistory() {
 	})(document.querySelectorAll('.cards a')[35])`)
 	p.waitFor("the listing", "document.querySelector('.listing') && scrollY === 0")
 	const restored = cardCountJS + " === 40 && scrollY === Number(sessionStorage.scrolled) && scrollY > 0"
-	eval[bool](p, "history.back(), true")
+	p.runJS("history.back()")
 	p.waitFor("the list as it was", restored)
 	p.waitFor("the focus on the card", "document.activeElement === document.querySelectorAll('.cards a')[35]")
 	p.do(chromedp.Reload())
@@ -133,10 +133,10 @@ func (m *marketTest) checkSearchFocus() {
 // checkRetry checks that the home screen reloads automatically after the market was down.
 func (m *marketTest) checkRetry() {
 	p := m.buyer
-	eval[bool](p, `globalThis.realFetch = fetch, fetch = async (path, options) =>
-		path.startsWith('listings') ? new Response('', { status: 503 }) : realFetch(path, options), true`)
+	p.runJS(`globalThis.realFetch = fetch, fetch = async (path, options) =>
+		path.startsWith('listings') ? new Response('', { status: 503 }) : realFetch(path, options)`)
 	p.showScreen("")
 	p.waitForTextIn("#main", "temporarily unavailable")
-	eval[bool](p, "fetch = realFetch, true")
+	p.runJS("fetch = realFetch")
 	p.waitFor("the listings", cardCountJS+" > 0")
 }

@@ -16,11 +16,11 @@ func (m *marketTest) findAndChat(id string) {
 	})
 	p.setField("#search input", "자전겨")
 	p.waitFor("the listing's card", cardJS(bicycle))
-	eval[bool](p, cardJS(bicycle)+".click(), true")
+	p.runJS(cardJS(bicycle) + ".click()")
 	p.waitForListing(bicycle)
-	eval[bool](p, "document.querySelector('.about p a').click(), true")
+	p.runJS("document.querySelector('.about p a').click()")
 	p.waitForTextIn("h1", "Listings by")
-	eval[bool](p, cardJS(bicycle)+".click(), true")
+	p.runJS(cardJS(bicycle) + ".click()")
 
 	p.pressControl("Chat")
 	const inRoom = "location.pathname === '/chat/' && location.hash.includes('room=')"
@@ -107,7 +107,7 @@ func (m *marketTest) cancelAndBuyAgain(id string) {
 	buyer.pressControl("My purchases")
 	buyer.waitFor("the purchase", cardJS(bicycle))
 	buyer.checkAccessibility(m.axe, "bought")
-	eval[bool](buyer, cardJS(bicycle)+".click(), true")
+	buyer.runJS(cardJS(bicycle) + ".click()")
 	buyer.waitForTextIn(".note", "The seller has deleted this listing")
 	buyer.waitForTextIn(".note", "You bought this item for ₩3,500")
 	buyer.checkConsole("status of 409", "status of 412")
@@ -137,7 +137,7 @@ func (m *marketTest) reportHandover(originalID string, operator *tab) {
 	operator.waitForTextIn("td[data-head=Memo]", "Teapot")
 	operator.screenshot("deadline")
 	operator.pressControl("1")
-	eval[bool](operator, "window.confirm = () => true, true")
+	operator.runJS("window.confirm = () => true")
 	operator.pressControl("Release the held money to the seller")
 	operator.waitForTextIn("#notice", "done")
 

@@ -105,7 +105,7 @@ func (p *tab) pressControl(text string) {
 		.find((c) => c.checkVisibility() && !c.disabled && !c.ariaDisabled && c.textContent === %s)`,
 		quoted(text))
 	p.waitFor("the button "+text, "globalThis.chosenControl = "+control)
-	eval[bool](p, "chosenControl.focus(), chosenControl.click(), true")
+	p.runJS("chosenControl.focus(), chosenControl.click()")
 }
 
 // waitForTextIn waits until an element that matches selector contains text.

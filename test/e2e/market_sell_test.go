@@ -32,9 +32,9 @@ const addPhotosJS = `(async () => {
 func (p *tab) openMap() [2]int {
 	p.t.Helper()
 	p.waitFor("the form", offerFormJS)
-	eval[bool](p, "document.querySelector('summary').click(), true")
+	p.runJS("document.querySelector('summary').click()")
 	p.waitFor("the map", "document.querySelector('#map .chosen')")
-	eval[bool](p, "$('map').scrollIntoView({ block: 'center' }), true")
+	p.runJS("$('map').scrollIntoView({ block: 'center' })")
 	return eval[[2]int](p, pointJS)
 }
 
@@ -48,7 +48,7 @@ func (p *tab) waitForListing(title string) string {
 // postListing fills in the form, reloads it halfway, and returns the ID of the new listing.
 func (m *marketTest) postListing() string {
 	p := m.seller
-	eval[bool](p, "choosePlace(null), true")
+	p.runJS("choosePlace(null)")
 	p.pressControl("Sell")
 	p.setField("[name=price]", "12,50")
 	if eval[bool](p, offerFormJS+".elements.price.checkValidity()") {
@@ -81,7 +81,7 @@ func (m *marketTest) postListing() string {
 	id := p.waitForListing(bicycle)
 	p.wantStored(id, "[l.price, l.text, l.photos.length]", fmt.Sprint("7000,A blue bicycle,", photos))
 	if photos > 0 {
-		eval[bool](p, "document.querySelector('.thumbnails').lastChild.click(), true")
+		p.runJS("document.querySelector('.thumbnails').lastChild.click()")
 		p.waitFor("the second photo", "document.querySelector('.photos').scrollLeft > 0")
 	}
 	p.checkAccessibility(m.axe, "own")
@@ -99,7 +99,7 @@ func (m *marketTest) moveListing(id string) {
 	northEast := fmt.Sprintf("%[1]s[0] > %d && %[1]s[1] > %[3]d", pointJS, first[0], first[1])
 	p.waitFor("a point to the northeast", northEast)
 	tapped := eval[[2]int](p, pointJS)
-	eval[bool](p, "$('map').focus(), true")
+	p.runJS("$('map').focus()")
 	p.pressKey("ArrowLeft")
 	west := fmt.Sprintf("%d,%d", tapped[0], tapped[1]-1)
 	p.waitFor("a point one step to the west", "String("+pointJS+") === "+quoted(west))
@@ -116,11 +116,11 @@ func (m *marketTest) checkLostResponse() {
 	p.pressControl("Sell")
 	p.setField("[name=title]", "Lamp of the lost response")
 	p.setField("[name=price]", "5000")
-	eval[bool](p, `globalThis.realFetch = fetch, fetch = async (path, options) => {
+	p.runJS(`globalThis.realFetch = fetch, fetch = async (path, options) => {
 		const response = await realFetch(path, options);
 		if (options.method === 'POST') throw new TypeError('Failed to fetch');
 		return response;
-	}, true`)
+	}`)
 	p.pressControl("Post listing")
 	p.waitForTextIn("#notice", "Could not connect")
 	p.do(chromedp.Reload())

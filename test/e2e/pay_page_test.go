@@ -98,7 +98,7 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.submitTransfer("minji", "junho", "8000", "deposit")
 	minji.waitFor("the hold", accountJS("minji")+".textContent.includes('₩8,000 held')")
 	junho.waitFor("the button", "$('feed').firstChild.querySelector('.todo button')?.textContent === 'Capture'")
-	eval[bool](junho, "$('feed').firstChild.querySelector('.todo button').click(), true")
+	junho.runJS("$('feed').firstChild.querySelector('.todo button').click()")
 	junho.waitForBalance("junho", "₩20,000")
 	minji.waitForBalance("minji", "₩30,000")
 	minji.waitFor("no pending actions", "!document.querySelector('#feed .todo, #waiting .todo')")
@@ -120,7 +120,7 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.submitTransfer("minji", "junho", "5000", "bicycle")
 	minji.waitFor("the button",
 		"$('feed').firstChild.querySelector('.todo button')?.textContent === 'Confirm receipt'")
-	eval[bool](minji, "$('feed').firstChild.querySelector('.todo button').click(), true")
+	minji.runJS("$('feed').firstChild.querySelector('.todo button').click()")
 	junho.waitForBalance("junho", "₩25,000")
 	junho.waitFor("the capture with the hold's memo", `!$('feed').firstChild.querySelector('.todo') &&
 		$('feed').firstChild.querySelector('.what').textContent.startsWith(t('transfer.captured')) &&
@@ -138,7 +138,7 @@ func (p *tab) pressIn(container, label string) {
 		".find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)"
 	button := fmt.Sprintf(find, quoted(container+" button"), quoted(label))
 	p.waitFor("the button "+label, button)
-	eval[bool](p, button+".click(), true")
+	p.runJS(button + ".click()")
 }
 
 // waitForStatementLine waits until line n of the statement has this description, amount and memo.
@@ -179,7 +179,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	hana.waitFor("no open payments", "$('waiting-part').hidden")
 
 	// hana refunds part of it, and finds both entries in the statement and in its CSV export.
-	eval[bool](hana, accountJS("acct_hana:KRW")+".click(), true")
+	hana.runJS(accountJS("acct_hana:KRW") + ".click()")
 	hana.waitForStatementLine(1, "Claimed from minji", "+₩3,000", "생일 축하해")
 	hana.pressIn("#past", "Refund")
 	hana.waitFor("the full amount as the default",
@@ -211,7 +211,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	minji.pressIn("#waiting", "Return to payer")
 	minji.waitFor("no open payments",
 		"loaded && $('waiting-part').hidden && accounts.get('minji').available.amount === '7000'")
-	eval[bool](minji, accountJS("minji")+".click(), true")
+	minji.runJS(accountJS("minji") + ".click()")
 	minji.waitForStatementLine(3, "Transfer from bank", "+₩9,000", "자전거")
 }
 

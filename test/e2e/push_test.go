@@ -61,7 +61,7 @@ func TestPushFollowsLogin(t *testing.T) {
 	p.openRoom("Minji")
 	p.sendMessage("hello") // accepts the room, so that minji sees junho's presence
 	minji.waitFor("junho online", "chat.online.has('junho')")
-	eval[bool](p, "$('settings-button').click(), $('push').click(), true")
+	p.runJS("$('settings-button').click(), $('push').click()")
 	p.waitFor("the subscription", "chat.pushId")
 
 	switchUser := func(login string) {

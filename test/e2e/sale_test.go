@@ -90,7 +90,7 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	for _, p := range []*tab{minji, junho} {
 		p.waitFor("no open payments and no horizontal overflow",
 			"$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
-		eval[bool](p, "$('past-part').scrollIntoView(), true")
+		p.runJS("$('past-part').scrollIntoView()")
 		p.screenshot("statement")
 		p.checkConsole()
 	}

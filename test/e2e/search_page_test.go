@@ -80,7 +80,7 @@ func TestSearchPageAsYouType(t *testing.T) {
 		t.Errorf("the query field contains %q, want 자전거", got)
 	}
 	total := eval[string](p, "$('total').textContent")
-	eval[bool](p, "$('query').select(), true")
+	p.runJS("$('query').select()")
 	p.commitComposition("ㅈㅈㄱ")
 	p.waitFor("matches for the initial consonants", "document.querySelector('#results mark').textContent === '자전거'")
 
@@ -96,21 +96,21 @@ func TestSearchPageAsYouType(t *testing.T) {
 	p.waitFor("the same total as for the typed word", "$('total').textContent === "+quoted(total))
 
 	before := eval[int64](p, "parseInt($('total').textContent.replace(',', ''))")
-	eval[bool](p,
-		"[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
+	p.runJS(
+		"[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click()")
 	p.waitFor("only that category",
 		"document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
-	eval[bool](p, "$('prices').children[3].firstChild.click(), true")
+	p.runJS("$('prices').children[3].firstChild.click()")
 	p.waitFor("only those prices", fmt.Sprintf(`$('results-area').ariaBusy === 'false' &&
 		[...document.querySelectorAll('#results .price')].every(({ textContent: price }) =>
 			price.length === '₩50,000'.length || price === '₩100,000') &&
 		parseInt($('total').textContent) < %d`, before))
-	eval[bool](p, "history.go(-2), true")
+	p.runJS("history.go(-2)")
 	p.waitFor("the unfiltered results", "$('total').textContent === "+quoted(total)+
 		" && !document.querySelector('#results-area [aria-pressed=true]')")
 
 	p.waitFor("no notice", "$('partial').textContent + $('corrected').textContent === ''")
-	eval[bool](p, "$('query').select(), true")
+	p.runJS("$('query').select()")
 	p.commitComposition("자젼거")
 	p.waitFor("similar words, with a notice",
 		"$('corrected').textContent.startsWith('No exact matches') && document.querySelector('#results mark').textContent.startsWith('자전거')")
@@ -119,12 +119,12 @@ func TestSearchPageAsYouType(t *testing.T) {
 	if guess != "similar result" {
 		t.Errorf("a guess is labeled %q, want %q", guess, "similar result")
 	}
-	eval[bool](p,
-		"appendPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
+	p.runJS(
+		"appendPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } })")
 	p.waitFor("the notice about partial results",
 		"$('partial').textContent === 'Some results may be missing. 2 of 8 shards did not respond, so only 71.4% of the listings were searched.'")
 	p.screenshot("notices")
-	eval[bool](p, "$('query').select(), true")
+	p.runJS("$('query').select()")
 	p.commitComposition("자전거")
 
 	p.do(chromedp.Click(chromedp.CSS("#end button")))
@@ -144,10 +144,10 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true))
 	p.waitFor("the neighborhoods", "$('places').childElementCount === 300")
-	eval[bool](p, "$('place').value = '하늘모퉁이동', $('place').dispatchEvent(new Event('change')), true")
+	p.runJS("$('place').value = '하늘모퉁이동', $('place').dispatchEvent(new Event('change'))")
 	p.waitFor("the neighborhood's full name", "$('place').value.startsWith('하늘모퉁이동, ') && $('km').value === '6'")
 	p.do(chromedp.SetValue(chromedp.CSS("#sort"), "nearest"))
-	eval[bool](p, "$('sort').dispatchEvent(new Event('change')), true")
+	p.runJS("$('sort').dispatchEvent(new Event('change'))")
 	p.waitFor("the nearest first", `(() => {
 		const distances = [...document.querySelectorAll('#results .about')]
 			.map((about) => parseFloat(/([\d.]+) km/.exec(about.textContent)[1]));
@@ -155,7 +155,7 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 			distances.every((km, i) => km <= 6 && (i === 0 || distances[i - 1] <= km));
 	})()`)
 	p.screenshot("nearest")
-	eval[bool](p, "$('km').value = '', $('km').dispatchEvent(new Event('change')), true")
+	p.runJS("$('km').value = '', $('km').dispatchEvent(new Event('change'))")
 	p.waitFor("only listings in that neighborhood",
 		"document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
 
@@ -180,8 +180,8 @@ func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 	servetest.NewClient(t, base).Post("documents:bulk", listing, "Content-Type", ndjson).Want(200)
 	p := newTab(t, newBrowser(t), "minji", base+"?q=%EC%9E%90%EC%A0%84%EA%B1%B0")
 	p.waitFor("the listing", "JSON.stringify("+titlesJS+") === JSON.stringify(["+quoted(attack)+"])")
-	eval[bool](p,
-		"document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
+	p.runJS(
+		"document.querySelector('#results summary').click(), document.querySelector('#categories button').click()")
 	p.waitFor("the expanded listing, filtered by its category",
 		"document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
 	const renderedJS = "Boolean(document.querySelector('#results img, #results script, #categories img')) || " +
@@ -190,7 +190,7 @@ func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 		t.Error("the page rendered a listing as HTML")
 	}
 	p.checkConsole()
-	eval[bool](p, "$('query').value = '!!!', $('query').dispatchEvent(new Event('input')), true")
+	p.runJS("$('query').value = '!!!', $('query').dispatchEvent(new Event('input'))")
 	p.waitFor("the query error",
 		"$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
 }
@@ -271,7 +271,7 @@ func TestSearchBehindGateway(t *testing.T) {
 	admin.checkConsole()
 	minji := sys.visit(t, browser, "minji", "/search/")
 	minji.waitFor("listings", "document.querySelectorAll('#results > li').length === 20")
-	eval[bool](minji, "location.hash = '#shards', true")
+	minji.runJS("location.hash = '#shards'")
 	minji.waitFor("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
 	minji.do(chromedp.Click(chromedp.CSS("#compute")))
 	minji.waitFor("the error about the missing scope",

@@ -76,7 +76,7 @@ func (p *tab) logInAtProvider(container, name, login string) {
 		"[...document.querySelectorAll('%s button')].find((b) => b.textContent.includes(%s))",
 		container, quoted(name))
 	p.waitFor("the button "+name, button)
-	eval[bool](p, button+".click(), true")
+	p.runJS(button + ".click()")
 	p.waitFor("the provider's login form", "document.querySelector('[name=prompt][value=login]')")
 	p.do(chromedp.SendKeys(chromedp.CSS("[name=login]"), login),
 		chromedp.SendKeys(chromedp.CSS("[name=password]"), "any"), enter)

@@ -60,7 +60,7 @@ func TestVisibleTabTakesOverFromFrozenTab(t *testing.T) {
 	c, minji, junho := startDirectChat(t)
 	second := minji.openSiblingTab("minji-2", userPageURL(c.url("n1"), "minji", ""))
 	second.openRoom("junho")
-	eval[bool](minji, "Object.defineProperty(document, 'hidden', { configurable: true, value: true }), true")
+	minji.runJS("Object.defineProperty(document, 'hidden', { configurable: true, value: true })")
 	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{
 		State: page.SetWebLifecycleStateStateFrozen,
 	})
