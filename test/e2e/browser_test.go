@@ -206,8 +206,8 @@ func devTools[P, R any](p *tab, command cdp.Command[P, R], params P) {
 	}
 }
 
-// eval evaluates a JavaScript expression in the page. If the result is a promise, it waits for its
-// value.
+// eval evaluates a JavaScript expression in the page, and returns the result. If the result is a
+// promise, eval waits for the promise and returns its value.
 func eval[T any](p *tab, expression string) T {
 	p.t.Helper()
 	return runAction(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
