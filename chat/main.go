@@ -153,7 +153,7 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 		},
 		notify: notify.Config{
 			Contact:      env.String("PUSH_CONTACT"),
-			After:        serve.Parse(env, "NOTIFY_AFTER", units.ParseDuration),
+			Delay:        serve.Parse(env, "NOTIFY_AFTER", units.ParseDuration),
 			AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"),
 			Sessions:     env.Sessions(),
 			Credentials:  servicetoken.Read(env, "chat"),

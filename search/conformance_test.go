@@ -76,7 +76,7 @@ func (s *subject) load(lines ...string) {
 	reply := s.Post("/documents:bulk", strings.Join(lines, "\n"),
 		"Content-Type", "application/x-ndjson")
 	reply.Want(200).WantText(fmt.Sprintf(`"accepted":%d,`, len(lines)))
-	s.position = servetest.Decode[node.Written](reply).Position
+	s.position = servetest.Decode[node.WriteResult](reply).Position
 	if s.countWords != nil {
 		s.countWords()
 	}

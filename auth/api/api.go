@@ -102,7 +102,7 @@ var nodeProblems = []struct {
 }{
 	{node.ErrCredentials, http.StatusUnauthorized, "credentials-wrong"},
 	{node.ErrFactorNeeded, http.StatusUnauthorized, "second-factor-needed"},
-	{node.ErrFactor, http.StatusUnauthorized, "second-factor-wrong"},
+	{node.ErrFactorWrong, http.StatusUnauthorized, "second-factor-wrong"},
 	{node.ErrCode, http.StatusUnauthorized, "login-code-wrong"},
 	{node.ErrNoProvider, http.StatusNotFound, "provider-unknown"},
 	{node.ErrAddressInUse, http.StatusConflict, "address-elsewhere"},

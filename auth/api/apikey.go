@@ -61,7 +61,7 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if body.Days < 0 || body.Days > maxAPIKeyDays {
 		return badRequest("days-invalid", "days: must be from 1 to %d", maxAPIKeyDays)
 	}
-	request := node.APIKey{Name: body.Name, Scope: body.Scope, Life: life, Limited: body.Limited}
+	request := node.APIKey{Name: body.Name, Scope: body.Scope, Lifetime: life, Limited: body.Limited}
 	key, session, err := h.Node.AddAPIKey(r.Context(), callerOf(r).user, request, requesterOf(r))
 	if err != nil {
 		return err

@@ -235,7 +235,7 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 			Secret: secret,
 			Scope:  strings.Fields(form.Get("scope")),
 		}
-		return h.Node.RefreshFor(r.Context(), request, requesterOf(r))
+		return h.Node.RefreshForClient(r.Context(), request, requesterOf(r))
 	case "authorization_code":
 		return h.redeemCode(r, form)
 	case "client_credentials":
@@ -263,7 +263,7 @@ func (h Handlers) Revoke(r *http.Request, form url.Values) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, h.Node.RevokeFor(r.Context(), form.Get("token"), id, secret, requesterOf(r))
+	return nil, h.Node.RevokeForClient(r.Context(), form.Get("token"), id, secret, requesterOf(r))
 }
 
 // IntrospectScope is the scope that a caller without a client secret needs to introspect tokens.

@@ -12,9 +12,9 @@ import (
 // APIKey describes a requested API key, which has some of the user's permissions for a limited
 // time.
 type APIKey struct {
-	Name  string
-	Scope []string
-	Life  time.Duration
+	Name     string
+	Scope    []string
+	Lifetime time.Duration
 
 	Limited bool // the key has only the rights of its scope, and never acts as the user
 }
@@ -31,7 +31,7 @@ func (n *Node) AddAPIKey(
 	params.Agent = req.Name // a key is stored as a session, with its name as the user agent
 	add := realm.AddAPIKey{
 		User:          user,
-		Expires:       n.config.Now().Add(req.Life).UnixMilli(),
+		Expires:       n.config.Now().Add(req.Lifetime).UnixMilli(),
 		By:            user,
 		SessionParams: params,
 	}

@@ -152,7 +152,7 @@ func (req *CodeLogin) proof() realm.Proof {
 }
 
 // LogInByCode opens a session for the user whose identity the code verifies, and creates the user
-// if they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactor, ErrSignUp, a
+// if they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactorWrong, ErrSignUp, a
 // *RejectedError, a *ThrottledError or a storage error.
 func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (Pair, error) {
 	attempt, err := n.startAttempt("code "+from.IP(), from)
@@ -193,7 +193,7 @@ func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (
 	case err != nil:
 		return Pair{}, err
 	case isWrongFactor(result.Code):
-		return Pair{}, ErrFactor
+		return Pair{}, ErrFactorWrong
 	case result.Code == realm.Full, result.Code == realm.InviteUnknown:
 		return Pair{}, &RejectedError{result.Code}
 	case result.Code == realm.UserDisabled && owner.verified: // only the account's owner sees this

@@ -60,7 +60,7 @@ func (n *Node) ConfirmTOTP(
 	step, valid := password.VerifyTOTP(secret, removeSpaces(code), n.config.Now())
 	if !valid {
 		attempt.failed()
-		return nil, ErrFactor
+		return nil, ErrFactorWrong
 	}
 
 	req := &realm.ConfirmTOTP{

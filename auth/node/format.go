@@ -31,7 +31,7 @@ type machine struct {
 }
 
 // Snapshot implements sharedlog.StateMachine.
-func (m machine) Snapshot() ([]byte, bool) { return m.State.SnapshotIn(m.store.Format()), true }
+func (m machine) Snapshot() ([]byte, bool) { return m.State.SnapshotInFormat(m.store.Format()), true }
 
 // checkFormat fails with ErrUnconfirmed if the store does not allow this kind of request yet.
 func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {

@@ -136,11 +136,11 @@ type RefreshRequest struct {
 	Scope          []string // if empty, the session's full scope
 }
 
-// RefreshFor exchanges a refresh token or API key for new tokens. If the token belongs to an app's
+// RefreshForClient exchanges a refresh token or API key for new tokens. If the token belongs to an app's
 // session, it first authenticates the app. Only the app that opened a session can refresh it, and
-// only while that app is registered. RefreshFor fails with ErrGrant, ErrClient, ErrScope or a
+// only while that app is registered. RefreshForClient fails with ErrGrant, ErrClient, ErrScope or a
 // storage error.
-func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requester) (Pair, error) {
+func (n *Node) RefreshForClient(ctx context.Context, req RefreshRequest, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(req.Token)
 	if !ok {
 		return n.refresh(ctx, req.Token, req.Scope, from)

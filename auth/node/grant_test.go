@@ -24,7 +24,7 @@ func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
 	if !hint.Verified || hint.User != ana || hint.Client != "shop" {
 		t.Errorf("ParseHint = %+v, want a verified hint for ana and shop", hint)
 	}
-	next := must(n[0].RefreshFor(t.Context(),
+	next := must(n[0].RefreshForClient(t.Context(),
 		RefreshRequest{Token: redeemed.Refresh, Client: "shop", Secret: secret}, fromIP(1)))
 	if next.ID == "" || next.Scope != "openid" {
 		t.Errorf("RefreshFor = %+v, want an ID token and the scope openid", next)
@@ -39,7 +39,7 @@ func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
 		}
 		return err
 	})
-	_, err := n[0].RefreshFor(t.Context(),
+	_, err := n[0].RefreshForClient(t.Context(),
 		RefreshRequest{Token: winner.Load().Refresh, Client: "shop", Secret: secret}, fromIP(1))
 	wantError(t, "refresh of a code that was reused", err, ErrGrant)
 	n[0].checkInvariants()

@@ -124,7 +124,7 @@ func (n *Node) identifyRefreshToken(ctx context.Context, text string) (Caller, e
 		sess, _ = s.Session(t.Session())
 		recent := t.Hash() == sess.Current || t.Hash() == sess.Previous
 		// Only a login session has no client.
-		valid = recent && t.Genuine(sess.Key) && sess.Alive(n.Now().UnixMilli()) && sess.Client == ""
+		valid = recent && t.IsAuthentic(sess.Key) && sess.Alive(n.Now().UnixMilli()) && sess.Client == ""
 		return valid
 	})
 	if err != nil {

@@ -17,8 +17,8 @@ var (
 	// ErrFactorNeeded means that the password is correct, but the second factor is missing.
 	ErrFactorNeeded = errors.New(
 		"this account has two-factor authentication; also send a code from the authenticator app")
-	// ErrFactor means that the second factor is wrong or was already used.
-	ErrFactor = errors.New("the two-factor code is wrong or was already used")
+	// ErrFactorWrong means that the second factor is wrong or was already used.
+	ErrFactorWrong = errors.New("the two-factor code is wrong or was already used")
 )
 
 // normalizeLogin trims spaces from a typed login, because phone keyboards add a space after a word,
@@ -158,7 +158,7 @@ func (n *Node) checkAndLogIn(
 	}
 	command = realm.LogIn{User: u.ID, Checked: u.Version}
 	command.Step, command.Recovery, err = n.verifySecondFactor(&u, req.Code)
-	if errors.Is(err, ErrFactor) {
+	if errors.Is(err, ErrFactorWrong) {
 		return p, command, n.rejectLogIn(ctx, attempt, u.ID, "second factor", err)
 	}
 	if err != nil {
@@ -171,7 +171,7 @@ func (n *Node) checkAndLogIn(
 		}
 	}
 	p, err = n.openSession(ctx, command, from)
-	if errors.Is(err, ErrFactor) || errors.Is(err, ErrCredentials) {
+	if errors.Is(err, ErrFactorWrong) || errors.Is(err, ErrCredentials) {
 		attempt.failed()
 	} else if err == nil {
 		attempt.succeeded()
@@ -188,7 +188,7 @@ func (n *Node) openSession(ctx context.Context, command realm.LogIn, from Reques
 	case err != nil:
 		return Pair{}, err
 	case isWrongFactor(result.Code):
-		return Pair{}, ErrFactor
+		return Pair{}, ErrFactorWrong
 	case result.Code == realm.UserDisabled, result.Code == realm.Stale, result.Code == realm.UserUnknown:
 		return Pair{}, ErrCredentials
 	case !result.Code.OK():
@@ -271,7 +271,7 @@ func (n *Node) verifySecondFactor(u *realm.User, code string) (step uint64, reco
 	if password.VerifyRecovery(u.Recovery, code) {
 		return 0, password.HashCode(code), nil
 	}
-	return 0, recovery, ErrFactor
+	return 0, recovery, ErrFactorWrong
 }
 
 // removeSpaces removes the space that authenticator apps show in the middle of a code.

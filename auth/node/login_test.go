@@ -156,13 +156,13 @@ func TestSecondFactorCodesWorkOnce(t *testing.T) {
 	wantError(t, "before it is confirmed", logIn(""), nil)
 	secret, codes := s.enrollSecondFactor(ana)
 
-	wantError(t, "the code that confirmed it", logIn(s.totpCode(secret)), ErrFactor)
+	wantError(t, "the code that confirmed it", logIn(s.totpCode(secret)), ErrFactorWrong)
 	s.clock.advance(30 * time.Second)
 	wantError(t, "with a code", logIn(s.totpCode(secret)), nil)
-	wantError(t, "with the same code", logIn(s.totpCode(secret)), ErrFactor)
+	wantError(t, "with the same code", logIn(s.totpCode(secret)), ErrFactorWrong)
 	s.clock.advance(time.Hour)
 	for _, code := range []string{s.totpCode(secret), codes[4]} { // a TOTP code and a recovery code
-		wantOneSuccess(t, "log-ins with one code", 4, ErrFactor, func(int) error { return logIn(code) })
+		wantOneSuccess(t, "log-ins with one code", 4, ErrFactorWrong, func(int) error { return logIn(code) })
 	}
 	s.checkInvariants()
 }

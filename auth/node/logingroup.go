@@ -50,7 +50,7 @@ func (t *loginGroup) finish(key [sha256.Size]byte, shared *sharedLogin) {
 }
 
 // LogIn checks a password and opens a session. It takes the same time whether or not the user
-// exists. It fails with ErrCredentials, ErrFactorNeeded, ErrFactor, a *ThrottledError,
+// exists. It fails with ErrCredentials, ErrFactorNeeded, ErrFactorWrong, a *ThrottledError,
 // password.ErrBusy or a storage error.
 func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, error) {
 	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s",

@@ -160,7 +160,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		clients:      map[string]Client{},
 		state:        realm.New(),
 		throttle:     throttle.New(),
-		codeThrottle: throttle.NewWith(codeLimits),
+		codeThrottle: throttle.NewWithConfig(codeLimits),
 		signers:      map[string]signer{},
 		feed:         newFeed(),
 	}

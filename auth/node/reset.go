@@ -71,7 +71,7 @@ type AddReset struct {
 	Code         string   // the administrator's own two-factor code, if they have a second factor
 }
 
-// AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactor if
+// AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactorWrong if
 // the administrator's second factor is missing or wrong. It can also fail with a *ThrottledError, a
 // *RejectedError or a storage error.
 func (n *Node) AddReset(
@@ -104,7 +104,7 @@ func (n *Node) AddReset(
 	switch {
 	case err != nil:
 	case result.Code == realm.StepUsed, result.Code == realm.RecoveryUnknown:
-		err = ErrFactor
+		err = ErrFactorWrong
 	case !result.Code.OK():
 		err = &RejectedError{result.Code}
 	}
@@ -124,7 +124,7 @@ func (n *Node) confirmFactor(
 	}
 	defer attempt.release()
 	step, recovery, err = n.verifySecondFactor(u, code)
-	if errors.Is(err, ErrFactor) {
+	if errors.Is(err, ErrFactorWrong) {
 		attempt.failed()
 		_, noteErr := n.propose(ctx,
 			&realm.Note{Kind: "second-factor-refused", User: u.ID, By: u.ID, Address: from.IP()})

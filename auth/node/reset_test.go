@@ -124,10 +124,10 @@ func TestResetAndSecondFactors(t *testing.T) {
 		return err
 	}
 	wantError(t, "without the administrator's second factor", add(""), ErrFactorNeeded)
-	wantError(t, "with a wrong code", add("123"), ErrFactor)
+	wantError(t, "with a wrong code", add("123"), ErrFactorWrong)
 	code := s.totpCode(secret)
 	wantError(t, "with a code", add(code), nil)
-	wantError(t, "with the same code", add(code), ErrFactor)
+	wantError(t, "with the same code", add(code), ErrFactorWrong)
 	s.checkInvariants()
 }
 

@@ -62,14 +62,14 @@ func (n *Node) Revoke(ctx context.Context, text string, from Requester) error {
 	return err
 }
 
-// RevokeFor revokes a token on behalf of a client. If the client sends a secret, RevokeFor first
+// RevokeForClient revokes a token on behalf of a client. If the client sends a secret, RevokeForClient first
 // authenticates the client (RFC 7009, section 2.1). It returns ErrClient if the secret is wrong,
 // and ErrOtherClient if the token was issued to another client.
 //
 // A request without a secret is treated as anonymous, and its client ID is ignored. Anonymous
 // requests are allowed because login sessions and API keys have no client, and because anyone who
 // finds a leaked token must be able to revoke it.
-func (n *Node) RevokeFor(ctx context.Context, text, clientID, secret string, from Requester) error {
+func (n *Node) RevokeForClient(ctx context.Context, text, clientID, secret string, from Requester) error {
 	if secret == "" {
 		return n.Revoke(ctx, text, from)
 	}

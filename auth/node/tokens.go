@@ -189,7 +189,7 @@ func (n *Node) sessionOfToken(
 		sess, known = s.Session(t.Session())
 		return known
 	})
-	return sess, known && t.Genuine(sess.Key), err
+	return sess, known && t.IsAuthentic(sess.Key), err
 }
 
 // Exchange creates a session for a token of the legacy system, or returns ErrGrant. A retry gets the

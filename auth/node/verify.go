@@ -116,7 +116,7 @@ func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspect
 		sess, _ = s.Session(t.Session())
 		return sess.Current == t.Hash()
 	})
-	if err != nil || sess.Current != t.Hash() || !t.Genuine(sess.Key) || !n.isActive(&sess) {
+	if err != nil || sess.Current != t.Hash() || !t.IsAuthentic(sess.Key) || !n.isActive(&sess) {
 		return Introspection{}, err
 	}
 	return Introspection{

@@ -16,14 +16,14 @@ func FormatOf(req Request) int {
 	return format
 }
 
-// SnapshotIn returns a snapshot that is readable by releases that support the given storage format.
-// If the state already has data that needs a newer format, SnapshotIn returns a complete snapshot,
+// SnapshotInFormat returns a snapshot that is readable by releases that support the given storage format.
+// If the state already has data that needs a newer format, SnapshotInFormat returns a complete snapshot,
 // as Snapshot does.
 //
 // An e-mail address that came from a Seed request is trusted, but a snapshot in format 1 does not
 // record that. Restore infers it from the audit trail, and treats an address as untrusted if the
 // trail no longer reaches back to the user's creation.
-func (s *State) SnapshotIn(format int) []byte {
+func (s *State) SnapshotInFormat(format int) []byte {
 	if max(format, s.format) > 1 {
 		return s.Snapshot()
 	}

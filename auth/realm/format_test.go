@@ -29,12 +29,12 @@ func TestOldSnapshotOmitsOnlyWhatCanBeRecovered(t *testing.T) {
 	s.Apply(at, &Seed{Users: []SeedUser{{User: "anna", Login: "anna", Email: "anna@example.com"}}})
 	restore := func() *State {
 		restored := New()
-		if err := restored.Restore(s.SnapshotIn(1)); err != nil {
+		if err := restored.Restore(s.SnapshotInFormat(1)); err != nil {
 			t.Fatal(err)
 		}
 		return restored
 	}
-	if bytes.Equal(s.SnapshotIn(1), s.SnapshotIn(2)) {
+	if bytes.Equal(s.SnapshotInFormat(1), s.SnapshotInFormat(2)) {
 		t.Error("the snapshot in format 1 lists the trusted address")
 	}
 	if got := restore().users["anna"].Methods.Contact().TrustedEmail; got != "anna@example.com" {
@@ -43,7 +43,7 @@ func TestOldSnapshotOmitsOnlyWhatCanBeRecovered(t *testing.T) {
 
 	s.Apply(at, &SetEmail{User: "anna", Email: "other@example.com"})
 	for _, state := range []*State{s, restore()} {
-		if !bytes.Equal(state.SnapshotIn(1), s.Snapshot()) {
+		if !bytes.Equal(state.SnapshotInFormat(1), s.Snapshot()) {
 			t.Error("the snapshot omits an address that an administrator has set")
 		}
 	}

@@ -111,8 +111,8 @@ func ParseToken(text string) (t Token, ok bool) {
 	return t, ok && decodeExactly(t[:], rest)
 }
 
-// Genuine reports whether the token's tag was computed with key. It compares in constant time.
-func (t Token) Genuine(key FamilyKey) bool { return hmac.Equal(t[tagOffset:], t.tag(key)) }
+// IsAuthentic reports whether the token's tag was computed with key. It compares in constant time.
+func (t Token) IsAuthentic(key FamilyKey) bool { return hmac.Equal(t[tagOffset:], t.tag(key)) }
 
 // Session returns the ID of the token's session.
 func (t Token) Session() SessionID { return SessionID(t[:16]) }

@@ -131,7 +131,7 @@ func TestStoredLogouts(t *testing.T) {
 	if err := sc.state.Restore(snapshot); err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(sc.state.SnapshotIn(1), snapshot) || sc.state.format != 2 {
+	if !bytes.Equal(sc.state.SnapshotInFormat(1), snapshot) || sc.state.format != 2 {
 		t.Errorf("the restored state has another snapshot, or the format %d instead of 2", sc.state.format)
 	}
 	one, two := Logout{GrantSession("one"), "ana", startTime}, Logout{GrantSession("two"), "ana", startTime}

@@ -315,7 +315,7 @@ type State struct {
 	eventSeq        uint64
 	limits          limits
 
-	format int // the newest storage format that any data needs, or 0; see SnapshotIn
+	format int // the newest storage format that any data needs, or 0; see SnapshotInFormat
 
 	boundTo map[SessionID]SessionID // maps an app session to the login session with which it ends
 

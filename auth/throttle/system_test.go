@@ -140,7 +140,7 @@ func TestMutants(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			build := func() throttler {
 				c := m.mutant
-				c.Throttle = NewWith(smallConfig)
+				c.Throttle = NewWithConfig(smallConfig)
 				return &c
 			}
 			for seed := range uint64(300) {

@@ -38,7 +38,7 @@ var (
 	}
 )
 
-func newSmall() throttler { return NewWith(smallConfig) }
+func newSmall() throttler { return NewWithConfig(smallConfig) }
 
 // nthIPv4 returns the nth address in 10.0.0.0/8.
 func nthIPv4(n int) netip.Addr {
@@ -329,7 +329,7 @@ func TestProperties(t *testing.T) {
 func TestWaitDoublesUpToCap(t *testing.T) {
 	l := Limit{Free: 2, Base: time.Second, Cap: 100 * time.Second}
 	// The limit per address is so loose that only the limit per user has an effect.
-	th := NewWith(Config{Address: Limit{Free: 100, Base: 1, Cap: 1}, User: l, Known: l, MaxKeys: 10})
+	th := NewWithConfig(Config{Address: Limit{Free: 100, Base: 1, Cap: 1}, User: l, Known: l, MaxKeys: 10})
 	now := start
 	for n, want := range []time.Duration{0, 0, 1, 2, 4, 8, 16, 32, 64, 64, 100, 100, 100} {
 		want *= time.Second
@@ -357,7 +357,7 @@ func TestWaitDoublesUpToCap(t *testing.T) {
 
 // An attempt whose outcome is never reported counts as pending until PendingTimeout.
 func TestUnreportedAttemptExpires(t *testing.T) {
-	th := NewWith(smallConfig)
+	th := NewWithConfig(smallConfig)
 	for n := range smallConfig.User.Free {
 		if wait := th.Check("ann", nthIPv4(n), start); wait != 0 {
 			t.Fatalf("Check number %d = %v, want 0", n, wait)
@@ -379,7 +379,7 @@ func TestUnreportedAttemptExpires(t *testing.T) {
 
 // After a restart, an address is unknown until it is passed to Remember.
 func TestRememberedAddressIsAdmittedDuringAttack(t *testing.T) {
-	th := NewWith(smallConfig)
+	th := NewWithConfig(smallConfig)
 	attack := func() {
 		for n := range 50 {
 			if th.Check("ann", nthIPv4(n), start) == 0 {
@@ -455,7 +455,7 @@ func TestNewWithPanicsOnInvalidConfig(t *testing.T) {
 					t.Errorf("%s: NewWith(%+v) does not panic", name, c)
 				}
 			}()
-			NewWith(c)
+			NewWithConfig(c)
 		}()
 	}
 }
@@ -483,7 +483,7 @@ func fillTables(th *Throttle, count int) (maxKeys int) {
 }
 
 func TestTableSizeIsBounded(t *testing.T) {
-	if maxKeys := fillTables(NewWith(smallConfig), 3*smallConfig.MaxKeys); maxKeys != smallConfig.MaxKeys {
+	if maxKeys := fillTables(NewWithConfig(smallConfig), 3*smallConfig.MaxKeys); maxKeys != smallConfig.MaxKeys {
 		t.Errorf("the largest table had %d keys, want %d", maxKeys, smallConfig.MaxKeys)
 	}
 }

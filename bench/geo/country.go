@@ -149,7 +149,7 @@ func (c *country) randomPoints(seed uint64, n int) []orb.Point {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	points := make([]orb.Point, n)
 	for i := range points {
-		box := c.coverage.Facts(finestLayer, int32(rng.IntN(len(c.regions())))).Box
+		box := c.coverage.Measurements(finestLayer, int32(rng.IntN(len(c.regions())))).Box
 		x := box.Min.X + rng.Int32N(box.Max.X-box.Min.X+1)
 		y := box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+1)
 		points[i] = toDegrees(plane.Point{X: x, Y: y})

@@ -58,7 +58,7 @@ func TestPercentCorrectCountsMistakes(t *testing.T) {
 func TestCheckBatchResponseRejectsWrongRegions(t *testing.T) {
 	c := newSmallBenchmark(t).country
 	// The point is inside region 0, whose ID is r0001.
-	point := toDegrees(c.coverage.Facts(finestLayer, 0).Label)
+	point := toDegrees(c.coverage.Measurements(finestLayer, 0).Label)
 	for response, valid := range map[string]bool{
 		`{"items":[{"ids":["r0001"]}]}`: true,
 		`{"items":[{"ids":["r0002"]}]}`: false,

@@ -124,7 +124,7 @@ func (c *country) sampleTiles(zoom int) (tiles []tileKey) {
 	seen := map[tileKey]bool{}
 	var all []tileKey
 	for number := range c.regions() {
-		lon, lat := c.coverage.Facts(finestLayer, int32(number)).Label.LonLat()
+		lon, lat := c.coverage.Measurements(finestLayer, int32(number)).Label.LonLat()
 		k := tileOf(lon, lat, zoom)
 		if !seen[k] {
 			seen[k] = true

@@ -78,7 +78,7 @@ func splitWords(s string) []string { return strings.FieldsFunc(strings.ToLower(s
 // generateTitles returns the titles of n listings. The strings share one allocation. No title
 // repeats a word, because the engines differ in how they score a repeated word.
 func generateTitles(seed uint64, n int) []string {
-	next := listingGenerator(seed, demo.Regions(seed, demo.RegionsUsual))
+	next := listingGenerator(seed, demo.Regions(seed, demo.DefaultRegions))
 	var buf []byte
 	ends := make([]int, n)
 	for i := range ends {

@@ -119,7 +119,7 @@ func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
 
 // runLivePart measures queries with filters and regions, on an index that has deletions.
 func (b *benchmark) runLivePart(ctx context.Context) error {
-	regions := demo.Regions(b.seed, demo.RegionsUsual)
+	regions := demo.Regions(b.seed, demo.DefaultRegions)
 	sets := b.liveQuerySets(regions)
 	var got [][]searchResult
 	results := b.Compare(ctx, b.Rounds, report.Rows(dongneName),

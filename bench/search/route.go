@@ -95,7 +95,7 @@ func (c *shardedIndex) relevantShards(q searchQuery) []*index.Index {
 
 // runRoutePart measures the CPU time that is saved by searching only the shards of a query's regions.
 func (b *benchmark) runRoutePart(ctx context.Context) error {
-	regions := demo.Regions(b.seed, demo.RegionsUsual)
+	regions := demo.Regions(b.seed, demo.DefaultRegions)
 	b.Step("indexing %s listings twice", report.FormatCount(b.documents))
 	c, err := openShardedIndex(b.Dir, b.seed, b.documents, regions)
 	if err != nil {

@@ -251,7 +251,7 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 
 // searchBoxPaths returns the request paths for sample queries, as users would type them.
 func (b *benchmark) searchBoxPaths() (paths []string) {
-	next := demo.Queries(b.seed, demo.Regions(b.seed, demo.RegionsUsual))
+	next := demo.Queries(b.seed, demo.Regions(b.seed, demo.DefaultRegions))
 	for len(paths) < b.queryCount {
 		q := next()
 		path := "/search?q=" + url.QueryEscape(q.Text)

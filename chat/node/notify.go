@@ -35,7 +35,7 @@ func (n *Node) OpenNotifier(ctx context.Context, config notify.Config) (*notify.
 	config.Name = n.config.Name
 	config.Now = n.config.Now
 	config.Logger = n.config.Logger
-	return notify.OpenIn(ctx, n.store, config)
+	return notify.OpenInStore(ctx, n.store, config)
 }
 
 // Messages implements [notify.Chat]. The after argument and the result next are stream positions in

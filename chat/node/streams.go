@@ -43,8 +43,8 @@ var (
 )
 
 var streamConfig = stream.Config{
-	MaxStreams: maxStreams,
-	Last:       sse.Append(nil, "", "bye", []byte(`{}`)),
+	MaxStreams:    maxStreams,
+	ShutdownFrame: sse.Append(nil, "", "bye", []byte(`{}`)),
 }
 
 // topicAll is the topic to which every stream is subscribed.
@@ -110,7 +110,7 @@ func (n *Node) logStreamError(err error) {
 // watchToken closes a stream when the caller's token expires or is revoked. The client then has to
 // reconnect with a valid token.
 func (n *Node) watchToken(r *http.Request, s *subscriber, conn *stream.Conn) {
-	unwatch := serve.AfterTokenInvalid(r, func() { conn.End(streamConfig.Last) })
+	unwatch := serve.AfterTokenInvalid(r, func() { conn.End(streamConfig.ShutdownFrame) })
 	n.mu.Lock()
 	_, isOpen := n.streams[s.user][s]
 	if isOpen {

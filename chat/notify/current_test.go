@@ -48,7 +48,7 @@ func TestEveryPushAttemptReadsTheMessage(t *testing.T) {
 		c.network.respondToPush = unavailable
 		c.subscribe(c.open("n1"), "junho", 1)
 		id := c.chat.post("junho")
-		advance(DefaultAfter - time.Second)
+		advance(DefaultDelay - time.Second)
 		c.chat.edit(id, "first edit")
 		advance(2 * time.Second)
 		c.wantTexts("at the first attempt", "first edit")
@@ -127,7 +127,7 @@ func TestRetryStopsWithTheSubscription(t *testing.T) {
 			n := c.open("n1")
 			c.subscribe(n, "junho", 1)
 			c.chat.post("junho")
-			advance(DefaultAfter + time.Second)
+			advance(DefaultDelay + time.Second)
 			c.wantTexts("before "+name, "text 1")
 			change(c, n)
 			advance(time.Hour)

@@ -282,7 +282,7 @@ func (c *cluster) openFiles(dir string) *Notifier {
 	c.t.Helper()
 	s, err := store.Open("file", dir, "chat")
 	testcheck.NoError(c.t, err)
-	n, err := OpenIn(c.t.Context(), s, c.config("n1"))
+	n, err := OpenInStore(c.t.Context(), s, c.config("n1"))
 	testcheck.NoError(c.t, err)
 	c.t.Cleanup(func() { n.Close() })
 	return n

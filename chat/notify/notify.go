@@ -3,7 +3,7 @@
 // who are offline, it also emits the webhook event dongne.chat.message.unseen, which an operator
 // can use to send app notifications, e-mail or SMS.
 //
-// A [Notifier] reads messages through the [Chat] interface. Start reading at [OpenIn], and then
+// A [Notifier] reads messages through the [Chat] interface. Start reading at [OpenInStore], and then
 // read watch.go.
 //
 // # Guarantees
@@ -108,8 +108,8 @@ var (
 		"notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
 )
 
-// DefaultAfter is the default for Config.After.
-const DefaultAfter = 15 * time.Second
+// DefaultDelay is the default for Config.After.
+const DefaultDelay = 15 * time.Second
 
 // Config configures a Notifier. The Notifier closes both logs when it is closed.
 type Config struct {
@@ -122,10 +122,10 @@ type Config struct {
 	Sessions *verify.Sessions
 	Name     string // this node's name
 	Contact  string // a mailto: or https: URL at which push services can report problems
-	// After is how long a message can stay unread before its recipients are notified. Zero means
-	// DefaultAfter. With several processes it should be at least 5 s, so that each process has time
+	// Delay is how long a message can stay unread before its recipients are notified. Zero means
+	// DefaultDelay. With several processes it should be at least 5 s, so that each process has time
 	// to learn of subscriptions that were registered with another one.
-	After        time.Duration
+	Delay        time.Duration
 	AllowPrivate bool // allow private addresses and plain HTTP for webhooks and push services
 	Now          func() time.Time
 	Logger       *slog.Logger      // nil disables logging
@@ -140,7 +140,7 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.After = cmp.Or(c.After, DefaultAfter)
+	c.Delay = cmp.Or(c.Delay, DefaultDelay)
 	if c.OldFormat == nil {
 		c.OldFormat = func() bool { return false }
 	}

@@ -31,7 +31,7 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 		at := time.Now()
 		id := c.chat.post("junho", "sora")
 		seen := c.chat.post("junho")
-		advance(DefaultAfter - time.Second)
+		advance(DefaultDelay - time.Second)
 		c.chat.markRead(seen)
 		if pushes, hooks := c.network.takeRequests(); len(pushes)+len(hooks) != 0 {
 			t.Errorf("before the delay: got pushes %+v and webhooks %q, want none", pushes, hooks)
@@ -204,7 +204,7 @@ func TestPushServiceErrors(t *testing.T) {
 		}
 		start := time.Now()
 		c.chat.post("busy", "gone", "refusing")
-		advance(DefaultAfter + 89*time.Second)
+		advance(DefaultDelay + 89*time.Second)
 		if pushes, _ := c.network.takeRequests(); len(pushes) != 3 {
 			t.Errorf("%d pushes at first, want 3", len(pushes))
 		}
@@ -237,7 +237,7 @@ func TestNoRetryAfterReading(t *testing.T) {
 		c.subscribe(c.open("n1"), "junho", 1)
 		c.network.respondToPush = func(_ string, w http.ResponseWriter) { w.WriteHeader(503) }
 		id := c.chat.post("junho")
-		advance(DefaultAfter + time.Second)
+		advance(DefaultDelay + time.Second)
 		c.chat.markRead(id)
 		advance(time.Hour)
 		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 {

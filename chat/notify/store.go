@@ -8,9 +8,9 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// OpenIn is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the store is
+// OpenInStore is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the store is
 // shared, the caller must run the store's Watch method, which trims these logs.
-func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, error) {
+func OpenInStore(ctx context.Context, s *store.Store, config Config) (*Notifier, error) {
 	log, _, err := s.Log(ctx, "notify", store.Trim)
 	if err != nil {
 		return nil, fmt.Errorf("notify: open log: %w", err)

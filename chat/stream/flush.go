@@ -93,7 +93,7 @@ func (h *Hub) drain() {
 	h.mu.Lock()
 	for _, c := range h.slots {
 		if c != nil && !c.endPublished {
-			h.subs.send(c, h.cfg.Last, true)
+			h.subs.send(c, h.cfg.ShutdownFrame, true)
 			c.endPublished = true
 		}
 	}

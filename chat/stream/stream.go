@@ -66,8 +66,8 @@ type Config struct {
 	// Heartbeat is the interval between the SSE comments that keep proxies from closing an idle
 	// stream. Default 15 s.
 	Heartbeat time.Duration
-	// Last is an optional frame that every stream receives when the hub shuts down.
-	Last []byte
+	// ShutdownFrame is an optional frame that every stream receives when the hub shuts down.
+	ShutdownFrame []byte
 	// Drain is how long the hub waits at shutdown for streams to receive their queued data,
 	// including Last. Default 2 s.
 	Drain time.Duration

@@ -484,7 +484,7 @@ func TestClientInputIsDiscarded(t *testing.T) {
 // them once it is uncorked. New streams are rejected.
 func TestShutdownDeliversPendingEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
-		cfg.Last = sse.Append(nil, "", "bye", nil)
+		cfg.ShutdownFrame = sse.Append(nil, "", "bye", nil)
 		cfg.Drain = testwait.Timeout
 		fx := newFixture(t, cfg)
 		c, live := fx.start("a")
@@ -494,7 +494,7 @@ func TestShutdownDeliversPendingEvents(t *testing.T) {
 		fx.publish("a", "1")
 		fx.cancel()
 		live.wantEvents("1")
-		live.wantBytes(string(cfg.Last))
+		live.wantBytes(string(cfg.ShutdownFrame))
 		live.wantEOF()
 		fx.wantClosed(c)
 		fx.publish("a", "nobody")
@@ -506,7 +506,7 @@ func TestShutdownDeliversPendingEvents(t *testing.T) {
 		corked.Uncork(nil)
 		corkedClient.readHead()
 		corkedClient.wantEvents("1")
-		corkedClient.wantBytes(string(cfg.Last))
+		corkedClient.wantBytes(string(cfg.ShutdownFrame))
 		corkedClient.wantEOF()
 		fx.wantClosed(corked)
 		ended.Uncork(nil)

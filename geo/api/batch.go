@@ -109,7 +109,7 @@ func (q *query) appendBatchItem(buf []byte, p plane.Point, layers []int) []byte 
 			if i > 0 {
 				buf = append(buf, ',')
 			}
-			if number := q.Coverage.Above(layer, finest); number == region.None {
+			if number := q.Coverage.Ancestor(layer, finest); number == region.None {
 				buf = append(buf, "null"...)
 			} else {
 				buf = appendJSONString(buf, q.Coverage.Region(layer, number).ID)

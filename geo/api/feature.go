@@ -37,7 +37,7 @@ const maxToleranceMeters = 1e6
 // appendFeature appends a region as a GeoJSON feature. Its shape is simplified to the given
 // tolerance in meters.
 func (q query) appendFeature(buf []byte, layer int, number int32, tolerance float64) ([]byte, error) {
-	r, facts := q.Coverage.Region(layer, number), q.Coverage.Facts(layer, number)
+	r, facts := q.Coverage.Region(layer, number), q.Coverage.Measurements(layer, number)
 	standard := standardProperties{
 		Layer:    q.Coverage.Layers()[layer].Name,
 		ID:       r.ID,

@@ -207,7 +207,7 @@ func (q query) sendItems(
 ) error {
 	var matched []int32
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
-		if slices.ContainsFunc(boxes, q.Coverage.Facts(layer, number).Box.Intersects) {
+		if slices.ContainsFunc(boxes, q.Coverage.Measurements(layer, number).Box.Intersects) {
 			matched = append(matched, number)
 		}
 	}

@@ -66,7 +66,7 @@ func (q query) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
 	buf = append(buf, `,"regions":[`...)
 	finest, isFirst := q.locate(p), true
 	for _, layer := range layers {
-		number := q.Coverage.Above(layer, finest)
+		number := q.Coverage.Ancestor(layer, finest)
 		if number == region.None {
 			continue
 		}

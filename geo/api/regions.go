@@ -57,7 +57,7 @@ type regionItem struct {
 }
 
 func (q query) describeRegion(layer int, number int32) regionItem {
-	l, facts := &q.Coverage.Layers()[layer], q.Coverage.Facts(layer, number)
+	l, facts := &q.Coverage.Layers()[layer], q.Coverage.Measurements(layer, number)
 	r := &l.Regions[number]
 	item := regionItem{
 		Layer:     l.Name,

@@ -75,12 +75,12 @@ func compareAreas(_ context.Context, previous, next string) (Comparison, error) 
 	before, after := coverages[0], coverages[1]
 	areas, all := map[string]float64{}, 0.0
 	for i, r := range before.Layers()[0].Regions {
-		areas[r.ID] = before.Facts(0, int32(i)).Area
+		areas[r.ID] = before.Measurements(0, int32(i)).Area
 		all += areas[r.ID]
 	}
 	moved := 0.0
 	for i, r := range after.Layers()[0].Regions {
-		moved += math.Max(0, after.Facts(0, int32(i)).Area-areas[r.ID])
+		moved += math.Max(0, after.Measurements(0, int32(i)).Area-areas[r.ID])
 	}
 	return Comparison{Changed: moved / all}, nil
 }

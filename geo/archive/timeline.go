@@ -56,7 +56,7 @@ func unchangedRange(datasets [][]dataset.Mark, i int, m dataset.Mark) (first, la
 		j, found := slices.BinarySearchFunc(marks, m.Key, func(n dataset.Mark, key uint64) int {
 			return cmp.Compare(n.Key, key)
 		})
-		return found && marks[j].Alike(&m.Facts)
+		return found && marks[j].SimilarTo(&m.Measurements)
 	}
 	first, last = i, i
 	for first > 0 && hasRegion(datasets[first-1]) {

@@ -181,7 +181,7 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		}
 		for range 300 {
 			p := plane.Point{X: r.Int32N(side+200) - 100, Y: r.Int32N(side+200) - 100}
-			got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p)
+			got, want := divided.Ancestor(1, divided.Locate(p)), sample.Locate(p)
 			// Snapping to the grid can move a border by a few centimeters.
 			if got != want && sample.ToBorder(p) > 0.03 {
 				t.Errorf("seed %d: %v is in a block of region %d, want %d", seed, p, got, want)
@@ -189,10 +189,10 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		}
 		areas := make([]float64, len(sample.Layers()[0].Regions))
 		for i, block := range divided.Layers()[0].Regions {
-			areas[block.Parent] += divided.Facts(0, int32(i)).Area
+			areas[block.Parent] += divided.Measurements(0, int32(i)).Area
 		}
 		for i, area := range areas {
-			if want := sample.Facts(0, int32(i)).Area; math.Abs(area-want) > 1e-3*want+1 {
+			if want := sample.Measurements(0, int32(i)).Area; math.Abs(area-want) > 1e-3*want+1 {
 				t.Errorf("seed %d: the blocks of region %d have %f m², want %f", seed, i, area, want)
 			}
 		}

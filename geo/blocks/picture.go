@@ -122,7 +122,7 @@ func (p *picture) drawBorders(c *region.Coverage) {
 // drawNames writes the name of each region that is wide enough for a label.
 func (p *picture) drawNames(c *region.Coverage) {
 	for r := range c.Within(0, p.window) {
-		f, name := c.Facts(0, r), c.Region(0, r).Name
+		f, name := c.Measurements(0, r), c.Region(0, r).Name
 		left, _ := p.toPixels(f.Box.Min)
 		right, _ := p.toPixels(f.Box.Max)
 		x, y := p.toPixels(f.Label)

@@ -98,7 +98,7 @@ func splitIntoBlocks(
 func shareOf(c *region.Coverage, squareMeters int64) float64 {
 	totalArea := 0.0
 	for i := range c.Layers()[0].Regions {
-		totalArea += c.Facts(0, int32(i)).Area
+		totalArea += c.Measurements(0, int32(i)).Area
 	}
 	return min(math.Round(1e6*float64(squareMeters)/max(totalArea, 1))/1e6, 1)
 }
@@ -112,8 +112,8 @@ const tinySquareMeters = 1
 func checkLabels(c *region.Coverage) error {
 	for layer, l := range c.Layers() {
 		for i, r := range l.Regions {
-			f := c.Facts(layer, int32(i))
-			located := c.Above(layer, c.Locate(f.Label))
+			f := c.Measurements(layer, int32(i))
+			located := c.Ancestor(layer, c.Locate(f.Label))
 			if located != int32(i) && f.Area > tinySquareMeters {
 				return fmt.Errorf("build: internal error: the label of %s %q is in region %d, not %d",
 					l.Name, r.ID, located, i)

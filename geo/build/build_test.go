@@ -185,7 +185,7 @@ func TestLookupsInDemoCountryAreExact(t *testing.T) {
 		}
 	}
 	for range max(budget-borderPoints, budget/10) {
-		box := c.Facts(0, rng.Int32N(int32(len(c.Layers()[0].Regions)))).Box
+		box := c.Measurements(0, rng.Int32N(int32(len(c.Layers()[0].Regions)))).Box
 		check(plane.Point{
 			X: box.Min.X + rng.Int32N(box.Max.X-box.Min.X+2) - 1,
 			Y: box.Min.Y + rng.Int32N(box.Max.Y-box.Min.Y+2) - 1,

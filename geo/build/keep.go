@@ -167,7 +167,7 @@ func (m *matcher) assignIDs(report *source.Report) {
 		case matches[i] != region.None:
 			old := m.before.regions()[matches[i]]
 			r.ID = old.ID
-			if strings.HasPrefix(r.Name, source.Nameless) {
+			if strings.HasPrefix(r.Name, source.NamelessIDPrefix) {
 				r.Name = old.Name
 			}
 			finding.Kind = "id-kept"

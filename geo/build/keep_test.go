@@ -30,7 +30,7 @@ func strip(west, east int, properties string) string {
 func describeRegions(d *dataset.Dataset) (lines []string) {
 	for i, layer := range d.Coverage.Layers() {
 		for n, r := range layer.Regions {
-			box := d.Coverage.Facts(i, int32(n)).Box
+			box := d.Coverage.Measurements(i, int32(n)).Box
 			lines = append(lines, fmt.Sprint(layer.Name, " ", r.ID, " ", r.Name, " ", r.Parent, box))
 		}
 	}
@@ -118,7 +118,7 @@ func idsAlongStrips(d *dataset.Dataset) string {
 		}
 		var ids []string
 		for layer := range d.Coverage.Layers() {
-			ids = append(ids, d.Coverage.Region(layer, d.Coverage.Above(layer, finest)).ID)
+			ids = append(ids, d.Coverage.Region(layer, d.Coverage.Ancestor(layer, finest)).ID)
 		}
 		all = append(all, strings.Join(ids, "/"))
 	}

@@ -60,7 +60,7 @@ func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) 
 // land.
 func (l *level) isNameless() bool {
 	return !slices.ContainsFunc(l.Regions, func(r source.Region) bool {
-		return !strings.HasPrefix(r.Places[0].ID, source.Nameless)
+		return !strings.HasPrefix(r.Places[0].ID, source.NamelessIDPrefix)
 	})
 }
 

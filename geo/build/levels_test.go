@@ -55,7 +55,7 @@ func describePlaces(d *dataset.Dataset) string {
 		var ids []string
 		finest := d.Coverage.Locate(plane.At(float64(x)/100+.005, .005))
 		for i, l := range d.Coverage.Layers() {
-			if r := d.Coverage.Above(i, finest); r != region.None {
+			if r := d.Coverage.Ancestor(i, finest); r != region.None {
 				ids = append(ids, l.Regions[r].ID)
 			}
 		}

@@ -16,12 +16,12 @@ type layerView struct {
 	layer    int
 }
 
-func (v layerView) name() string                { return v.coverage.Layers()[v.layer].Name }
-func (v layerView) regions() []region.Region    { return v.coverage.Layers()[v.layer].Regions }
-func (v layerView) facts(n int32) *region.Facts { return v.coverage.Facts(v.layer, n) }
+func (v layerView) name() string                       { return v.coverage.Layers()[v.layer].Name }
+func (v layerView) regions() []region.Region           { return v.coverage.Layers()[v.layer].Regions }
+func (v layerView) facts(n int32) *region.Measurements { return v.coverage.Measurements(v.layer, n) }
 
 func (v layerView) locate(p plane.Point) int32 {
-	return v.coverage.Above(v.layer, v.coverage.Locate(p))
+	return v.coverage.Ancestor(v.layer, v.coverage.Locate(p))
 }
 
 // A matcher finds out which regions of a new layer also exist in the corresponding layer of the
@@ -135,11 +135,11 @@ func (m *matcher) hasSameShape(old, n int32) bool {
 	a, b := m.before.facts(old), m.after.facts(n)
 	sameArea := math.Abs(a.Area-b.Area) <= areaTolerance*a.Area
 	similar := sameArea || similarBoxes(a.Box, b.Box)
-	hasName := !m.isBlockLayer && !strings.HasPrefix(m.regions[n].Name, source.Nameless)
+	hasName := !m.isBlockLayer && !strings.HasPrefix(m.regions[n].Name, source.NamelessIDPrefix)
 	if hasName && !m.hasSameName(old, n) {
 		similar = sameArea && similarBoxes(a.Box, b.Box)
 	}
-	return similar && a.Alike(b) && m.containsLabel(old, n)
+	return similar && a.SimilarTo(b) && m.containsLabel(old, n)
 }
 
 // similarBoxes reports whether each side of b is near the same side of a. The tolerance is a

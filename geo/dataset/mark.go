@@ -13,7 +13,7 @@ import (
 
 // Mark returns a region's mark.
 func (d *Dataset) Mark(layer int, number int32) Mark {
-	layers, facts := d.Coverage.Layers(), d.Coverage.Facts(layer, number)
+	layers, facts := d.Coverage.Layers(), d.Coverage.Measurements(layer, number)
 	r := layers[layer].Regions[number]
 	var buf [256]byte // avoids an allocation for most keys
 	key := wire.AppendString(buf[:0], layers[layer].Name)
@@ -27,7 +27,7 @@ func (d *Dataset) Mark(layer int, number int32) Mark {
 	for _, b := range key {
 		sum = (sum ^ uint64(b)) * 1099511628211
 	}
-	return Mark{sum, region.Facts{Box: facts.Box, Area: facts.Area, Centroid: facts.Centroid}}
+	return Mark{sum, region.Measurements{Box: facts.Box, Area: facts.Area, Centroid: facts.Centroid}}
 }
 
 // markBytes is the size of an encoded mark: the key, three points, and the area.

@@ -48,7 +48,7 @@ func (v *layerView) above(finest int32) int32 {
 	if v.layer < 0 {
 		return region.None
 	}
-	return v.Above(v.layer, finest)
+	return v.Ancestor(v.layer, finest)
 }
 
 func (v *layerView) place(number int32) Place {
@@ -66,7 +66,7 @@ func (v *layerView) parent(number int32) string {
 	return ""
 }
 
-func (v *layerView) area(number int32) float64 { return v.Facts(v.layer, number).Area }
+func (v *layerView) area(number int32) float64 { return v.Measurements(v.layer, number).Area }
 
 // aggregatePieces converts pieces of the finest layers to pieces of the layers before and after. It
 // replaces each piece's two regions with their ancestors in those layers, and adds up the pieces

@@ -28,8 +28,8 @@ func overlay(a, b *region.Coverage) []piece {
 	var lines []plane.Line
 	unchanged := make([]bool, len(newRegions))
 	for i, r := range oldRegions {
-		j, facts := b.Layers()[0].Find(r.ID), a.Facts(0, int32(i))
-		if j == region.None || !sameShape(facts, b.Facts(0, j)) {
+		j, facts := b.Layers()[0].Find(r.ID), a.Measurements(0, int32(i))
+		if j == region.None || !sameShape(facts, b.Measurements(0, j)) {
 			lines = appendRings(lines, a, int32(i), int32(i))
 			continue
 		}
@@ -50,7 +50,7 @@ func overlay(a, b *region.Coverage) []piece {
 }
 
 // sameShape reports whether two shapes have equal measurements, apart from rounding errors.
-func sameShape(a, b *region.Facts) bool {
+func sameShape(a, b *region.Measurements) bool {
 	return a.Box == b.Box && math.Abs(a.Area-b.Area) <= 1e-9*a.Area &&
 		math.Abs(float64(a.Centroid.X)-float64(b.Centroid.X)) <= 1 &&
 		math.Abs(float64(a.Centroid.Y)-float64(b.Centroid.Y)) <= 1
@@ -121,9 +121,9 @@ func scaleToSquareMeters(pieces []piece, a, b *region.Coverage) {
 	}
 	for i := range pieces {
 		if p := &pieces[i]; p.before != region.None {
-			p.squareMeters *= a.Facts(0, p.before).Area / before[p.before]
+			p.squareMeters *= a.Measurements(0, p.before).Area / before[p.before]
 		} else {
-			p.squareMeters *= b.Facts(0, p.after).Area / after[p.after]
+			p.squareMeters *= b.Measurements(0, p.after).Area / after[p.after]
 		}
 	}
 }

@@ -36,7 +36,7 @@ type packedArc struct {
 // A shape is the geometry of a region.
 type shape struct {
 	polygons []Polygon
-	facts    Facts
+	facts    Measurements
 }
 
 // maxPoints limits the total number of points in all arcs.
@@ -93,7 +93,7 @@ func (c *Coverage) computeAncestors() error {
 	for i := range c.layers[1:] {
 		ancestors := slices.Repeat([]int32{None}, len(c.layers[0].Regions))
 		for finest := range ancestors {
-			if r := c.Above(i, int32(finest)); r != None {
+			if r := c.Ancestor(i, int32(finest)); r != None {
 				ancestors[finest] = c.Region(i, r).Parent
 			}
 		}
@@ -149,9 +149,9 @@ func (c *Coverage) Region(layer int, number int32) *Region { return &c.layers[la
 // Box returns the box around all regions.
 func (c *Coverage) Box() plane.Box { return c.box }
 
-// Above takes a region of the finest layer, and returns the region of the given layer that contains
+// Ancestor takes a region of the finest layer, and returns the region of the given layer that contains
 // it, or None.
-func (c *Coverage) Above(layer int, finest int32) int32 {
+func (c *Coverage) Ancestor(layer int, finest int32) int32 {
 	if layer == 0 || finest == None {
 		return finest
 	}
@@ -169,8 +169,10 @@ func (c *Coverage) Locate(p plane.Point) int32 {
 	return c.grid.locate(c.points, plane.Point{X: p.X, Y: min(p.Y, plane.MaxY-1)})
 }
 
-// Facts returns the measurements of a region's shape.
-func (c *Coverage) Facts(layer int, region int32) *Facts { return &c.shapes[layer][region].facts }
+// Measurements returns the measurements of a region's shape.
+func (c *Coverage) Measurements(layer int, region int32) *Measurements {
+	return &c.shapes[layer][region].facts
+}
 
 // Polygons returns a region's shape.
 func (c *Coverage) Polygons(layer int, region int32) []Polygon {
@@ -188,7 +190,7 @@ func (c *Coverage) Arc(i int32) Arc {
 
 // sides returns the regions of a layer to the left and right of an arc.
 func (c *Coverage) sides(layer int, i int32) (left, right int32) {
-	return c.Above(layer, c.arcs[i].left), c.Above(layer, c.arcs[i].right)
+	return c.Ancestor(layer, c.arcs[i].left), c.Ancestor(layer, c.arcs[i].right)
 }
 
 // AppendRing appends the points of a ring that are shown at a zoom level, and repeats the first

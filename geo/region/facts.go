@@ -103,14 +103,14 @@ func clampToBox(b plane.Box, x, y float64) plane.Point {
 // computeFacts sets s.facts.
 func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []moment) {
 	sum := sumMoments(moments, slices.Concat(slices.Concat(s.polygons...)...))
-	s.facts = Facts{Box: sum.box, Area: sum.area}
+	s.facts = Measurements{Box: sum.box, Area: sum.area}
 	if len(s.polygons) > 0 {
 		s.facts.Centroid = c.centroid(s, moments, sum)
 		// A label found for the simplified border might be outside the real border. In that case,
 		// retry at an infinite width in pixels, which keeps all points.
 		for _, pixels := range [...]float64{labelPixels, math.Inf(1)} {
 			s.facts.Label = c.findLabel(s, pixels)
-			if c.Above(layer, c.Locate(s.facts.Label)) == region {
+			if c.Ancestor(layer, c.Locate(s.facts.Label)) == region {
 				break
 			}
 		}

@@ -65,7 +65,7 @@ func (v *queryPoint) wrapAround(squared float64) bool {
 // that contains p has the distance 0.
 func (c *Coverage) Near(layer int, p plane.Point, meters float64) []Near {
 	squaredDistances := map[int32]float64{}
-	if r := c.Above(layer, c.Locate(p)); r != None {
+	if r := c.Ancestor(layer, c.Locate(p)); r != None {
 		squaredDistances[r] = 0
 	}
 	limit := meters / plane.UnitMeters

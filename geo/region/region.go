@@ -60,18 +60,18 @@ type Ring []int32
 // A Polygon is an outer ring, called its shell, followed by its holes.
 type Polygon []Ring
 
-// Facts are the measurements of a region's shape.
-type Facts struct {
+// Measurements are the measurements of a region's shape.
+type Measurements struct {
 	Box      plane.Box
 	Area     float64     // in square meters
 	Centroid plane.Point // may be outside the region
 	Label    plane.Point // an interior point far from the borders
 }
 
-// Alike reports whether two versions of a region have roughly the same shape. The area may change
+// SimilarTo reports whether two versions of a region have roughly the same shape. The area may change
 // by a tenth, and the centroid may move by a tenth of the area's square root. The tolerance is
 // needed because all borders move a little when a map is redrawn, some by a house or a field.
-func (f *Facts) Alike(o *Facts) bool {
+func (f *Measurements) SimilarTo(o *Measurements) bool {
 	const tolerance = 0.1
 	lon, lat := f.Centroid.LonLat()
 	lon2, lat2 := o.Centroid.LonLat()

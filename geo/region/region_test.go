@@ -226,7 +226,7 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 					}
 				}
 				for i, owner := range q.owners {
-					if x, y := i%q.columns, i/q.columns; owner != region.None && q.Above(layer, owner) == r {
+					if x, y := i%q.columns, i/q.columns; owner != region.None && q.Ancestor(layer, owner) == r {
 						want += doubledRingArea([]plane.Point{
 							q.corner(x, y), q.corner(x+1, y), q.corner(x+1, y+1), q.corner(x, y+1), q.corner(x, y),
 						})
@@ -235,7 +235,7 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 				if !nearlyEqual(size, want) {
 					t.Errorf("region %d of layer %d has the area %v, want %v", r, layer, size, want)
 				}
-				if f := q.Facts(layer, r); want > 0 && f.Area <= 0 {
+				if f := q.Measurements(layer, r); want > 0 && f.Area <= 0 {
 					t.Errorf("Facts.Area = %v, want a positive area", f.Area)
 				}
 			}
@@ -317,7 +317,7 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 		for layer, l := range q.Layers() {
 			want := map[[2]int32]bool{}
 			for _, a := range q.arcs {
-				left, right := q.Above(layer, a.Left), q.Above(layer, a.Right)
+				left, right := q.Ancestor(layer, a.Left), q.Ancestor(layer, a.Right)
 				if left != right && left != region.None && right != region.None {
 					want[[2]int32{left, right}], want[[2]int32{right, left}] = true, true
 				}
@@ -370,7 +370,7 @@ func TestCentroidAcrossAntimeridian(t *testing.T) {
 	layer := region.Layer{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}
 	c, err := region.New(arcs, []region.Layer{layer})
 	testcheck.NoError(t, err)
-	if lon, lat := c.Facts(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
+	if lon, lat := c.Measurements(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
 		t.Errorf("Centroid = %v, %v; want 179, 0.5", lon, lat)
 	}
 }

@@ -16,8 +16,8 @@ const derivedMark = "~"
 
 var derivedSuffix = regexp.MustCompile(derivedMark + `[0-9b-hjkmnp-z]{7}(-[0-9]+)?$`)
 
-// Nameless is the prefix of the ID of a region that has neither an ID nor a name.
-const Nameless = namelessBase + derivedMark
+// NamelessIDPrefix is the prefix of the ID of a region that has neither an ID nor a name.
+const NamelessIDPrefix = namelessBase + derivedMark
 
 const namelessBase = "feature"
 

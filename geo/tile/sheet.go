@@ -26,7 +26,7 @@ func newSheet(c *region.Coverage, z, x, y int) *sheet {
 // drawRegion returns the closed rings of a region, rounded and clipped. The rings might touch or
 // cross each other; drawLayer repairs that later.
 func (s *sheet) drawRegion(layer int, number int32) (rings [][]plane.Point) {
-	if !s.box.Intersects(s.coverage.Facts(layer, number).Box) {
+	if !s.box.Intersects(s.coverage.Measurements(layer, number).Box) {
 		return nil
 	}
 	for _, polygon := range s.coverage.Polygons(layer, number) {

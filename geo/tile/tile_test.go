@@ -273,7 +273,7 @@ func TestTilesAgreeWithLocate(t *testing.T) {
 			checked++
 			for number, l := range c.Layers() {
 				want := []uint64(nil)
-				if region := c.Above(number, c.Locate(place)); region >= 0 {
+				if region := c.Ancestor(number, c.Locate(place)); region >= 0 {
 					want = []uint64{uint64(region) + 1}
 				}
 				if got := featuresAt(layers, l.Name, inside); !slices.Equal(got, want) {

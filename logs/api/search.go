@@ -152,7 +152,7 @@ func appendItem(b []byte, hit store.Hit) []byte {
 		b = append(b, '"')
 	}
 	b = append(b, `,"line":`...)
-	b = appendLine(b, record.Unmarked(hit.Line))
+	b = appendLine(b, record.StripMarkers(hit.Line))
 	return append(b, '}')
 }
 

@@ -59,11 +59,11 @@ func TestPublish(t *testing.T) {
 		{0, 3, "1-3 ", nil, "1-3 "},
 		{0, 3, "1-3 ", nil, "1-3 "}, // a retry
 		{0, 2, "1-2 ", nil, "1-3 "}, // these slots are already published
-		{0, 5, "1-5 ", ErrNotNext, "1-3 "},
-		{4, 5, "5 ", ErrNotNext, "1-3 "},
+		{0, 5, "1-5 ", ErrOutOfSequence, "1-3 "},
+		{4, 5, "5 ", ErrOutOfSequence, "1-3 "},
 		{3, 5, "4-5 ", nil, "1-3 4-5 "},
 	} {
-		err := c.Publish(t.Context(), "w", call.after, call.upto, []New{splitOf(call.content)})
+		err := c.Publish(t.Context(), "w", call.after, call.upto, []PendingSplit{splitOf(call.content)})
 		if !errors.Is(err, call.wantErr) {
 			t.Errorf("Publish(%d, %d) = %v, want %v", call.after, call.upto, err, call.wantErr)
 		}
@@ -83,10 +83,10 @@ func TestPublish(t *testing.T) {
 func TestReplace(t *testing.T) {
 	b := newDirBucket(t)
 	c, other := mustOpen(t, b, Options{}), mustOpen(t, b, Options{})
-	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 3, []New{splitOf("1 "), splitOf("2 "), splitOf("3 ")}))
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 3, []PendingSplit{splitOf("1 "), splitOf("2 "), splitOf("3 ")}))
 	old := splitIDs(c)
-	testcheck.NoError(t, other.Replace(t.Context(), old[:2], []New{splitOf("1 2 ")}))
-	if err := c.Replace(t.Context(), old[1:], []New{splitOf("2 3 ")}); !errors.Is(err, ErrGone) {
+	testcheck.NoError(t, other.Replace(t.Context(), old[:2], []PendingSplit{splitOf("1 2 ")}))
+	if err := c.Replace(t.Context(), old[1:], []PendingSplit{splitOf("2 3 ")}); !errors.Is(err, ErrGone) {
 		t.Errorf("Replace() of an already replaced split = %v, want ErrGone", err)
 	}
 	if got := allContents(t, c); got != "3 1 2 " {
@@ -104,9 +104,9 @@ func TestCollect(t *testing.T) {
 	b := newDirBucket(t)
 	now := time.Unix(1e9, 0)
 	c := mustOpen(t, b, Options{Grace: time.Minute, Now: func() time.Time { return now }})
-	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{splitOf("1 ")}))
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []PendingSplit{splitOf("1 ")}))
 	old := splitIDs(c)[0]
-	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []New{splitOf("1 ")}))
+	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []PendingSplit{splitOf("1 ")}))
 	// Add an abandoned upload, and a foreign file whose name is not a split ID.
 	abandoned := newID(c.Manifest().Version, 1)
 	for _, name := range []string{abandoned, "foreign"} {
@@ -171,7 +171,7 @@ func TestDecodeRejectsDamagedManifest(t *testing.T) {
 func TestOpenRejectsLostManifest(t *testing.T) {
 	b := newDirBucket(t)
 	c := mustOpen(t, b, Options{})
-	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{splitOf("1 ")}))
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []PendingSplit{splitOf("1 ")}))
 	data, _, err := b.Get(t.Context(), manifestName, 0, -1)
 	testcheck.NoError(t, err)
 	for _, bad := range []string{"", "foreign", string(data[:len(data)-1])} {
@@ -188,7 +188,7 @@ func TestOpenRejectsLostManifest(t *testing.T) {
 	if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "restore it") {
 		t.Errorf("Open() without the manifest = %v, want advice to restore it", err)
 	}
-	if err := c.Publish(t.Context(), "w", 1, 2, []New{splitOf("2 ")}); err == nil {
+	if err := c.Publish(t.Context(), "w", 1, 2, []PendingSplit{splitOf("2 ")}); err == nil {
 		t.Error("Publish() without the manifest succeeded, want an error")
 	}
 }

@@ -52,7 +52,7 @@ func TestDeletions(t *testing.T) {
 	c := mustOpen(t, newDirBucket(t), Options{Now: func() time.Time { return now }})
 	publish := func(slot uint64) {
 		t.Helper()
-		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []New{splitOf("x ")}))
+		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []PendingSplit{splitOf("x ")}))
 	}
 	// checkDelete adds a deletion for a query and a time range, and checks the number that it gets.
 	checkDelete := func(query string, from, to int64, wantNumber uint64) {

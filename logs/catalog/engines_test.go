@@ -32,7 +32,7 @@ func TestS3(t *testing.T) {
 		writers.Go(func() {
 			for slot := uint64(0); slot < slotsPerWriter; {
 				err := c.Publish(t.Context(), fmt.Sprint("w", i), slot, slot+1,
-					[]New{splitOf(fmt.Sprintf("w%d:%d ", i, slot+1))})
+					[]PendingSplit{splitOf(fmt.Sprintf("w%d:%d ", i, slot+1))})
 				slot = c.Manifest().Published[fmt.Sprint("w", i)]
 				if err != nil {
 					t.Logf("writer %d: %v", i, err)
@@ -81,7 +81,7 @@ func mergeTwo(t *testing.T, c *Catalog, rng *rand.Rand) {
 		old = append(old, s.ID)
 		all += string(data)
 	}
-	if err := c.Replace(t.Context(), old, []New{splitOf(all)}); err != nil {
+	if err := c.Replace(t.Context(), old, []PendingSplit{splitOf(all)}); err != nil {
 		t.Logf("merge: %v", err)
 	}
 }

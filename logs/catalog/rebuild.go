@@ -61,7 +61,7 @@ func isSplitID(id string) bool {
 //   - lastLines maps each writer to the number of its last line that is in a split, so that the
 //     writer does not publish those lines again.
 func Rebuild(
-	ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string,
+	ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []PendingSplit, redundant []string,
 	lastLines map[string]uint64,
 ) error {
 	c := newCatalog(b, o)
@@ -111,13 +111,13 @@ func Rebuild(
 }
 
 // Adopt records that a writer has published its slots up to and including upto. A rebuilt manifest
-// lacks this information. Adopt fails with [ErrNotNext] if the manifest already has a different
+// lacks this information. Adopt fails with [ErrOutOfSequence] if the manifest already has a different
 // last slot for the writer.
 func (c *Catalog) Adopt(ctx context.Context, writer string, upto uint64) error {
 	return c.swap(ctx, func(m *Manifest) error {
 		if last, ok := m.Published[writer]; ok && last != upto {
 			return fmt.Errorf("%w: writer %s has published up to slot %d, not %d",
-				ErrNotNext, writer, last, upto)
+				ErrOutOfSequence, writer, last, upto)
 		} else if ok {
 			return errUnchanged
 		}

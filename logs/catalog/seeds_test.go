@@ -54,22 +54,22 @@ func (a *actor) restart() {
 func (a *actor) sleepUpTo(limit time.Duration) { time.Sleep(time.Duration(a.rng.Int64N(int64(limit)))) }
 
 // splitOf returns a split whose file contains the rows.
-func splitOf(rows ...string) New { return New{Data: []byte(strings.Join(rows, ""))} }
+func splitOf(rows ...string) PendingSplit { return PendingSplit{Data: []byte(strings.Join(rows, ""))} }
 
 // nextSplits chooses the next slots of a journal to publish, and returns their rows in two splits.
 // Each slot has one row, such as "a:7 " for slot 7 of writer a.
-func (a *actor) nextSplits(name string, after uint64) (upto uint64, splits []New) {
+func (a *actor) nextSplits(name string, after uint64) (upto uint64, splits []PendingSplit) {
 	upto = min(after+1+a.rng.Uint64N(4), journalSlots)
 	var rows []string
 	for slot := after + 1; slot <= upto; slot++ {
 		rows = append(rows, fmt.Sprintf("%s:%d ", name, slot))
 	}
 	half := a.rng.IntN(len(rows))
-	return upto, []New{splitOf(rows[:half]...), splitOf(rows[half:]...)}
+	return upto, []PendingSplit{splitOf(rows[:half]...), splitOf(rows[half:]...)}
 }
 
 // publishOrCrash calls Publish, and sometimes simulates a crash by canceling it.
-func (a *actor) publishOrCrash(name string, after, upto uint64, splits []New) (err error, crashed bool) {
+func (a *actor) publishOrCrash(name string, after, upto uint64, splits []PendingSplit) (err error, crashed bool) {
 	lifetime := 10 * time.Hour
 	if a.rng.IntN(3) == 0 {
 		lifetime = time.Duration(a.rng.Int64N(int64(200 * time.Millisecond)))
@@ -81,7 +81,7 @@ func (a *actor) publishOrCrash(name string, after, upto uint64, splits []New) (e
 }
 
 // writeWithoutResume publishes a journal. It builds new splits after every failure, so it relies on
-// ErrNotNext to learn whether the failed call took effect.
+// ErrOutOfSequence to learn whether the failed call took effect.
 func (a *actor) writeWithoutResume(name string) {
 	start := time.Now()
 	for after := uint64(0); after < journalSlots && !a.hasProblems(); a.sleepUpTo(3 * time.Minute) {
@@ -92,7 +92,7 @@ func (a *actor) writeWithoutResume(name string) {
 		}
 		if err == nil {
 			after = upto
-		} else if crashed || errors.Is(err, ErrNotNext) {
+		} else if crashed || errors.Is(err, ErrOutOfSequence) {
 			after = a.Manifest().Published[name]
 		}
 		if time.Since(start) > maxWriteTime {
@@ -102,13 +102,13 @@ func (a *actor) writeWithoutResume(name string) {
 }
 
 // writeWithResume publishes a journal as package store does: it retries a failed call unchanged,
-// and calls Resume after a crash. It must never get ErrNotNext.
+// and calls Resume after a crash. It must never get ErrOutOfSequence.
 func (a *actor) writeWithResume(name string) {
 	for after := uint64(0); after < journalSlots && !a.hasProblems(); {
 		upto, splits := a.nextSplits(name, after)
 		err, crashed := a.publishOrCrash(name, after, upto, splits)
 		for err != nil && !crashed {
-			if errors.Is(err, ErrNotNext) {
+			if errors.Is(err, ErrOutOfSequence) {
 				a.reportProblem("after Resume: %v", err)
 				return
 			}
@@ -156,7 +156,7 @@ func (a *actor) merge(done <-chan struct{}) {
 		if all := strings.Join(rows, ""); len(strings.Fields(all)) > 2*journalSlots {
 			a.reportProblem("more rows than were written in one split")
 		} else if len(old) > 1 {
-			a.Replace(context.Background(), old, []New{splitOf(all)})
+			a.Replace(context.Background(), old, []PendingSplit{splitOf(all)})
 		}
 	}
 }

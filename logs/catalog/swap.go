@@ -63,8 +63,8 @@ func (c *Catalog) backOff(ctx context.Context, attempt int) error {
 	return wait.Sleep(ctx, time.Duration(c.random()%uint64(limit)))
 }
 
-// New is a split to add. The catalog sets its ID and Bytes.
-type New struct {
+// PendingSplit is a split to add. The catalog sets its ID and Bytes.
+type PendingSplit struct {
 	Split
 	Data []byte
 }
@@ -82,11 +82,11 @@ func (c *Catalog) Resume(ctx context.Context, writer string) (upto uint64, err e
 // nothing if these slots are already published. Pass no splits if the slots have no lines to keep.
 // A writer's name must always refer to the same journal.
 //
-// Publish fails with [ErrNotNext] if the writer's last published slot is less than upto, but
+// Publish fails with [ErrOutOfSequence] if the writer's last published slot is less than upto, but
 // differs from the argument after. In that case an earlier call succeeded although its response was
 // lost, and the caller must leave out that call's lines. This cannot happen to a writer that starts
 // with Resume and retries failed calls unchanged.
-func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64, splits []New) error {
+func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64, splits []PendingSplit) error {
 	if upto <= after {
 		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d",
 			after, upto))
@@ -98,7 +98,7 @@ func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64
 		case last != after:
 			return fmt.Errorf(
 				"%w: writer %s has published up to slot %d, but these splits cover slots %d to %d",
-				ErrNotNext, writer, last, after+1, upto)
+				ErrOutOfSequence, writer, last, after+1, upto)
 		}
 		m.Published[writer] = upto
 		delete(m.Numbers, writer)
@@ -108,7 +108,7 @@ func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64
 
 // Replace replaces the old splits with merged ones, or just drops them if merged is empty. It fails
 // with [ErrGone], and changes nothing, if an old split is no longer in the manifest.
-func (c *Catalog) Replace(ctx context.Context, old []string, merged []New) error {
+func (c *Catalog) Replace(ctx context.Context, old []string, merged []PendingSplit) error {
 	return c.addSplits(ctx, merged, func(m *Manifest, added []Split) error {
 		// If the merged splits are already listed, an earlier attempt of this swap succeeded.
 		if len(added) > 0 && m.lists(added[0].ID) {
@@ -136,7 +136,7 @@ func (m *Manifest) lists(id string) bool {
 // upload is expensive, so addSplits first tries change on a copy of the current manifest. It
 // uploads nothing if that call fails or returns errUnchanged.
 func (c *Catalog) addSplits(
-	ctx context.Context, splits []New, change func(m *Manifest, added []Split) error,
+	ctx context.Context, splits []PendingSplit, change func(m *Manifest, added []Split) error,
 ) error {
 	for range maxUploadAttempts {
 		m, err := c.Refresh(ctx)
@@ -173,7 +173,7 @@ func (c *Catalog) addSplits(
 }
 
 // upload stores the splits' files under new IDs. It does not add them to the manifest.
-func (c *Catalog) upload(ctx context.Context, version uint64, splits []New) ([]Split, error) {
+func (c *Catalog) upload(ctx context.Context, version uint64, splits []PendingSplit) ([]Split, error) {
 	var added []Split
 	for _, n := range splits {
 		s := n.Split

@@ -81,7 +81,7 @@ func (s *search) appendHit(b []byte, hit *store.Hit, d *document) []byte {
 	b = api.AppendJSON(append(b, `{"_index":`...), d.index())
 	b = api.AppendJSON(append(b, `,"_id":`...), hit.ID)
 	b = append(b, `,"_score":null`...)
-	source := record.Unmarked(hit.Line)
+	source := record.StripMarkers(hit.Line)
 	switch {
 	case s.source == nil:
 		b = append(append(b, `,"_source":`...), source...)

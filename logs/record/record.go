@@ -154,9 +154,9 @@ func hasSections(raw []byte) bool {
 		bytes.Count(raw, []byte{separator}) == sectionCount
 }
 
-// Unmarked returns a record without the tabs that mark its sections, and without its final marker.
+// StripMarkers returns a record without the tabs that mark its sections, and without its final marker.
 // Use it to show a record to users. The result may share memory with raw.
-func Unmarked(raw []byte) []byte {
+func StripMarkers(raw []byte) []byte {
 	if hasSections(raw) {
 		return bytes.ReplaceAll(raw, []byte{separator}, nil)
 	}

@@ -123,7 +123,7 @@ func checkRoundTrip(t *rapid.T, builder *Builder, viewer *Viewer) {
 	event.Metadata, wantMetadata = drawFields(t)
 
 	raw := builder.Append([]byte("previous"), event)[len("previous"):]
-	if !json.Valid(Unmarked(raw)) || bytes.ContainsRune(raw, '\n') {
+	if !json.Valid(StripMarkers(raw)) || bytes.ContainsRune(raw, '\n') {
 		t.Fatalf("the record %q is not JSON on one line", raw)
 	}
 	entry := viewer.View(raw)
@@ -209,7 +209,7 @@ func TestLevelPrecedence(t *testing.T) {
 // the original string and the fields that were parsed from it.
 func TestFieldsParsedByShipperAreNotRepeated(t *testing.T) {
 	const text = `{"log":"{\"order\":17,\"stream\":\"orders\"}","order":17,"stream":"stdout"}`
-	got := string(Unmarked(newBuilder(t, "").Append(nil, Event{Text: []byte(text)})))
+	got := string(StripMarkers(newBuilder(t, "").Append(nil, Event{Text: []byte(text)})))
 	if want := strings.TrimSuffix(text, "}") + `,"text.stream":"orders"}`; got != want {
 		t.Errorf("Append() = %s, want %s", got, want)
 	}

@@ -76,7 +76,7 @@ func (m *memoryStore) takeRecords() (records [][]byte) {
 // takeLines is like takeRecords, but returns the records as users see them.
 func (m *memoryStore) takeLines() (lines []string) {
 	for _, raw := range m.takeRecords() {
-		lines = append(lines, string(record.Unmarked(raw)))
+		lines = append(lines, string(record.StripMarkers(raw)))
 	}
 	return lines
 }

@@ -55,7 +55,7 @@ func readDedupEntry(data []byte) dedupEntry {
 func batchChecksum(entries []Entry) uint32 {
 	sum := uint32(len(entries))
 	for _, e := range entries {
-		sum = crc32.Update(sum, wire.Castagnoli, record.Unmarked(e.Line))
+		sum = crc32.Update(sum, wire.Castagnoli, record.StripMarkers(e.Line))
 		sum = crc32.Update(sum, wire.Castagnoli, []byte{'\n'})
 	}
 	return sum

@@ -84,16 +84,16 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	var splits []catalog.New
+	var splits []catalog.PendingSplit
 	if len(blocks) > 0 {
 		data, footer := split.Write(blocks)
-		splits = []catalog.New{newSplit(data, footer, blocks)}
+		splits = []catalog.PendingSplit{newSplit(data, footer, blocks)}
 		splits[0].Deletions = m.LastDeletion
 	}
 	err = s.catalog.Publish(ctx, s.writerName, g.after, g.upto, splits)
 	latest := s.catalog.Manifest()
 	slotsForgotten := latest.Published[s.writerName] == 0 && latest.Numbers[s.writerName] < g.first
-	if errors.Is(err, catalog.ErrNotNext) && slotsForgotten {
+	if errors.Is(err, catalog.ErrOutOfSequence) && slotsForgotten {
 		// The manifest was rebuilt, so it no longer records this journal's last published slot.
 		// Record that slot again. The caller then retries the generation.
 		return true, s.catalog.Adopt(ctx, s.writerName, g.after)
@@ -112,8 +112,8 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 }
 
 // newSplit describes a new split for the catalog. blocks must not be empty.
-func newSplit(data []byte, footer int64, blocks []*split.Sealed) catalog.New {
-	n := catalog.New{Data: data, Split: catalog.Split{Footer: footer, Min: blocks[0].Min, Max: blocks[0].Max}}
+func newSplit(data []byte, footer int64, blocks []*split.Sealed) catalog.PendingSplit {
+	n := catalog.PendingSplit{Data: data, Split: catalog.Split{Footer: footer, Min: blocks[0].Min, Max: blocks[0].Max}}
 	for _, b := range blocks {
 		addBlock(&n.Split, &b.Block)
 	}
@@ -351,9 +351,9 @@ func (s *Store) rewrite(
 	if err != nil {
 		return false, err
 	}
-	var written []catalog.New
+	var written []catalog.PendingSplit
 	if len(blocks) > 0 {
-		written = []catalog.New{newSplit(data, footer, blocks)}
+		written = []catalog.PendingSplit{newSplit(data, footer, blocks)}
 		// A deletion counts as applied to the new split only if it was applied to all of the old
 		// splits.
 		leastClean := slices.MinFunc(old, func(a, b catalog.Split) int {

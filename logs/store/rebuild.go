@@ -41,7 +41,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 		return err
 	}
 	var splits []catalog.Split
-	var added []catalog.New
+	var added []catalog.PendingSplit
 	var redundantIDs []string
 	known := lineSet{}
 	for _, f := range files {
@@ -109,20 +109,20 @@ func readFooter(
 // copyUnknownLines returns a copy of a split without the lines that are already in the given set.
 func copyUnknownLines(
 	ctx context.Context, splitBucket bucket.Bucket, info *catalog.Split, known lineSet,
-) (catalog.New, error) {
+) (catalog.PendingSplit, error) {
 	data, _, err := splitBucket.Get(ctx, "splits/"+info.ID, 0, -1)
 	if err != nil {
-		return catalog.New{}, err
+		return catalog.PendingSplit{}, err
 	}
 	file, err := split.OpenBytes(data)
 	if err != nil {
-		return catalog.New{}, err
+		return catalog.PendingSplit{}, err
 	}
 	unknown := split.NewCopier()
 	isUnknown := func(id split.LineID) bool { return !known.has(id) }
 	for i := range file.Len() {
 		if err := unknown.Copy(ctx, file.View(i), isUnknown); err != nil {
-			return catalog.New{}, err
+			return catalog.PendingSplit{}, err
 		}
 	}
 	blocks := unknown.Blocks()

@@ -30,9 +30,9 @@ const readTimeout = 20 * time.Second
 // Engine stores and searches listings. A method that it does not support returns
 // errors.ErrUnsupported.
 type Engine interface {
-	Write(ctx context.Context, key string, writes []node.Write) (node.Written, error)
+	Write(ctx context.Context, key string, writes []node.Write) (node.WriteResult, error)
 	Document(ctx context.Context, id string) (segment.Document, error)
-	Search(context.Context, node.Search) (node.Found, error)
+	Search(context.Context, node.Search) (node.SearchResult, error)
 	Suggest(ctx context.Context, q string, limit int) ([]segment.Facet, error)
 
 	Regions() []shard.Region

@@ -28,13 +28,13 @@ type fakeEngine struct {
 	Engine
 	documents  map[string]segment.Document
 	lastSearch node.Search
-	found      node.Found
+	found      node.SearchResult
 	words      []segment.Facet
 	lastKey    string
 	err        error
 }
 
-func (f *fakeEngine) Write(_ context.Context, key string, writes []node.Write) (node.Written, error) {
+func (f *fakeEngine) Write(_ context.Context, key string, writes []node.Write) (node.WriteResult, error) {
 	for _, w := range writes {
 		if w.Document == nil {
 			delete(f.documents, w.ID)
@@ -44,7 +44,7 @@ func (f *fakeEngine) Write(_ context.Context, key string, writes []node.Write) (
 	}
 	replayed := key != "" && key == f.lastKey
 	f.lastKey = key
-	return node.Written{Position: "p1", Replayed: replayed}, f.err
+	return node.WriteResult{Position: "p1", Replayed: replayed}, f.err
 }
 
 func (f *fakeEngine) Document(_ context.Context, id string) (segment.Document, error) {
@@ -55,7 +55,7 @@ func (f *fakeEngine) Document(_ context.Context, id string) (segment.Document, e
 	return d, nil
 }
 
-func (f *fakeEngine) Search(_ context.Context, s node.Search) (node.Found, error) {
+func (f *fakeEngine) Search(_ context.Context, s node.Search) (node.SearchResult, error) {
 	f.lastSearch = s
 	return f.found, f.err
 }
@@ -319,7 +319,7 @@ func TestInvalidSearchParametersAreNamed(t *testing.T) {
 // match.
 func TestHighlightsAreFragmentsOfAnExcerpt(t *testing.T) {
 	long := strings.Repeat("가", 100) + "자전거" + strings.Repeat("나", 200)
-	engine := &fakeEngine{found: node.Found{Total: -1, Items: []node.Item{{
+	engine := &fakeEngine{found: node.SearchResult{Total: -1, Items: []node.Item{{
 		Document: segment.Document{ID: "a", Title: "새 자전거 <b>", Body: long, Region: "1", Price: -1},
 		Score:    1.5, Km: -1,
 		Highlights: map[string][]query.Span{"title": {{Start: 4, End: 13}}, "body": {{Start: 300, End: 309}}},

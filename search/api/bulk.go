@@ -77,7 +77,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	b.rejectWrites(writeErrs)
-	var written node.Written
+	var written node.WriteResult
 	if len(b.writes) > 0 {
 		written, err = h.write(w, r, b.writes)
 		if err != nil {

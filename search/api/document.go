@@ -262,10 +262,10 @@ func (h *handlers) delete(w http.ResponseWriter, r *http.Request) error {
 }
 
 // write passes writes to the engine, with the request's Idempotency-Key.
-func (h *handlers) write(w http.ResponseWriter, r *http.Request, writes []node.Write) (node.Written, error) {
+func (h *handlers) write(w http.ResponseWriter, r *http.Request, writes []node.Write) (node.WriteResult, error) {
 	key, err := serve.IdempotencyKey(r)
 	if err != nil {
-		return node.Written{}, err
+		return node.WriteResult{}, err
 	}
 	written, err := h.engine.Write(r.Context(), key, writes)
 	if written.Replayed {

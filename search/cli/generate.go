@@ -24,7 +24,7 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
 	listingCount := flags.Int("n", 200_000, "`number` of listings to generate; 0 means no limit")
 	seed := flags.Uint64("seed", 1, "random `seed`; the same seed generates the same data")
-	regionCount := flags.Int("regions", demo.RegionsUsual, "`number` of regions in the sample country")
+	regionCount := flags.Int("regions", demo.DefaultRegions, "`number` of regions in the sample country")
 	kind := flags.String("what", "listings", "`kind` of data to generate: listings or regions")
 	rest, err := c.Parse(flags, args)
 	switch {

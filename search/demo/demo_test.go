@@ -15,7 +15,7 @@ import (
 // TestSampleDataIsStable compares hashes of the sample data with fixed values, because a change to
 // the data would invalidate the published benchmark results.
 func TestSampleDataIsStable(t *testing.T) {
-	regions := Regions(1, RegionsUsual)
+	regions := Regions(1, DefaultRegions)
 	country, listings, queries := sha256.New(), sha256.New(), sha256.New()
 	json.NewEncoder(country).Encode(regions)
 	for next, i := Listings(1, regions), 0; i < 10_000; i++ {
@@ -37,7 +37,7 @@ func TestSampleDataIsStable(t *testing.T) {
 // TestListingsAreValidAndVaried checks that the service would accept each listing, and that the
 // word frequencies are realistic.
 func TestListingsAreValidAndVaried(t *testing.T) {
-	regions := Regions(1, RegionsUsual)
+	regions := Regions(1, DefaultRegions)
 	next, seen, words, tokens := Listings(1, regions), map[string]int{}, map[string]int{}, 0
 	const listingCount = 20_000
 	for range listingCount {
@@ -86,7 +86,7 @@ func TestQueriesAreValidAndUseAllStyles(t *testing.T) {
 		if words < 1 || words > 3 || !hasOneArea {
 			t.Fatalf("generated %+v, want one to three words and either Regions or Near", q)
 		}
-		styles[q.How]++
+		styles[q.Style]++
 	}
 	if len(styles) != 5 || styles[Plain] < 700 {
 		t.Errorf("input styles = %v, want all five and at least 700 plain", styles)
@@ -94,7 +94,7 @@ func TestQueriesAreValidAndUseAllStyles(t *testing.T) {
 }
 
 func BenchmarkListings(b *testing.B) {
-	next := Listings(1, Regions(1, RegionsUsual))
+	next := Listings(1, Regions(1, DefaultRegions))
 	b.ReportAllocs()
 	for b.Loop() {
 		next()

@@ -28,7 +28,7 @@ const NearKm = 6
 // A Query is a sample search.
 type Query struct {
 	Text    string // one to three words
-	How     InputStyle
+	Style   InputStyle
 	Regions []string      // a region and its neighbors; nil if Near is set
 	Near    *segment.Near // a circle around a region
 }
@@ -39,11 +39,11 @@ func Queries(seed uint64, regions []shard.Region) func() Query {
 	g := newGenerator(rand.New(rand.NewPCG(seed, queryStream)))
 	sampler := newRegionSampler(regions, func(r shard.Region) float64 { return r.Queries })
 	return func() Query {
-		q := Query{How: Plain}
+		q := Query{Style: Plain}
 		if g.chance(25) {
-			q.How = []InputStyle{Particle, Half, Initials, Typo}[g.zipf(4)]
+			q.Style = []InputStyle{Particle, Half, Initials, Typo}[g.zipf(4)]
 		}
-		q.Text = g.queryText(q.How)
+		q.Text = g.queryText(q.Style)
 		r := regions[drawIndex(g.rng, sampler.cumulative)]
 		if g.chance(50) {
 			q.Regions = append([]string{r.ID}, r.Neighbors...)

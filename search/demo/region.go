@@ -11,8 +11,8 @@ import (
 	"dongne/search/shard"
 )
 
-// RegionsUsual is the default number of neighborhoods.
-const RegionsUsual = samplecountry.DefaultRegions
+// DefaultRegions is the default number of neighborhoods.
+const DefaultRegions = samplecountry.DefaultRegions
 
 // Each generator has its own random stream, so that they do not affect each other. Package
 // samplecountry uses stream 1.

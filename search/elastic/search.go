@@ -21,25 +21,25 @@ const positionBase = 36
 
 // Search returns a page of listings. It fails with node.ErrIncomplete if shards are missing and
 // the page would be empty or s.RequireComplete is set.
-func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) {
+func (e *Engine) Search(ctx context.Context, s node.Search) (node.SearchResult, error) {
 	if s.Explain {
-		return node.Found{}, fmt.Errorf("%w: explain is not available with ENGINE", errors.ErrUnsupported)
+		return node.SearchResult{}, fmt.Errorf("%w: explain is not available with ENGINE", errors.ErrUnsupported)
 	}
 	// Parse the query to check its syntax. Every match mode finds the same errors, and text.Whole
 	// is the fastest.
 	parsed, err := query.Parse(s.Q, text.Whole)
 	if err != nil {
-		return node.Found{}, err
+		return node.SearchResult{}, err
 	}
 	filter, err := query.ParseFilter(s.Filter, time.Local)
 	if err != nil {
-		return node.Found{}, err
+		return node.SearchResult{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.timeout)
 	defer cancel()
 	current, err := e.snapshotAt(ctx, s.MinPosition)
 	if err != nil {
-		return node.Found{}, err
+		return node.SearchResult{}, err
 	}
 
 	s.Limit = max(s.Limit, 1)
@@ -59,7 +59,7 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) 
 	if s.Cursor != "" {
 		c, err := p.decodeCursor(s.Cursor)
 		if err != nil {
-			return node.Found{}, err
+			return node.SearchResult{}, err
 		}
 		q.Text, q.Scoring, q.Reading = c.Text, c.Scoring, c.Reading
 		p.after = c.After
@@ -69,7 +69,7 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) 
 		return p.run(ctx, q)
 	})
 	if err != nil {
-		return node.Found{}, err
+		return node.SearchResult{}, err
 	}
 	return node.FillPage(&s, results, p.buildPage)
 }
@@ -185,14 +185,14 @@ func readFacets(r *searchResponse, attributes []string) (map[string][]segment.Fa
 
 // buildPage converts the result of one query to a page of listings, with a cursor if more can
 // follow.
-func (p *pager) buildPage(r result) (node.Found, error) {
+func (p *pager) buildPage(r result) (node.SearchResult, error) {
 	s, q, hits := p.search, r.Query, r.Page.Hits.Hits
 	coverage := readCoverage(r.Page, len(q.Regions))
 	if !coverage.Complete && (len(hits) == 0 || s.RequireComplete) {
-		return node.Found{}, fmt.Errorf("%w: %d of %d responded",
+		return node.SearchResult{}, fmt.Errorf("%w: %d of %d responded",
 			node.ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
-	found := node.Found{
+	found := node.SearchResult{
 		Items:     []node.Item{},
 		Total:     -1,
 		Facets:    r.Facets,
@@ -213,7 +213,7 @@ func (p *pager) buildPage(r result) (node.Found, error) {
 		}
 		next, err := p.encodeCursor(c)
 		if err != nil {
-			return node.Found{}, err
+			return node.SearchResult{}, err
 		}
 		found.Next = next
 	}

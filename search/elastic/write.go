@@ -39,7 +39,7 @@ func (e *Engine) Document(ctx context.Context, id string) (segment.Document, err
 
 // Write stores and deletes listings in order. A listing without coordinates gets the center of its
 // region. Write is not atomic, but it is safe to repeat. The idempotency key is ignored.
-func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node.Written, error) {
+func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node.WriteResult, error) {
 	// The listings of one request get increasing write times, so that they sort in the order of the
 	// request. The last one gets the current time.
 	written := time.Now().UnixMicro() - int64(len(writes))
@@ -58,11 +58,11 @@ func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node
 		actions[i] = action{Index: &documentRef{ID: w.ID}, source: newSource(&d, written)}
 	}
 	if _, err := e.write(ctx, actions); err != nil {
-		return node.Written{}, err
+		return node.WriteResult{}, err
 	}
 	// A search with min_position always waits for a sync, regardless of the position that it
 	// specifies. The position therefore only has to be well-formed.
-	return node.Written{Position: strconv.FormatInt(written, positionBase)}, nil
+	return node.WriteResult{Position: strconv.FormatInt(written, positionBase)}, nil
 }
 
 // write applies actions to the engine's index, and returns the number that took effect.

@@ -49,7 +49,7 @@ func newRewriter(index Index, typed Query) *rewriter {
 // words iterates over the query words that can get alternatives, with the indexes of their
 // patterns. It skips single letters, because too many words start with them.
 func (r *rewriter) words(yield func(i int, word string) bool) {
-	for _, i := range r.typed.Parsed.Wanted() {
+	for _, i := range r.typed.Parsed.PositivePatterns() {
 		p := r.typed.Parsed.Patterns[i]
 		letter := !isHangul(p.Word) && utf8.RuneCountInString(p.Word) == 1
 		if p.Mode != text.Parts || letter {

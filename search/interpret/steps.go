@@ -181,7 +181,7 @@ func (r *rewriter) addSimilar(hasHits bool) bool {
 		if frequency > 0 && !rare {
 			continue
 		}
-		r.add(i, word+query.SimilarSign)
+		r.add(i, word+query.FuzzySuffix)
 		// Also add the likeliest corrections as words of their own, so that their synonyms and
 		// compounds match too.
 		for _, similar := range r.Words.Suggest(text.Compile(word, text.Similar), maxCorrections) {

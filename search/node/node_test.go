@@ -38,7 +38,7 @@ func startNode(t testing.TB, config node.Config) *node.Node {
 	return n
 }
 
-func search(t testing.TB, n *node.Node, s node.Search) node.Found {
+func search(t testing.TB, n *node.Node, s node.Search) node.SearchResult {
 	t.Helper()
 	f, err := n.Search(t.Context(), s)
 	if err != nil {
@@ -48,9 +48,9 @@ func search(t testing.TB, n *node.Node, s node.Search) node.Found {
 }
 
 // pages iterates over the pages of a search, which must be complete.
-func pages(t testing.TB, n *node.Node, s node.Search) iter.Seq[node.Found] {
+func pages(t testing.TB, n *node.Node, s node.Search) iter.Seq[node.SearchResult] {
 	s.RequireComplete = true
-	return func(yield func(node.Found) bool) {
+	return func(yield func(node.SearchResult) bool) {
 		for {
 			f := search(t, n, s)
 			if !yield(f) || f.Next == "" {
@@ -87,7 +87,7 @@ func writeCounted(t testing.TB, n *node.Node, documents ...segment.Document) {
 	testcheck.NoError(t, n.Count(t.Context()))
 }
 
-func write(t testing.TB, n *node.Node, documents ...segment.Document) node.Written {
+func write(t testing.TB, n *node.Node, documents ...segment.Document) node.WriteResult {
 	t.Helper()
 	writes := make([]node.Write, len(documents))
 	for i := range documents {

@@ -25,9 +25,9 @@ import (
 
 // Search searches the listings as of one log position. It queries one replica of each shard that
 // may have matches, and reports the shards that did not respond.
-func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
+func (n *Node) Search(ctx context.Context, s Search) (SearchResult, error) {
 	if err := n.fatalError(); err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
 	ctx, cancel := n.withTimeout(ctx, searchTimeout)
 	defer cancel()
@@ -38,17 +38,17 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 		Limit: s.Limit + 1, // the extra hit shows whether there is a next page
 	}
 	if err := n.setStart(ctx, &s, q); err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
 	// Check the query's syntax. All match modes find the same errors, and text.Whole is the
 	// fastest.
 	typed, err := query.Parse(s.Q, text.Whole)
 	if err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
 	filter, err := query.ParseFilter(s.Filter, n.config.Now().Location())
 	if err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
 	if filter.HasTimeCondition() {
 		// Convert dates to absolute times, because other nodes may be in other time zones.
@@ -56,7 +56,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	}
 	q.filter, err = query.ParseFilter(q.Filter, time.UTC)
 	if err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
 	// The age and the price of a listing affect its score only in text searches that are sorted by
 	// relevance. Later pages get the scoring parameters from the cursor.
@@ -66,30 +66,30 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	}
 	results, err := n.runInterpreted(ctx, q)
 	if err != nil {
-		return Found{}, err
+		return SearchResult{}, err
 	}
-	return FillPage(&s, results, func(r queryResult) (Found, error) { return n.finishPage(ctx, &s, r) })
+	return FillPage(&s, results, func(r queryResult) (SearchResult, error) { return n.finishPage(ctx, &s, r) })
 }
 
 // finishPage returns a page of results. It fails if too few shards responded.
-func (n *Node) finishPage(ctx context.Context, s *Search, r queryResult) (_ Found, err error) {
+func (n *Node) finishPage(ctx context.Context, s *Search, r queryResult) (_ SearchResult, err error) {
 	q, result := r.request, r.result
 	targets, coverage := r.targets, r.coverage
 	if len(result.Missing) < len(targets) {
 		result.Hits = result.Hits[:min(len(result.Hits), s.Limit+1)]
 		if result, err = n.resolveGroups(ctx, q, result, targets); err != nil {
-			return Found{}, err
+			return SearchResult{}, err
 		}
 	}
 	if result.Busy && len(result.Missing) == len(targets) {
-		return Found{}, ErrBusy
+		return SearchResult{}, ErrBusy
 	}
 	n.fillCoverage(&coverage, targets, result.Missing, ctx.Err() != nil)
 	// A later page that is both empty and incomplete is an error. Otherwise a client that follows
 	// the cursors would get empty pages for as long as a shard is down.
 	stuck := s.Cursor != "" && len(result.Hits) == 0
 	if !coverage.Complete && (coverage.Answered == 0 || stuck || s.RequireComplete) {
-		return Found{}, fmt.Errorf("%w: %d of %d responded",
+		return SearchResult{}, fmt.Errorf("%w: %d of %d responded",
 			ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
 	return n.buildPage(s, q, result, coverage), nil
@@ -145,8 +145,8 @@ func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err er
 }
 
 // buildPage converts the results of the shards to a page.
-func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, coverage Coverage) Found {
-	found := Found{
+func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, coverage Coverage) SearchResult {
+	found := SearchResult{
 		Items:     []Item{},
 		Total:     -1,
 		Facets:    result.Facets,
@@ -296,7 +296,7 @@ func (c *cursor) upgradeLegacy(s *Search) error {
 		if i < 0 || i >= len(q.Patterns) {
 			return ErrCursor
 		}
-		similar[i] = q.Patterns[i].Word + query.SimilarSign
+		similar[i] = q.Patterns[i].Word + query.FuzzySuffix
 	}
 	c.Q, c.Corrected = q.Reworded(similar), !c.Exact
 	return nil

@@ -33,8 +33,8 @@ type Write struct {
 	Document *segment.Document // nil deletes the listing
 }
 
-// Written is the result of a batch of writes.
-type Written struct {
+// WriteResult is the result of a batch of writes.
+type WriteResult struct {
 	Position string `json:"position"` // for Search.MinPosition, on any node
 	Replayed bool   `json:"-"`        // the writes were already applied under the same idempotency key
 }
@@ -58,8 +58,8 @@ type Search struct {
 	IgnorePrice bool `json:",omitempty"`
 }
 
-// Found is the result of a search.
-type Found struct {
+// SearchResult is the result of a search.
+type SearchResult struct {
 	Items     []Item
 	Next      string // the cursor for the next page, or empty on the last page
 	Total     int64  // the number of matches, or -1 if they were not counted
@@ -73,7 +73,7 @@ type Found struct {
 // matches. The element results[1], if present, has the guesses, which only a wider query finds. If
 // the matches end on this page, FillPage fills the rest of the page with guesses. Before it calls
 // build for the guesses, it lowers s.Limit to the number of items that still fit, which can be 0.
-func FillPage[R any](s *Search, results []R, build func(R) (Found, error)) (Found, error) {
+func FillPage[R any](s *Search, results []R, build func(R) (SearchResult, error)) (SearchResult, error) {
 	page, err := build(results[0])
 	if err != nil || page.Next != "" || len(results) == 1 {
 		return page, err

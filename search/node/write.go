@@ -46,9 +46,9 @@ func (n *Node) proposeChange(ctx context.Context, c *change) error {
 // this node. A large batch uses several log slots, so it might be partly applied after an error. A
 // retry with the same idempotency key applies only the rest. If the key was used for other writes,
 // Write returns ErrKeyReused.
-func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, error) {
+func (n *Node) Write(ctx context.Context, key string, writes []Write) (WriteResult, error) {
 	if err := n.fatalError(); err != nil {
-		return Written{}, err
+		return WriteResult{}, err
 	}
 	ctx, cancel := n.withTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -74,9 +74,9 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 		writeErr = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: writeErr}
 	}
 	if writeErr != nil {
-		return Written{}, writeErr
+		return WriteResult{}, writeErr
 	}
-	return Written{Position: strconv.FormatUint(endOfSlot(lastSlot), 36), Replayed: replayed}, nil
+	return WriteResult{Position: strconv.FormatUint(endOfSlot(lastSlot), 36), Replayed: replayed}, nil
 }
 
 // splitIntoProposals encodes writes, and divides them into as many proposals as necessary.
@@ -151,7 +151,7 @@ func (n *Node) SetRegions(ctx context.Context, regions []shard.Region) error {
 	}
 	hasPlan := false
 	_, err := n.propose(ctx, &proposal{control: func(s *state) ([]*change, error) {
-		hasPlan = slices.ContainsFunc(s.active().Table.Shards, func(p shard.Placed) bool {
+		hasPlan = slices.ContainsFunc(s.active().Table.Shards, func(p shard.Placement) bool {
 			return len(p.Regions) > 0
 		})
 		return []*change{{Regions: &regions}}, nil

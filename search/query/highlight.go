@@ -30,7 +30,7 @@ func (q *Query) Highlight(s string) []Span {
 
 // hits returns the ranges of s that match a pattern, in order. They may overlap.
 func (q *Query) hits(s string) (hits []Span) {
-	wanted := q.Wanted()
+	wanted := q.PositivePatterns()
 	if len(wanted) == 0 {
 		return nil
 	}

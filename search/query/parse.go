@@ -23,9 +23,9 @@ const (
 	maxRewordedPatterns = 256
 )
 
-// SimilarSign is a suffix that makes a query word also match similar words. It is a Unicode private
+// FuzzySuffix is a suffix that makes a query word also match similar words. It is a Unicode private
 // use character, so users do not type it.
-const SimilarSign = "\ue000"
+const FuzzySuffix = "\ue000"
 
 const listSeparators = ",;/·、" // these separate words, except between two digits
 
@@ -238,7 +238,7 @@ func (p *parser) parseOperand() (*Node, error) {
 	if strings.HasSuffix(typed, "*") && typed[0] != '*' {
 		return p.leaf(start, typed, text.Prefix)
 	}
-	if strings.HasSuffix(typed, SimilarSign) {
+	if strings.HasSuffix(typed, FuzzySuffix) {
 		return p.leaf(start, typed, text.Similar)
 	}
 	return p.leaf(start, typed, p.mode)

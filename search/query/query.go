@@ -83,8 +83,8 @@ type Query struct {
 	Patterns []*text.Pattern // the patterns of all leaves in text order, including negated ones
 }
 
-// Wanted returns the indexes of the patterns that are not under a Not.
-func (q *Query) Wanted() []int { return q.Root.appendWanted(nil) }
+// PositivePatterns returns the indexes of the patterns that are not under a Not.
+func (q *Query) PositivePatterns() []int { return q.Root.appendWanted(nil) }
 
 func (n *Node) appendWanted(indexes []int) []int {
 	if n == nil || n.Op == Not {
@@ -177,7 +177,7 @@ func (l *Leaf) write(b *strings.Builder, replacements map[int]string) {
 	case first.Mode == text.Prefix:
 		b.WriteString(first.Word + "*")
 	case first.Mode == text.Similar:
-		b.WriteString(first.Word + SimilarSign)
+		b.WriteString(first.Word + FuzzySuffix)
 	default:
 		b.WriteString(first.Word)
 	}

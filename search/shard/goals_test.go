@@ -17,7 +17,7 @@ import (
 func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 	t.Parallel()
 	const k, maxOverMean, maxShardsPerQuery = 16, 1.15, 1.35
-	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
+	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.DefaultRegions)}
 	for _, seed := range testsize.Seeds(t, 1, 20) {
 		countries[fmt.Sprint("synthetic ", seed)] = syntheticRegions(seed, 2000)
 	}

@@ -41,7 +41,7 @@ func elementTexts(t *testing.T, svg []byte, name string) (all []string) {
 }
 
 func TestSVG(t *testing.T) {
-	regions := demo.Regions(1, demo.RegionsUsual)
+	regions := demo.Regions(1, demo.DefaultRegions)
 	// The plan omits the first two regions, so they have no shard.
 	p := shard.NewTable(1, &shard.Plan{K: 32, Shards: bisected(regions[2:], 32)}, nil, 0, nil).
 		Plan(regions[2:], shard.Weights{})

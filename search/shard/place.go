@@ -19,7 +19,7 @@ type placement struct {
 // placeShards assigns shards with the given loads to nodes. It leaves the Regions of each result
 // empty. A shard stays on the nodes that hold it in the previous table, unless that leaves the
 // nodes unbalanced.
-func placeShards(loads []float64, nodes []string, replicas int, previous *Table) []Placed {
+func placeShards(loads []float64, nodes []string, replicas int, previous *Table) []Placement {
 	p := &placement{
 		loads:     loads,
 		replicas:  make([][]int, len(loads)),
@@ -49,9 +49,9 @@ func placeShards(loads []float64, nodes []string, replicas int, previous *Table)
 	for p.rebalanceOnce() {
 	}
 	p.balanceFirstReplicas()
-	placed := make([]Placed, len(loads))
+	placed := make([]Placement, len(loads))
 	for i, holders := range p.replicas {
-		placed[i] = Placed{Regions: []string{}, Nodes: []string{}}
+		placed[i] = Placement{Regions: []string{}, Nodes: []string{}}
 		for _, n := range holders {
 			placed[i].Nodes = append(placed[i].Nodes, nodes[n])
 		}

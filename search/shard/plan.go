@@ -54,12 +54,12 @@ type Plan struct {
 	Loads   []float64  `json:"loads"`  // the load of each shard, scaled so that the mean is 1
 	// FanOut has, for each shard, the average number of shards that a query around one of its
 	// regions needs.
-	FanOut   []float64 `json:"fan_out"`
-	Measures Measures  `json:"measures"`
+	FanOut   []float64   `json:"fan_out"`
+	Measures PlanQuality `json:"measures"`
 }
 
-// Measures describes the quality of a plan.
-type Measures struct {
+// PlanQuality describes the quality of a plan.
+type PlanQuality struct {
 	// MaxOverMean is the highest load divided by the mean. A single heavy region raises it, because
 	// regions cannot be split.
 	MaxOverMean float64 `json:"max_over_mean"`

@@ -18,15 +18,15 @@ var ErrSignature = errors.New("shard: the table is not signed with this key")
 // JSON, and only its signature may change afterwards. Every node has a copy, so routing a query
 // needs no request.
 type Table struct {
-	Version   uint64   `json:"version"`
-	Shards    []Placed `json:"shards"`
-	Signature string   `json:"signature,omitempty"`
+	Version   uint64      `json:"version"`
+	Shards    []Placement `json:"shards"`
+	Signature string      `json:"signature,omitempty"`
 
 	shardByRegion map[string]int // each listed region's index in Shards
 }
 
-// Placed has the regions of a shard, and the nodes that hold it.
-type Placed struct {
+// Placement has the regions of a shard, and the nodes that hold it.
+type Placement struct {
 	Regions []string `json:"regions"` // sorted
 	Nodes   []string `json:"nodes"`   // the first is queried first
 }

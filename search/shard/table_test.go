@@ -53,7 +53,7 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 		literal := shard.Table{Shards: table.Shards}
 		for _, id := range allRegionIDs {
 			got := table.Shard(id)
-			listsRegion := func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }
+			listsRegion := func(p shard.Placement) bool { return slices.Contains(p.Regions, id) }
 			if s := slices.IndexFunc(table.Shards, listsRegion); s >= 0 && s != got {
 				t.Errorf("Shard(%q) = %d, want %d", id, got, s)
 			}
