@@ -152,8 +152,8 @@ func (req *CodeLogin) proof() realm.Proof {
 }
 
 // LogInByCode opens a session for the user whose identity the code verifies, and creates the user
-// if they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactorWrong, ErrSignUp, a
-// *RejectedError, a *ThrottledError or a storage error.
+// if they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactorWrong,
+// ErrSignUp, a *RejectedError, a *ThrottledError or a storage error.
 func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (Pair, error) {
 	attempt, err := n.startAttempt("code "+from.IP(), from)
 	if err != nil {

@@ -136,10 +136,10 @@ type RefreshRequest struct {
 	Scope          []string // if empty, the session's full scope
 }
 
-// RefreshForClient exchanges a refresh token or API key for new tokens. If the token belongs to an app's
-// session, it first authenticates the app. Only the app that opened a session can refresh it, and
-// only while that app is registered. RefreshForClient fails with ErrGrant, ErrClient, ErrScope or a
-// storage error.
+// RefreshForClient exchanges a refresh token or API key for new tokens. If the token belongs to an
+// app's session, it first authenticates the app. Only the app that opened a session can refresh it,
+// and only while that app is registered. RefreshForClient fails with ErrGrant, ErrClient, ErrScope
+// or a storage error.
 func (n *Node) RefreshForClient(ctx context.Context, req RefreshRequest, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(req.Token)
 	if !ok {

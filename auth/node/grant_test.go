@@ -27,7 +27,7 @@ func TestAuthorizationCodeWorksOnceAcrossProcesses(t *testing.T) {
 	next := must(n[0].RefreshForClient(t.Context(),
 		RefreshRequest{Token: redeemed.Refresh, Client: "shop", Secret: secret}, fromIP(1)))
 	if next.ID == "" || next.Scope != "openid" {
-		t.Errorf("RefreshFor = %+v, want an ID token and the scope openid", next)
+		t.Errorf("RefreshForClient = %+v, want an ID token and the scope openid", next)
 	}
 
 	code = must(n[1].Grant(t.Context(), grant, false, fromIP(1))) // the consent is already stored

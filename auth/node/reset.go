@@ -71,9 +71,9 @@ type AddReset struct {
 	Code         string   // the administrator's own two-factor code, if they have a second factor
 }
 
-// AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactorWrong if
-// the administrator's second factor is missing or wrong. It can also fail with a *ThrottledError, a
-// *RejectedError or a storage error.
+// AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactorWrong
+// if the administrator's second factor is missing or wrong. It can also fail with a
+// *ThrottledError, a *RejectedError or a storage error.
 func (n *Node) AddReset(
 	ctx context.Context, req AddReset, from Requester,
 ) (code string, until time.Time, err error) {

@@ -62,9 +62,9 @@ func (n *Node) Revoke(ctx context.Context, text string, from Requester) error {
 	return err
 }
 
-// RevokeForClient revokes a token on behalf of a client. If the client sends a secret, RevokeForClient first
-// authenticates the client (RFC 7009, section 2.1). It returns ErrClient if the secret is wrong,
-// and ErrOtherClient if the token was issued to another client.
+// RevokeForClient revokes a token on behalf of a client. If the client sends a secret,
+// RevokeForClient first authenticates the client (RFC 7009, section 2.1). It returns ErrClient if
+// the secret is wrong, and ErrOtherClient if the token was issued to another client.
 //
 // A request without a secret is treated as anonymous, and its client ID is ignored. Anonymous
 // requests are allowed because login sessions and API keys have no client, and because anyone who

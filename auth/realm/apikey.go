@@ -57,7 +57,7 @@ func (s *State) APIKeys(now int64) []Session {
 func (t Token) APIKey() string { return apiKeyPrefix + strings.TrimPrefix(t.String(), refreshPrefix) }
 
 // ParseAPIKey is the inverse of [Token.APIKey]. It returns false for malformed input. It does not
-// authenticate the key; see [Token.Genuine].
+// authenticate the key; see [Token.IsAuthentic].
 func ParseAPIKey(text string) (t Token, ok bool) {
 	rest, ok := strings.CutPrefix(text, apiKeyPrefix)
 	if !ok {

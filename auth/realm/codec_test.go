@@ -404,17 +404,17 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 	}
 }
 
-// Genuine rejects a token with any flipped bit, and a token of another key.
+// IsAuthentic rejects a token with any flipped bit, and a token of another key.
 func TestTokenGenuine(t *testing.T) {
 	token := MakeToken(FamilyKey{1}, SessionID{2}, 3, [16]byte{4})
 	if !token.IsAuthentic(FamilyKey{1}) || token.IsAuthentic(FamilyKey{2}) {
-		t.Error("Genuine must be true for the token's key, and false for another key")
+		t.Error("IsAuthentic must be true for the token's key, and false for another key")
 	}
 	for bit := range 8 * len(token) {
 		other := token
 		other[bit/8] ^= 1 << (bit % 8)
 		if other.IsAuthentic(FamilyKey{1}) {
-			t.Errorf("Genuine = true after flipping bit %d, want false", bit)
+			t.Errorf("IsAuthentic = true after flipping bit %d, want false", bit)
 		}
 	}
 	// The expected token was computed with another implementation of HMAC-SHA256.

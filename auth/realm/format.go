@@ -16,9 +16,9 @@ func FormatOf(req Request) int {
 	return format
 }
 
-// SnapshotInFormat returns a snapshot that is readable by releases that support the given storage format.
-// If the state already has data that needs a newer format, SnapshotInFormat returns a complete snapshot,
-// as Snapshot does.
+// SnapshotInFormat returns a snapshot that is readable by releases that support the given storage
+// format. If the state already has data that needs a newer format, SnapshotInFormat returns a
+// complete snapshot, as Snapshot does.
 //
 // An e-mail address that came from a Seed request is trusted, but a snapshot in format 1 does not
 // record that. Restore infers it from the audit trail, and treats an address as untrusted if the

@@ -105,7 +105,7 @@ func (t *Token) tag(key FamilyKey) []byte {
 }
 
 // ParseToken is the inverse of [Token.String]. It returns false for malformed input. It does not
-// authenticate the token; see [Token.Genuine].
+// authenticate the token; see [Token.IsAuthentic].
 func ParseToken(text string) (t Token, ok bool) {
 	rest, ok := strings.CutPrefix(text, refreshPrefix)
 	return t, ok && decodeExactly(t[:], rest)

@@ -110,8 +110,8 @@ type Throttle struct {
 // New returns a Throttle with the configuration of Default.
 func New() *Throttle { return NewWithConfig(Default()) }
 
-// NewWithConfig returns a Throttle with the given configuration. It panics if c is invalid, because the
-// limits are constants in the program.
+// NewWithConfig returns a Throttle with the given configuration. It panics if c is invalid, because
+// the limits are constants in the program.
 func NewWithConfig(c Config) *Throttle {
 	for _, l := range []Limit{c.Address, c.User, c.Known} {
 		if l.Free < 1 || l.Free > maxFree || l.Base <= 0 || l.Cap < l.Base || l.Cap > 24*time.Hour {

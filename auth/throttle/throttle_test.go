@@ -452,7 +452,7 @@ func TestNewWithPanicsOnInvalidConfig(t *testing.T) {
 		func() {
 			defer func() {
 				if recover() == nil {
-					t.Errorf("%s: NewWith(%+v) does not panic", name, c)
+					t.Errorf("%s: NewWithConfig(%+v) does not panic", name, c)
 				}
 			}()
 			NewWithConfig(c)

@@ -3,12 +3,12 @@
 // who are offline, it also emits the webhook event dongne.chat.message.unseen, which an operator
 // can use to send app notifications, e-mail or SMS.
 //
-// A [Notifier] reads messages through the [Chat] interface. Start reading at [OpenInStore], and then
-// read watch.go.
+// A [Notifier] reads messages through the [Chat] interface. Start reading at [OpenInStore], and
+// then read watch.go.
 //
 // # Guarantees
 //
-// When a message reaches the age Config.After, the notifier queries Chat for the users who have not
+// When a message reaches the age Config.Delay, the notifier queries Chat for the users who have not
 // seen the message. It then writes a decision to its own log. The decision lists those of the users
 // who are offline, because the webhook event names them.
 //
@@ -108,7 +108,7 @@ var (
 		"notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
 )
 
-// DefaultDelay is the default for Config.After.
+// DefaultDelay is the default for Config.Delay.
 const DefaultDelay = 15 * time.Second
 
 // Config configures a Notifier. The Notifier closes both logs when it is closed.

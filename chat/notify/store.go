@@ -8,8 +8,8 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// OpenInStore is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the store is
-// shared, the caller must run the store's Watch method, which trims these logs.
+// OpenInStore is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the
+// store is shared, the caller must run the store's Watch method, which trims these logs.
 func OpenInStore(ctx context.Context, s *store.Store, config Config) (*Notifier, error) {
 	log, _, err := s.Log(ctx, "notify", store.Trim)
 	if err != nil {

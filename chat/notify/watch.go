@@ -135,7 +135,7 @@ func (w *watcher) fillQueue() error {
 		}
 		now := w.config.Now()
 		for _, m := range messages {
-			// The wait is at most Config.After, even if the sending node's clock is ahead.
+			// The wait is at most Config.Delay, even if the sending node's clock is ahead.
 			remaining := min(m.At.Add(w.config.Delay).Sub(now), w.config.Delay)
 			w.queue = append(w.queue, queuedMessage{m, now.Add(remaining)})
 		}

@@ -86,8 +86,8 @@ func (h *Hub) sendHeartbeats() {
 	}
 }
 
-// drain shuts the hub down. It sends Config.Last to every stream, waits up to Config.Drain for the
-// streams to close, aborts the remaining ones, and stops the hub's goroutines.
+// drain shuts the hub down. It sends Config.ShutdownFrame to every stream, waits up to Config.Drain
+// for the streams to close, aborts the remaining ones, and stops the hub's goroutines.
 func (h *Hub) drain() {
 	deadline := h.clock.At(h.clock.Now().Add(h.cfg.Drain))
 	h.mu.Lock()

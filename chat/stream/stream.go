@@ -150,8 +150,8 @@ func (realClock) Now() time.Time                  { return time.Now() }
 func (realClock) At(t time.Time) <-chan time.Time { return time.After(time.Until(t)) }
 
 // New starts a hub, which shuts down when ctx is canceled. It then rejects new streams, and sends
-// every open stream its pending events and Config.Last. Each stream is closed once that is written,
-// or after Config.Drain.
+// every open stream its pending events and Config.ShutdownFrame. Each stream is closed once that is
+// written, or after Config.Drain.
 func New(ctx context.Context, cfg Config) *Hub {
 	h := newHub(ctx, cfg)
 	h.workers.start(h, runtime.GOMAXPROCS(0))

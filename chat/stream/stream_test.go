@@ -480,8 +480,8 @@ func TestClientInputIsDiscarded(t *testing.T) {
 	})
 }
 
-// At shutdown, every stream receives its pending events and Config.Last. A corked stream receives
-// them once it is uncorked. New streams are rejected.
+// At shutdown, every stream receives its pending events and Config.ShutdownFrame. A corked stream
+// receives them once it is uncorked. New streams are rejected.
 func TestShutdownDeliversPendingEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.ShutdownFrame = sse.Append(nil, "", "bye", nil)

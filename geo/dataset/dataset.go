@@ -72,7 +72,7 @@ type Layer struct {
 }
 
 // A Mark is a region's fingerprint. A region is unchanged between two datasets if both have a mark
-// with the same Key, and [region.Facts.Alike] is true for the two marks.
+// with the same Key, and [region.Measurements.SimilarTo] is true for the two marks.
 type Mark struct {
 	Key                 uint64 // a hash of the layer's name, the region's ID and name, and its ancestors' IDs
 	region.Measurements        // Label is not set

@@ -149,8 +149,8 @@ func (c *Coverage) Region(layer int, number int32) *Region { return &c.layers[la
 // Box returns the box around all regions.
 func (c *Coverage) Box() plane.Box { return c.box }
 
-// Ancestor takes a region of the finest layer, and returns the region of the given layer that contains
-// it, or None.
+// Ancestor takes a region of the finest layer, and returns the region of the given layer that
+// contains it, or None.
 func (c *Coverage) Ancestor(layer int, finest int32) int32 {
 	if layer == 0 || finest == None {
 		return finest

@@ -60,7 +60,7 @@ type Ring []int32
 // A Polygon is an outer ring, called its shell, followed by its holes.
 type Polygon []Ring
 
-// Measurements are the measurements of a region's shape.
+// Measurements describes the size and position of a region's shape.
 type Measurements struct {
 	Box      plane.Box
 	Area     float64     // in square meters
@@ -68,9 +68,9 @@ type Measurements struct {
 	Label    plane.Point // an interior point far from the borders
 }
 
-// SimilarTo reports whether two versions of a region have roughly the same shape. The area may change
-// by a tenth, and the centroid may move by a tenth of the area's square root. The tolerance is
-// needed because all borders move a little when a map is redrawn, some by a house or a field.
+// SimilarTo reports whether two versions of a region have roughly the same shape. The area may
+// change by a tenth, and the centroid may move by a tenth of the area's square root. The tolerance
+// is needed because all borders move a little when a map is redrawn, some by a house or a field.
 func (f *Measurements) SimilarTo(o *Measurements) bool {
 	const tolerance = 0.1
 	lon, lat := f.Centroid.LonLat()

@@ -236,7 +236,7 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 					t.Errorf("region %d of layer %d has the area %v, want %v", r, layer, size, want)
 				}
 				if f := q.Measurements(layer, r); want > 0 && f.Area <= 0 {
-					t.Errorf("Facts.Area = %v, want a positive area", f.Area)
+					t.Errorf("Measurements.Area = %v, want a positive area", f.Area)
 				}
 			}
 		}

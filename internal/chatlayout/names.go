@@ -25,7 +25,7 @@ const (
 	ShardsAfterImportSetting = "shards-after-import"
 
 	shardLogPrefix = "shard-"
-	notifyLog      = "notify" // see notify.OpenIn
+	notifyLog      = "notify" // see notify.OpenInStore
 )
 
 // ShardLog returns the name of shard i's log.

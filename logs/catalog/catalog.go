@@ -72,8 +72,8 @@ const (
 var (
 	// ErrGone means that a split to be replaced is no longer in the manifest.
 	ErrGone = errors.New("catalog: a split no longer exists")
-	// ErrOutOfSequence means that the new splits do not start right after the writer's last published
-	// slot, which is in Manifest.Published.
+	// ErrOutOfSequence means that the new splits do not start right after the writer's last
+	// published slot, which is in Manifest.Published.
 	ErrOutOfSequence = errors.New("catalog: the splits do not follow the writer's last published slot")
 
 	errUnchanged  = errors.New("nothing to change")

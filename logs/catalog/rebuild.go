@@ -111,8 +111,8 @@ func Rebuild(
 }
 
 // Adopt records that a writer has published its slots up to and including upto. A rebuilt manifest
-// lacks this information. Adopt fails with [ErrOutOfSequence] if the manifest already has a different
-// last slot for the writer.
+// lacks this information. Adopt fails with [ErrOutOfSequence] if the manifest already has a
+// different last slot for the writer.
 func (c *Catalog) Adopt(ctx context.Context, writer string, upto uint64) error {
 	return c.swap(ctx, func(m *Manifest) error {
 		if last, ok := m.Published[writer]; ok && last != upto {

@@ -154,8 +154,8 @@ func hasSections(raw []byte) bool {
 		bytes.Count(raw, []byte{separator}) == sectionCount
 }
 
-// StripMarkers returns a record without the tabs that mark its sections, and without its final marker.
-// Use it to show a record to users. The result may share memory with raw.
+// StripMarkers returns a record without the tabs that mark its sections, and without its final
+// marker. Use it to show a record to users. The result may share memory with raw.
 func StripMarkers(raw []byte) []byte {
 	if hasSections(raw) {
 		return bytes.ReplaceAll(raw, []byte{separator}, nil)

@@ -127,7 +127,7 @@ func TestPatternModesWantedAndReworded(t *testing.T) {
 
 	// The last pattern, with index 7, is negated.
 	if diff := cmp.Diff([]int{0, 1, 2, 3, 4, 5, 6}, q.PositivePatterns()); diff != "" {
-		t.Errorf("Wanted() (-want +got):\n%s", diff)
+		t.Errorf("PositivePatterns() (-want +got):\n%s", diff)
 	}
 	checkTreeInvariants(t, q)
 	const reworded = `아 하나 둘* "세" "네 다" 여섯-일곱 -여덟`
