@@ -190,12 +190,12 @@ func TestProgressIsSavedOncePerSecond(t *testing.T) {
 func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
-		a := open(t, configFor(engine, source, r))
-		create(t, a, "k", "http://a.example/")
+		first := open(t, configFor(engine, source, r))
+		create(t, first, "k", "http://a.example/")
 		advance(time.Second)
-		b, c := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
+		second, third := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
 		countHolders := func() (n int) {
-			for _, h := range []*Hooks{a, b, c} {
+			for _, h := range []*Hooks{first, second, third} {
 				if h.holdsLease() {
 					n++
 				}
@@ -204,19 +204,19 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		}
 		want := source.add(10, "t")
 		advance(5 * time.Second)
-		if got := c.List()[0]; !a.holdsLease() || countHolders() != 1 || got.LastEventID != want[9] {
+		if got := third.List()[0]; !first.holdsLease() || countHolders() != 1 || got.LastEventID != want[9] {
 			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered",
-				a.holdsLease(), countHolders(), got)
+				first.holdsLease(), countHolders(), got)
 		}
-		testcheck.NoError(t, a.Close())
+		testcheck.NoError(t, first.Close())
 		want = append(want, source.add(10, "t")...)
 		advance(2 * pollInterval)
 		if n := len(r.requests()); countHolders() != 1 || n != 20 {
 			t.Errorf("after Close: %d lease holders and %d requests, want 1 and 20", countHolders(), n)
 		}
-		holder, standby := b, c
-		if c.holdsLease() {
-			holder, standby = c, b
+		holder, standby := second, third
+		if third.holdsLease() {
+			holder, standby = third, second
 		}
 		kill(holder)
 		want = append(want, source.add(10, "t")...)
@@ -234,33 +234,33 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newFakeOutbox(), newReceiver(nil), enginetest.NewMemory()
-		var link gate
+		var logAccess gate
 		partitioned := engine.Another()
-		partitioned.OnCreate, partitioned.OnGet = link.pass, link.pass
+		partitioned.OnCreate, partitioned.OnGet = logAccess.pass, logAccess.pass
 		start := time.Now()
-		slow := configFor(partitioned, source, r)
-		slow.Now = func() time.Time { return start.Add(time.Since(start) / 10) }
-		a := open(t, slow)
-		create(t, a, "k", "http://a.example/")
+		slowClockConfig := configFor(partitioned, source, r)
+		slowClockConfig.Now = func() time.Time { return start.Add(time.Since(start) / 10) }
+		oldHolder := open(t, slowClockConfig)
+		create(t, oldHolder, "k", "http://a.example/")
 		want := source.add(10, "t")
 		advance(30 * time.Second) // until a has saved its progress
-		healPartition := link.close()
-		b := open(t, configFor(engine, source, r))
+		healPartition := logAccess.close()
+		newHolder := open(t, configFor(engine, source, r))
 		advance(2 * leaseTTL)
 		want = append(want, source.add(10, "t")...)
 		advance(writeTimeout / 2) // a is now blocked saving its progress
-		if !a.holdsLease() || !b.holdsLease() {
-			t.Fatalf("holdsLease() = %v for a and %v for b, want both true", a.holdsLease(), b.holdsLease())
+		if !oldHolder.holdsLease() || !newHolder.holdsLease() {
+			t.Fatalf("holdsLease() = %v for a and %v for b, want both true", oldHolder.holdsLease(), newHolder.holdsLease())
 		}
 		if n := len(r.requests()); n < 30 {
 			t.Errorf("%d requests, want every one of the last ten events twice", n)
 		}
 		healPartition()
 		advance(time.Minute)
-		if a.holdsLease() || !b.holdsLease() || a.discardedReports.Load() == 0 {
+		if oldHolder.holdsLease() || !newHolder.holdsLease() || oldHolder.discardedReports.Load() == 0 {
 			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, "+
 				"%d reports discarded; want false, true and some",
-				a.holdsLease(), b.holdsLease(), a.discardedReports.Load())
+				oldHolder.holdsLease(), newHolder.holdsLease(), oldHolder.discardedReports.Load())
 		}
 		want = append(want, source.add(10, "t")...)
 		advance(time.Minute)

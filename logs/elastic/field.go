@@ -16,9 +16,9 @@ type field struct {
 
 func (f field) isPattern() bool { return strings.Contains(f.name, "*") }
 
-// isText reports whether the name refers to exactly one field. It returns false for a pattern and
+// isPlainName reports whether the name refers to exactly one field. It returns false for a pattern and
 // for a keyword subfield.
-func (f field) isText() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
+func (f field) isPlainName() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
 
 // includes reports whether the field's name matches the given path followed by suffix, which is ""
 // or keywordSuffix. A pattern never matches the time field or _index.
@@ -79,7 +79,7 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 			})
 		}
 	}
-	if f.isText() {
+	if f.isPlainName() {
 		if !f.lenient {
 			p.requireType(typeCheck{
 				path:     f.name,

@@ -30,7 +30,7 @@ func (p *parser) matchText(f field, text string, options matchOptions) (*conditi
 		return p.matchTerm(f, text, false)
 	}
 	tokens := slices.Collect(analyze(text))
-	if len(tokens) == 0 && f.isText() {
+	if len(tokens) == 0 && f.isPlainName() {
 		return nil, nil
 	}
 	if err := cmp.Or(p.countClauses(max(0, len(tokens)-1)), options.validate(tokens)); err != nil {

@@ -60,7 +60,7 @@ func (r *Result) RunProcesses(ctx context.Context, program string, log func(stri
 		if reason != "" && run.results.Valid == check.True {
 			r.Abort("The real run is inconclusive, because " + reason + ".")
 		}
-		r.real = run.Run
+		r.processRun = run.Run
 		return r.record(run)
 	}
 }

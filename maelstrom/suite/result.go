@@ -19,10 +19,10 @@ type Result struct {
 	Dir     string // the directory under which detailed reports are written
 	Command string // the command line of maelstrom check, without arguments
 
-	simulated simulation
-	real      *history.Run // nil unless a real run has finished
-	problems  []problem
-	reports   []report.Link
+	simulated  simulation
+	processRun *history.Run // nil unless a real run has finished
+	problems   []problem
+	reports    []report.Link
 }
 
 // A problem is a run that did not pass.

@@ -26,12 +26,12 @@ func (r *Result) Summary() report.Section {
 			s.Facts = append(s.Facts, report.Fact{Label: label, Lines: lines})
 		}
 	}
-	if r.real != nil {
-		add("Cut off", describeFaults(r.real)...)
-		add("Dropped", describeLosses(r.real))
+	if r.processRun != nil {
+		add("Cut off", describeFaults(r.processRun)...)
+		add("Dropped", describeLosses(r.processRun))
 	}
-	if r.real != nil && s.Verdict == check.True {
-		add("Verified", append(r.describeVerified(r.real),
+	if r.processRun != nil && s.Verdict == check.True {
+		add("Verified", append(r.describeVerified(r.processRun),
 			"every node accepted writes after the last partition")...)
 	}
 	if r.simulated.passed > 0 {

@@ -34,7 +34,7 @@ const maxConcurrentRuns = 6
 // runAll executes the runs concurrently, and checks their exit codes and output. It returns the
 // directory of each run's report, relative to the directory store. The element is "" for a run
 // without a report.
-func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []string) {
+func runAll(t *testing.T, harness, reportRoot string, runs ...harnessRun) (reports []string) {
 	t.Helper()
 	outputs := make([]string, len(runs))
 	codes := make([]int, len(runs))
@@ -45,7 +45,7 @@ func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []
 		running.Go(func() {
 			semaphore <- true
 			defer func() { <-semaphore }()
-			args := append([]string{"test", "--store", store, "--bin", run.bin}, run.args...)
+			args := append([]string{"test", "--store", reportRoot, "--bin", run.bin}, run.args...)
 			// Clear PYTHONUNBUFFERED, because with unbuffered output a node that forgets to flush
 			// would pass.
 			p := &servetest.Process{Binary: harness, Env: []string{"PYTHONUNBUFFERED=", path}}
@@ -65,7 +65,7 @@ func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []
 				}
 			}
 		})
-		_, report, _ := strings.Cut(outputs[i], "Report: "+store+"/")
+		_, report, _ := strings.Cut(outputs[i], "Report: "+reportRoot+"/")
 		report, _, _ = strings.Cut(report, "index.html\n")
 		reports = append(reports, report)
 	}

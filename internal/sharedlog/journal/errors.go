@@ -79,10 +79,10 @@ func (p *applyPanic) String() string {
 }
 
 // skipAdviceError returns the error for an entry that panics and that its writer has not discarded.
-// toSkip has the IDs that are already in JOURNAL_SKIP.
-func (p *applyPanic) skipAdviceError(toSkip map[string]bool) error {
+// skipVarIDs has the IDs that are already in JOURNAL_SKIP.
+func (p *applyPanic) skipAdviceError(skipVarIDs map[string]bool) error {
 	return fmt.Errorf("%s; it may have been acknowledged, so fix the apply function, "+
-		"or discard the entry by starting once with %s", p, skipSetting(toSkip, p.id))
+		"or discard the entry by starting once with %s", p, skipSetting(skipVarIDs, p.id))
 }
 
 // catchPanic calls f, which runs the service's code. If f panics, catchPanic returns the panic as

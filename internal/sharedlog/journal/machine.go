@@ -48,15 +48,15 @@ type machine[C, R any] struct {
 	entries []entry
 	next    int
 
-	replaying    bool            // startup has not yet read the entire log
-	toSkip       map[string]bool // the IDs in JOURNAL_SKIP
-	pendingSkips []string        // IDs that this process must still write a skip record for
-	pendingSince time.Time       // when the replay ended; pendingSkips have waited since then
-	wantsFiller  bool            // the compactor wants a slot without an entry
-	panic        *applyPanic     // the panic of entries[next], if any
-	stopped      error           // why no entry will be applied again
-	unreadable   error           // the machine stopped because it cannot decode an entry
-	staleBase    bool            // the machine stopped because base includes a skipped entry
+	replaying      bool            // startup has not yet read the entire log
+	skipVarIDs     map[string]bool // the IDs in JOURNAL_SKIP
+	unwrittenSkips []string        // IDs that this process must still write a skip record for
+	pendingSince   time.Time       // when the replay ended; unwrittenSkips have waited since then
+	wantsFiller    bool            // the compactor wants a slot without an entry
+	panic          *applyPanic     // the panic of entries[next], if any
+	stopped        error           // why no entry will be applied again
+	unreadable     error           // the machine stopped because it cannot decode an entry
+	staleBase      bool            // the machine stopped because base includes a skipped entry
 
 	// The compactor's goroutine reads these fields.
 	bytesSinceBase   atomic.Int64 // total size of the commands since base
@@ -68,7 +68,7 @@ type machine[C, R any] struct {
 func (m *machine[C, R]) beginReplay(skip string) (err error) {
 	rand.Read(m.writer[:]) // never fails
 	m.replaying = true
-	m.toSkip, err = parseSkipVar(skip)
+	m.skipVarIDs, err = parseSkipVar(skip)
 	return err
 }
 
@@ -86,9 +86,9 @@ func (m *machine[C, R]) endReplay() {
 	m.applyEntries(0, nil)
 	// If a later slot has entries, the writer did not withdraw the entry that panicked.
 	if m.panic != nil && m.entries[len(m.entries)-1].slot > m.entries[m.next].slot {
-		m.stop(m.panic.skipAdviceError(m.toSkip))
+		m.stop(m.panic.skipAdviceError(m.skipVarIDs))
 	}
-	for _, id := range m.pendingSkips {
+	for _, id := range m.unwrittenSkips {
 		m.logger.Warn("discarding a journal entry because of "+skipVar, "entry", id)
 	}
 	m.pendingSince = time.Now()
@@ -102,14 +102,14 @@ func (m *machine[C, R]) blockedErr() error {
 		return m.stopped
 	case m.panic != nil:
 		return &blockedError{
-			stopError: stopError{m.panic.skipAdviceError(m.toSkip)},
+			stopError: stopError{m.panic.skipAdviceError(m.skipVarIDs)},
 			entry:     m.panic.id,
 			since:     m.panic.at,
 		}
-	case len(m.pendingSkips) > 0:
+	case len(m.unwrittenSkips) > 0:
 		err := fmt.Errorf("cannot write the record that skips entry %s; check that the store is "+
-			"writable and has free space", m.pendingSkips[0])
-		return &blockedError{stopError: stopError{err}, entry: m.pendingSkips[0], since: m.pendingSince}
+			"writable and has free space", m.unwrittenSkips[0])
+		return &blockedError{stopError: stopError{err}, entry: m.unwrittenSkips[0], since: m.pendingSince}
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (m *machine[C, R]) stop(reason error) {
 		return
 	}
 	m.stopped = stopError{reason}
-	m.pendingSkips = nil
+	m.unwrittenSkips = nil
 	if !m.replaying { // during the replay, Open or OpenDB returns the error instead
 		m.logger.Error("the journal has stopped", "error", m.stopped)
 	}
@@ -179,7 +179,7 @@ func (m *machine[C, R]) addCommand(e entry) {
 		m.firstCommandTime.Store(min(e.time, time.Now().UnixNano()))
 	}
 	if ids, ok := decodeSkipRecord(e.data); ok {
-		if m.panic != nil && slices.Equal(ids, m.pendingSkips) {
+		if m.panic != nil && slices.Equal(ids, m.unwrittenSkips) {
 			m.panic.withdrawn = true
 		}
 		for _, id := range ids {
@@ -188,20 +188,20 @@ func (m *machine[C, R]) addCommand(e entry) {
 		return
 	}
 	if m.panic != nil {
-		m.stop(m.panic.skipAdviceError(m.toSkip))
+		m.stop(m.panic.skipAdviceError(m.skipVarIDs))
 		return
 	}
-	if m.replaying && len(m.toSkip) > 0 && m.toSkip[e.id()] {
+	if m.replaying && len(m.skipVarIDs) > 0 && m.skipVarIDs[e.id()] {
 		e.skipped = true
-		m.pendingSkips = append(m.pendingSkips, e.id())
+		m.unwrittenSkips = append(m.unwrittenSkips, e.id())
 	}
 	m.entries = append(m.entries, e)
 }
 
 // skipEntry discards an entry that a skip record names, even if it has been applied.
 func (m *machine[C, R]) skipEntry(id string) {
-	if i := slices.Index(m.pendingSkips, id); i >= 0 && m.toSkip[id] {
-		m.pendingSkips = slices.Delete(m.pendingSkips, i, i+1) // it was never applied
+	if i := slices.Index(m.unwrittenSkips, id); i >= 0 && m.skipVarIDs[id] {
+		m.unwrittenSkips = slices.Delete(m.unwrittenSkips, i, i+1) // it was never applied
 		return
 	}
 	i := m.findEntry(id)
@@ -215,7 +215,7 @@ func (m *machine[C, R]) skipEntry(id string) {
 	// machine. Only the skips from JOURNAL_SKIP remain to be written.
 	if i <= m.next && m.panic != nil {
 		m.panic = nil
-		m.pendingSkips = slices.DeleteFunc(m.pendingSkips, func(id string) bool { return !m.toSkip[id] })
+		m.unwrittenSkips = slices.DeleteFunc(m.unwrittenSkips, func(id string) bool { return !m.skipVarIDs[id] })
 	}
 	if i < m.next {
 		m.rebuild()
@@ -238,7 +238,7 @@ func (m *machine[C, R]) findEntry(id string) int {
 func (m *machine[C, R]) cannotUndo(id string) error {
 	if m.state == nil {
 		return fmt.Errorf("entry %s was discarded after this process applied it; "+
-			"restart with %s", id, skipSetting(m.toSkip, id))
+			"restart with %s", id, skipSetting(m.skipVarIDs, id))
 	}
 	return fmt.Errorf("entry %s was discarded, but this process's snapshot includes it; "+
 		"restart the process to rebuild the state", id)
@@ -329,7 +329,7 @@ func (m *machine[C, R]) rebuild() {
 	}
 	for i := 0; i < m.next && m.stopped == nil; i++ {
 		if _, p := m.applyEntry(&m.entries[i]); p != nil {
-			m.stop(p.skipAdviceError(m.toSkip))
+			m.stop(p.skipAdviceError(m.skipVarIDs))
 		}
 	}
 }
@@ -341,7 +341,7 @@ func (m *machine[C, R]) withdrawAfterPanic() {
 		return
 	}
 	for i := m.next; i < len(m.entries); i++ {
-		m.pendingSkips = append(m.pendingSkips, m.entries[i].id())
+		m.unwrittenSkips = append(m.unwrittenSkips, m.entries[i].id())
 	}
 }
 
@@ -360,12 +360,12 @@ func (m *machine[C, R]) Failure(command int) error {
 // Repair returns the skip record or filler that this process must write next, or nil if there is
 // none. It implements sharedlog.Fallible.
 func (m *machine[C, R]) Repair() []byte {
-	nothingToWrite := len(m.pendingSkips) == 0 && !m.wantsFiller
+	nothingToWrite := len(m.unwrittenSkips) == 0 && !m.wantsFiller
 	if m.replaying || nothingToWrite {
 		return nil
 	}
 	m.wantsFiller = false
-	return encodeSkipRecord(m.pendingSkips)
+	return encodeSkipRecord(m.unwrittenSkips)
 }
 
 // Snapshot implements sharedlog.StateMachine. There is no snapshot while an entry waits for a skip
@@ -396,7 +396,7 @@ func (m *machine[C, R]) Restore(snapshot []byte) error {
 		return m.stopped
 	}
 	m.setBase(snapshot)
-	m.panic, m.pendingSkips = nil, nil
+	m.panic, m.unwrittenSkips = nil, nil
 	return nil
 }
 
