@@ -21,14 +21,16 @@ import (
 )
 
 const (
-	// maxSlotBytes is several times the maximum size of a message between nodes, so that the
-	// entries of one message always fit into one slot.
+	// maxSlotBytes is several times the maximum size of a message between nodes. The entries of one
+	// message therefore always fit into one slot.
 	maxSlotBytes = 4 << 20
 
-	// confirmTimeout is how long writes wait after startup for the peers to confirm that they have
-	// no newer entries of this node's previous origin. The node may then continue that origin.
-	// Without the confirmation, it starts a new origin. Every stream position lists all origins, so
-	// that makes all positions permanently longer.
+	// confirmTimeout is how long writes wait after startup for a confirmation from the peers.
+	//
+	// An origin is the gossip log that a node appends its own entries to. A restarted node may
+	// continue its previous origin only if the peers confirm that they have no newer entries of
+	// that origin. Without the confirmation, the node starts a new origin. Every stream position
+	// lists all origins, so each new origin makes all positions permanently longer.
 	confirmTimeout = time.Second
 )
 

@@ -41,8 +41,7 @@ func scanObject(text string, knownNames []string, readValue func(s *scanner, nam
 	return nil
 }
 
-// errorf returns an error whose message ends with " at byte N". Some formats rely on that suffix to
-// complete their sentence, such as "invalid number that ends".
+// errorf returns an error whose message ends with " at byte N", where N is the current position.
 func (s *scanner) errorf(format string, args ...any) error {
 	return fmt.Errorf(format+" at byte %d", append(args, s.pos)...)
 }

@@ -161,6 +161,10 @@ func (t *tracker) sendOnce(ctx context.Context) error {
 	var wait time.Duration
 	for _, f := range t.files {
 		f.quietFor = quietTime
+		// The age is negative if the modification time is in the future, which happens if the file
+		// server's clock is ahead. A time slightly in the future counts as a recent change, but the
+		// wait is limited to quietTime. A time further in the future says nothing about recent
+		// writes, so it causes no wait.
 		if age := t.Now().Sub(f.info.ModTime()); age.Abs() < quietTime {
 			wait = max(wait, min(quietTime-age, quietTime))
 		}

@@ -16,8 +16,8 @@ type field struct {
 
 func (f field) isPattern() bool { return strings.Contains(f.name, "*") }
 
-// isPlainName reports whether the name refers to exactly one field. It returns false for a pattern and
-// for a keyword subfield.
+// isPlainName reports whether the field's name is neither a pattern nor ends with .keyword. Such a
+// name refers to exactly one field.
 func (f field) isPlainName() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
 
 // includes reports whether the field's name matches the given path followed by suffix, which is ""

@@ -52,7 +52,7 @@ type Pipeline struct {
 	aggregation *RangeAggregation // nil for a log query
 	env         Env
 
-	// If wantsAll is false, parsers extract only the wanted labels.
+	// If wantsAll is false, parsers extract only the labels that are listed in wanted.
 	wantsAll bool
 	wanted   []string
 

@@ -13,8 +13,9 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// Summary describes the result for the terminal and the report. All numbers are counted from the
-// actual runs. It lists verified properties only if the check has passed.
+// Summary describes the result for the terminal and the report. Its numbers count what happened in
+// the simulated runs and in the run with real processes. The summary lists the verified properties
+// only if the check has passed.
 func (r *Result) Summary() report.Section {
 	s := report.Section{
 		Title:   fmt.Sprintf("%s (%s workload)", r.Name(), r.workload),
@@ -71,9 +72,9 @@ func describeFaults(run *history.Run) (lines []string) {
 	return lines
 }
 
-// describeCut describes a cut between two groups, such as "n2 from n0 and n1". The cut maps each
-// receiver to the senders that cannot reach it. The smaller group comes first, except that the
-// store always comes last.
+// describeCut describes a network partition between two groups, such as "n2 from n0 and n1". The
+// given map lists, for each receiver, the senders that cannot reach that receiver. The description
+// names the smaller group first, except that the key-value store always comes last.
 func describeCut(cut map[string][]string) string {
 	receivers := slices.Sorted(maps.Keys(cut))
 	if len(receivers) == 0 {

@@ -30,8 +30,10 @@ const (
 	maxPrice         = 1<<53 - 1 // the largest integer that every JSON parser preserves
 )
 
-// A tooLargeError reports an attribute that exceeds a limit. It is used only for attributes that an
-// import can omit, because the bulk route adds the advice to skip the column.
+// A tooLargeError reports that a property of a listing exceeds a size limit. When the bulk route
+// gets this error, it advises the user to skip the column of the imported file that holds the
+// property. That advice only helps for an optional property, so required properties do not use this
+// type.
 type tooLargeError struct{ error }
 
 // Document is a listing in JSON. An empty property is the same as a missing one.
@@ -75,7 +77,7 @@ func DocumentOf(d *segment.Document) Document {
 	return document
 }
 
-// validate returns an error for the first attribute that is invalid.
+// validate returns an error for the first property that is invalid.
 func (d *Document) validate() error {
 	err := cmp.Or(
 		checkText("id", d.ID, 1, maxIDBytes),
@@ -139,7 +141,7 @@ func checkFields(fields map[string]string) error {
 	return nil
 }
 
-// checkText fails if an attribute has the wrong length, invalid UTF-8 or a control character.
+// checkText fails if a property has the wrong length, invalid UTF-8 or a control character.
 func checkText(name, text string, minBytes, maxBytes int) error {
 	switch {
 	case len(text) < minBytes:

@@ -27,13 +27,14 @@ type harnessRun struct {
 	wantOutput []string // substrings of the output
 }
 
-// maxConcurrentRuns limits concurrency. The runs are mostly idle, but their nodes must start within
-// 30 seconds.
+// maxConcurrentRuns limits how many runs execute at the same time. The runs are mostly idle, but
+// starting their nodes takes CPU time. The harness fails a run if a node does not start within 30
+// seconds, which could happen if all runs started together.
 const maxConcurrentRuns = 6
 
-// runAll executes the runs concurrently, and checks their exit codes and output. It returns the
-// directory of each run's report, relative to the directory store. The element is "" for a run
-// without a report.
+// runAll executes the runs concurrently, and checks their exit codes and output. The runs write
+// their reports under reportRoot. runAll returns the directory of each run's report, relative to
+// reportRoot, or "" for a run without a report.
 func runAll(t *testing.T, harness, reportRoot string, runs ...harnessRun) (reports []string) {
 	t.Helper()
 	outputs := make([]string, len(runs))

@@ -51,12 +51,15 @@ func (j *resizeJob) wait(ctx context.Context, timeout time.Duration) error {
 // cacheName returns the name of a size's file in the cache.
 func cacheName(id ID, width int) string { return fmt.Sprintf("%s-%d.jpg", id, width) }
 
-// Size returns a photo as a JPEG that is at most width pixels wide. A width of 0 returns the photo
-// as it is stored. Concurrent calls for a size that is not cached share one resize job.
+// Size returns a photo as a JPEG that is at most width pixels wide. If width is 0, Size returns the
+// photo as it is stored. Concurrent calls for a size that is not cached share one resize job.
 //
 // If the job is slow or fails, or if there are too many jobs, Size falls back to a smaller cached
-// size, and the result exact is false. Size returns ErrUnknown or ErrDeleted if the photo does not
-// exist. It returns ErrBusy if the album is overloaded and no smaller size is cached.
+// size. The second return value is true if the JPEG has the requested size, and false after such a
+// fallback.
+//
+// Size returns ErrUnknown or ErrDeleted if the photo does not exist. It returns ErrBusy if the
+// album is overloaded and no smaller size is cached.
 func (a *Album) Size(ctx context.Context, id ID, width int) (jpeg []byte, exact bool, err error) {
 	if _, err := a.find(ctx, id); err != nil {
 		return nil, false, err

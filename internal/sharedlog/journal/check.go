@@ -108,8 +108,8 @@ func isMapKey(t reflect.Type) bool {
 }
 
 // A valueChecker rejects values that encoding would alter. It is the set of struct pointers seen so
-// far, which lets it detect two pointers to the same struct. A nil valueChecker allows such
-// pointers.
+// far, which lets it detect two pointers to the same struct. A nil valueChecker skips that check,
+// and only checks strings.
 type valueChecker map[sharedPointer]bool
 
 type sharedPointer struct {
@@ -125,6 +125,9 @@ type valueError struct{ path, problem string }
 // bytes. If the value is a state, checkValue also rejects two pointers to the same struct, which
 // would be decoded as two separate structs. The value must not have cycles.
 func checkValue(value any, k kind) error {
+	// A nil checker allows two pointers to the same struct. They are a problem only in a state,
+	// where an update through one pointer is visible through the other until a restart separates
+	// them.
 	var checker valueChecker
 	if k == stateKind {
 		checker = valueChecker{}
@@ -169,6 +172,7 @@ func (c valueChecker) checkPointer(v reflect.Value) *valueError {
 		return nil
 	}
 	t := v.Type().Elem()
+	// If c is nil, the check for shared pointers is turned off.
 	if c != nil && t.Kind() == reflect.Struct && t.Size() > 0 && !encodesItself(t) {
 		pointer := sharedPointer{v.Pointer(), t}
 		if c[pointer] {

@@ -179,6 +179,8 @@ func (m *machine[C, R]) addCommand(e entry) {
 		m.firstCommandTime.Store(min(e.time, time.Now().UnixNano()))
 	}
 	if ids, ok := decodeSkipRecord(e.data); ok {
+		// If this is the skip record that withdrawAfterPanic scheduled, the entry that panicked is
+		// now withdrawn. The requests that wait for the entries of that slot read this flag.
 		if m.panic != nil && slices.Equal(ids, m.unwrittenSkips) {
 			m.panic.withdrawn = true
 		}
@@ -187,10 +189,13 @@ func (m *machine[C, R]) addCommand(e entry) {
 		}
 		return
 	}
+	// A change has arrived instead of a skip record, so the entry that panicked was not withdrawn.
 	if m.panic != nil {
 		m.stop(m.panic.skipAdviceError(m.skipVarIDs))
 		return
 	}
+	// The operator asked to skip this entry. A skip record must tell the other processes to do the
+	// same.
 	if m.replaying && len(m.skipVarIDs) > 0 && m.skipVarIDs[e.id()] {
 		e.skipped = true
 		m.unwrittenSkips = append(m.unwrittenSkips, e.id())
