@@ -37,6 +37,10 @@ func keysUnder(t *testing.T, storeURL, prefix string) []string {
 	return keys
 }
 
+// backedUpItems returns the items that backUpChatAndPay writes to a service's log, in the form that
+// mustRun returns. The two items are the service's name and the word "second".
+func backedUpItems(service string) string { return service + " second" }
+
 func TestRestoreUnderAnotherPrefix(t *testing.T) {
 	etcd := newEtcd(t)
 	archive, dir := backUpChatAndPay(t, etcd), t.TempDir()
@@ -46,8 +50,9 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 		if _, err := runService(t, "file", filepath.Join(dir, service), service); err == nil {
 			t.Errorf("%s starts without STORE on the restored directory", service)
 		}
-		if got := mustRun(t, etcd+"/restored", filepath.Join(dir, service), service); got != service+" second" {
-			t.Errorf("%s has the items %q, want the two that were backed up", service, got)
+		got := mustRun(t, etcd+"/restored", filepath.Join(dir, service), service)
+		if want := backedUpItems(service); got != want {
+			t.Errorf("%s has the items %q, want %q", service, got, want)
 		}
 	}
 }
@@ -173,7 +178,7 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 				continue
 			}
 			got, err := runService(t, etcd+prefix, t.TempDir(), service)
-			restored := err == nil && got == service+" second"
+			restored := err == nil && got == backedUpItems(service)
 			rejected := err != nil && strings.Contains(err.Error(), "is not complete")
 			if !restored && !rejected {
 				t.Errorf("write %d: %s on another machine has %q, %v; "+
@@ -183,7 +188,7 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 		runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "is not complete")
 		restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
 		for _, service := range []string{"chat", "pay"} {
-			if got := mustRun(t, etcd+prefix, filepath.Join(dir, service), service); got != service+" second" {
+			if got := mustRun(t, etcd+prefix, filepath.Join(dir, service), service); got != backedUpItems(service) {
 				t.Errorf("write %d: after the second attempt %s has %q, want both items", write, service, got)
 			}
 		}
@@ -212,7 +217,7 @@ func TestRestoreTakesOver(t *testing.T) {
 	if got, err := openStore(t, etcd+"/new", "", "pay").Setting(t.Context(), "stale", "new"); got != "new" {
 		t.Errorf("Setting() = %q, %v; want \"new\", because the first restore's value was removed", got, err)
 	}
-	if got := mustRun(t, etcd+"/new", t.TempDir(), "pay"); got != "pay second" {
+	if got := mustRun(t, etcd+"/new", t.TempDir(), "pay"); got != backedUpItems("pay") {
 		t.Errorf("pay has the items %q, want \"pay second\"", got)
 	}
 }

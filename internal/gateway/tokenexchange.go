@@ -32,9 +32,10 @@ func (rt *Router) warnAboutTokens(logger *slog.Logger) {
 	for _, p := range rt.proxies {
 		isApp := p.Upstream != nil && p.Name != authName
 		if isApp && p.Auth != AuthNone && !p.PassTokenSet && rt.Sessions.Verify != nil {
-			logger.Warn("this app receives a token with which it can act as its visitors at the "+
-				"services, such as to read their chats and spend their money; "+
-				`set "pass_token" on its route to false, or to true if it needs that`, "route", p.Name)
+			logger.Warn("this app receives a token for each visitor, so it can read their chats "+
+				"and spend their money; "+
+				`set "pass_token" on its route to false, or to true if the app must call the `+
+				"services on behalf of its visitors", "route", p.Name)
 		}
 	}
 }

@@ -205,7 +205,8 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		want := source.add(10, "t")
 		advance(5 * time.Second)
 		if got := third.List()[0]; !first.holdsLease() || countHolders() != 1 || got.LastEventID != want[9] {
-			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered",
+			t.Errorf("the first process holds the lease: %v, holders: %d, third.List() = %+v; "+
+				"want true, 1, and the last event delivered",
 				first.holdsLease(), countHolders(), got)
 		}
 		testcheck.NoError(t, first.Close())
@@ -243,22 +244,26 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		oldHolder := open(t, slowClockConfig)
 		create(t, oldHolder, "k", "http://a.example/")
 		want := source.add(10, "t")
-		advance(30 * time.Second) // until a has saved its progress
+		advance(30 * time.Second) // until oldHolder has saved its progress
+		// Closing the gate blocks oldHolder's reads and writes of the log.
 		healPartition := logAccess.close()
 		newHolder := open(t, configFor(engine, source, r))
 		advance(2 * leaseTTL)
 		want = append(want, source.add(10, "t")...)
-		advance(writeTimeout / 2) // a is now blocked saving its progress
+		advance(writeTimeout / 2) // oldHolder is now blocked saving its progress
 		if !oldHolder.holdsLease() || !newHolder.holdsLease() {
-			t.Fatalf("holdsLease() = %v for a and %v for b, want both true", oldHolder.holdsLease(), newHolder.holdsLease())
+			t.Fatalf("holdsLease() = %v for the old holder and %v for the new one, want both true",
+				oldHolder.holdsLease(), newHolder.holdsLease())
 		}
-		if n := len(r.requests()); n < 30 {
-			t.Errorf("%d requests, want every one of the last ten events twice", n)
+		// The first ten events were delivered once. Both holders have delivered the next ten.
+		const minRequests = 10 + 2*10
+		if n := len(r.requests()); n < minRequests {
+			t.Errorf("%d requests, want at least %d", n, minRequests)
 		}
 		healPartition()
 		advance(time.Minute)
 		if oldHolder.holdsLease() || !newHolder.holdsLease() || oldHolder.discardedReports.Load() == 0 {
-			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, "+
+			t.Errorf("after the partition: holdsLease() = %v for the old holder and %v for the new one, "+
 				"%d reports discarded; want false, true and some",
 				oldHolder.holdsLease(), newHolder.holdsLease(), oldHolder.discardedReports.Load())
 		}

@@ -190,11 +190,11 @@ var escapes = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f])|.)`
 func (s *scanner) unescape(quoted string) (string, error) {
 	var decoded string
 	if json.Unmarshal([]byte(quoted), &decoded) != nil {
-		return "", s.errorf("invalid escape sequence in the string that ends")
+		return "", fmt.Errorf("invalid escape sequence in the string that ends at byte %d", s.pos)
 	}
 	for _, match := range escapes.FindAllStringSubmatch(quoted, -1) {
 		if match[1] != "" {
-			return "", s.errorf("unpaired surrogate in the string that ends")
+			return "", fmt.Errorf("unpaired surrogate in the string that ends at byte %d", s.pos)
 		}
 	}
 	return decoded, nil
@@ -209,7 +209,7 @@ func (s *scanner) readNumber() (string, error) {
 	}
 	number := s.text[start:s.pos]
 	if !json.Valid([]byte(number)) {
-		return "", s.errorf("invalid number that ends")
+		return "", fmt.Errorf("invalid number that ends at byte %d", s.pos)
 	}
 	return number, nil
 }

@@ -224,7 +224,7 @@ func (s *scanner) readActor(into *string) error {
 func (s *scanner) readNonEmpty(into *string) (err error) {
 	*into, err = s.readString()
 	if err == nil && *into == "" {
-		err = s.errorf("empty string that ends")
+		err = fmt.Errorf("empty string that ends at byte %d", s.pos)
 	}
 	return err
 }

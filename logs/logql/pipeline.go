@@ -79,7 +79,9 @@ type Pipeline struct {
 	rendered []renderResult
 	result   []ResultLabel
 
-	template *template.Template // has the functions of this pipeline; created on first use
+	// template runs the query's templates. Its template functions are bound to this Pipeline, so it
+	// cannot be shared. bindTemplate creates it on first use.
+	template *template.Template
 	regexps  map[string]sizedRegexp
 }
 
@@ -90,7 +92,8 @@ func NewPipeline(q *LogQuery, env Env) *Pipeline {
 
 // NewSampler returns a pipeline that produces the samples for a range aggregation.
 func NewSampler(r *RangeAggregation, env Env) *Pipeline {
-	if r.Op == "absent_over_time" { // This function ignores the labels of its samples.
+	// absent_over_time ignores the labels of its samples, so an empty grouping drops them all.
+	if r.Op == "absent_over_time" {
 		ungrouped := *r
 		ungrouped.Grouping = &Grouping{}
 		r = &ungrouped

@@ -331,14 +331,21 @@ func TestMalformedBankReadsAreInvalid(t *testing.T) {
 // If the search over all accounts exceeds its limits, each account is searched separately, and a
 // violation in one account is still found.
 func TestBankSearchIsBounded(t *testing.T) {
-	var timeouts strings.Builder // the search must try every subset of these transfers
+	// In a script, "lose" marks a request that times out. Such a transfer may or may not have taken
+	// effect, so the search must try every subset of these transfers.
+	var timedOutTransfers strings.Builder
 	for i := range 60 {
-		from, to, amount := 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9 // two different accounts other than 0
-		fmt.Fprintf(&timeouts, "n1/%d lose transfer %d %d %d %d\n", i, i, from, to, amount)
+		// Each transfer is between two of the accounts 1 to 7. The distance from the source to the
+		// destination is 1 to 6, wrapping around after account 7, so the two always differ.
+		distance := 1 + (i/7)%6
+		from, to := 1+i%7, 1+(i+distance)%7
+		amount := 1 + i%9
+		// Client i sends request i to n1.
+		fmt.Fprintf(&timedOutTransfers, "n1/%d lose transfer %d %d %d %d\n", i, i, from, to, amount)
 	}
-	timeouts.WriteString("n1/60 lose transfer 60 0 1 5\n")
-	// The effect of transfer 60 on account 0 appears in one read, and disappears in the next.
-	run := bankScript(timeouts.String() +
+	timedOutTransfers.WriteString("n1/60 lose transfer 60 0 1 5\n")
+	// Transfer 60 takes 5 from account 0. That effect appears in one read, and disappears in the next.
+	run := bankScript(timedOutTransfers.String() +
 		"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\n" +
 		"final\nn1 read 0-1 2+1\nn2 read 0-1 2+1")
 	r := wantVerdict(t, run, Options{}, False, "account 0 is not linearizable: at ")

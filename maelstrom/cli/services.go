@@ -110,14 +110,17 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 	durationVar(set, &o.Recovery, time.Second, "recovery",
 		"wait at most this many `SECONDS` for the nodes to agree after the last fault")
 	durationVar(set, &o.Patience, time.Second, "patience",
-		"minimum timeout of a write in `SECONDS`, at most 2; after a timeout the writer tries another node")
+		"each write gets a random timeout between this many `SECONDS` and 2 seconds;\n"+
+			"after a timeout, the writer tries another node")
 	set.Uint64Var(&o.Seed, "seed", 0, "`SEED` for the operations and the faults (default the current time)")
 	set.StringVar(&o.Binary, "bin", "",
 		"`PATH` of the service's binary, or for market a directory with all six binaries\n"+
 			"(default: build them from the repository in the current directory)")
 	set.Var(&storeFlag{options: o}, "store",
-		"`NAME` of the service's store: file, postgres, etcd or dynamodb (default etcd for pay, otherwise file);\n"+
-			`any other value sets the directory for reports (default "store"); repeat the option to set both`)
+		"`NAME` of the service's store: file, postgres, etcd or dynamodb\n"+
+			"(default etcd for pay, and file for the other services).\n"+
+			`Any other value is the directory for reports (default "store").`+"\n"+
+			"To set both, give the option twice, as in --store etcd --store reports")
 	return set
 }
 

@@ -1,6 +1,8 @@
 package shrink
 
 import (
+	"time"
+
 	"dongne/internal/sim"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
@@ -30,18 +32,18 @@ func (r *shrinker) simplifyLatencies() {
 func observedLatencies(events []history.Event) (latencies []simulate.Late) {
 	type link struct{ from, to string }
 	count := map[link]uint64{}
-	sent := map[int64]simulate.Late{} // by message ID; Latency holds the send time
+	messages := map[int64]sim.Message{} // by message ID
+	sentAt := map[int64]time.Duration{} // by message ID
 	for _, e := range events {
 		switch {
 		case history.IsClient(e.Src) || history.IsClient(e.Dest):
 		case e.Received:
-			l := sent[e.ID]
-			l.Latency = e.Time - l.Latency // the arrival time minus the send time
-			latencies = append(latencies, l)
+			latency := e.Time - sentAt[e.ID]
+			latencies = append(latencies, simulate.Late{Message: messages[e.ID], Latency: latency})
 		default:
 			key := link{e.Src, e.Dest}
-			message := sim.Message{From: e.Src, To: e.Dest, Number: count[key]}
-			sent[e.ID] = simulate.Late{Message: message, Latency: e.Time}
+			messages[e.ID] = sim.Message{From: e.Src, To: e.Dest, Number: count[key]}
+			sentAt[e.ID] = e.Time
 			count[key]++
 		}
 	}

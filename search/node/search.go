@@ -212,8 +212,10 @@ const (
 // targetShards returns the shards that may have matches.
 func (n *Node) targetShards(s *Search) ([]shardTarget, Coverage) {
 	t, regions := n.activeTable(), s.Regions
-	if s.Near != nil && s.Near.Km <= maxFlatKm && regions == nil {
-		regions = []string{}
+	searchAll := regions == nil
+	if searchAll && s.Near != nil && s.Near.Km <= maxFlatKm {
+		// Search only the regions that may overlap the circle. If there are none, no shard is needed.
+		searchAll = false
 		n.log.Read(func() {
 			for _, e := range n.state.Extents {
 				if e.overlaps(s.Near) {
@@ -228,7 +230,7 @@ func (n *Node) targetShards(s *Search) ([]shardTarget, Coverage) {
 	}
 	var targets []shardTarget
 	for i, key := range t.keys {
-		if needed[i] || regions == nil {
+		if needed[i] || searchAll {
 			targets = append(targets, shardTarget{key: key, nodes: t.Table.Shards[i].Nodes})
 		}
 	}

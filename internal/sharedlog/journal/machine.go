@@ -48,15 +48,19 @@ type machine[C, R any] struct {
 	entries []entry
 	next    int
 
-	replaying      bool            // startup has not yet read the entire log
-	skipVarIDs     map[string]bool // the IDs in JOURNAL_SKIP
-	unwrittenSkips []string        // IDs that this process must still write a skip record for
-	pendingSince   time.Time       // when the replay ended; unwrittenSkips have waited since then
-	wantsFiller    bool            // the compactor wants a slot without an entry
-	panic          *applyPanic     // the panic of entries[next], if any
-	stopped        error           // why no entry will be applied again
-	unreadable     error           // the machine stopped because it cannot decode an entry
-	staleBase      bool            // the machine stopped because base includes a skipped entry
+	// skipVarIDs has the IDs of the entries that the operator listed in JOURNAL_SKIP.
+	skipVarIDs map[string]bool
+	// unwrittenSkips has the IDs of the entries for which this process must still write a skip
+	// record. They come from JOURNAL_SKIP, or from withdrawAfterPanic.
+	unwrittenSkips []string
+
+	replaying    bool        // startup has not yet read the entire log
+	pendingSince time.Time   // when the replay ended; unwrittenSkips have waited since then
+	wantsFiller  bool        // the compactor wants a slot without an entry
+	panic        *applyPanic // the panic of entries[next], if any
+	stopped      error       // why no entry will be applied again
+	unreadable   error       // the machine stopped because it cannot decode an entry
+	staleBase    bool        // the machine stopped because base includes a skipped entry
 
 	// The compactor's goroutine reads these fields.
 	bytesSinceBase   atomic.Int64 // total size of the commands since base
