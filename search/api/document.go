@@ -32,8 +32,7 @@ const (
 
 // A tooLargeError reports that a property of a listing exceeds a size limit. When the bulk route
 // gets this error, it advises the user to skip the column of the imported file that holds the
-// property. That advice only helps for an optional property, so required properties do not use this
-// type.
+// property. This type is therefore used only for properties that an import can omit.
 type tooLargeError struct{ error }
 
 // Document is a listing in JSON. An empty property is the same as a missing one.
