@@ -117,7 +117,7 @@ func (s titleSource) load() (titles []string, err error) {
 		return nil, fmt.Errorf("%s is not valid UTF-8", s.File)
 	}
 	// Skip titles with very long words, because dongne truncates such words and the peers do not.
-	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.WordRunesMax }
+	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.MaxWordRunes }
 	for line := range strings.Lines(string(data)) {
 		title := dropRepeatedWords(keepPortableWords(string(text.Fold(nil, line))))
 		if title != "" && len(title) <= maxTitleBytes && !slices.ContainsFunc(splitWords(title), isTooLong) {

@@ -112,7 +112,7 @@ func (s webhookSource) render(e *event, position string) (outbox.Event, bool, er
 	if err != nil || len(users) == 0 {
 		return outbox.Event{}, false, err
 	}
-	text = outbox.Storable(truncateText(text))
+	text = outbox.ReplaceNUL(truncateText(text))
 	data := unseenData{Room: m.Room, Message: m.ID, From: m.From, Text: text, Users: users}
 	cloudEvent := webhook.NewCloudEvent(m.ID, "/chat/rooms/"+m.Room, UnseenType, m.ID, m.At, data)
 	body, err := json.Marshal(cloudEvent)

@@ -159,7 +159,7 @@ func (d *decoder) readUserMaps(r *room) {
 func readUserMap[V any](d *decoder, readValue func() V) userMap[V] {
 	m := make(userMap[V], d.Count(2*minNumberBytes))
 	for i := range m {
-		m[i].number = uint32(d.Below(len(d.state.usersByNumber)))
+		m[i].number = uint32(d.UvarintBelow(len(d.state.usersByNumber)))
 		m[i].value = readValue()
 	}
 	return m

@@ -83,7 +83,7 @@ func summarize(version string, about, marks sectionReader) (*Summary, error) {
 	s := &Summary{Version: version, ValidFrom: about.Text()}
 	regions := 0
 	for range about.Count(2) { // a layer needs at least 2 bytes
-		l := Layer{Name: about.Text(), Regions: about.Below(math.MaxInt32)}
+		l := Layer{Name: about.Text(), Regions: about.UvarintBelow(math.MaxInt32)}
 		s.Layers = append(s.Layers, l)
 		regions += l.Regions
 	}
@@ -145,7 +145,7 @@ func readLayers(r sectionReader, summaries []Layer) []region.Layer {
 			layers[i].Regions[n] = region.Region{
 				ID:         r.Text(),
 				Name:       r.Text(),
-				Parent:     int32(r.Below(parents+1)) - 1,
+				Parent:     int32(r.UvarintBelow(parents+1)) - 1,
 				Properties: r.Text(),
 			}
 		}
@@ -160,8 +160,8 @@ func readArcs(r sectionReader, regions int) []region.Arc {
 	arcs := make([]region.Arc, r.Count(minArcBytes))
 	var x, y int64
 	for i := range arcs {
-		left, right := r.Below(regions+1), r.Below(regions+1) // index + 1, or 0 for no region
-		n := r.Below(len(points) + 1)                         // the number of points in this arc
+		left, right := r.UvarintBelow(regions+1), r.UvarintBelow(regions+1) // index + 1, or 0 for no region
+		n := r.UvarintBelow(len(points) + 1)                                // the number of points in this arc
 		for j := range n {
 			x, y, zooms[j] = x+r.Varint(), y+r.Varint(), r.Byte()
 			if x != int64(int32(x)) || y != int64(int32(y)) {

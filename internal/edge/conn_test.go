@@ -35,7 +35,7 @@ type testServer struct {
 }
 
 func (srv *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if refusal := Refused(r); refusal != nil {
+	if refusal := RejectionReason(r); refusal != nil {
 		if refusal.Status == http.StatusMethodNotAllowed {
 			w.Header().Set("Allow", Allow)
 		}
@@ -502,7 +502,7 @@ func TestRefusedOfUnscannedRequests(t *testing.T) {
 	for _, c := range []struct {
 		method string
 		header http.Header
-		want   *Refusal
+		want   *RequestError
 	}{
 		{"GET", http.Header{}, nil},
 		{"TRACE", http.Header{}, methodNotAllowed},
@@ -513,7 +513,7 @@ func TestRefusedOfUnscannedRequests(t *testing.T) {
 		{"GET", http.Header{refusedField: {"forged"}}, reservedField},
 	} {
 		r := &http.Request{ProtoMajor: 2, Method: c.method, RequestURI: "/", Host: "a", Header: c.header}
-		if got := Refused(r); got != c.want {
+		if got := RejectionReason(r); got != c.want {
 			t.Errorf("Refused(%s %v) = %v, want %v", c.method, c.header, got, c.want)
 		}
 	}

@@ -97,33 +97,35 @@ const (
 	maxLengthDigits   = 19
 )
 
-// A Refusal is an error that describes why a request was rejected. All requests share the same
+// A RequestError is an error that describes why a request was rejected. All requests share the same
 // Refusal values, so do not modify them.
-type Refusal struct {
+type RequestError struct {
 	Status int    // 400, 405, 417, 431 or 505
 	Code   string // a stable identifier, such as "obs-fold"
 	Detail string // a human-readable explanation
 }
 
 // Error returns r.Detail.
-func (r *Refusal) Error() string { return r.Detail }
+func (r *RequestError) Error() string { return r.Detail }
 
-func badRequest(code, detail string) *Refusal { return &Refusal{http.StatusBadRequest, code, detail} }
+func badRequest(code, detail string) *RequestError {
+	return &RequestError{http.StatusBadRequest, code, detail}
+}
 
 // The reasons for which the scanner rejects a request.
 var (
 	badMethod = badRequest("bad-method",
 		"the method must be 1 to 32 uppercase letters, underscores or hyphens")
-	methodNotAllowed = &Refusal{405, "method-not-allowed", "CONNECT and TRACE are not supported"}
+	methodNotAllowed = &RequestError{405, "method-not-allowed", "CONNECT and TRACE are not supported"}
 	badRequestLine   = badRequest("bad-request-line",
 		"the request line must be a method, a target and a version, separated by single spaces")
 	badTarget      = badRequest("bad-target", "the request target is malformed")
 	nonASCIITarget = badRequest("bad-target",
 		"non-ASCII characters in the URL must be percent-encoded; with curl, use -G --data-urlencode")
 	badVersion     = badRequest("bad-version", "the HTTP version is malformed")
-	unknownVersion = &Refusal{505, "unsupported-version", "only HTTP/1.0 and HTTP/1.1 are supported"}
-	headTooLarge   = &Refusal{431, "head-too-large", "the request line and headers exceed 64 KiB"}
-	tooManyFields  = &Refusal{431, "too-many-fields", "the request has more than 100 header fields"}
+	unknownVersion = &RequestError{505, "unsupported-version", "only HTTP/1.0 and HTTP/1.1 are supported"}
+	headTooLarge   = &RequestError{431, "head-too-large", "the request line and headers exceed 64 KiB"}
+	tooManyFields  = &RequestError{431, "too-many-fields", "the request has more than 100 header fields"}
 	bareLF         = badRequest("bare-lf", "a line ends with LF instead of CRLF")
 	bareCR         = badRequest("bare-cr", "a line contains a CR that is not followed by LF")
 	obsFold        = badRequest("obs-fold",
@@ -153,7 +155,7 @@ var (
 		"the request has more than one Authorization header")
 	duplicateField = badRequest("duplicate-field",
 		"the request repeats a header that may appear only once")
-	badExpect  = &Refusal{417, "bad-expect", "the only supported value of Expect is 100-continue"}
+	badExpect  = &RequestError{417, "bad-expect", "the only supported value of Expect is 100-continue"}
 	badTrailer = badRequest("bad-trailer",
 		"a trailer field is malformed or is not allowed in a trailer")
 	trailerTooLarge = badRequest("trailer-too-large", "the trailer section is too large")
@@ -165,7 +167,7 @@ var (
 
 // refusals lists the reasons for which the scanner can reject a head. The substitute head contains
 // only the reason's Detail, which Refused looks up in this list.
-var refusals = [...]*Refusal{
+var refusals = [...]*RequestError{
 	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion,
 	unknownVersion, headTooLarge, tooManyFields, bareLF, bareCR, obsFold, badFieldName,
 	spaceBeforeColon, badFieldValue, missingHost, duplicateHost, badHost, hostMismatch, badLength,
@@ -178,10 +180,10 @@ const (
 	refusedFieldLower = "edge-refused"
 )
 
-// Refused returns the reason why a request must be rejected, or nil. A handler behind [Listener]
+// RejectionReason returns the reason why a request must be rejected, or nil. A handler behind [Listener]
 // must call it before anything else, and respond with the reason's status. If that status is 405,
 // the response also needs an Allow header with the value [Allow].
-func Refused(r *http.Request) *Refusal {
+func RejectionReason(r *http.Request) *RequestError {
 	if reasons := r.Header[refusedField]; reasons != nil {
 		for _, refusal := range refusals {
 			if refusal.Detail == reasons[0] {

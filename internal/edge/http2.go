@@ -27,7 +27,7 @@ func (s *scanner) scanPreface(b []byte) int {
 // in that form. In HTTP/2, net/http accepts values that would mean something else in HTTP/1.1, such
 // as a space in the method or the query. It does reject CR and LF, so no value can add a line to
 // the head that is built here.
-func checkHTTP2(r *http.Request) *Refusal {
+func checkHTTP2(r *http.Request) *RequestError {
 	var head bytes.Buffer
 	fmt.Fprintf(&head, "%s %s HTTP/1.1\r\n", r.Method, r.RequestURI)
 	// r.Host comes from the pseudo-header :authority. If the client also sent an equal Host header,

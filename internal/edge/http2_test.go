@@ -130,7 +130,7 @@ func (srv *testServer) dialAndFinish(t *testing.T, data string) net.Conn {
 func TestHTTP2MayRepeatAuthorityInHost(t *testing.T) {
 	r := &http.Request{ProtoMajor: 2, Method: "GET", RequestURI: "/", Host: "a",
 		Header: http.Header{"Host": {"a"}}}
-	if got := Refused(r); got != nil {
+	if got := RejectionReason(r); got != nil {
 		t.Errorf("Refused = %v, want nil", got)
 	}
 }

@@ -53,7 +53,7 @@ func Path(method, target string) (string, error) {
 }
 
 // extractPath returns the path of a request target, still encoded.
-func extractPath(target string) (string, *Refusal) {
+func extractPath(target string) (string, *RequestError) {
 	raw, _, _ := strings.Cut(target, "?")
 	if raw != "" && raw[0] != '/' {
 		n := schemeLen([]byte(raw))
@@ -70,7 +70,7 @@ func extractPath(target string) (string, *Refusal) {
 }
 
 // decodePath percent-decodes a path once, and rejects forbidden bytes.
-func decodePath(raw string) (string, *Refusal) {
+func decodePath(raw string) (string, *RequestError) {
 	path := raw
 	if strings.IndexByte(raw, '%') >= 0 {
 		var b strings.Builder
@@ -117,7 +117,7 @@ func decodePath(raw string) (string, *Refusal) {
 }
 
 // checkSegments rejects empty segments and dot segments in a decoded path.
-func checkSegments(path string) *Refusal {
+func checkSegments(path string) *RequestError {
 	for rest := path[1:]; ; {
 		segment, after, more := strings.Cut(rest, "/")
 		name, _, hasParameters := strings.Cut(segment, ";")

@@ -71,7 +71,7 @@ func TestPath(t *testing.T) {
 		{"http://h//a", "", "path-empty-segment"},
 	} {
 		got, err := Path("GET", c.target)
-		var refused *Refusal
+		var refused *RequestError
 		errors.As(err, &refused)
 		code := ""
 		if refused != nil {

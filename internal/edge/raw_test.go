@@ -43,7 +43,7 @@ func TestRawPath(t *testing.T) {
 	} {
 		got, err := RawPath(c.target)
 		code := ""
-		if refused, ok := errors.AsType[*Refusal](err); ok {
+		if refused, ok := errors.AsType[*RequestError](err); ok {
 			code = refused.Code
 		}
 		if got != c.want || code != c.code {

@@ -47,7 +47,7 @@ type span struct{ from, to int }
 // method net/http has seen by then, scanner.substitute can extend it to a valid head.
 type scanner struct {
 	state   state
-	refused *Refusal // once set, scanning stops
+	refused *RequestError // once set, scanning stops
 
 	method    [maxMethodBytes]byte
 	methodLen int
@@ -112,7 +112,7 @@ func (s *scanner) step(b []byte) int {
 }
 
 // refuse records the reason for a rejection and returns 0, so that no more bytes are passed on.
-func (s *scanner) refuse(r *Refusal) int {
+func (s *scanner) refuse(r *RequestError) int {
 	s.refused = r
 	return 0
 }
@@ -151,7 +151,7 @@ func (s *scanner) methodIs(method string) bool { return string(s.method[:s.metho
 
 // nextLine returns the next line of b without its CRLF, and the offset after the CRLF. The offset
 // is 0 if the line is incomplete.
-func (s *scanner) nextLine(b []byte) (line []byte, end int, refused *Refusal) {
+func (s *scanner) nextLine(b []byte) (line []byte, end int, refused *RequestError) {
 	i := bytes.IndexByte(b[s.searched:], '\n')
 	if i < 0 {
 		s.searched = len(b)
@@ -198,7 +198,7 @@ func (s *scanner) scanHead(b []byte) int {
 
 // checkRequestLine validates the rest of the request line after the method: the target and the
 // version.
-func (s *scanner) checkRequestLine(line []byte) *Refusal {
+func (s *scanner) checkRequestLine(line []byte) *RequestError {
 	space := bytes.IndexByte(line, ' ')
 	if space <= 0 {
 		return badRequestLine // includes HTTP/0.9, which has no version
@@ -225,7 +225,7 @@ func (s *scanner) checkRequestLine(line []byte) *Refusal {
 
 // checkTarget validates a request target. It accepts the origin form, the absolute form with http
 // or https, and "*" for OPTIONS.
-func (s *scanner) checkTarget(target []byte) *Refusal {
+func (s *scanner) checkTarget(target []byte) *RequestError {
 	for _, c := range target {
 		if c == '\t' {
 			return badRequestLine
@@ -267,7 +267,7 @@ func (s *scanner) checkTarget(target []byte) *Refusal {
 }
 
 // splitField returns the name and the trimmed value of a header line.
-func splitField(line []byte) (name, value []byte, refused *Refusal) {
+func splitField(line []byte) (name, value []byte, refused *RequestError) {
 	if line[0] == ' ' || line[0] == '\t' {
 		return nil, nil, obsFold
 	}
@@ -293,7 +293,7 @@ func splitField(line []byte) (name, value []byte, refused *Refusal) {
 }
 
 // checkField validates one header line. b is the entire head, of which the line is a part.
-func (s *scanner) checkField(b, line []byte) *Refusal {
+func (s *scanner) checkField(b, line []byte) *RequestError {
 	name, value, refused := splitField(line)
 	if refused != nil {
 		return refused
@@ -333,8 +333,8 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 // checkSingleField records a field that may occur only once. It returns ifDuplicate if the field
 // has already occurred, and ifInvalid if valid is false.
 func (s *scanner) checkSingleField(
-	field fieldSet, ifDuplicate *Refusal, valid bool, ifInvalid *Refusal,
-) *Refusal {
+	field fieldSet, ifDuplicate *RequestError, valid bool, ifInvalid *RequestError,
+) *RequestError {
 	if s.seenFields&field != 0 {
 		return ifDuplicate
 	}
@@ -348,7 +348,7 @@ func (s *scanner) checkSingleField(
 // checkOtherField validates the fields that do not affect framing but must still be unambiguous.
 // Most of them are only checked for duplicates, and can have any value. For those, the last two
 // arguments of checkSingleField are valid = true and ifInvalid = nil.
-func (s *scanner) checkOtherField(name, value []byte) *Refusal {
+func (s *scanner) checkOtherField(name, value []byte) *RequestError {
 	switch len(name) {
 	case len("expect"):
 		if equalsLower(name, "expect") {
@@ -402,7 +402,7 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 
 // finishHead checks the head's fields against each other, and selects the next state from the
 // body's framing.
-func (s *scanner) finishHead(b []byte) *Refusal {
+func (s *scanner) finishHead(b []byte) *RequestError {
 	chunked := s.seenFields&hasEncoding != 0
 	sized := s.seenFields&hasLength != 0
 	switch {

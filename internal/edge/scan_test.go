@@ -345,7 +345,7 @@ func TestSubstituteIsARequest(t *testing.T) {
 			t.Errorf("%q becomes %q, which ReadRequest rejects: %v", r.bytes, stream, err)
 			continue
 		}
-		if got := Refused(req); got == nil || got.Code != r.code || !req.Close {
+		if got := RejectionReason(req); got == nil || got.Code != r.code || !req.Close {
 			t.Errorf("%q becomes %q: Refused = %v, Close %v; want %q and true",
 				r.bytes, stream, got, req.Close, r.code)
 		}

@@ -215,7 +215,7 @@ func parseChunkSize(line []byte) (n int64, ok bool) {
 }
 
 // checkTrailerHeader validates the value of a Trailer header. It returns nil if all names are allowed.
-func checkTrailerHeader(value []byte) *Refusal {
+func checkTrailerHeader(value []byte) *RequestError {
 	for name := range bytes.SplitSeq(value, []byte(",")) {
 		name = trim(name)
 		if len(name) > 0 && !allowedInTrailer(name) {

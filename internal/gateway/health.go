@@ -221,7 +221,7 @@ func (p *Proxy) checkHealth(base *url.URL, path string) error {
 	ctx, cancel := context.WithTimeout(p.ctx, checkInterval)
 	defer cancel()
 	if path == "" {
-		return p.pool.Reach(ctx, base)
+		return p.pool.CheckReachable(ctx, base)
 	}
 	response, _, err := fetch(ctx, p.pool, base.JoinPath(path), nil, maxDrainBytes)
 	if response == nil {

@@ -127,7 +127,7 @@ func (h *virtualHost) matchRaw(r *http.Request, pathErr error) (*Proxy, error) {
 		return nil, pathErr
 	}
 	if !proxy.RawPaths {
-		rejection, _ := errors.AsType[*edge.Refusal](pathErr)
+		rejection, _ := errors.AsType[*edge.RequestError](pathErr)
 		return nil, serve.Problem(http.StatusBadRequest, rejection.Code,
 			`%v; to forward such paths, set "raw_paths": true on the route`, pathErr)
 	}

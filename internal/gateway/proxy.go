@@ -137,7 +137,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 			w.WriteHeader(http.StatusFound)
 			return nil
 		}
-		decision = p.router.Control().Route(p.Name).Unswitched(stickyKey)
+		decision = p.router.Control().Route(p.Name).DecideIgnoringSwitch(stickyKey)
 	}
 	return p.forward(&proxyRequest{proxy: p, w: w, r: r, decision: decision, subject: caller.User})
 }

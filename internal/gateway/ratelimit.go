@@ -52,7 +52,7 @@ func (p *Proxy) checkRates(w http.ResponseWriter, r *http.Request, subject strin
 // client's address has exceeded the limit.
 func (rt *Router) limitRefresh(r *http.Request) error {
 	address, _ := netip.ParseAddr(clientAddress(r))
-	result := rt.limiter.Take1(time.Now(), refreshPolicyIndex, rt.limiter.AddressKey(address))
+	result := rt.limiter.TakeOne(time.Now(), refreshPolicyIndex, rt.limiter.AddressKey(address))
 	if result.Allowed {
 		return nil
 	}

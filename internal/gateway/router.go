@@ -152,7 +152,7 @@ func (rt *Router) GuardAdmin(w http.ResponseWriter, r *http.Request) error {
 
 // checkSyntax returns an *edge.Refusal if package edge rejects the request, and otherwise nil.
 func checkSyntax(r *http.Request) error {
-	if rejection := edge.Refused(r); rejection != nil {
+	if rejection := edge.RejectionReason(r); rejection != nil {
 		return rejection
 	}
 	return nil
@@ -161,7 +161,7 @@ func checkSyntax(r *http.Request) error {
 // toProblem converts an *edge.Refusal to a problem, and sets the response headers that its status
 // needs. It returns any other error unchanged.
 func toProblem(w http.ResponseWriter, err error) error {
-	rejection, ok := errors.AsType[*edge.Refusal](err)
+	rejection, ok := errors.AsType[*edge.RequestError](err)
 	if !ok {
 		return err
 	}

@@ -76,10 +76,10 @@ type Event struct {
 	Body []byte    // the complete CloudEvents JSON, sent unchanged
 }
 
-// Storable replaces U+0000 in text with U+FFFD, so that every receiver can store the event.
+// ReplaceNUL replaces U+0000 in text with U+FFFD, so that every receiver can store the event.
 // PostgreSQL cannot store U+0000, even in jsonb (postgresql.org/docs/current/datatype-json.html). A
 // receiver that cannot store an event rejects it, which blocks all later events.
-func Storable(text string) string { return strings.ReplaceAll(text, "\x00", "\uFFFD") }
+func ReplaceNUL(text string) string { return strings.ReplaceAll(text, "\x00", "\uFFFD") }
 
 // A Source is an ordered sequence of events. A cursor is a string that marks a position in the
 // sequence. Once the Source has returned a cursor, the events before that cursor never change. A

@@ -71,28 +71,28 @@ type Request struct {
 	Config      *Config `json:"config,omitempty"`
 }
 
-// Placed is the location of a Send's messages, which have consecutive offsets starting at Offset.
-type Placed struct {
+// Placement is the location of a Send's messages, which have consecutive offsets starting at Offset.
+type Placement struct {
 	Partition string `json:"partition"`
 	Offset    int64  `json:"offset"`
 	Messages  int    `json:"messages"`
 }
 
-// Refused is the reason why a request was rejected, or "" if it was applied.
-type Refused string
+// RejectionReason is the reason why a request was rejected, or "" if it was applied.
+type RejectionReason string
 
 // The reasons for rejecting a request.
 const (
-	IDReused          Refused = "idempotency-key-reused"
-	TooManyPartitions Refused = "too-many-partitions"
-	TooManyCommits    Refused = "too-many-commits"
+	IDReused          RejectionReason = "idempotency-key-reused"
+	TooManyPartitions RejectionReason = "too-many-partitions"
+	TooManyCommits    RejectionReason = "too-many-commits"
 )
 
 // Result is the outcome of a request.
 type Result struct {
-	Refused  Refused  `json:"refused,omitempty"`
-	Replayed bool     `json:"replayed,omitempty"` // a request with this ID was applied earlier
-	Placed   []Placed `json:"placed,omitempty"`   // one per Send
+	Refused  RejectionReason `json:"refused,omitempty"`
+	Replayed bool            `json:"replayed,omitempty"` // a request with this ID was applied earlier
+	Placed   []Placement     `json:"placed,omitempty"`   // one per Send
 }
 
 // PartitionOf returns a key's partition, from 0 to n-1. It is the key's CRC-32 (IEEE) modulo n,

@@ -97,9 +97,9 @@ func TestKafkaWorkload(t *testing.T) {
 		&Request{ID: "n1-2", Sends: []Send{send("10", "1")}})
 	l.submit(&Request{ID: "n1-1", Sends: []Send{send("9", "17")}}) // a duplicate from another node
 	want := []Result{
-		{Placed: []Placed{{Partition: "9", Offset: 0, Messages: 1}}},
-		{Placed: []Placed{{Partition: "9", Offset: 1, Messages: 1}}},
-		{Placed: []Placed{{Partition: "10", Offset: 0, Messages: 1}}},
+		{Placed: []Placement{{Partition: "9", Offset: 0, Messages: 1}}},
+		{Placed: []Placement{{Partition: "9", Offset: 1, Messages: 1}}},
+		{Placed: []Placement{{Partition: "10", Offset: 0, Messages: 1}}},
 	}
 	if diff := cmp.Diff(want, results); diff != "" {
 		t.Errorf("send (-want +got):\n%s", diff)
@@ -138,7 +138,7 @@ func (n *naiveQueue) apply(req *Request) (result Result) {
 		return Result{Replayed: true, Placed: n.results[req.ID].Placed}
 	}
 	for _, send := range req.Sends {
-		result.Placed = append(result.Placed, Placed{
+		result.Placed = append(result.Placed, Placement{
 			Partition: send.Partition,
 			Offset:    int64(len(n.messages[send.Partition])),
 			Messages:  len(send.Messages),

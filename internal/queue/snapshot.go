@@ -88,7 +88,7 @@ func (s *State) Restore(snapshot []byte) error {
 	for range r.Count(1) {
 		applied := &appliedRequest{id: r.Text(), fingerprint: r.Uint64(), time: int64(r.Uvarint())}
 		for range r.Count(1) {
-			applied.placed = append(applied.placed, Placed{
+			applied.placed = append(applied.placed, Placement{
 				Partition: r.Text(),
 				Offset:    int64(r.Uvarint()),
 				Messages:  int(r.Uvarint()),

@@ -38,7 +38,7 @@ type appliedRequest struct {
 	id          string
 	fingerprint uint64
 	time        int64
-	placed      []Placed
+	placed      []Placement
 }
 
 // span is a range of slots whose messages are dropped together.
@@ -92,7 +92,7 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 			s.partitions[send.partition] = p
 		}
 		result.Placed = append(result.Placed,
-			Placed{Partition: send.partition, Offset: p.next, Messages: send.messageCount})
+			Placement{Partition: send.partition, Offset: p.next, Messages: send.messageCount})
 		p.runs = append(p.runs, Run{
 			First: p.next,
 			Slot:  at.Slot,
@@ -121,7 +121,7 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 
 // checkLimits returns the reason to reject a command that would exceed a limit, or "" if the
 // command can be applied. If there would be too many commits, it first drops the expired ones.
-func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
+func (s *State) checkLimits(at sharedlog.Position, c *command) RejectionReason {
 	partitions, commits := len(s.partitions), len(s.commits)
 	for _, send := range c.sends {
 		if s.partitions[send.partition] == nil {

@@ -51,7 +51,7 @@ func AppendKeys(keys []uint32, word []byte) []uint32 {
 	if needsSkeleton {
 		keys = appendSkeletonKeys(keys, word)
 	}
-	var buf [3 * WordRunesMax]rune
+	var buf [3 * MaxWordRunes]rune
 	if letters := appendTypoLetters(buf[:0], stem(word)); len(letters) >= minTypoLetters {
 		keys = append(keys, hashFirstHalf(letters, len(letters)), hashSecondHalf(letters, len(letters)))
 	}

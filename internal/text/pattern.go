@@ -127,7 +127,7 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 		}
 	}
 	if class == None && p.typoLetters != nil && p.accents.accept(word) {
-		var buf [3 * WordRunesMax]rune
+		var buf [3 * MaxWordRunes]rune
 		if noun := stem(word); withinOneEdit(p.typoLetters, appendTypoLetters(buf[:0], noun)) {
 			return Alike, 0, len(noun)
 		}

@@ -18,7 +18,7 @@ import (
 
 // maxPlainRunes is the size of the stack buffer for a plain spelling. A longer spelling causes an
 // allocation.
-const maxPlainRunes = WordRunesMax + 1
+const maxPlainRunes = MaxWordRunes + 1
 
 // specialLetters has the plain spellings that do not result from removing an accent.
 var specialLetters = map[rune]string{

@@ -68,7 +68,7 @@ func TestFoldEveryCharacter(t *testing.T) {
 }
 
 func TestNext(t *testing.T) {
-	long := strings.Repeat("가", WordRunesMax)
+	long := strings.Repeat("가", MaxWordRunes)
 	// Each text maps to its words. U+200D is the zero-width joiner, U+0301 is a combining accent,
 	// and U+1161 and U+11A8 are Hangul letters that combine with the previous character.
 	for s, want := range map[string][]string{
@@ -134,7 +134,7 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 			t.Fatalf("word mismatch (-split and then folded +folded and then split):\n%s", diff)
 		}
 		for _, word := range got {
-			if n := utf8.RuneCountInString(word); n == 0 || n > WordRunesMax {
+			if n := utf8.RuneCountInString(word); n == 0 || n > MaxWordRunes {
 				t.Fatalf("Next returned a word of %d characters, want 1 to WordRunesMax: %+q", n, word)
 			}
 		}

@@ -15,8 +15,8 @@ import (
 	"unicode"
 )
 
-// WordRunesMax is the maximum number of characters in a word. A longer word is split.
-const WordRunesMax = 63
+// MaxWordRunes is the maximum number of characters in a word. A longer word is split.
+const MaxWordRunes = 63
 
 // Next returns the byte range of the first word that starts at or after the given offset. The
 // offset must be 0 or the end of a word. If there are no more words, start is len(text). A word is
@@ -32,7 +32,7 @@ func Next[T string | []byte](text T, at int) (start, end int) {
 	from = max(from, at-1)
 	// The fast path handles words of ASCII and common CJK characters.
 	i, n := at, 0
-	for ; i < len(text) && n < WordRunesMax; n++ {
+	for ; i < len(text) && n < MaxWordRunes; n++ {
 		if text[i] < 0x80 {
 			if !isAlphanumeric(text[i]) {
 				return at, i
@@ -63,7 +63,7 @@ func nextUnicode[T string | []byte](text T, at int) (start, end int) {
 		case letter:
 			for n := c.n; end < len(text); {
 				nextEnd := readCluster(&c, text, end)
-				if kind := kindOf(c.runes[0]); kind != letter && kind != mark || n+c.n > WordRunesMax {
+				if kind := kindOf(c.runes[0]); kind != letter && kind != mark || n+c.n > MaxWordRunes {
 					break
 				}
 				n += c.n
@@ -100,7 +100,7 @@ func emojiEnd[T string | []byte](text T, end int, c *cluster) int {
 			return end
 		}
 		n += added
-		if n > WordRunesMax {
+		if n > MaxWordRunes {
 			return end
 		}
 		end = nextEnd

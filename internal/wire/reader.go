@@ -88,8 +88,8 @@ func (r *Reader) Varint() int64 {
 	return int64(x>>1) ^ -int64(x&1) // undo the zigzag encoding
 }
 
-// Below reads a uvarint, such as an index, and fails unless it is less than limit.
-func (r *Reader) Below(limit int) int {
+// UvarintBelow reads a uvarint, such as an index, and fails unless it is less than limit.
+func (r *Reader) UvarintBelow(limit int) int {
 	x := r.Uvarint()
 	if x >= uint64(max(limit, 0)) {
 		r.Failf("%d is not less than %d", x, limit)

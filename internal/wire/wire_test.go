@@ -22,7 +22,7 @@ func TestRoundTrip(t *testing.T) {
 
 	for size := range len(b) + 1 {
 		r := NewStrictReader(b[:size])
-		got := []any{r.Byte(), r.Below(1), r.Uvarint(), r.Varint(), r.Text(), r.Uint16(), r.Uint32(), r.Uint64()}
+		got := []any{r.Byte(), r.UvarintBelow(1), r.Uvarint(), r.Varint(), r.Text(), r.Uint16(), r.Uint32(), r.Uint64()}
 		whole := size == len(b)
 		if err := r.Close(); (err == nil) != whole || slices.Equal(got, want) != whole {
 			t.Errorf("reading %d of %d bytes returned %v, %v; "+
@@ -41,8 +41,8 @@ func TestReaderErrorsReportOffsets(t *testing.T) {
 		{"ab", func(r *Reader) { r.Next(-1) }, "offset 0: need -1 bytes, have 2"},
 		{"\x80", func(r *Reader) { r.Uvarint() }, "offset 0: truncated or oversized varint"},
 		{"\x80\x00", func(r *Reader) { r.Uvarint() }, "offset 0: varint is not in its shortest form"},
-		{"\x03", func(r *Reader) { r.Below(3) }, "offset 1: 3 is not less than 3"},
-		{"\x00", func(r *Reader) { r.Below(-1) }, "offset 1: 0 is not less than -1"},
+		{"\x03", func(r *Reader) { r.UvarintBelow(3) }, "offset 1: 3 is not less than 3"},
+		{"\x00", func(r *Reader) { r.UvarintBelow(-1) }, "offset 1: 0 is not less than -1"},
 		{"\x02abc", func(r *Reader) { r.Count(2) }, "offset 1: 2 items cannot fit into 3 bytes"},
 	} {
 		r := NewStrictReader([]byte(c.data))

@@ -26,7 +26,7 @@ type reader struct{ wire.Reader }
 func newReader(data []byte) *reader { return &reader{*wire.NewReader(data)} }
 
 // upTo reads a number, and fails if it is greater than limit.
-func (r *reader) upTo(limit int) int { return r.Below(limit + 1) }
+func (r *reader) upTo(limit int) int { return r.UvarintBelow(limit + 1) }
 
 // damageError returns the first failure wrapped in ErrDamaged, or nil.
 func (r *reader) damageError() error {

@@ -73,7 +73,7 @@ func toProblem(err error) error {
 }
 
 // rejectionProblem returns the serve.Problem for a request that the queue's state machine rejected.
-func rejectionProblem(reason queue.Refused) error {
+func rejectionProblem(reason queue.RejectionReason) error {
 	switch reason {
 	case queue.IDReused:
 		return serve.Problem(http.StatusUnprocessableEntity, string(reason),

@@ -83,7 +83,7 @@ type placement struct {
 }
 
 // mergePlacements combines the consecutive runs of each partition into one placement.
-func mergePlacements(placed []queue.Placed) (placements []placement) {
+func mergePlacements(placed []queue.Placement) (placements []placement) {
 	for i, p := range placed {
 		if i > 0 && p.Partition == placed[i-1].Partition {
 			placements[len(placements)-1].Messages += p.Messages

@@ -359,7 +359,7 @@ func TestCorrectBankIsNeverInvalid(t *testing.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
 		run := correctBankRun(rand.New(rand.NewPCG(seed, 1)),
 			rapid.IntRange(1, 60).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
-		if r := Check(run, Options{NemesisAsked: true}); r.Strict == False {
+		if r := Check(run, Options{FaultsRequested: true}); r.Strict == False {
 			t.Fatalf("Check of a correct bank is false, want true or unknown; reasons: %q", r.Reasons)
 		}
 	})

@@ -48,17 +48,17 @@ func verdictOf(valid bool) Verdict {
 
 // Options configures Check. Reports store it as JSON under these field names.
 type Options struct {
-	Compat       bool    // use upstream's verdict, which misses some bugs (see compat_test.go)
-	Availability float64 // the minimum fraction of operations that must succeed, from 0 to 1
-	NemesisAsked bool    // the user requested faults
+	Compat          bool    // use upstream's verdict, which misses some bugs (see compat_test.go)
+	Availability    float64 // the minimum fraction of operations that must succeed, from 0 to 1
+	FaultsRequested bool    // the user requested faults
 	// If Fresh is set, every read of a counter must include each add whose acknowledgment is older
 	// than the duration Staleness. Otherwise only the final reads must include the acknowledged
 	// adds, because upstream's counters are eventually consistent. In that case, stale reads are
 	// counted but are not violations.
-	Fresh     bool
-	Staleness time.Duration
-	Models    []string // the consistency models for transactions; the default is strict-serializable
-	Wanted    int      // how many operations were planned before the final phase; 0 for any
+	Fresh      bool
+	Staleness  time.Duration
+	Models     []string // the consistency models for transactions; the default is strict-serializable
+	PlannedOps int      // how many operations were planned before the final phase; 0 for any
 
 	// Causal and LoggedOnce add rules that only our own nodes have to follow. See builtin.go.
 	Causal     bool `json:",omitempty"`
@@ -140,11 +140,11 @@ func checkUnknownWorkload(ops *operations, j *judge) upstreamResult {
 //   - bank: a money operation has its request, and an ok "read" has the funds of each account.
 func Check(run *history.Run, o Options) Results {
 	ops, j := newOperations(run, o), &judge{}
-	ops.noteFewOperations(o.Wanted, j)
+	ops.noteFewOperations(o.PlannedOps, j)
 	j.addFindings(run)
 	ops.checkUnanswered(j)
 	counted := countOps(ops)
-	counted.requireSuccess(o.NemesisAsked, j)
+	counted.requireSuccess(o.FaultsRequested, j)
 	checker := checkers[run.Workload]
 	if checker == nil {
 		checker = checkUnknownWorkload
@@ -160,7 +160,7 @@ func Check(run *history.Run, o Options) Results {
 		checkProgress(ops, j)
 	}
 	counted.requireAvailability(o.Availability, j)
-	faultExposure := checkFaultExposure(ops, o.NemesisAsked, j)
+	faultExposure := checkFaultExposure(ops, o.FaultsRequested, j)
 	j.addRunConditions(ops)
 
 	stats, available := counted.stats(), counted.availability(o.Availability)

@@ -228,7 +228,7 @@ func TestCounterRules(t *testing.T) {
 		{
 			name:     "nothing acknowledged",
 			workload: "g-counter",
-			options:  Options{NemesisAsked: true},
+			options:  Options{FaultsRequested: true},
 			bad:      partition + "\nfinal\nn1 read 0",
 			reason:   "no add was acknowledged",
 			want:     Unknown,

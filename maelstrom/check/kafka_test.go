@@ -348,7 +348,7 @@ func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
 		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)),
 			rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
-		r := Check(run, Options{NemesisAsked: true})
+		r := Check(run, Options{FaultsRequested: true})
 		// Upstream may abort or find an empty graph, but it must find no real error.
 		harmless := []string{"[]", "[:empty-transaction-graph]", "unknown"}
 		if r.Strict == False || !slices.Contains(harmless, upstreamErrors(r)) {

@@ -77,7 +77,7 @@ func TestLagNoteWithStalenessLimit(t *testing.T) {
 func TestInterruptedRunIsUnknown(t *testing.T) {
 	run := parseScript("unique-ids", "n1 generate 1")
 	run.Interrupted = true
-	r := wantVerdict(t, run, Options{Wanted: 1000}, Unknown, "the run was interrupted after ")
+	r := wantVerdict(t, run, Options{PlannedOps: 1000}, Unknown, "the run was interrupted after ")
 	if r.Upstream != Unknown {
 		t.Errorf("Check: Upstream = %v, want unknown", r.Upstream)
 	}

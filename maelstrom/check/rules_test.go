@@ -44,7 +44,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{
 			name:     "no successful read under faults",
 			workload: "broadcast",
-			options:  Options{NemesisAsked: true},
+			options:  Options{FaultsRequested: true},
 			bad:      partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
 			reason:   "no read succeeded in 1 attempt",
 			want:     Unknown,
@@ -53,7 +53,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{
 			name:     "loss is a fault",
 			workload: "unique-ids",
-			options:  Options{NemesisAsked: true},
+			options:  Options{FaultsRequested: true},
 			bad:      "nemesis start-loss [\"started\",[]]\nn1 generate 1\nn1 generate 2",
 			reason:   "--nemesis was set",
 			want:     Unknown,
@@ -103,7 +103,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{
 			name:     "no fault",
 			workload: "unique-ids",
-			options:  Options{NemesisAsked: true},
+			options:  Options{FaultsRequested: true},
 			bad:      "n1 generate 1\nn1 generate 2",
 			reason:   "--nemesis was set",
 			want:     Unknown,
@@ -112,7 +112,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{
 			name:     "empty fault",
 			workload: "unique-ids",
-			options:  Options{NemesisAsked: true},
+			options:  Options{FaultsRequested: true},
 			bad:      emptyPartition + "\nn1 generate 1\nn1 generate 2",
 			reason:   "--nemesis was set",
 			want:     Unknown,
@@ -121,7 +121,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		{
 			name:     "a pause of no node",
 			workload: "unique-ids",
-			options:  Options{NemesisAsked: true},
+			options:  Options{FaultsRequested: true},
 			bad:      "nemesis pause [\"paused\",[]]\nn1 generate 1\nn1 generate 2",
 			reason:   "--nemesis was set",
 			want:     Unknown,
@@ -457,14 +457,14 @@ func wantNoNote(t *testing.T, r Results) {
 func TestVerdictForEachKindOfFinding(t *testing.T) {
 	const good = "n1 broadcast 1\nfinal\nn1 read [1]"
 	for kind, want := range map[history.Kind]struct{ ours, upstream Verdict }{
-		history.Exited:       {False, Unknown},
-		history.NotAnswering: {False, Unknown},
-		history.Stuck:        {False, True},
-		history.BadLine:      {False, True},
-		history.BadAddress:   {False, True},
-		history.BadReply:     {False, True},
-		history.LateReply:    {True, True},
-		history.HandedOn:     {True, True},
+		history.Exited:           {False, Unknown},
+		history.NotAnswering:     {False, Unknown},
+		history.Stuck:            {False, True},
+		history.BadLine:          {False, True},
+		history.BadAddress:       {False, True},
+		history.BadReply:         {False, True},
+		history.LateReply:        {True, True},
+		history.ForwardedRequest: {True, True},
 	} {
 		run := parseScript("broadcast", good)
 		run.Findings = []history.Finding{{Time: 3200 * time.Millisecond, Node: "n2", Kind: kind, Text: "it did so"}}
@@ -530,7 +530,7 @@ func TestFaultExposureIsCounted(t *testing.T) {
 		"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+emptyPartition)
 	for _, dropped := range []int{0, 5} {
 		run.Journal.Dropped = dropped
-		r := wantVerdict(t, run, Options{NemesisAsked: true}, True, "")
+		r := wantVerdict(t, run, Options{FaultsRequested: true}, True, "")
 		want := fmt.Sprintf("{:faults 1, :dropped-messages %d, :ops-during-faults 2, :ops-outside 2}", dropped)
 		if got := ednText(strictFields(r).Get("exposure")); got != want {
 			t.Errorf("exposure %s, want %s", got, want)
@@ -542,7 +542,7 @@ func TestFaultExposureIsCounted(t *testing.T) {
 		}
 	}
 	run = parseScript("unique-ids", "n1 generate 1\nn1 generate 2\n"+partition+"\n"+heal)
-	wantNote(t, wantVerdict(t, run, Options{NemesisAsked: true}, True, ""),
+	wantNote(t, wantVerdict(t, run, Options{FaultsRequested: true}, True, ""),
 		"no operation was in progress during a fault")
 }
 

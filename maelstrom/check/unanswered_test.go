@@ -45,7 +45,7 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 		{
 			name:     "a legal finding is no excuse",
 			text:     timeout + "wait 10000" + finalReads,
-			findings: []history.Finding{{Node: "n2", Kind: history.HandedOn}},
+			findings: []history.Finding{{Node: "n2", Kind: history.ForwardedRequest}},
 			want:     neverReplied,
 		},
 		{
@@ -98,7 +98,7 @@ func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 			`because a client waits for each reply before it sends its next request. ` +
 			`For example, the list_committed_offsets request sent to n1 at 0.01 s timed out at 5.01 s."]`,
 	} {
-		r := wantVerdict(t, run, Options{Wanted: plannedOps}, False,
+		r := wantVerdict(t, run, Options{PlannedOps: plannedOps}, False,
 			"n1 never replied to the list_committed_offsets request sent at 0.01 s")
 		if got := ednText(strictFields(r).Get("notes")); got != wantNotes {
 			t.Errorf("%d operations wanted: notes %s, want %s", plannedOps, got, wantNotes)
@@ -109,7 +109,7 @@ func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 // A fast request is never blamed for a run with few operations.
 func TestFewOperationsWithoutWaiting(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn1 read 1\nfinal\nn1 read 1")
-	wantNote(t, Check(run, Options{Wanted: 2000}), "call for, so the run proves little.")
+	wantNote(t, Check(run, Options{PlannedOps: 2000}), "call for, so the run proves little.")
 	run.Findings = []history.Finding{{Time: time.Second, Node: "n1", Kind: history.Exited}}
-	wantNote(t, Check(run, Options{Wanted: 2000}), "call for. n1 exited at 1 s.")
+	wantNote(t, Check(run, Options{PlannedOps: 2000}), "call for. n1 exited at 1 s.")
 }

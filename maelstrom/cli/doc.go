@@ -168,17 +168,17 @@ func (x exchange) score() int {
 func collectExamples(name string) (map[string]exchange, error) {
 	nodes := []string{"n1"}
 	s := simulate.Schedule{
-		Workload:    name,
-		Nodes:       nodes,
-		Seed:        1,
-		Concurrency: 2,
-		Rate:        50,
-		TimeLimit:   10 * time.Second,
-		Timeout:     workload.Timeout(name, 0),
-		Recovery:    time.Second,
-		Latency:     time.Millisecond,
-		Spread:      network.Constant,
-		Disk:        defaultDiskLatency,
+		Workload:            name,
+		Nodes:               nodes,
+		Seed:                1,
+		Concurrency:         2,
+		Rate:                50,
+		TimeLimit:           10 * time.Second,
+		Timeout:             workload.Timeout(name, 0),
+		Recovery:            time.Second,
+		Latency:             time.Millisecond,
+		LatencyDistribution: network.Constant,
+		Disk:                defaultDiskLatency,
 		Options: workload.Options{
 			Topology:    map[string][]string{"n1": {"n2", "n3"}},
 			Nodes:       len(nodes),

@@ -208,7 +208,7 @@ func (g *mutantGroup) printTallies(out io.Writer, s *simulation) (passed bool) {
 	passed = len(g.falseAlarms) == 0
 	for i, m := range g.mutants {
 		t := &g.tallies[i]
-		fmt.Fprintf(out, "  %-24s found in %3d of %d  %s", m.Name, t.caught, seeds, m.Wrong)
+		fmt.Fprintf(out, "  %-24s found in %3d of %d  %s", m.Name, t.caught, seeds, m.Description)
 		if t.caughtByOwnRule < t.caught {
 			fmt.Fprintf(out, "; %d of them by the rule %q", t.caughtByOwnRule, m.Rule)
 		}

@@ -111,7 +111,7 @@ func listNodes(out io.Writer) {
 	}
 	fmt.Fprintln(out, "\nMutants have deliberate bugs, which the checkers must catch:")
 	for _, m := range mutant.All() {
-		fmt.Fprintf(out, "  %-24s %s: %s\n", m.Name, m.Workload, m.Wrong)
+		fmt.Fprintf(out, "  %-24s %s: %s\n", m.Name, m.Workload, m.Description)
 	}
 }
 

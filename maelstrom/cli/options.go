@@ -109,9 +109,9 @@ func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Du
 		"comma-separated consistency `MODELS` for transactions: read-committed, snapshot-isolation, serializable, …")
 	set.IntVar(&o.Options.Keys, "key-count", 0,
 		"use `N` keys at a time in transactions and kafka (default 10)")
-	set.IntVar(&o.Options.TxnLengthMax, "max-txn-length", 0,
+	set.IntVar(&o.Options.MaxTxnLength, "max-txn-length", 0,
 		"put at most `N` reads and writes in a transaction (default 4)")
-	set.IntVar(&o.Options.WritesMax, "max-writes-per-key", 0,
+	set.IntVar(&o.Options.MaxWritesPerKey, "max-writes-per-key", 0,
 		"write each key at most `N` times in transactions and kafka (default 16)")
 	set.BoolVar(&o.Compat, "compat", false, compatUsage)
 	set.Uint64Var(&o.FaultSeed, "nemesis-seed", 0, "random `SEED` for faults (default: the value of --seed)")
@@ -153,7 +153,7 @@ func (o *options) parse(f *rawFlags, inv invocation) error {
 	o.Disk = defaultDiskLatency
 	o.Timeout = workload.Timeout(o.Workload, o.Latency)
 	o.Rules.Compat = o.Compat
-	o.Rules.NemesisAsked = len(o.Kinds) > 0
+	o.Rules.FaultsRequested = len(o.Kinds) > 0
 	o.Options.Nodes = len(o.Nodes)
 	o.Options.Concurrency = o.Concurrency
 	o.Options.Rate = o.Rate
@@ -257,7 +257,7 @@ func (f *rawFlags) parseNumbers(o *options) error {
 	if !(o.Rate >= 0) {
 		return badArgument("--rate %v: must not be negative", o.Rate)
 	}
-	if min(o.Options.Keys, o.Options.TxnLengthMax, o.Options.WritesMax) < 0 {
+	if min(o.Options.Keys, o.Options.MaxTxnLength, o.Options.MaxWritesPerKey) < 0 {
 		return badArgument("--key-count, --max-txn-length and --max-writes-per-key must not be negative")
 	}
 	if o.Interval <= 0 {
@@ -284,9 +284,9 @@ func (f *rawFlags) parseNumbers(o *options) error {
 
 // parseNames validates the options whose values are names from a fixed list, and stores them in o.
 func (f *rawFlags) parseNames(o *options) error {
-	o.Spread = network.Distribution(f.spread)
+	o.LatencyDistribution = network.Distribution(f.spread)
 	distributions := []network.Distribution{network.Constant, network.Uniform, network.Exponential}
-	if !slices.Contains(distributions, o.Spread) {
+	if !slices.Contains(distributions, o.LatencyDistribution) {
 		return unknownValueError("--latency-dist", f.spread, []string{"constant", "uniform", "exponential"})
 	}
 	if !slices.Contains(workload.Names(), o.Workload) {
@@ -329,7 +329,7 @@ func (o *options) settings(program string, args []string) (all []history.Setting
 	add("concurrency", o.Concurrency)
 	add("rate", fmt.Sprintf("%v operations/s", o.Rate))
 	add("time limit", o.TimeLimit)
-	add("latency", fmt.Sprintf("%v, %s", o.Latency, o.Spread))
+	add("latency", fmt.Sprintf("%v, %s", o.Latency, o.LatencyDistribution))
 	add("nemesis", cmp.Or(strings.Join(o.Kinds, ", "), "none"))
 	if len(o.Kinds) > 0 {
 		add("nemesis interval", o.Interval.Round(time.Millisecond))

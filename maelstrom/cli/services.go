@@ -89,7 +89,7 @@ func servicesConclusion(o *servicesOptions, outcome services.Outcome) []string {
 // --nemesis, whose unparsed value is stored in *nemesis.
 func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 	o.TimeLimit, o.Interval = time.Minute, 5*time.Second
-	o.Recovery, o.Patience = 30*time.Second, 100*time.Millisecond
+	o.Recovery, o.MinWriteTimeout = 30*time.Second, 100*time.Millisecond
 	set := flag.NewFlagSet("services", flag.ContinueOnError)
 	for _, name := range []string{"w", "workload"} {
 		set.StringVar(&o.Workload, name, "chat", "`NAME` of the service to test: chat, pay or market")
@@ -109,7 +109,7 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 		"mean duration in `SECONDS` of each fault, and of the time until the next one of its kind")
 	durationVar(set, &o.Recovery, time.Second, "recovery",
 		"wait at most this many `SECONDS` for the nodes to agree after the last fault")
-	durationVar(set, &o.Patience, time.Second, "patience",
+	durationVar(set, &o.MinWriteTimeout, time.Second, "patience",
 		"each write gets a random timeout between this many `SECONDS` and 2 seconds;\n"+
 			"after a timeout, the writer tries another node")
 	set.Uint64Var(&o.Seed, "seed", 0, "`SEED` for the operations and the faults (default the current time)")

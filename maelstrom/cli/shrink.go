@@ -128,10 +128,10 @@ func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string)
 		add("%6.3f s  request to %s: %s %s", op.At.Seconds(), s.Nodes[op.Worker%len(s.Nodes)], op.F, op.Value)
 		ops = ops[1:]
 	}
-	for _, worker := range s.Script.Last {
+	for _, worker := range s.Script.FinalWorkers {
 		add("finally   a client reads from %s", s.Nodes[worker%len(s.Nodes)])
 	}
-	for _, l := range s.Late {
+	for _, l := range s.LatencyOverrides {
 		add("          message %d from %s to %s takes %v instead of %v",
 			l.Number+1, l.From, l.To, l.Latency, s.Latency)
 	}

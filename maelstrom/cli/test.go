@@ -175,7 +175,7 @@ func (o *options) clusterConfig(program string, args []string, console *console)
 		Compat:   o.Compat,
 		Log:      console.println,
 		Services: network.Services(sim.Stream(o.Seed, "services"), o.Compat),
-		Network:  network.New(o.Latency, o.Spread, sim.Stream(o.Seed, "network")),
+		Network:  network.New(o.Latency, o.LatencyDistribution, sim.Stream(o.Seed, "network")),
 	}
 	c.Progress = console.logProgress
 	if isTerminal(console.out) && !o.logStderr && !o.logSend && !o.logRecv {

@@ -244,7 +244,7 @@ func causesOf(t *testing.T, workloadName string, spec node.Spec, seed uint64, fa
 		Options:     workload.Options{Topology: topology, Nodes: len(nodes), Concurrency: 10, Rate: 20},
 		Concurrency: 10, Rate: 20, TimeLimit: 10 * time.Second, Timeout: 5 * time.Second,
 		Recovery: 10 * time.Second, Interval: 2 * time.Second,
-		Latency: 10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond,
+		Latency: 10 * time.Millisecond, LatencyDistribution: network.Exponential, Disk: 500 * time.Microsecond,
 	}
 	outcome, err := s.Play(spec)
 	if err != nil {

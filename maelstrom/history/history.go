@@ -188,14 +188,14 @@ const (
 	BadReply   Kind = "bad-reply"   // a reply is not valid for its request
 	// LateReply is a reply to a request that has timed out. It is legal, but if the client has been
 	// closed, upstream Maelstrom ignores all further output of the node.
-	LateReply    Kind = "late-reply"
-	HandedOn     Kind = "handed-on"     // a client's request was forwarded with the client as sender; legal
-	Stuck        Kind = "stuck"         // the node is running, but no longer replies to clients
-	NotAnswering Kind = "not-answering" // a setup request, such as init or topology, got no reply
+	LateReply        Kind = "late-reply"
+	ForwardedRequest Kind = "handed-on"     // a client's request was forwarded with the client as sender; legal
+	Stuck            Kind = "stuck"         // the node is running, but no longer replies to clients
+	NotAnswering     Kind = "not-answering" // a setup request, such as init or topology, got no reply
 )
 
 // Legal reports whether the protocol allows the behavior. Such a finding is only informational.
-func (k Kind) Legal() bool { return k == LateReply || k == HandedOn }
+func (k Kind) Legal() bool { return k == LateReply || k == ForwardedRequest }
 
 // Fatal reports whether upstream Maelstrom aborts a run without a verdict because of this finding.
 func (f Finding) Fatal() bool { return f.Kind == Exited || f.Kind == NotAnswering }

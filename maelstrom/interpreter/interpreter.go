@@ -257,7 +257,7 @@ func (p *Interpreter) advance(now time.Duration) {
 		p.phaseEnd = now + maxFinalDuration
 		p.retryUntil = now + finalRetryPeriod
 		for _, w := range p.workers {
-			w.finished = p.Script != nil && !slices.Contains(p.Script.Last, w.number)
+			w.finished = p.Script != nil && !slices.Contains(p.Script.FinalWorkers, w.number)
 			if !w.finished && p.Workload.Finish == nil {
 				w.finished = true
 				p.invoke(now, w, p.Workload.Final, true)

@@ -14,9 +14,9 @@ import (
 // and [Interpreter.Performed] returns those choices as a Script afterward. Times count from the
 // start of the main phase.
 type Script struct {
-	Faults []ScriptedFault // sorted by time
-	Ops    []ScriptedOp    // sorted by time
-	Last   []int           // the workers that run operations in the final phase
+	Faults       []ScriptedFault // sorted by time
+	Ops          []ScriptedOp    // sorted by time
+	FinalWorkers []int           // the workers that run operations in the final phase
 }
 
 // A ScriptedFault is a fault with its start time and duration. If For is 0, the fault lasts until
@@ -77,9 +77,9 @@ func (p *Interpreter) recordFault(at time.Duration, f Fault) {
 	}
 }
 
-// Performed returns the faults and operations of the run as a script.
-func (p *Interpreter) Performed() *Script {
-	s := &Script{Faults: p.injectedFaults, Ops: []ScriptedOp{}, Last: []int{}}
+// RecordedScript returns the faults and operations of the run as a script.
+func (p *Interpreter) RecordedScript() *Script {
+	s := &Script{Faults: p.injectedFaults, Ops: []ScriptedOp{}, FinalWorkers: []int{}}
 	for _, op := range p.ops {
 		if op.Process == history.Nemesis || op.Type != history.Invoke {
 			continue
@@ -88,8 +88,8 @@ func (p *Interpreter) Performed() *Script {
 		switch {
 		case !op.Final:
 			s.Ops = append(s.Ops, ScriptedOp{At: op.Time, Worker: worker, F: op.F, Value: op.Value})
-		case !slices.Contains(s.Last, worker):
-			s.Last = append(s.Last, worker)
+		case !slices.Contains(s.FinalWorkers, worker):
+			s.FinalWorkers = append(s.FinalWorkers, worker)
 		}
 	}
 	return s

@@ -145,12 +145,12 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 	}
 	run := w.result()
 	results := check.Check(run, check.Options{
-		Availability: c.availability,
-		NemesisAsked: len(c.faults) > 0,
-		Fresh:        c.staleness >= 0,
-		Staleness:    max(0, c.staleness),
-		Models:       c.models,
-		Wanted:       int(c.rate * c.timeLimit.Seconds()),
+		Availability:    c.availability,
+		FaultsRequested: len(c.faults) > 0,
+		Fresh:           c.staleness >= 0,
+		Staleness:       max(0, c.staleness),
+		Models:          c.models,
+		PlannedOps:      int(c.rate * c.timeLimit.Seconds()),
 	})
 	run.Settings = append(run.Settings, history.Setting{Name: "program", Value: t.Name()})
 	if lines := failedRequests(run); results.Valid == check.True && len(lines) > 0 {

@@ -46,10 +46,10 @@ func bankMutants() []Mutant {
 				return &wrongCallsBank{node.NewBank(1), withFreshKeys(s)}
 			})),
 		{
-			Name:     "bank-reads-and-writes",
-			Workload: "bank",
-			Wrong:    "claims a log slot with a read and a write instead of cas",
-			Rule:     "wrong-effect",
+			Name:        "bank-reads-and-writes",
+			Workload:    "bank",
+			Description: "claims a log slot with a read and a write instead of cas",
+			Rule:        "wrong-effect",
 			Spec: wrap(competing, func(p node.Program, _ node.Start) node.Program {
 				return &readThenWrite{Program: p, pending: map[int64]*pendingCAS{}}
 			}),

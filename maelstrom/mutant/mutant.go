@@ -15,9 +15,9 @@ import (
 // A Mutant is a program that is wrong on purpose. A checker must catch it, and a learner can run it
 // to see the report. Every mutant needs an entry in the table in maelstrom/explain/mutants_test.go.
 type Mutant struct {
-	Name     string
-	Workload string
-	Wrong    string // what it does wrong, in a few words
+	Name        string
+	Workload    string
+	Description string // what it does wrong, in a few words
 	// Nemesis is the fault that exposes the bug, or "" if no fault is needed. It is "partition",
 	// "kill", "loss" or "lost-reply". The last two exist only in a simulation.
 	Nemesis string
@@ -65,7 +65,7 @@ func All() []Mutant {
 		linKVMutants(), listAppendMutants(), rwRegisterMutants(), unsharedMutants())
 	for i := range all {
 		m := &all[i]
-		m.Spec.Name, m.Spec.Help = m.Name, m.Wrong
+		m.Spec.Name, m.Spec.Help = m.Name, m.Description
 	}
 	return all
 }

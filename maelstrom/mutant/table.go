@@ -47,7 +47,7 @@ func runAtomically(t *flawedTable, _ int64, q node.Transaction) node.Outcome {
 func (t *flawedTable) Prepare(at sharedlog.Position, requests []node.Transaction) []node.TablePrepared {
 	prepared := t.Table.Prepare(at, requests)
 	for i, q := range requests {
-		if q.ReadsOnly() {
+		if q.IsReadOnly() {
 			prepared[i].Result = t.run(t, at.Time, q)
 		}
 	}
@@ -90,7 +90,7 @@ func oldReads(firstKeyOnly bool) func() txnRunner {
 		before, lastWriteAt := map[string]json.RawMessage{}, int64(0)
 		return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
 			switch {
-			case !q.ReadsOnly():
+			case !q.IsReadOnly():
 				before, lastWriteAt = maps.Clone(t.values), now
 			case now < lastWriteAt+staleWindow:
 				o, _ := node.Execute(q.Steps, func(key string) json.RawMessage {
@@ -126,7 +126,7 @@ func fromSnapshot(detectConflicts bool) func() txnRunner {
 	return func() txnRunner {
 		snapshot, takenAt := map[string]json.RawMessage{}, int64(0)
 		return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
-			if q.ReadsOnly() {
+			if q.IsReadOnly() {
 				return runAtomically(t, now, q)
 			}
 			if now >= takenAt+maxSnapshotAge {
@@ -158,7 +158,7 @@ func delayLastWrite(sameKey bool) func() txnRunner {
 	return func() txnRunner {
 		var delayed []delayedWrite
 		return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
-			if q.ReadsOnly() {
+			if q.IsReadOnly() {
 				return runAtomically(t, now, q)
 			}
 			for len(delayed) > 0 && delayed[0].due <= now {
@@ -167,7 +167,7 @@ func delayLastWrite(sameKey bool) func() txnRunner {
 			}
 			first, last := q, q
 			first.Steps, last.Steps = q.Steps[:len(q.Steps)-1], q.Steps[len(q.Steps)-1:]
-			hasTwoWrites := !first.ReadsOnly() && !last.ReadsOnly()
+			hasTwoWrites := !first.IsReadOnly() && !last.IsReadOnly()
 			isSkipped := !sameKey && q.ID.Number%2 == 0
 			if !hasTwoWrites || writesKey(first.Steps, last.Steps[0].Key) != sameKey || isSkipped {
 				return runAtomically(t, now, q)
@@ -204,7 +204,7 @@ func writesFirst() txnRunner {
 func longFork() txnRunner {
 	before, takenAt := map[string]json.RawMessage{}, int64(0)
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {
-		if q.ReadsOnly() {
+		if q.IsReadOnly() {
 			o, _ := node.Execute(q.Steps, func(key string) json.RawMessage {
 				if parity([]byte(key)) == byte(q.ID.Number%2) {
 					return before[key]

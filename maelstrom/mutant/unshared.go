@@ -14,19 +14,19 @@ func unsharedMutants() []Mutant {
 	kafka, registers := correct("kafka"), correct("txn-rw-register")
 	return []Mutant{
 		{Name: "kafka-drops-commits", Workload: "kafka", Rule: "commits-lost", Twin: kafka,
-			Wrong: "acknowledges commits and discards them",
+			Description: "acknowledges commits and discards them",
 			Spec: onReply(kafka, "list_committed_offsets_ok", func(_ int, reply node.Body) bool {
 				reply["offsets"] = map[string]int64{}
 				return true
 			})},
 		{Name: "kafka-local-commits", Workload: "kafka", Rule: "commits-not-shared", Twin: kafka,
-			Wrong: "keeps committed offsets only on the node that received them",
+			Description: "keeps committed offsets only on the node that received them",
 			Spec: wrap(kafka, func(p node.Program, _ node.Start) node.Program {
 				return &localCommits{Program: p, offsets: map[string]int64{}}
 			})},
 		{Name: "register-islands", Workload: "txn-rw-register", Rule: "not-replicated", Twin: registers,
-			Wrong: "never replicates its writes to the other nodes",
-			Spec:  withStart(withArgs(registers, "--profile", "available"), hidePeers)},
+			Description: "never replicates its writes to the other nodes",
+			Spec:        withStart(withArgs(registers, "--profile", "available"), hidePeers)},
 	}
 }
 

@@ -61,7 +61,7 @@ func Inspect(node string, line []byte, compat bool, directory Directory) (Messag
 			"the services lin-kv, seq-kv, lww-kv and lin-tso.", node, m.Dest)
 	case forwarded:
 		m.By = node
-		return m, finding(history.HandedOn,
+		return m, finding(history.ForwardedRequest,
 			"%s forwarded requests with the client as \"src\". This is allowed. "+
 				"Latency and partitions applied to them as to the node's own messages.", node)
 	}

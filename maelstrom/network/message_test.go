@@ -146,11 +146,11 @@ func TestInspect(t *testing.T) {
 		},
 		{line: `{"src":"n1","dest":"c0","body":{}}`, kind: history.LateReply, text: "was no longer waiting"},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`,
-			kind: history.HandedOn, text: "n1 forwarded requests"},
+			kind: history.ForwardedRequest, text: "n1 forwarded requests"},
 		// A request may be re-encoded, and may be forwarded after its client was closed.
 		{
 			line: `{"id":7,"src":"c0","dest":"n2","body":{"msg_id": 3, "key": "x", "type": "read"}}`,
-			kind: history.HandedOn,
+			kind: history.ForwardedRequest,
 		},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`, compat: true},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"y","msg_id":3}}`,
@@ -165,7 +165,7 @@ func TestInspect(t *testing.T) {
 		isExpectedFinding := f != nil && f.Kind == c.kind && f.Node == "n1" && f.Line == c.line &&
 			strings.Contains(f.Text, c.text)
 		switch {
-		case (m.By == "n1") != (c.kind == history.HandedOn):
+		case (m.By == "n1") != (c.kind == history.ForwardedRequest):
 			t.Errorf("Inspect(%s) returned Src %q and By %q, want By only for a forwarded request",
 				c.line, m.Src, m.By)
 		case c.kind == "" && f != nil:

@@ -33,8 +33,8 @@ type Transaction struct {
 	Steps []Step `json:"s"`
 }
 
-// ReadsOnly reports whether all steps of the transaction are reads.
-func (t Transaction) ReadsOnly() bool {
+// IsReadOnly reports whether all steps of the transaction are reads.
+func (t Transaction) IsReadOnly() bool {
 	return !slices.ContainsFunc(t.Steps, func(s Step) bool { return s.Do != DoRead })
 }
 
@@ -110,7 +110,7 @@ func (t *Table) run(q Transaction) Outcome {
 func (t *Table) Prepare(_ sharedlog.Position, requests []Transaction) []TablePrepared {
 	prepared := make([]TablePrepared, len(requests))
 	for i, q := range requests {
-		if q.ReadsOnly() {
+		if q.IsReadOnly() {
 			prepared[i] = TablePrepared{Done: true, Result: t.run(q)}
 		} else {
 			prepared[i].Commands = [][]byte{rawjson.Marshal(q)}

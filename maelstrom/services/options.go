@@ -32,11 +32,11 @@ type Options struct {
 	// directory of their executables. If it is empty, Run builds them from this module.
 	Binary string
 	Dir    string // the directory for the nodes' data and logs
-	// Patience is the shortest timeout of a write. Each write gets a random timeout between
+	// MinWriteTimeout is the shortest timeout of a write. Each write gets a random timeout between
 	// Patience and 2 s. The default is 100 ms.
-	Patience time.Duration
-	Recovery time.Duration // how long to wait for the nodes to agree after the last fault; default 30 s
-	Log      func(format string, args ...any)
+	MinWriteTimeout time.Duration
+	Recovery        time.Duration // how long to wait for the nodes to agree after the last fault; default 30 s
+	Log             func(format string, args ...any)
 }
 
 // Check fills in the defaults, and fails if an option other than Dir is invalid.
@@ -54,7 +54,7 @@ func (o *Options) Check() error {
 	o.TimeLimit = cmp.Or(o.TimeLimit, time.Minute)
 	o.Interval = cmp.Or(o.Interval, 5*time.Second)
 	o.Recovery = cmp.Or(o.Recovery, 30*time.Second)
-	o.Patience = cmp.Or(o.Patience, 100*time.Millisecond)
+	o.MinWriteTimeout = cmp.Or(o.MinWriteTimeout, 100*time.Millisecond)
 	if o.Log == nil {
 		o.Log = func(string, ...any) {}
 	}
@@ -87,8 +87,8 @@ func (o *Options) validate() error {
 	case o.TimeLimit < 0 || o.Interval < 0 || o.Recovery < 0:
 		return fmt.Errorf("--time-limit %v, --nemesis-interval %v and --recovery %v must not be negative",
 			o.TimeLimit, o.Interval, o.Recovery)
-	case o.Patience < 0 || o.Patience > requestTimeout:
-		return fmt.Errorf("--patience must be between 0 and %v, not %v", requestTimeout, o.Patience)
+	case o.MinWriteTimeout < 0 || o.MinWriteTimeout > requestTimeout:
+		return fmt.Errorf("--patience must be between 0 and %v, not %v", requestTimeout, o.MinWriteTimeout)
 	}
 	for i, kind := range o.Nemesis {
 		switch {
@@ -127,7 +127,7 @@ func (o *Options) settings() (all []history.Setting) {
 	add("readers", o.Readers)
 	add("nemesis", strings.Join(o.Nemesis, ","))
 	add("nemesis-interval", o.Interval)
-	add("patience", o.Patience)
+	add("patience", o.MinWriteTimeout)
 	add("recovery", o.Recovery)
 	add("seed", o.Seed)
 	if serviceSpecs()[o.Workload].programs == nil { // otherwise Binary is a directory

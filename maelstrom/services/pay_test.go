@@ -44,7 +44,7 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	r := &run{
 		Options: Options{
 			Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7,
-			Patience: 200 * time.Millisecond, Recovery: 2 * time.Second,
+			MinWriteTimeout: 200 * time.Millisecond, Recovery: 2 * time.Second,
 		},
 		record: newRecorder(),
 	}

@@ -134,7 +134,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		"--concurrency -1":       {Concurrency: -1},
 		"--readers 300":          {Readers: 300},
 		"--rate must be":         {Rate: -1},
-		"2s, not 3s":             {Patience: 3 * time.Second},
+		"2s, not 3s":             {MinWriteTimeout: 3 * time.Second},
 		"negative":               {Interval: -1},
 		`nemesis "flood"`:        {Nemesis: []string{"flood"}},
 		"needs --store postgres": {Workload: "pay", Nemesis: []string{storeRestart}},

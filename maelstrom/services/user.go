@@ -40,7 +40,7 @@ func (r *run) newUser(prefix string, firstProcess, i int) user {
 		client:     client,
 		rng:        sim.Stream(r.Seed, name),
 		nodeIndex:  i % len(client.nodes),
-		minTimeout: r.Patience,
+		minTimeout: r.MinWriteTimeout,
 		meanGap:    time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
 	}
 }

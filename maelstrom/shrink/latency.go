@@ -12,24 +12,24 @@ import (
 // simplifyLatencies gives all messages the same latency, except for those that must be early or
 // late for the run to fail.
 func (r *shrinker) simplifyLatencies() {
-	if r.best.Spread != network.Constant {
-		stillFails := r.try(func(s *simulate.Schedule) { s.Spread = network.Constant })
+	if r.best.LatencyDistribution != network.Constant {
+		stillFails := r.try(func(s *simulate.Schedule) { s.LatencyDistribution = network.Constant })
 		if !stillFails { // pin each message to the latency that it had
 			late := observedLatencies(r.outcome.Journal.Events)
-			stillFails = r.try(func(s *simulate.Schedule) { s.Spread, s.Late = network.Constant, late })
+			stillFails = r.try(func(s *simulate.Schedule) { s.LatencyDistribution, s.LatencyOverrides = network.Constant, late })
 		}
 		if !stillFails {
 			return
 		}
 	}
-	minimize(r.best.Late, func(subset []simulate.Late) bool {
-		return r.try(func(s *simulate.Schedule) { s.Late = subset })
+	minimize(r.best.LatencyOverrides, func(subset []simulate.LatencyOverride) bool {
+		return r.try(func(s *simulate.Schedule) { s.LatencyOverrides = subset })
 	})
 }
 
 // observedLatencies returns the latencies of the messages that arrived. It omits messages to and
 // from clients.
-func observedLatencies(events []history.Event) (latencies []simulate.Late) {
+func observedLatencies(events []history.Event) (latencies []simulate.LatencyOverride) {
 	type link struct{ from, to string }
 	count := map[link]uint64{}
 	messages := map[int64]sim.Message{} // by message ID
@@ -39,7 +39,7 @@ func observedLatencies(events []history.Event) (latencies []simulate.Late) {
 		case history.IsClient(e.Src) || history.IsClient(e.Dest):
 		case e.Received:
 			latency := e.Time - sentAt[e.ID]
-			latencies = append(latencies, simulate.Late{Message: messages[e.ID], Latency: latency})
+			latencies = append(latencies, simulate.LatencyOverride{Message: messages[e.ID], Latency: latency})
 		default:
 			key := link{e.Src, e.Dest}
 			messages[e.ID] = sim.Message{From: e.Src, To: e.Dest, Number: count[key]}

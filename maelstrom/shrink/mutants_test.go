@@ -89,7 +89,7 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 	})
 	r.elapsed = time.Since(start)
 	r.faults = len(smallest.Script.Faults)
-	r.ops = len(smallest.Script.Ops) + len(smallest.Script.Last)
+	r.ops = len(smallest.Script.Ops) + len(smallest.Script.FinalWorkers)
 	if outcome.Strict != check.False {
 		t.Errorf("seed %d: the replayed script passes, want the failure: %s", s.Seed, reason)
 		return r

@@ -8,8 +8,8 @@ import (
 // A Class is the part of a checker's failure reason that must stay the same while a run is shrunk.
 // Requiring the same class prevents the shrinker from drifting to a different bug.
 type Class struct {
-	Words string // the wording, without nodes, times, values and examples
-	Key   string // such as "key 3" or "account 1", or "" if the reason names none
+	Wording string // the wording, without nodes, times, values and examples
+	Key     string // such as "key 3" or "account 1", or "" if the reason names none
 }
 
 // keyPrefixes are the words with which Class.Key can start. Two failures that concern different
@@ -28,8 +28,8 @@ func ClassOf(reason string, nodes []string) Class {
 	}
 	// Use the first clause that has any fixed words. The later clauses only give examples.
 	for clause := range strings.SplitSeq(reason, ": ") {
-		c.Words = fixedWords(clause, nodes)
-		if c.Words != "" {
+		c.Wording = fixedWords(clause, nodes)
+		if c.Wording != "" {
 			break
 		}
 	}
@@ -38,7 +38,7 @@ func ClassOf(reason string, nodes []string) Class {
 
 // matches reports whether a reason belongs to the class.
 func (c Class) matches(reason string, nodes []string) bool {
-	return ClassOf(reason, nodes).Words == c.Words &&
+	return ClassOf(reason, nodes).Wording == c.Wording &&
 		(c.Key == "" || slices.Contains(namedKeys(reason), c.Key))
 }
 

@@ -207,8 +207,8 @@ func (r *shrinker) shrinkOps() {
 	minimize(r.best.Script.Ops, func(subset []interpreter.ScriptedOp) bool {
 		return r.try(func(s *simulate.Schedule) { s.Script.Ops = subset })
 	})
-	minimize(r.best.Script.Last, func(subset []int) bool {
-		return r.try(func(s *simulate.Schedule) { s.Script.Last = subset })
+	minimize(r.best.Script.FinalWorkers, func(subset []int) bool {
+		return r.try(func(s *simulate.Schedule) { s.Script.FinalWorkers = subset })
 	})
 }
 

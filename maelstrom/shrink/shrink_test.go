@@ -28,7 +28,7 @@ func schedule(t testing.TB, name string, seed uint64, kinds ...string) simulate.
 		Options: workload.Options{Topology: topology, Nodes: 3, Concurrency: 6, Rate: 20}, Seed: seed,
 		Concurrency: 6, Rate: 20, TimeLimit: 10 * time.Second, Timeout: 5 * time.Second,
 		Recovery: 10 * time.Second, Kinds: kinds,
-		Interval: time.Second, Latency: 10 * time.Millisecond, Spread: network.Exponential,
+		Interval: time.Second, Latency: 10 * time.Millisecond, LatencyDistribution: network.Exponential,
 		Disk: 500 * time.Microsecond}
 }
 
@@ -115,11 +115,11 @@ func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 	s.Latency = 50 * time.Millisecond
 	s, class := findFailure(t, s, spec, "nonsense")
 	smallest, _ := Smallest(s, Fails(spec, class))
-	if len(smallest.Late) != 1 || smallest.Spread != network.Constant ||
+	if len(smallest.LatencyOverrides) != 1 || smallest.LatencyDistribution != network.Constant ||
 		len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
 		t.Errorf("Smallest() has %d late messages, %s latency, %d faults and %d operations; "+
 			"want 1, constant, 0 and 1",
-			len(smallest.Late), smallest.Spread, len(smallest.Script.Faults), len(smallest.Script.Ops))
+			len(smallest.LatencyOverrides), smallest.LatencyDistribution, len(smallest.Script.Faults), len(smallest.Script.Ops))
 	}
 	checkMinimal(t, smallest, Fails(spec, class))
 }
@@ -195,7 +195,7 @@ func TestFormatAndParseRoundTrip(t *testing.T) {
 	s := schedule(t, "echo", 7, "kill")
 	s.Script = &interpreter.Script{
 		Ops: []interpreter.ScriptedOp{{At: 5, Worker: 1, F: "echo",
-			Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, Last: []int{},
+			Value: []byte(`{"a":["<` + "`" + `>"]}`)}}, FinalWorkers: []int{},
 	}
 	text, err := Format(s)
 	if err != nil {

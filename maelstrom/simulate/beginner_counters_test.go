@@ -34,7 +34,7 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 		for seed := uint64(1); seed <= 3; seed++ {
 			s := schedule("g-counter", seed)
 			// Messages stay in order, as between processes on one machine.
-			s.Latency, s.Spread = 5*time.Millisecond, network.Constant
+			s.Latency, s.LatencyDistribution = 5*time.Millisecond, network.Constant
 			results := playWith(t, s, c.spec)
 			if results.Strict != check.True {
 				failures++

@@ -30,7 +30,7 @@ func TestMutantsAreCaught(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("no seed broke the rule %q, although the mutant %s", m.Rule, m.Wrong)
+			t.Errorf("no seed broke the rule %q, although the mutant %s", m.Rule, m.Description)
 		})
 	}
 	for _, rule := range check.Rules() {
@@ -49,7 +49,7 @@ var alsoWithoutFault = []string{"broadcast-deaf-at-first", "bank-debit-first", "
 func TestMutantsAreDescribed(t *testing.T) {
 	names := workload.Names()
 	for _, m := range mutant.All() {
-		if slices.Contains(names, m.Name) || m.Wrong == "" {
+		if slices.Contains(names, m.Name) || m.Description == "" {
 			t.Errorf("mutant %+v has a duplicate name or no description", m)
 		}
 		names = append(names, m.Name)
@@ -57,7 +57,7 @@ func TestMutantsAreDescribed(t *testing.T) {
 			continue
 		}
 		s := schedule(m.Workload, 1)
-		s.Spread = network.Constant
+		s.LatencyDistribution = network.Constant
 		if outcome := playWith(t, s, m.Spec); outcome.Strict != check.True {
 			t.Errorf("%s failed without the fault %s, want it to pass: %q", m.Name, m.Nemesis, outcome.Reasons)
 		}

@@ -48,7 +48,7 @@ func finalValues(ops []history.Op) (all []string) {
 func TestCounterCost(t *testing.T) {
 	for name, maxPerOp := range map[string]float64{"g-counter": 1.1, "pn-counter": 1.5} {
 		s := scheduleWithNodes(name, 3, 1)
-		s.Rate, s.Latency, s.Spread = 100, time.Millisecond, network.Constant
+		s.Rate, s.Latency, s.LatencyDistribution = 100, time.Millisecond, network.Constant
 		outcome := play(t, s)
 		perOp := float64(outcome.Journal.Servers.Sent) / float64(countOps(outcome.Ops, history.OK))
 		if perOp > maxPerOp || perOp < 0.2 || outcome.Strict != check.True {
@@ -65,7 +65,7 @@ func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 10) {
 		s := schedule("txn-rw-register", seed, "partition", "kill", "loss")
 		s.Args, s.Rules.Models = []string{"--profile", "available"}, []string{"read-committed"}
-		s.Options.Keys, s.Options.WritesMax = 3, 1000
+		s.Options.Keys, s.Options.MaxWritesPerKey = 3, 1000
 		s.Timeout = 2*s.Disk + 1 // enough for the disk write in progress and the next one
 		run := playModified(t, s, spec, func(w *world) {
 			w.interpConfig.Workload.Final = workload.Invocation{

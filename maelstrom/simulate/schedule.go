@@ -29,31 +29,31 @@ type Schedule struct {
 	Rules    check.Options
 	Compat   bool `json:",omitempty"` // services and partitions behave as in upstream Maelstrom
 
-	Seed        uint64
-	FaultSeed   uint64 `json:",omitempty"` // the seed of the faults; 0 means Seed
-	Concurrency int
-	Rate        float64 // operations per second
-	TimeLimit   time.Duration
-	Timeout     time.Duration // how long a client waits for a reply
-	Recovery    time.Duration
-	Kinds       []string             // kinds of faults
-	Interval    time.Duration        // mean time between two operations of the nemesis
-	Latency     time.Duration        // mean latency of a message
-	Spread      network.Distribution // how latencies vary around the mean
-	Disk        time.Duration        // duration of a disk write
-	Restored    string               `json:",omitempty"` // the node that restarts from old backups
+	Seed                uint64
+	FaultSeed           uint64 `json:",omitempty"` // the seed of the faults; 0 means Seed
+	Concurrency         int
+	Rate                float64 // operations per second
+	TimeLimit           time.Duration
+	Timeout             time.Duration // how long a client waits for a reply
+	Recovery            time.Duration
+	Kinds               []string             // kinds of faults
+	Interval            time.Duration        // mean time between two operations of the nemesis
+	Latency             time.Duration        // mean latency of a message
+	LatencyDistribution network.Distribution // how latencies vary around the mean
+	Disk                time.Duration        // duration of a disk write
+	Restored            string               `json:",omitempty"` // the node that restarts from old backups
 
 	// The clients are idle for the duration IdleFor, starting at the time IdleAt. FinalWrites makes
 	// them write again after the recovery. See interpreter.Config for details.
 	IdleAt, IdleFor time.Duration `json:",omitempty"`
 	FinalWrites     bool          `json:",omitempty"`
 
-	Script *interpreter.Script `json:",omitempty"` // if nil, operations and faults are random
-	Late   []Late              `json:",omitempty"` // messages with a fixed latency
+	Script           *interpreter.Script `json:",omitempty"` // if nil, operations and faults are random
+	LatencyOverrides []LatencyOverride   `json:",omitempty"` // messages with a fixed latency
 }
 
-// A Late overrides the latency of one message between nodes.
-type Late struct {
+// A LatencyOverride overrides the latency of one message between nodes.
+type LatencyOverride struct {
 	sim.Message
 	Latency time.Duration
 }
@@ -95,9 +95,9 @@ func (s *Schedule) Play(spec node.Spec) (Outcome, error) {
 // example, it can come from the real processes of package cluster.
 func (s *Schedule) Judge(run *history.Run) check.Results {
 	rules := s.Rules
-	rules.NemesisAsked = len(s.Kinds) > 0
+	rules.FaultsRequested = len(s.Kinds) > 0
 	if s.Script == nil {
-		rules.Wanted = int(s.Rate * s.TimeLimit.Seconds())
+		rules.PlannedOps = int(s.Rate * s.TimeLimit.Seconds())
 	}
 	return check.Check(run, rules)
 }
@@ -152,12 +152,12 @@ func (s *Schedule) latency() sim.Latency {
 		network.Uniform:     sim.Uniform,
 		network.Exponential: sim.Exponential,
 	}
-	draw := distributions[s.Spread](s.Latency)
-	if len(s.Late) == 0 {
+	draw := distributions[s.LatencyDistribution](s.Latency)
+	if len(s.LatencyOverrides) == 0 {
 		return draw
 	}
 	late := map[sim.Message]time.Duration{}
-	for _, l := range s.Late {
+	for _, l := range s.LatencyOverrides {
 		late[l.Message] = l.Latency
 	}
 	return func(rng *rand.Rand, m sim.Message) time.Duration {

@@ -32,7 +32,7 @@ func scheduleWithNodes(name string, count int, seed uint64, kinds ...string) Sch
 		Options:   workload.Options{Topology: topology, Nodes: count, Concurrency: 2 * count, Rate: 20},
 		TimeLimit: 10 * time.Second, Timeout: 5 * time.Second, Recovery: 10 * time.Second,
 		Interval: 2 * time.Second,
-		Latency:  10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond}
+		Latency:  10 * time.Millisecond, LatencyDistribution: network.Exponential, Disk: 500 * time.Microsecond}
 }
 
 // play runs and judges a schedule with the program that it names.

@@ -117,7 +117,7 @@ func (w *world) run() (Outcome, error) {
 	outcome := Outcome{
 		Run:     run,
 		Results: w.Judge(run),
-		Script:  w.interp.Performed(),
+		Script:  w.interp.RecordedScript(),
 		Hash:    w.sim.Hash(),
 	}
 	if !w.Rules.Progress || outcome.Valid != check.True {

@@ -227,7 +227,7 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 		}))
 		forwarded := 0
 		for _, f := range run.Findings {
-			if f.Kind == history.HandedOn {
+			if f.Kind == history.ForwardedRequest {
 				forwarded++
 			}
 		}

@@ -84,7 +84,7 @@ func (r *Result) runOnce(
 		Args:        append([]string{"node", r.workload}, r.args...),
 		Nodes:       s.Nodes,
 		Services:    network.Services(sim.Stream(s.Seed, "services"), false),
-		Network:     network.New(s.Latency, s.Spread, sim.Stream(s.Seed, "network")),
+		Network:     network.New(s.Latency, s.LatencyDistribution, sim.Stream(s.Seed, "network")),
 		Interpreter: interpConfig,
 		Dir:         filepath.Join(r.Dir, r.Part),
 		Log:         func(string) {}, // findings become reasons of the verdict

@@ -90,7 +90,7 @@ func settings(s simulate.Schedule) []history.Setting {
 		{Name: "concurrency", Value: fmt.Sprint(s.Concurrency)},
 		{Name: "rate", Value: fmt.Sprintf("%v operations/s", s.Rate)},
 		{Name: "time limit", Value: s.TimeLimit.String()},
-		{Name: "latency", Value: fmt.Sprintf("%v, %s", s.Latency, s.Spread)},
+		{Name: "latency", Value: fmt.Sprintf("%v, %s", s.Latency, s.LatencyDistribution)},
 		{Name: "nemesis", Value: strings.Join(s.Kinds, ", ")},
 		{Name: "recovery", Value: s.Recovery.String()},
 		{Name: "seed", Value: fmt.Sprint(s.Seed)},

@@ -68,7 +68,7 @@ type consumer struct {
 
 func newKafka(o Options) *kafka {
 	k := &kafka{
-		maxWrites:  cmp.Or(o.WritesMax, kafkaWrites),
+		maxWrites:  cmp.Or(o.MaxWritesPerKey, kafkaWrites),
 		written:    map[int]int{},
 		maxOffsets: map[string]int64{},
 		unpolled:   map[string]int64{},

@@ -147,7 +147,7 @@ func TestKafkaClientPollsAndCommits(t *testing.T) {
 func TestKafkaOperations(t *testing.T) {
 	const seed, workers, operations = 7, 4, 6000
 	rng, b := rand.New(rand.NewPCG(seed, 1)), newBroker(t)
-	k := newKafka(Options{Concurrency: workers, Rate: 10, Keys: 5, WritesMax: 8})
+	k := newKafka(Options{Concurrency: workers, Rate: 10, Keys: 5, MaxWritesPerKey: 8})
 	process, kinds := []int{0, 1, 2, 3}, map[string]int{}
 	execute := func(n int, inv Invocation) json.RawMessage {
 		kinds[inv.F]++

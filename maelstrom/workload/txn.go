@@ -31,8 +31,8 @@ func newTxn(name string, o Options) *txn {
 	keys := cmp.Or(o.Keys, defaultTxnKeys)
 	t := &txn{
 		write:     "append",
-		maxLength: cmp.Or(o.TxnLengthMax, defaultMaxTxnLength),
-		maxWrites: cmp.Or(o.WritesMax, defaultMaxTxnWrites),
+		maxLength: cmp.Or(o.MaxTxnLength, defaultMaxTxnLength),
+		maxWrites: cmp.Or(o.MaxWritesPerKey, defaultMaxTxnWrites),
 		written:   make([]int, keys),
 		nextKey:   keys,
 	}

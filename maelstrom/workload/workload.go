@@ -66,13 +66,13 @@ type Exchange struct {
 
 // Options configures a workload. Zero fields select the defaults.
 type Options struct {
-	Topology     map[string][]string // each node's neighbors; broadcast sends this map to the nodes
-	Nodes        int
-	Concurrency  int     // the number of workers
-	Rate         float64 // operations per second
-	Keys         int     // the number of active keys, for transactions and kafka
-	TxnLengthMax int     // the maximum number of micro-operations in a transaction
-	WritesMax    int     // the maximum number of writes per key, for transactions and kafka
+	Topology        map[string][]string // each node's neighbors; broadcast sends this map to the nodes
+	Nodes           int
+	Concurrency     int     // the number of workers
+	Rate            float64 // operations per second
+	Keys            int     // the number of active keys, for transactions and kafka
+	MaxTxnLength    int     // the maximum number of micro-operations in a transaction
+	MaxWritesPerKey int     // the maximum number of writes per key, for transactions and kafka
 }
 
 // A Shape is the schema of a reply. As in upstream's schemas, extra members are not allowed.

@@ -130,8 +130,8 @@ func (n *Node) Wait(ctx context.Context, after string) error {
 func encodeEvent(shard int, event ledger.Event) outbox.Event {
 	var data any = event.Account
 	if event.Account == nil {
-		event.Transfer.Memo = outbox.Storable(event.Transfer.Memo)
-		event.Transfer.Reference = outbox.Storable(event.Transfer.Reference)
+		event.Transfer.Memo = outbox.ReplaceNUL(event.Transfer.Memo)
+		event.Transfer.Reference = outbox.ReplaceNUL(event.Transfer.Reference)
 		data = event.Transfer
 	}
 	id := fmt.Sprintf("%d-%d", shard, event.Number)

@@ -156,7 +156,7 @@ func (x *Index) readSegment(f *os.File, entry manifestEntry, position uint64) (*
 	}
 	p.Prepare()
 	for tombstones := wire.NewReader(entry.Tombstones); tombstones.Len() > 0; {
-		n, age := tombstones.Below(p.Len()), tombstones.Uvarint()
+		n, age := tombstones.UvarintBelow(p.Len()), tombstones.Uvarint()
 		if tombstones.Err() != nil {
 			return nil, fmt.Errorf("decode the list of deleted versions: %w", tombstones.Err())
 		}

@@ -90,13 +90,13 @@ func (r *Route) Decide(now time.Time, key string) Decision {
 	default:
 		return Decision{Mode: mode, Upstream: r.fallback, route: r}
 	}
-	return r.Unswitched(key)
+	return r.DecideIgnoringSwitch(key)
 }
 
-// Unswitched returns the destination of a request according to the strangler and the canary
+// DecideIgnoringSwitch returns the destination of a request according to the strangler and the canary
 // release, and ignores the kill switch. Use it if the switch is in mode Redirect, but the request
 // must not be redirected.
-func (r *Route) Unswitched(key string) Decision {
+func (r *Route) DecideIgnoringSwitch(key string) Decision {
 	if r.legacy == nil {
 		return r.decideCanary(key)
 	}

@@ -27,7 +27,7 @@ func benchTake(b *testing.B, keys, policies int) {
 		Policy{Name: "route", Requests: 100_000, Window: time.Second})
 	for k := range keys {
 		for p := range min(2, policies) {
-			l.Take1(epoch, p, l.AddressKey(ipv6(k)))
+			l.TakeOne(epoch, p, l.AddressKey(ipv6(k)))
 		}
 	}
 	var worker atomic.Int64
@@ -55,12 +55,12 @@ func benchTake(b *testing.B, keys, policies int) {
 func BenchmarkFlood(b *testing.B) {
 	l := newLimiter(1_000_000, Policy{Name: "address", Requests: 100, Window: time.Hour})
 	for k := range 2_000_000 {
-		l.Take1(epoch, 0, Key(k))
+		l.TakeOne(epoch, 0, Key(k))
 	}
 	b.ReportAllocs()
 	b.ResetTimer()
 	for i := range b.N {
-		l.Take1(epoch, 0, Key(1<<32+i))
+		l.TakeOne(epoch, 0, Key(1<<32+i))
 	}
 }
 

@@ -187,8 +187,8 @@ func (l *Limiter) Take(now time.Time, checks []Check, results []Result) bool {
 	return allAllowed
 }
 
-// Take1 is like Take for a request with a single check.
-func (l *Limiter) Take1(now time.Time, policy int, key Key) Result {
+// TakeOne is like Take for a request with a single check.
+func (l *Limiter) TakeOne(now time.Time, policy int, key Key) Result {
 	checks, results := [1]Check{{policy, key}}, [1]Result{}
 	l.Take(now, checks[:], results[:])
 	return results[0]

@@ -146,7 +146,7 @@ func TestRoundedRatesAreAccurate(t *testing.T) {
 		var model bucket
 		for range 20_000 {
 			now = now.Add(time.Duration(rng.Int64N(int64(p.Window)) / int64(p.Requests)))
-			if l.Take1(now, 0, 1).Allowed {
+			if l.TakeOne(now, 0, 1).Allowed {
 				got++
 			}
 			model.fill(p, now)
@@ -175,7 +175,7 @@ func TestAccuracyWithAMillionKeys(t *testing.T) {
 	for range 3 {
 		for k := range activeKeys {
 			now = now.Add(time.Microsecond)
-			if l.Take1(now, 0, l.AddressKey(ipv6(k))).Allowed {
+			if l.TakeOne(now, 0, l.AddressKey(ipv6(k))).Allowed {
 				passed++
 			}
 		}
@@ -235,14 +235,14 @@ func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 		Policy{Name: "generous", Requests: 100, Window: 24 * time.Hour},
 		Policy{Name: "strict", Requests: 2, Window: time.Second})
 	for k := range Key(500) {
-		for l.Take1(epoch, 1, k).Allowed {
+		for l.TakeOne(epoch, 1, k).Allowed {
 		}
 	}
 	for k := range Key(100_000) {
-		l.Take1(epoch, 0, k)
+		l.TakeOne(epoch, 0, k)
 	}
 	for k := range Key(500) {
-		if l.Take1(epoch, 1, k).Allowed {
+		if l.TakeOne(epoch, 1, k).Allowed {
 			t.Fatalf("key %d was allowed after the flood, want it still limited", k)
 		}
 	}
@@ -255,7 +255,7 @@ func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 func TestRefilledEntriesAreReused(t *testing.T) {
 	l := newLimiter(1000, Policy{Name: "address", Requests: 10, Window: time.Second, Burst: 5})
 	for n := range 100_000 { // 1000 keys per 500 ms, the time that a burst needs to refill
-		l.Take1(epoch.Add(time.Duration(n)*500*time.Microsecond), 0, l.Key(strconv.Itoa(n)))
+		l.TakeOne(epoch.Add(time.Duration(n)*500*time.Microsecond), 0, l.Key(strconv.Itoa(n)))
 	}
 	if l.Evicted() > 0 {
 		t.Errorf("Evicted() = %d, want 0 while the active keys are within the capacity", l.Evicted())
@@ -283,11 +283,11 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 		return Check{Policy: policy, Key: next}
 	}
 	leastUsed := inFirstShard(1) // uses 1 of 3 requests, while the others use 2 of 4
-	l.Take1(epoch, 1, leastUsed.Key)
+	l.TakeOne(epoch, 1, leastUsed.Key)
 	for range 2*waysPerSet - 1 {
 		other := inFirstShard(0)
-		l.Take1(epoch, 0, other.Key)
-		l.Take1(epoch, 0, other.Key)
+		l.TakeOne(epoch, 0, other.Key)
+		l.TakeOne(epoch, 0, other.Key)
 	}
 	newKey := inFirstShard(2)
 	if !l.Take(epoch, []Check{newKey, leastUsed}, make([]Result, 2)) {
@@ -296,10 +296,10 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 	if l.Evicted() != 2 {
 		t.Errorf("Evicted() = %d, want 2", l.Evicted())
 	}
-	if l.Take1(epoch, 2, newKey.Key).Allowed {
+	if l.TakeOne(epoch, 2, newKey.Key).Allowed {
 		t.Error("the new key's second request was allowed, want it rejected")
 	}
-	if got := l.Take1(epoch, 1, leastUsed.Key); got.Remaining != 0 || !got.Allowed {
+	if got := l.TakeOne(epoch, 1, leastUsed.Key); got.Remaining != 0 || !got.Allowed {
 		t.Errorf("Take1 for the third of three requests = %+v, want it allowed with 0 remaining", got)
 	}
 }
@@ -378,7 +378,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 		}()
 		l.Take(epoch, []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 1}}, make([]Result, 1))
 	}()
-	if got := l.Take1(epoch, 1, 1); got.Remaining != 1 { // hangs if a panic left a lock held
+	if got := l.TakeOne(epoch, 1, 1); got.Remaining != 1 { // hangs if a panic left a lock held
 		t.Errorf("Take1 after the panics = %+v, want 1 remaining of 2", got)
 	}
 	if got := l.Take(epoch, nil, nil); !got {

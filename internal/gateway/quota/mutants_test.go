@@ -14,7 +14,7 @@ type oneByOne struct{ *Limiter }
 func (m oneByOne) Take(now time.Time, checks []Check, results []Result) bool {
 	allAllowed := true
 	for i, a := range checks {
-		results[i] = m.Take1(now, a.Policy, a.Key)
+		results[i] = m.TakeOne(now, a.Policy, a.Key)
 		allAllowed = allAllowed && results[i].Allowed
 	}
 	return allAllowed

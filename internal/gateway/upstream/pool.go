@@ -104,8 +104,8 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// Reach opens and closes a connection to u. It returns an error that wraps ErrNotSent if that fails.
-func (p *Pool) Reach(ctx context.Context, u *url.URL) error {
+// CheckReachable opens and closes a connection to u. It returns an error that wraps ErrNotSent if that fails.
+func (p *Pool) CheckReachable(ctx context.Context, u *url.URL) error {
 	c, err := p.open(ctx, "tcp", dialAddress(u))
 	if err == nil {
 		c.Close()

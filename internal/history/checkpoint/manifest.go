@@ -153,7 +153,7 @@ func decodeListedFile(r *wire.Reader) listedFile {
 	f.Part = r.Text()
 	f.Run = r.Uvarint()
 	for _, number := range []*int{&f.RowBytes, &f.Rows, &f.Groups, &f.Buckets, &f.size} {
-		*number = r.Below(math.MaxInt)
+		*number = r.UvarintBelow(math.MaxInt)
 	}
 	// A manifest might have been downloaded from the shared store, so do not trust it. Reject names
 	// that could refer to a file outside the directory.
