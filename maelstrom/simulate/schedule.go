@@ -52,7 +52,7 @@ type Schedule struct {
 	LatencyOverrides []LatencyOverride   `json:",omitempty"` // messages with a fixed latency
 }
 
-// A LatencyOverride overrides the latency of one message between nodes.
+// A LatencyOverride sets the latency of one message between nodes.
 type LatencyOverride struct {
 	sim.Message
 	Latency time.Duration
