@@ -50,7 +50,7 @@ func verdictOf(valid bool) Verdict {
 type Options struct {
 	Compat          bool    // use upstream's verdict, which misses some bugs (see compat_test.go)
 	Availability    float64 // the minimum fraction of operations that must succeed, from 0 to 1
-	FaultsRequested bool    // the user requested faults
+	FaultsRequested bool    `json:"NemesisAsked"` // the user requested faults
 	// If Fresh is set, every read of a counter must include each add whose acknowledgment is older
 	// than the duration Staleness. Otherwise only the final reads must include the acknowledged
 	// adds, because upstream's counters are eventually consistent. In that case, stale reads are
@@ -58,7 +58,7 @@ type Options struct {
 	Fresh      bool
 	Staleness  time.Duration
 	Models     []string // the consistency models for transactions; the default is strict-serializable
-	PlannedOps int      // how many operations were planned before the final phase; 0 for any
+	PlannedOps int      `json:"Wanted"` // operations planned before the final phase; 0 for any number
 
 	// Causal and LoggedOnce add rules that only our own nodes have to follow. See builtin.go.
 	Causal     bool `json:",omitempty"`

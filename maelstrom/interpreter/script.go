@@ -16,7 +16,7 @@ import (
 type Script struct {
 	Faults       []ScriptedFault // sorted by time
 	Ops          []ScriptedOp    // sorted by time
-	FinalWorkers []int           // the workers that run operations in the final phase
+	FinalWorkers []int           `json:"Last"` // the workers that run operations in the final phase
 }
 
 // A ScriptedFault is a fault with its start time and duration. If For is 0, the fault lasts until

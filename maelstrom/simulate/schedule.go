@@ -39,7 +39,7 @@ type Schedule struct {
 	Kinds               []string             // kinds of faults
 	Interval            time.Duration        // mean time between two operations of the nemesis
 	Latency             time.Duration        // mean latency of a message
-	LatencyDistribution network.Distribution // how latencies vary around the mean
+	LatencyDistribution network.Distribution `json:"Spread"` // how latencies vary around the mean
 	Disk                time.Duration        // duration of a disk write
 	Restored            string               `json:",omitempty"` // the node that restarts from old backups
 
@@ -48,8 +48,8 @@ type Schedule struct {
 	IdleAt, IdleFor time.Duration `json:",omitempty"`
 	FinalWrites     bool          `json:",omitempty"`
 
-	Script           *interpreter.Script `json:",omitempty"` // if nil, operations and faults are random
-	LatencyOverrides []LatencyOverride   `json:",omitempty"` // messages with a fixed latency
+	Script           *interpreter.Script `json:",omitempty"`     // if nil, operations and faults are random
+	LatencyOverrides []LatencyOverride   `json:"Late,omitempty"` // messages with a fixed latency
 }
 
 // A LatencyOverride sets the latency of one message between nodes.

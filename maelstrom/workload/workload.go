@@ -71,8 +71,8 @@ type Options struct {
 	Concurrency     int     // the number of workers
 	Rate            float64 // operations per second
 	Keys            int     // the number of active keys, for transactions and kafka
-	MaxTxnLength    int     // the maximum number of micro-operations in a transaction
-	MaxWritesPerKey int     // the maximum number of writes per key, for transactions and kafka
+	MaxTxnLength    int     `json:"TxnLengthMax"` // the most micro-operations in a transaction
+	MaxWritesPerKey int     `json:"WritesMax"`    // for transactions and kafka
 }
 
 // A Shape is the schema of a reply. As in upstream's schemas, extra members are not allowed.
