@@ -22,7 +22,7 @@ import (
 )
 
 // testServer is a real HTTP server behind a Listener. Its handler responds to a rejected request
-// with the Refusal's code, and echoes any other request as JSON. It records the requests that it
+// with the RequestError's code, and echoes any other request as JSON. It records the requests that it
 // receives.
 type testServer struct {
 	network testnet.Network

@@ -6,7 +6,7 @@
 //
 //	listener = edge.Listener(listener) // or TLSListener
 //	…
-//	if r := edge.Refused(req); r != nil { … } // first; respond with r.Status and r.Code
+//	if r := edge.RejectionReason(req); r != nil { … } // first; respond with r.Status and r.Code
 //	path, err := edge.Path(req.Method, req.RequestURI)
 //	client := edge.Client(peer, req.Header["X-Forwarded-For"], trusted) // before Strip
 //	edge.Strip(req.Header)
@@ -46,7 +46,7 @@
 // # HTTP/2
 //
 // The bytes of an HTTP/2 connection are not scanned, because its framing is unambiguous. Instead,
-// [Refused] applies the scanner's rules to each HTTP/2 request. A client selects HTTP/2 in the TLS
+// [RejectionReason] applies the scanner's rules to each HTTP/2 request. A client selects HTTP/2 in the TLS
 // handshake, or by starting a plain connection with the HTTP/2 preface (RFC 9113, section 3.3). It
 // cannot upgrade from HTTP/1.1: Strip removes an offer to upgrade to h2c (HTTP/2 without TLS),
 // which RFC 9110 allows a server to ignore.
@@ -54,7 +54,7 @@
 // # Rejections
 //
 // The scanner replaces an invalid head with a valid one whose Edge-Refused header contains the
-// reason. It ignores the rest of the connection's bytes. The handler gets the reason from [Refused]
+// reason. It ignores the rest of the connection's bytes. The handler gets the reason from [RejectionReason]
 // and responds with an error, after which the connection closes. The error is therefore sent after
 // the responses to earlier pipelined requests, and is logged, traced and counted like any other
 // response.
@@ -97,8 +97,8 @@ const (
 	maxLengthDigits   = 19
 )
 
-// A RequestError is an error that describes why a request was rejected. All requests share the same
-// Refusal values, so do not modify them.
+// A RequestError describes why a request was rejected. All requests share the same
+// RequestError values, so do not modify them.
 type RequestError struct {
 	Status int    // 400, 405, 417, 431 or 505
 	Code   string // a stable identifier, such as "obs-fold"
@@ -166,7 +166,7 @@ var (
 )
 
 // refusals lists the reasons for which the scanner can reject a head. The substitute head contains
-// only the reason's Detail, which Refused looks up in this list.
+// only the reason's Detail, which RejectionReason looks up in this list.
 var refusals = [...]*RequestError{
 	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion,
 	unknownVersion, headTooLarge, tooManyFields, bareLF, bareCR, obsFold, badFieldName,

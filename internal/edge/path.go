@@ -21,7 +21,7 @@ var (
 
 // Path returns the path of a request target (Request.RequestURI), decoded once. The result starts
 // with '/', or is "*" for OPTIONS. It rejects any path that two servers could interpret
-// differently. The error is a *Refusal with one of these codes:
+// differently. The error is a *RequestError with one of these codes:
 //
 //   - path-encoded-slash, path-backslash: some servers treat these as separators, and others as
 //     part of a name. A backslash is rejected whether or not it is encoded.

@@ -70,7 +70,7 @@ func (rt *Router) hostFor(header string) (host *virtualHost, isDefault bool) {
 
 // match returns the proxy for a request, or nil if the gateway handles the request itself. It
 // adjusts r.URL for whichever handler gets the request, for example by removing ownPrefix. It
-// returns an *edge.Refusal or a 400 problem for an ambiguous path, and errNoPath if nothing
+// returns an *edge.RequestError or a 400 problem for an ambiguous path, and errNoPath if nothing
 // matches.
 func (rt *Router) match(r *http.Request) (*Proxy, error) {
 	host, isDefault := rt.hostFor(r.Host)

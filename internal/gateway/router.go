@@ -150,7 +150,7 @@ func (rt *Router) GuardAdmin(w http.ResponseWriter, r *http.Request) error {
 	return rt.guardOwn(w, r)
 }
 
-// checkSyntax returns an *edge.Refusal if package edge rejects the request, and otherwise nil.
+// checkSyntax returns an *edge.RequestError if package edge rejects the request, and otherwise nil.
 func checkSyntax(r *http.Request) error {
 	if rejection := edge.RejectionReason(r); rejection != nil {
 		return rejection
@@ -158,7 +158,7 @@ func checkSyntax(r *http.Request) error {
 	return nil
 }
 
-// toProblem converts an *edge.Refusal to a problem, and sets the response headers that its status
+// toProblem converts an *edge.RequestError to a problem, and sets the response headers that its status
 // needs. It returns any other error unchanged.
 func toProblem(w http.ResponseWriter, err error) error {
 	rejection, ok := errors.AsType[*edge.RequestError](err)

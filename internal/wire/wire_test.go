@@ -17,7 +17,7 @@ func TestRoundTrip(t *testing.T) {
 	b = binary.LittleEndian.AppendUint16(b, 2)
 	b = binary.LittleEndian.AppendUint32(b, 4)
 	b = binary.LittleEndian.AppendUint64(b, 8)
-	// The test reads the first boolean with Byte and the second with Below, so their types differ.
+	// The test reads the first boolean with Byte and the second with UvarintBelow, so their types differ.
 	want := []any{byte(1), 0, uint64(math.MaxUint64), int64(math.MinInt64), "동네", uint16(2), uint32(4), uint64(8)}
 
 	for size := range len(b) + 1 {

@@ -11,7 +11,7 @@ import (
 )
 
 // A Script lists the faults and operations of a run. A run without a script picks them at random,
-// and [Interpreter.Performed] returns those choices as a Script afterward. Times count from the
+// and [Interpreter.RecordedScript] returns those choices as a Script afterward. Times count from the
 // start of the main phase.
 type Script struct {
 	Faults       []ScriptedFault // sorted by time
@@ -60,7 +60,7 @@ func (p *Interpreter) nextScriptedOpAt() time.Duration {
 	return network.Never
 }
 
-// recordFault remembers when a fault started or ended, so that Performed can return it. It ignores
+// recordFault remembers when a fault started or ended, so that RecordedScript can return it. It ignores
 // faults outside the main phase.
 func (p *Interpreter) recordFault(at time.Duration, f Fault) {
 	if p.phase != phaseMain {

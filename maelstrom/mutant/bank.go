@@ -15,7 +15,7 @@ import (
 // bankMutants returns the mutants of the bank workload. Most have a flawed state machine, and one
 // writes to its store incorrectly.
 func bankMutants() []Mutant {
-	// The arguments set the Mutant's fields Name, Wrong, Nemesis, Rule and Spec, in that order. An
+	// The arguments set the Mutant's fields Name, Description, Nemesis, Rule and Spec, in that order. An
 	// empty nemesis means that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "bank", description, nemesis, rule, spec, correct("bank")}

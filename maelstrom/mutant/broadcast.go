@@ -11,7 +11,7 @@ import (
 )
 
 func broadcastMutants() []Mutant {
-	// The arguments set the Mutant's fields Name, Wrong, Nemesis, Rule and Spec, in that order. An
+	// The arguments set the Mutant's fields Name, Description, Nemesis, Rule and Spec, in that order. An
 	// empty nemesis means that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "broadcast", description, nemesis, rule, spec, correct("broadcast")}

@@ -13,7 +13,7 @@ import (
 )
 
 func kafkaMutants() []Mutant {
-	// The arguments set the Mutant's fields Name, Wrong, Nemesis, Rule and Spec, in that order. An
+	// The arguments set the Mutant's fields Name, Description, Nemesis, Rule and Spec, in that order. An
 	// empty nemesis means that the bug shows without faults. A node.KafkaMessage is the pair
 	// [offset, message].
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {

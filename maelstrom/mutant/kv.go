@@ -46,7 +46,7 @@ func linKVMutants() []Mutant {
 }
 
 func listAppendMutants() []Mutant {
-	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// The arguments are the Mutant's Name, Description, Nemesis, Rule and Spec. An empty nemesis means
 	// that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "txn-list-append", description, nemesis, rule, spec, correct("txn-list-append")}
@@ -106,7 +106,7 @@ func listAppendMutants() []Mutant {
 }
 
 func rwRegisterMutants() []Mutant {
-	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// The arguments are the Mutant's Name, Description, Nemesis, Rule and Spec. An empty nemesis means
 	// that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "txn-rw-register", description, nemesis, rule, spec, correct("txn-rw-register")}

@@ -33,7 +33,7 @@ type Options struct {
 	Binary string
 	Dir    string // the directory for the nodes' data and logs
 	// MinWriteTimeout is the shortest timeout of a write. Each write gets a random timeout between
-	// Patience and 2 s. The default is 100 ms.
+	// MinWriteTimeout and 2 s. The default is 100 ms.
 	MinWriteTimeout time.Duration
 	Recovery        time.Duration // how long to wait for the nodes to agree after the last fault; default 30 s
 	Log             func(format string, args ...any)

@@ -16,7 +16,7 @@ type Class struct {
 // keys or accounts belong to different classes.
 var keyPrefixes = []string{"key", "account"}
 
-// fillerWords are left out of Class.Words, because a reason contains them only for some values, as
+// fillerWords are left out of Class.Wording, because a reason contains them only for some values, as
 // in "at 3 s" or "and 7 more".
 var fillerWords = []string{"", "s", "at", "and", "more", "…"}
 
