@@ -514,7 +514,7 @@ func TestRefusedOfUnscannedRequests(t *testing.T) {
 	} {
 		r := &http.Request{ProtoMajor: 2, Method: c.method, RequestURI: "/", Host: "a", Header: c.header}
 		if got := RejectionReason(r); got != c.want {
-			t.Errorf("Refused(%s %v) = %v, want %v", c.method, c.header, got, c.want)
+			t.Errorf("RejectionReason(%s %v) = %v, want %v", c.method, c.header, got, c.want)
 		}
 	}
 }

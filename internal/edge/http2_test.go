@@ -131,7 +131,7 @@ func TestHTTP2MayRepeatAuthorityInHost(t *testing.T) {
 	r := &http.Request{ProtoMajor: 2, Method: "GET", RequestURI: "/", Host: "a",
 		Header: http.Header{"Host": {"a"}}}
 	if got := RejectionReason(r); got != nil {
-		t.Errorf("Refused = %v, want nil", got)
+		t.Errorf("RejectionReason = %v, want nil", got)
 	}
 }
 

@@ -346,7 +346,7 @@ func TestSubstituteIsARequest(t *testing.T) {
 			continue
 		}
 		if got := RejectionReason(req); got == nil || got.Code != r.code || !req.Close {
-			t.Errorf("%q becomes %q: Refused = %v, Close %v; want %q and true",
+			t.Errorf("%q becomes %q: RejectionReason = %v, Close %v; want %q and true",
 				r.bytes, stream, got, req.Close, r.code)
 		}
 	}

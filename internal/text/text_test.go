@@ -135,7 +135,7 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 		}
 		for _, word := range got {
 			if n := utf8.RuneCountInString(word); n == 0 || n > MaxWordRunes {
-				t.Fatalf("Next returned a word of %d characters, want 1 to WordRunesMax: %+q", n, word)
+				t.Fatalf("Next returned a word of %d characters, want 1 to MaxWordRunes: %+q", n, word)
 			}
 		}
 	})

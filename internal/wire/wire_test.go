@@ -22,7 +22,8 @@ func TestRoundTrip(t *testing.T) {
 
 	for size := range len(b) + 1 {
 		r := NewStrictReader(b[:size])
-		got := []any{r.Byte(), r.UvarintBelow(1), r.Uvarint(), r.Varint(), r.Text(), r.Uint16(), r.Uint32(), r.Uint64()}
+		got := []any{r.Byte(), r.UvarintBelow(1), r.Uvarint(), r.Varint(), r.Text(),
+			r.Uint16(), r.Uint32(), r.Uint64()}
 		whole := size == len(b)
 		if err := r.Close(); (err == nil) != whole || slices.Equal(got, want) != whole {
 			t.Errorf("reading %d of %d bytes returned %v, %v; "+

@@ -16,7 +16,9 @@ func (r *shrinker) simplifyLatencies() {
 		stillFails := r.try(func(s *simulate.Schedule) { s.LatencyDistribution = network.Constant })
 		if !stillFails { // pin each message to the latency that it had
 			late := observedLatencies(r.outcome.Journal.Events)
-			stillFails = r.try(func(s *simulate.Schedule) { s.LatencyDistribution, s.LatencyOverrides = network.Constant, late })
+			stillFails = r.try(func(s *simulate.Schedule) {
+				s.LatencyDistribution, s.LatencyOverrides = network.Constant, late
+			})
 		}
 		if !stillFails {
 			return

@@ -119,7 +119,8 @@ func TestSmallestIsolatesOneLateMessage(t *testing.T) {
 		len(smallest.Script.Faults) > 0 || len(smallest.Script.Ops) != 1 {
 		t.Errorf("Smallest() has %d late messages, %s latency, %d faults and %d operations; "+
 			"want 1, constant, 0 and 1",
-			len(smallest.LatencyOverrides), smallest.LatencyDistribution, len(smallest.Script.Faults), len(smallest.Script.Ops))
+			len(smallest.LatencyOverrides), smallest.LatencyDistribution,
+			len(smallest.Script.Faults), len(smallest.Script.Ops))
 	}
 	checkMinimal(t, smallest, Fails(spec, class))
 }

@@ -32,7 +32,8 @@ func TestProgramsPassWithOtherArguments(t *testing.T) {
 			s := scheduleWithNodes(c.workload, c.nodes, seed, faults...)
 			s.Args = strings.Fields(c.args)
 			if c.workload == "broadcast" { // all nodes agree within 5 s of the last fault
-				s.Latency, s.LatencyDistribution, s.Recovery = 100*time.Millisecond, network.Constant, 5*time.Second
+				s.Latency, s.LatencyDistribution = 100*time.Millisecond, network.Constant
+				s.Recovery = 5 * time.Second
 			}
 			if outcome := play(t, s); outcome.Strict != check.True {
 				t.Errorf("%+v, seed %d: the run failed with %q, want it to pass", c, seed, outcome.Reasons)

@@ -300,7 +300,7 @@ func TestCheckEvictsEntryOfSameRequest(t *testing.T) {
 		t.Error("the new key's second request was allowed, want it rejected")
 	}
 	if got := l.TakeOne(epoch, 1, leastUsed.Key); got.Remaining != 0 || !got.Allowed {
-		t.Errorf("Take1 for the third of three requests = %+v, want it allowed with 0 remaining", got)
+		t.Errorf("TakeOne for the third of three requests = %+v, want it allowed with 0 remaining", got)
 	}
 }
 
@@ -379,7 +379,7 @@ func TestTakePanicsOnMisuse(t *testing.T) {
 		l.Take(epoch, []Check{{Policy: 0, Key: 1}, {Policy: 1, Key: 1}}, make([]Result, 1))
 	}()
 	if got := l.TakeOne(epoch, 1, 1); got.Remaining != 1 { // hangs if a panic left a lock held
-		t.Errorf("Take1 after the panics = %+v, want 1 remaining of 2", got)
+		t.Errorf("TakeOne after the panics = %+v, want 1 remaining of 2", got)
 	}
 	if got := l.Take(epoch, nil, nil); !got {
 		t.Error("Take without checks = false, want true")
