@@ -54,7 +54,7 @@ func findProblemCodes(files []*ast.File) (codes []string) {
 		}
 	}
 	for _, file := range files {
-		for node := range ast.Preorder(file) {
+		ast.Inspect(file, func(node ast.Node) bool {
 			switch n := node.(type) {
 			case *ast.CallExpr:
 				addAfterStatus(n.Args)
@@ -62,6 +62,9 @@ func findProblemCodes(files []*ast.File) (codes []string) {
 					add(n.Args[0])
 				}
 			case *ast.CompositeLit:
+				if n.Type != nil && strings.HasSuffix(types.ExprString(n.Type), "ResetUpdate") {
+					return false // its code is the reason for resetting a chat stream
+				}
 				addAfterStatus(n.Elts)
 			case *ast.KeyValueExpr:
 				if codeName.MatchString(types.ExprString(n.Key)) {
@@ -72,7 +75,8 @@ func findProblemCodes(files []*ast.File) (codes []string) {
 					add(n.Values[0])
 				}
 			}
-		}
+			return true
+		})
 	}
 	return codes
 }
@@ -106,6 +110,9 @@ func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]stri
 		importPath, names, _ := strings.Cut(line, " ")
 		_, packageDir, _ := strings.Cut(importPath, "/")
 		if packageDir == "logs/elastic" { // its errors imitate Elasticsearch's
+			continue
+		}
+		if packageDir == "geo/source" { // its codes identify the findings in an import's report
 			continue
 		}
 		if packageDir == "internal/edge" && dir != "." { // only the gateway sends this package's codes
