@@ -43,10 +43,10 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 // compareWithBudget runs Compare for up to maxRounds rounds, within the given budget. roundSeconds
 // lists how long each system takes in each round. compareWithBudget returns the number of completed
 // rounds for each system, the results and the printed output.
-func compareWithBudget(t *testing.T, budgetSeconds time.Duration, maxRounds int,
+func compareWithBudget(t *testing.T, budgetSeconds int, maxRounds int,
 	roundSeconds map[string][]int) (counts map[string]int, results Results, printed string) {
 	rows := Rows(slices.Sorted(maps.Keys(roundSeconds))...)
-	ctx, cancel := context.WithTimeout(t.Context(), budgetSeconds*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(budgetSeconds)*time.Second)
 	defer cancel()
 	var out strings.Builder
 	r, calls := &Report{Out: &out}, map[string]int{}
