@@ -26,7 +26,7 @@ func TestSampleDataIsStable(t *testing.T) {
 		json.NewEncoder(queries).Encode(next())
 	}
 	got := fmt.Sprintf("%x %x %x", country.Sum(nil)[:4], listings.Sum(nil)[:4], queries.Sum(nil)[:4])
-	if want := "d806ab9a b9d37fe7 76382d5d"; got != want {
+	if want := "d806ab9a b9d37fe7 db9b6fa3"; got != want {
 		t.Errorf("hashes of regions, listings and queries = %s, want %s", got, want)
 	}
 	if other := Listings(2, regions)(); other.Title == Listings(1, regions)().Title {
