@@ -63,7 +63,7 @@ func ParseRetention(text string) (Retention, error) {
 		ruleText = ""
 	}
 	if ruleText != "" {
-		return nil, errRetention
+		return nil, fmt.Errorf("%q: %w", strings.Trim(ruleText, ", "), errRetention)
 	}
 	return append(rules, defaultRule), nil
 }

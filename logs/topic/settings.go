@@ -90,7 +90,7 @@ func (s *settings) apply(c *queue.Config) error {
 	if s.Retention != nil {
 		d, err := units.ParseDuration(*s.Retention)
 		if err != nil || d < minRetention {
-			return invalid("retention: want a duration of at least %v, such as 72h", minRetention)
+			return invalid("retention: want a duration of at least %v, such as 12h or 3d", minRetention)
 		}
 		c.RetainFor = int64(d)
 	}

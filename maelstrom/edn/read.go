@@ -106,7 +106,7 @@ func (r *Reader) appendValue(b []byte, depth int) ([]byte, error) {
 		r.pos++
 		return r.appendCollection(b, closingBracket[c], c == '{', depth)
 	case ']', ')', '}':
-		return nil, r.errorf("unexpected %q without a matching opening bracket", c)
+		return nil, r.errorf("unexpected %q; a bracket before it is missing or does not match", c)
 	case '"':
 		return r.appendString(b)
 	case '#':

@@ -81,7 +81,7 @@ func TestReadErrors(t *testing.T) {
 		invoke + "{:process 1}":                "line 2: the type of an operation must be invoke, ok, fail or info, but it is missing",
 		invoke + "{:type :ok :time :now}":      `line 2: the time must be an integer in nanoseconds, not "now"`,
 		invoke + "17":                          "line 2: an operation must be a map, not 17",
-		invoke + "{:type :ok, :value [1 2}":    `line 2: unexpected '}' without a matching opening bracket`,
+		invoke + "{:type :ok, :value [1 2}":    `line 2: unexpected '}'; a bracket before it is missing or does not match`,
 		invoke + "{:type :ok,\n:value":         "line 3: unexpected end of input in the middle of a value",
 		invoke + "{:type :ok, :value}":         "line 2: the last key of a map has no value",
 		invoke + "{:type :ok, :value \"a\n\n}": "line 2: unterminated string",
