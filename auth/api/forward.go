@@ -112,7 +112,7 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 		return identity.ErrOtherApp
 	}
 	site := f.Browser.SiteAt(original.Host, original.Scheme == "https")
-	if original.Scheme == "" { // Envoy does not report the scheme, so assume that of the login page
+	if original.Scheme == "" { // Envoy does not report the scheme, so use the login page's scheme
 		site.Secure = f.loginURL().Scheme == "https"
 	}
 	credentials := node.Credentials{Bearer: identity.Credential(r.Header)}

@@ -12,8 +12,8 @@ import (
 
 // A loginGroup merges concurrent logins with the same credentials and IP address into one attempt,
 // as the package golang.org/x/sync/singleflight does for function calls. A client that starts many
-// workers at once is therefore not throttled, and its password is hashed once. This does not help
-// an attacker, because only identical guesses are merged.
+// workers concurrently is therefore not throttled, and its password is hashed once. This does not
+// help an attacker, because only identical guesses are merged.
 type loginGroup struct {
 	mu       sync.Mutex
 	attempts map[[sha256.Size]byte]*sharedLogin // by a hash of the credentials and address; guarded by mu

@@ -286,7 +286,7 @@ type State struct {
 	position        sharedlog.Position
 	clock           sharedlog.Clock
 	now             int64  // the position's time in milliseconds
-	requestCount    uint64 // the number of applied requests, which orders those of one millisecond
+	requestCount    uint64 // counts applied requests, to order requests in the same millisecond
 	users           map[string]*user
 	byLogin         map[string]*user
 	sessions        map[SessionID]*session // revoked ones are retained as long as their revocations

@@ -128,8 +128,8 @@ func (c *country) readShapes() (shapes []shape, err error) {
 			parent:   f.Properties.District,
 			polygons: make(orb.MultiPolygon, 1),
 		}
-		// The coordinates of a MultiPolygon fill the whole list. Those of a Polygon fill its only
-		// element.
+		// A MultiPolygon's coordinates fill the whole list. A Polygon's coordinates fill the list's
+		// only element.
 		target := any(&s.polygons)
 		if f.Geometry.Type == "Polygon" {
 			target = &s.polygons[0]

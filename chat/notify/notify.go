@@ -9,8 +9,8 @@
 // # Guarantees
 //
 // When a message reaches the age Config.Delay, the notifier queries Chat for the users who have not
-// seen the message. It then writes a decision to its own log. The decision lists those of the users
-// who are offline, because the webhook event names them.
+// seen the message. It then writes a decision to its own log. The decision lists which of these users
+// are offline, because the webhook event names them.
 //
 // There is one decision per message, even if several processes share the log. Each decision names
 // the position in chat's log that it continues from, and only the first decision from that position
@@ -81,7 +81,7 @@ type Chat interface {
 	IsUnseen(m Message, user string) (bool, error)
 	// IsOnline reports whether a user has an open stream on any node.
 	IsOnline(user string) bool
-	// Current returns the text to show for a message now, and those of the given users who are
+	// Current returns the text to show for a message now, and the subset of the users who are
 	// still allowed to be notified of it. There are no such users if the message was deleted or has
 	// expired. Current fails if the message is unknown and this process has not reached m.Position
 	// yet.

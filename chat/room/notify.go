@@ -47,7 +47,7 @@ func (r *room) isQuietFor(u *user) bool {
 	return r.settings.get(u.number).Muted || (r.kind != Direct && r.isRequestFor(u))
 }
 
-// Recipients returns the current version of a message, and those of the given users who are still
+// Recipients returns the current version of a message, and the subset of the users who are still
 // allowed to be notified of it. These are the members who can see the message and do not block its
 // author. A deleted message has no recipients. found is false if the state does not have the
 // message.

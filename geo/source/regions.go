@@ -127,7 +127,7 @@ func (r *reader) addRegion(parts []*regionFeature, keys []layerKey) {
 		var outlines []outline
 		for i, part := range parts {
 			for _, o := range part.outlines {
-				// Renumber the polygons, so that those of different features stay distinct.
+				// Renumber the polygons, so that different features never share a number.
 				o.polygon = len(parts)*o.polygon + i
 				outlines = append(outlines, o)
 			}

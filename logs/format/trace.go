@@ -84,7 +84,7 @@ func (t trace) after(text []byte) trace {
 		return pythonChained
 	case bytes.HasPrefix(text, []byte("Node.js v")):
 		return noTrace
-	// Of all crash reports, only Node.js's starts with a bare file path.
+	// Only a Node.js crash report starts with a bare file path.
 	case bytes.IndexByte(text, ' ') < 0 && line.StartsCrash(text):
 		return nodeTrace
 	case hasAnyPrefix(text, []string{"panic: ", "fatal error: "}):

@@ -101,8 +101,8 @@ func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filte
 	return discarded, nil
 }
 
-// eachBlock calls visit for each block of a set. Along with the block, it passes those of the
-// block's lines that must be discarded. It stops when visit returns false or an error.
+// eachBlock calls visit for each block of a set. Along with the block, it passes the block's
+// lines that must be discarded. It stops when visit returns false or an error.
 func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Filter,
 	visit func(*split.BlockView, linesByID) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // granules[b][f] is the mask for block b and filter f

@@ -180,7 +180,7 @@ func (run *queryRun) candidateBlocks(
 	return targets, nil
 }
 
-// expandSplit opens a split and returns those of its blocks that may contain matches. If the split
+// expandSplit opens a split and returns the blocks in it that may contain matches. If the split
 // is unreadable, it records the failure and returns nil.
 func (run *queryRun) expandSplit(ctx context.Context, tgt target) []target {
 	file, err := run.store.openSplit(ctx, tgt.split)

@@ -21,7 +21,7 @@ type keyReport struct {
 	Folder  string // independent/KEY
 	Key     string
 	Failed  bool
-	run     history.Run // only the operations on this key, and those of the nemesis
+	run     history.Run // only the operations on this key, and the nemesis's operations
 	results edn.Map
 }
 

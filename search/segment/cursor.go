@@ -234,7 +234,7 @@ func (c *cursor) maxScoreFor(limits impact) int64 {
 func (c *cursor) positions(buf []uint32) (title, body []uint32) {
 	c.seekInList(c.doc)
 	data := c.postingList.positions[c.positionsStart:]
-	// Positions have variable lengths, so decode those of each posting up to the current one.
+	// Positions have variable lengths, so decode them for every posting up to the current one.
 	for ; ; c.skippedPostings++ {
 		counts := c.block.occurrences(c.skippedPostings)
 		offset := c.skippedBytes

@@ -96,7 +96,7 @@ func (w *wordFilter) next(from uint32) uint32 {
 // words that it contains.
 //
 // Each level of the recursion handles one word. Earlier levels have handled the words before
-// nextWord, and subset has those of them that are assumed to be present. This level recurses once
+// nextWord, and subset records which ones are assumed to be present. This level recurses once
 // with nextWord present and once with it absent, and combines the two results. The result is either
 // out or a window of w.shortTitles.
 func (w *wordFilter) candidates(subset, nextWord int, out *window) *window {

@@ -80,7 +80,7 @@ func start[S interface{ Close() error }](t testing.TB, launch func(context.Conte
 	return server
 }
 
-// allowEntry lets other users enter dir and those of its parents that are under os.TempDir.
+// allowEntry lets other users enter dir and each of its parents under os.TempDir.
 func allowEntry(t testing.TB, dir string) {
 	t.Helper()
 	prefix := filepath.Clean(os.TempDir()) + string(filepath.Separator)
