@@ -30,8 +30,8 @@ func buildAndRun(m *testing.M) error {
 	sources := filepath.Join(dir, "src")
 	collectorBinary = filepath.Join(dir, "otelcol")
 
-	// Use the builder only to generate the source. The builder would compile without cgo, so its
-	// build could not reuse the packages that the tests have put in Go's build cache.
+	// Use the builder only to generate the source. The builder would compile with its own flags, so
+	// it could not reuse the packages that the tests have put in Go's build cache.
 	generate := exec.Command("go", "run", builder, "--config=builder.yaml", "--skip-compilation")
 	generate.Env = append(os.Environ(), "dist.output_path="+sources)
 	generate.Env = append(generate.Env, "TMPDIR="+dir) // the builder leaves a directory there
