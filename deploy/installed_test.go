@@ -21,6 +21,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
 	"dongne/internal/testutil/testwait"
+	"dongne/internal/version"
 )
 
 // nobodyID is the user and group ID of the user nobody.
@@ -41,7 +42,7 @@ func runCommand(t *testing.T, name string, args ...string) string {
 func buildFromClone(t *testing.T, clone string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	runCommand(t, "git", "clone", "-q", "..", clone)
+	runCommand(t, "git", "clone", "-q", "--no-tags", "..", clone)
 	runCommand(t, "go", "-C", clone, "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", dir)
 	return dir
 }
@@ -58,7 +59,8 @@ func findOneFile(t *testing.T, dir, pattern string) string {
 
 func TestInstalled(t *testing.T) {
 	first := buildFromClone(t, filepath.Join(t.TempDir(), "a"))
-	pkg, archive := findOneFile(t, first, "*.deb"), findOneFile(t, first, "*.tar.gz")
+	name := "dongne_" + version.Number + "+*"
+	pkg, archive := findOneFile(t, first, name+".deb"), findOneFile(t, first, name+".tar.gz")
 	t.Run("reproducible", func(t *testing.T) {
 		second := buildFromClone(t, filepath.Join(t.TempDir(), "another", "folder"))
 		for _, path := range []string{pkg, archive} {

@@ -25,6 +25,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	release "dongne/internal/version"
 )
 
 const usage = `usage: go run ./deploy [-for linux/amd64,…] [-o dist] [-dirty]
@@ -240,14 +242,13 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 
 // debianVersion converts the version that Go stamped into a binary to Debian's syntax (Debian
 // Policy 5.6.12), so that dpkg sorts versions as Go does. For example, v1.2.4-rc.1 becomes
-// 1.2.4~rc.1, which sorts before 1.2.4. An untagged commit has a pseudo-version, which sorts after
-// the previous tag. Without any tag, the pseudo-version is v0.0.0-TIME-COMMIT.
+// 1.2.4~rc.1, which sorts before 1.2.4. An untagged commit sorts after the previous release.
 func debianVersion(stamped string) (string, error) {
-	version, ok := strings.CutPrefix(stamped, "v")
-	if !ok {
+	if !strings.HasPrefix(stamped, "v") {
 		return "", fmt.Errorf("the binaries have the version %q, which does not identify a commit; "+
 			"build them in a git checkout", stamped)
 	}
+	version := strings.TrimPrefix(release.Resolve(stamped), "v")
 	version, metadata, hasMetadata := strings.Cut(version, "+")
 	number, pre, isPrerelease := strings.Cut(version, "-")
 	if isPrerelease {

@@ -21,8 +21,8 @@ var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 // go.dev/ref/mod#pseudo-versions) with their Debian forms, in ascending order. TestInstalled checks
 // that order with dpkg.
 var versions = []struct{ stamped, debian string }{
-	{"v0.0.0-20261222015128-1015558a9032", "0.0.0~20261222015128.1015558a9032"},
-	{"v0.0.0-20261223000000-0015558a9032+dirty", "0.0.0~20261223000000.0015558a9032+dirty"},
+	{"v1.2.3-20261222015128-1015558a9032", "1.2.3~20261222015128.1015558a9032"},
+	{"v1.2.3-20261223000000-0015558a9032+dirty", "1.2.3~20261223000000.0015558a9032+dirty"},
 	{"v1.2.3", "1.2.3"},
 	{"v1.2.3+dirty", "1.2.3+dirty"},
 	{"v1.2.4-0.20261222015128-1015558a9032", "1.2.4~0.20261222015128.1015558a9032"},

@@ -3,7 +3,7 @@ info:
   title: dongne desk
   summary: An example help desk for user reports and questions
   x-needs: chat pay search
-  version: "1"
+  version: 0.4.0
   description: |
     A case is a report or a question from a user. Each case has a kind, which defines its form, its operators and the
     actions that they can run. `GET /kinds` returns the forms, and `GET /cases/{case}` returns a case with its actions.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+
+	"dongne/internal/version"
 )
 
 //go:embed takefiles
@@ -40,7 +42,7 @@ var (
 )
 
 // addGeneratedFiles adds the files in generatedFiles to the copy, and adapts the Debian package's
-// settings file.
+// settings file and the version.
 func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 	templates, err := template.New("").
 		Funcs(template.FuncMap{"join": strings.Join, "replace": strings.ReplaceAll}).
@@ -74,6 +76,10 @@ func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 		files.put(name, text.String())
 	}
 	p.filterDebianSettings(files)
+	// The copy is a new project, so its versions come from its own git tags.
+	const versionFile = "internal/version/version.go"
+	files.put(versionFile,
+		strings.Replace(string(files[versionFile].data), `"`+version.Number+`"`, `"0.0.0"`, 1))
 	return nil
 }
 

@@ -1,12 +1,13 @@
 package serve
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"runtime"
 	"runtime/debug"
 	"time"
+
+	"dongne/internal/version"
 )
 
 // build is the binary's version information, as GET /health reports it.
@@ -19,13 +20,13 @@ type build struct {
 
 const unknown = "unknown"
 
-// parseBuild converts the results of debug.ReadBuildInfo. Missing values become "unknown".
+// parseBuild converts the results of debug.ReadBuildInfo. A missing commit is "unknown".
 func parseBuild(info *debug.BuildInfo, ok bool) build {
-	b := build{Version: unknown, Commit: unknown, CommitTime: unknown}
+	b := build{Version: version.Resolve(""), Commit: unknown, CommitTime: unknown}
 	if !ok {
 		return b
 	}
-	b.Version = cmp.Or(info.Main.Version, unknown)
+	b.Version = version.Resolve(info.Main.Version)
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.revision":

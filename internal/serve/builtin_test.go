@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dongne/internal/testutil/testhttp"
+	"dongne/internal/version"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -28,13 +29,13 @@ func TestHealth(t *testing.T) {
 }
 
 func TestParseBuild(t *testing.T) {
-	dirty := &debug.BuildInfo{Main: debug.Module{Version: "v1.0.0"}, Settings: []debug.BuildSetting{
+	dirty := &debug.BuildInfo{Main: debug.Module{Version: "v99.0.0"}, Settings: []debug.BuildSetting{
 		{Key: "vcs.revision", Value: "abc"}, {Key: "vcs.time", Value: "noon"}, {Key: "vcs.modified", Value: "true"},
 	}}
 	want := []build{
-		{Version: unknown, Commit: unknown, CommitTime: unknown},
-		{Version: unknown, Commit: unknown, CommitTime: unknown},
-		{Version: "v1.0.0", Commit: "abc", CommitTime: "noon", Dirty: new(true)},
+		{Version: "v" + version.Number, Commit: unknown, CommitTime: unknown},
+		{Version: "v" + version.Number, Commit: unknown, CommitTime: unknown},
+		{Version: "v99.0.0", Commit: "abc", CommitTime: "noon", Dirty: new(true)},
 	}
 	got := []build{parseBuild(nil, false), parseBuild(&debug.BuildInfo{}, true), parseBuild(dirty, true)}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -23,7 +23,7 @@ type Process struct {
 	Service  string    `json:"service"`
 	Host     string    `json:"host,omitempty"`
 	PID      int       `json:"pid,omitempty"`
-	Version  string    `json:"version,omitempty"` // as in go version -m, or "unknown"
+	Version  string    `json:"version,omitempty"` // as -version prints it
 	Commit   string    `json:"commit,omitempty"`  // as in go version -m, or "unknown"
 	Go       string    `json:"go,omitempty"`
 	Started  time.Time `json:"started_at,omitzero"`

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/version"
 	"dongne/maelstrom/nodelog"
 )
 
@@ -37,7 +38,7 @@ const usage = `usage: maelstrom COMMAND [OPTIONS] [-- NODE ARGUMENTS]
   doc        describe the protocol, workloads, services and error codes
   node       run a built-in node on stdin and stdout
 
-Run maelstrom COMMAND -h for a command's options.
+Run maelstrom COMMAND -h for a command's options, and maelstrom -version for the version.
 `
 
 // An invocation has a command's arguments, standard streams and environment.
@@ -73,6 +74,10 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	if args[0] == "-h" || args[0] == "--help" || args[0] == "help" {
 		fmt.Fprint(stdout, usage)
+		return exitValid
+	}
+	if args[0] == "-version" || args[0] == "--version" {
+		fmt.Fprintln(stdout, "maelstrom", version.Current())
 		return exitValid
 	}
 	command := commands[args[0]]

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"time"
 
 	"dongne/internal/units"
+	"dongne/internal/version"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/explain"
 	"dongne/maelstrom/history"
@@ -21,7 +21,6 @@ import (
 
 const (
 	maxShrinkTime = 10 * time.Second
-	revisionChars = 12 // length of the abbreviated commit hash
 	// smallestDir is the subdirectory of a run's report that contains the shrunk run. That includes
 	// a generated Go test, which fails. The name starts with an underscore, so that "go test ./..."
 	// skips the directory.
@@ -141,7 +140,7 @@ func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string)
 	for _, reason := range outcome.Reasons {
 		add("=> %s", reason)
 	}
-	add("(seed %d, trace %016x, version %s)", s.Seed, outcome.Hash, version())
+	add("(seed %d, trace %016x, version %s)", s.Seed, outcome.Hash, version.Current())
 	return lines
 }
 
@@ -186,23 +185,4 @@ func describeScriptedFault(f *interpreter.ScriptedFault, nodes []string) string 
 		return text + ", until recovery starts"
 	}
 	return fmt.Sprintf("%s, for %v", text, f.For)
-}
-
-// version returns the commit from which the program was built, or otherwise its module version. A
-// trailing "+" marks uncommitted changes.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	revision, changed := info.Main.Version, ""
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			revision = s.Value[:min(len(s.Value), revisionChars)]
-		case s.Key == "vcs.modified" && s.Value == "true":
-			changed = "+"
-		}
-	}
-	return revision + changed
 }

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"testing"
 
+	"dongne/internal/version"
 	"dongne/internal/yaml"
 )
 
@@ -89,4 +91,21 @@ paths:
     put: { tags: [Rooms, Members], responses: {} }
     post: { tags: [Room], responses: {} }
 `}, "has 0 tags", "has 2 tags", `"Room" is not declared`, `"Spare" is not used`, `"Members" has no`)
+}
+
+func TestSpecsAndChangelogHaveTheReleaseNumber(t *testing.T) {
+	for _, f := range ownSpecs() {
+		spec, err := yaml.Parse([]byte(f.text))
+		if err != nil {
+			t.Fatalf("%s: %v", f.name, err)
+		}
+		if got := spec.Get("info").Get("version").Text(); got != version.Number {
+			t.Errorf("%s has version %q, want %q", f.name, got, version.Number)
+		}
+	}
+	for _, f := range allFiles() {
+		if f.name == "CHANGELOG.md" && !strings.Contains(f.text, "\n## "+version.Number) {
+			t.Errorf("CHANGELOG.md has no section for %s", version.Number)
+		}
+	}
 }
