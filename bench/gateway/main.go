@@ -46,7 +46,7 @@ import (
 // ratios to the CPU time of nginx or Caddy. "Bare" means without authentication.
 const (
 	cpuGoalMicros        = 55.0
-	nginxAuthGoal        = 0.75
+	nginxAuthGoal        = 0.7
 	caddyGoal            = 0.7
 	nginxBareGoal        = 5.0
 	nginxBareStretchGoal = 2.5

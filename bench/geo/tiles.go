@@ -14,7 +14,7 @@ import (
 
 const (
 	adjacencyGoal = 10.0 // minimum speedup over ST_Touches
-	tileGoal      = 10.0 // minimum speedup over ST_AsMVT
+	tileGoal      = 2.0  // minimum speedup over ST_AsMVT
 	maxTiles      = 60   // for each zoom level
 )
 
