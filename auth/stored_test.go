@@ -89,7 +89,7 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// TestStoredKeysAndApps opens the data of commit 69627d4, once from its snapshot and once from only
+// TestStoredKeysAndApps opens the data of release 0.2.0, once from its snapshot and once from only
 // its log. The data has this history:
 //
 //   - SEED created root, ana and bo with e-mail addresses.
@@ -123,7 +123,7 @@ func TestStoredKeysAndApps(t *testing.T) {
 	}
 }
 
-// TestStoredAddresses opens the data of commit 99e0cae3, which has a user for each way to get an
+// TestStoredAddresses opens the data of release 0.3.0, which has a user for each way to get an
 // address. Ana has two verified addresses of each kind, and a reset code. The user "leaver" created
 // an invitation and was then demoted.
 func TestStoredAddresses(t *testing.T) {

@@ -166,7 +166,7 @@ func TestEmptyDiskRecoversFromSharedSnapshot(t *testing.T) {
 	connect(t, p).refresh(login.Refresh).Want(200)
 }
 
-// TestStoredPasswords logs in with a password hash and a recovery code that commit aa7bca6 stored.
+// TestStoredPasswords logs in with a password hash and a recovery code that release 0.1.0 stored.
 // It is a system test because each of those hashes takes the full 600,000 rounds.
 func TestStoredPasswords(t *testing.T) {
 	a, record := openStored(t, "aa7bca6", false)

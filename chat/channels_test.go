@@ -157,7 +157,7 @@ func testChannelsOnTwoNodes(t *testing.T, c *cluster) {
 	c.as("bo", "n2").wantChannels("", want)
 }
 
-// TestStoredChannels lists the channels in a data directory that was written by commit 69627d4,
+// TestStoredChannels lists the channels in a data directory that was written by release 0.2.0,
 // before chat could list channels.
 func TestStoredChannels(t *testing.T) {
 	for _, from := range []string{"snapshot", "log"} {

@@ -44,7 +44,7 @@ var checksumPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 // TestStored opens the data directories of the released versions. This version must give the same
 // responses as those versions did, including the responses to retries. It must also send the same
 // events to resumed streams. That must hold whether the directory has only a log, also has a
-// snapshot, or had its deleted messages erased. The directory of version 69627d4 also has items,
+// snapshot, or had its deleted messages erased. The directory of version 0.2.0 also has items,
 // chat requests, settings, a deletion of all messages, a silenced user and a disabled webhook.
 func TestStored(t *testing.T) {
 	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }

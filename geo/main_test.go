@@ -353,7 +353,7 @@ func TestStoredDataOfEarlierRelease(t *testing.T) {
 	}
 }
 
-// The data directory that commit 69627d4 wrote has one dataset, whose report also lists the
+// The data directory that release 0.2.0 wrote has one dataset, whose report also lists the
 // repaired land.
 func TestStoredRepairs(t *testing.T) {
 	g := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"))

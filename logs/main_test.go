@@ -242,7 +242,7 @@ func TestStored(t *testing.T) {
 	c.Get("/queue/jobs?group=mail").WantText(`"value":{"job":2}}],"offsets":{"0":2}`)
 }
 
-// TestStored69627d4 opens a data directory that the release 69627d4 wrote. It has a split, a
+// TestStored69627d4 opens a data directory that the release 0.2.0 wrote. It has a split, a
 // journal, a queue and an alert.
 func TestStored69627d4(t *testing.T) {
 	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/69627d4.tar.gz"))

@@ -140,7 +140,7 @@ func TestStoredSnapshot(t *testing.T) {
 	}
 }
 
-// TestStoredCommands runs verify and export on a ledger that commit 69627d4 wrote, and expects the
+// TestStoredCommands runs verify and export on a ledger that release 0.2.0 wrote, and expects the
 // output that the same commit produced. The ledger has escrows, a user's wallet, UTC offsets, long
 // strings and a snapshot.
 func TestStoredCommands(t *testing.T) {

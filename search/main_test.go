@@ -121,7 +121,7 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestOpensDataAndCursorsOfAa7bca6 opens the data directory that release aa7bca6 left after it was
+// TestOpensDataAndCursorsOfAa7bca6 opens the data directory that release 0.1.0 left after it was
 // killed. It continues searches with cursors that the same release issued. Listing d0 was changed
 // from a bicycle to a chair after that, so those searches must still show the bicycle.
 func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
@@ -155,7 +155,7 @@ func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 	}
 }
 
-// TestOpensDataAndCursorsOf69627d4 opens a data directory of release 69627d4, which has a snapshot,
+// TestOpensDataAndCursorsOf69627d4 opens a data directory of release 0.2.0, which has a snapshot,
 // segments, and one later write in the log.
 func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")

@@ -16,7 +16,7 @@ import (
 
 func (index *testIndex) name() string { return strings.TrimPrefix(index.path, "/") }
 
-// createReleased creates the index from the files in testdata, which release 69627d4 produced. The
+// createReleased creates the index from the files in testdata, which release 0.2.0 produced. The
 // index has two copies of listing c, because of concurrent writes. The copy in the region r2 is the
 // newer one.
 func (index *testIndex) createReleased() {

@@ -169,7 +169,7 @@ func TestPushWhenSessionCheckFails(t *testing.T) {
 	})
 }
 
-// The test data was written by commit 69627d4. In it, junho has subscribed browser 1 and received
+// The test data was written by release 0.2.0. In it, junho has subscribed browser 1 and received
 // one push. That version stored no session with a subscription, so pushes to the browser contain
 // nothing private until it is registered again.
 func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
@@ -202,7 +202,7 @@ func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 	})
 }
 
-// A snapshot written by commit 69627d4 has subscriptions without a session, and events with a text.
+// A snapshot written by release 0.2.0 has subscriptions without a session, and events with a text.
 // The next snapshot must not contain those texts.
 func TestOldSnapshotLosesTexts(t *testing.T) {
 	const browsers = `"browsers":{"junho":[{"endpoint":"https://push.example/1","keys":{"p256dh":"p","auth":"a"}}]}`

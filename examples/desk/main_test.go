@@ -203,7 +203,7 @@ func TestCaseLifecycle(t *testing.T) {
 	}
 }
 
-// TestStored opens a journal that release 69627d4 wrote. It contains two cases of the kind
+// TestStored opens a journal that release 0.2.0 wrote. It contains two cases of the kind
 // "question", and the operator hana has decided the first one.
 func TestStored(t *testing.T) {
 	admin := start(t, map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}).As("admin")

@@ -78,7 +78,7 @@ func (h history) check(t *testing.T, format int) {
 	}
 }
 
-// commonHistories have the same outcome in the current format and in the format of release 69627d4.
+// commonHistories have the same outcome in the current format and in the format of release 0.2.0.
 var commonHistories = []history{
 	{
 		name:       "handed over",

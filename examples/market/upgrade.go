@@ -3,7 +3,7 @@ package main
 // This file keeps the data and the installations of earlier releases working.
 //
 // The journal is replayed at every start, and messages are acknowledged by their sequence numbers.
-// An entry in the first journal format, which release 69627d4 wrote, must therefore keep its
+// An entry in the first journal format, which release 0.2.0 wrote, must therefore keep its
 // original effect and produce the same number of messages. Newer entries have a Format field, and
 // the newer rules apply only to them.
 
@@ -20,7 +20,7 @@ import (
 
 const (
 	// These are the journal formats after the first one (see store.NewestFormat).
-	feedsFormat  = 2 // introduced by release 99e0cae3
+	feedsFormat  = 2 // introduced by release 0.3.0
 	expiryFormat = 3 // adds opRemind, change.Expired and the version in opBuy
 
 	// confirmationPollInterval is how often the market checks whether an operator has confirmed the
@@ -28,13 +28,13 @@ const (
 	confirmationPollInterval = 5 * time.Second
 )
 
-// oldOps are the operations that release 69627d4 supports.
+// oldOps are the operations that release 0.2.0 supports.
 var oldOps = []string{
 	opCreate, opEdit, opBump, opDelete, opAddRoom, opBuy, opHold, opCapture, opRelease, opAck,
 }
 
 // isOld reports whether the change is in the first journal format, so that the rules of release
-// 69627d4 apply to it.
+// 0.2.0 apply to it.
 func (c *change) isOld() bool { return c.Format < feedsFormat }
 
 // appliesToDeleted reports whether the change is allowed for a deleted listing. Such changes
@@ -45,10 +45,10 @@ func (c *change) appliesToDeleted() bool {
 }
 
 // mayDeleteSold reports whether the change is a deletion that is allowed for a sold listing.
-// Release 69627d4 rejected such deletions.
+// Release 0.2.0 rejected such deletions.
 func (c *change) mayDeleteSold() bool { return !c.isOld() && c.Do == opDelete }
 
-// filterNotices removes the notices that release 69627d4 did not send, if the change is in that
+// filterNotices removes the notices that release 0.2.0 did not send, if the change is in that
 // release's format. That release sent no notice for a deletion. It also sent none for a new price
 // if the status changed at the same time.
 func (c *change) filterNotices(notices []notice, before, after *Listing) []notice {

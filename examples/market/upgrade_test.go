@@ -12,7 +12,7 @@ import (
 // storedChair is the ID of minji's listing in the journals in testdata.
 const storedChair = "ffc397c6fc84f0f6"
 
-// Entries that release 69627d4 wrote have the format 0. None of the newer rules and notices apply
+// Entries that release 0.2.0 wrote have the format 0. None of the newer rules and notices apply
 // to them.
 func TestOldHistories(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
@@ -56,7 +56,7 @@ func TestOldHistories(t *testing.T) {
 	}
 }
 
-// TestStoredRooms opens a journal of release 69627d4, which did not record the buyer of a room. In
+// TestStoredRooms opens a journal of release 0.2.0, which did not record the buyer of a room. In
 // that journal, junho and sora asked about minji's chair, and a new price was reported to both.
 // Then chat went down, junho paid, and minji refunded the payment. Only the notices of the last two
 // steps are still to be sent.

@@ -140,7 +140,7 @@ func TestUploadResizeAndDelete(t *testing.T) {
 	}
 }
 
-// TestStored opens a data directory that commit 69627d4 wrote. It contains a photo that minji
+// TestStored opens a data directory that release 0.2.0 wrote. It contains a photo that minji
 // uploaded, and another that junho deleted.
 func TestStored(t *testing.T) {
 	c, _ := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"))

@@ -222,7 +222,7 @@ func TestRestoreTakesOver(t *testing.T) {
 	}
 }
 
-// The archives in testdata were written by the released version 69627d4. In each, pay has two
+// The archives in testdata were written by the released version 0.2.0. In each, pay has two
 // accounts and one transfer.
 func TestRestoreReleasedBackups(t *testing.T) {
 	etcd := newEtcd(t)

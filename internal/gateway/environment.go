@@ -89,7 +89,7 @@ func joinList(a, b string) string {
 func clientID(b *Backend) string {
 	switch b.Name {
 	case "chat", "pay", "photos":
-		// In older versions (commit 69627d4), these services had no OAuth client, so a user might
+		// In older versions (release 0.2.0), these services had no OAuth client, so a user might
 		// have signed up with a login such as dongne-pay. Auth refuses to start if a client's ID is
 		// also a user's ID. Logins are always in lower case, so the capital letter avoids that
 		// conflict.

@@ -94,7 +94,7 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 	})
 }
 
-// The fixture is the spec that the "new" command generated in release 69627d4. The generated
+// The fixture is the spec that the "new" command generated in release 0.2.0. The generated
 // service ignores Idempotency-Key, so retrying a POST would create a duplicate item.
 func TestReleasedTemplateIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {

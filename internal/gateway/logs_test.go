@@ -262,7 +262,7 @@ func TestAnnounceOmitsWrongPassword(t *testing.T) {
 }
 
 // DevLogins generates the passwords only at its first call. It also reads the file that release
-// 69627d4 wrote, which is the fixture.
+// 0.2.0 wrote, which is the fixture.
 func TestDevLogins(t *testing.T) {
 	released, err := os.ReadFile("testdata/logins-69627d4.json")
 	check(t, err)

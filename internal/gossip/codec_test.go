@@ -161,7 +161,7 @@ func TestParseMessageRejectsMalformedInput(t *testing.T) {
 	}
 }
 
-// storedMessage is a message with every field, as commit 69627d4 encoded it.
+// storedMessage is a message with every field, as release 0.2.0 encoded it.
 const storedMessage = "\x019\a\bc\x00\x00\x00\x00\x00\x00\x00\x02\x02n1\x01\xac\x02\x02n2\t\x01" +
 	"\x01\x11\x01\x02n1\x01\x02\x01\x02n2\t\x01hello"
 

@@ -390,7 +390,7 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 }
 
 // TestStoredBytes checks that a command and a snapshot have the same encodings as in version
-// 69627d4. It also checks that truncated encodings are rejected, and that flipped bits cause no
+// 0.2.0. It also checks that truncated encodings are rejected, and that flipped bits cause no
 // panic.
 func TestStoredBytes(t *testing.T) {
 	l := newTestLog()

@@ -88,7 +88,7 @@ func (t *tracker) identify(f *file, text content) error {
 			return readError{err}
 		}
 		if f.position != nil && p.end() >= fingerprintBytes {
-			p.Start = startHash // release 69627d4 did not save this hash
+			p.Start = startHash // release 0.2.0 did not save this hash
 		}
 		if f.position != nil || f.copyOf != nil {
 			return nil
@@ -231,7 +231,7 @@ func (t *tracker) resumeFile(f *file, p *position) {
 		t.release(p.holder)
 	}
 	fresh := t.newPosition(p.File, false)
-	if p.Since.IsZero() { // release 69627d4 wrote this position, without Since and Options
+	if p.Since.IsZero() { // release 0.2.0 wrote this position, without Since and Options
 		p.Since, p.Options = f.info.ModTime(), fresh.Options
 		p.dirty = true
 	}

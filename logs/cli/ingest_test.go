@@ -138,7 +138,7 @@ func TestImportWithoutSavedPosition(t *testing.T) {
 	m.wantBodies(firstEvent, firstEvent)
 }
 
-// TestImportAfter69627d4 checks that files are not sent again if release 69627d4 has recently
+// TestImportAfter69627d4 checks that files are not sent again if release 0.2.0 has recently
 // imported them. The fake service starts with the idempotency keys that this release used for the
 // three files.
 func TestImportAfter69627d4(t *testing.T) {

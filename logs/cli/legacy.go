@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// Releases up to and including 69627d4 saved no position unless -f was set. They derived each
+// Releases up to and including 0.2.0 saved no position unless -f was set. They derived each
 // idempotency key from the text, so the service recognized a repeated import for twelve hours. The
 // code in this file recognizes a repeated import even if such a release made the first one.
 
-// skipLegacyImport advances a new position past the batches that release 69627d4 or an earlier one
+// skipLegacyImport advances a new position past the batches that release 0.2.0 or an earlier one
 // has recently sent. It cuts the batches as those releases did, and checks whether the service
 // still has each batch's idempotency key.
 func (u *upload) skipLegacyImport(ctx context.Context) error {
@@ -47,7 +47,7 @@ func (u *upload) skipLegacyImport(ctx context.Context) error {
 	return nil
 }
 
-// measureLegacyBatch returns the length of the batch that release 69627d4 would have cut from text.
+// measureLegacyBatch returns the length of the batch that release 0.2.0 would have cut from text.
 // That release ended a batch before the last line that starts an event. A blank line, an indented
 // line and a line of a stack trace do not start an event.
 func (u *upload) measureLegacyBatch(text []byte) int {

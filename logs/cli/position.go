@@ -22,7 +22,7 @@ import (
 const fingerprintBytes = 4 << 10
 
 // position records how much of one file was sent, and stays with that file when the file is
-// rotated. It is saved as a JSON file. Offsets refer to the decoded text. Release 69627d4 wrote
+// rotated. It is saved as a JSON file. Offsets refer to the decoded text. Release 0.2.0 wrote
 // only the fields in the first group below.
 type position struct {
 	File    string // the path at which the file was first found; the value of the file label
@@ -34,7 +34,7 @@ type position struct {
 	Head    string // the header of a CSV file
 
 	// Cuts are the ends of further batches in flight, between Sent and Sending. Only release
-	// 99e0cae3 wrote this field.
+	// 0.3.0 wrote this field.
 	Cuts     []int64   `json:",omitempty"`
 	Start    string    `json:",omitempty"` // hash of the first fingerprintBytes; "" until they are sent
 	Options  string    `json:",omitempty"` // the flags that affect parsing
@@ -146,7 +146,7 @@ func hashBytes(text []byte) string {
 
 // positionName matches the name of a position file. The name starts with a hash of the service's
 // URL and of position.File. A random part follows, because one path has several positions, one for
-// each of its rotated files. Release 69627d4 had one position for each path, so its names have no
+// each of its rotated files. Release 0.2.0 had one position for each path, so its names have no
 // random part.
 var positionName = regexp.MustCompile(`^([0-9a-f]{32})(-[A-Z2-7]+)?\.json$`)
 

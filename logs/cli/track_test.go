@@ -343,7 +343,7 @@ func TestOldPositionsAreRemoved(t *testing.T) {
 	m.wantLines("deleted.log\nidle.log\nother.txt\n")
 }
 
-// TestPositionOf69627d4 resumes from a position file that release 69627d4 wrote after sending two
+// TestPositionOf69627d4 resumes from a position file that release 0.2.0 wrote after sending two
 // lines.
 func TestPositionOf69627d4(t *testing.T) {
 	fixture, err := os.ReadFile("testdata/69627d4.json")

@@ -46,7 +46,7 @@ func TestImportKeepsOrder(t *testing.T) {
 	}
 }
 
-// TestSeveralBatchesInFlight resumes from a position file of release 99e0cae3, which sent several
+// TestSeveralBatchesInFlight resumes from a position file of release 0.3.0, which sent several
 // batches concurrently.
 func TestSeveralBatchesInFlight(t *testing.T) {
 	m := newMachine(t)

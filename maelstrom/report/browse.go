@@ -25,13 +25,13 @@ const (
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
-// Allowing them keeps old reports working. The first hash is that of page.js in the commits aa7bca6
-// and 69627d4.
+// Allowing them keeps old reports working. The first hash is that of page.js in releases 0.1.0
+// and 0.2.0.
 const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " +
-	"'sha256-EOoxRv7+gzkA1bbf5IZKCSjsY1twbs1x54KlZgHfZbM=' " + // page.js of 99e0cae3
-	"'sha256-wd0oWYoqICzCR6XBJ9XZPM+ay45cAb/P2SCFAMepWIQ=' " + // messages.js of 99e0cae3
-	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of aa7bca6
-	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
+	"'sha256-EOoxRv7+gzkA1bbf5IZKCSjsY1twbs1x54KlZgHfZbM=' " + // page.js of 0.3.0
+	"'sha256-wd0oWYoqICzCR6XBJ9XZPM+ay45cAb/P2SCFAMepWIQ=' " + // messages.js of 0.3.0
+	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of 0.1.0
+	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 0.2.0
 
 // pagePolicy is the Content-Security-Policy of our own pages. It lets a page load the images next
 // to it and run our scripts, and nothing else. A report that an unreleased version wrote might have

@@ -9,7 +9,7 @@ import (
 // defaultUTCOffset gives a new account the UTC offset of this process, unless the request sets one.
 // It leaves other kinds of requests unchanged.
 //
-// Release aa7bca6 stops when it reaches a log entry that contains an offset, because it cannot read
+// Release 0.1.0 stops when it reaches a log entry that contains an offset, because it cannot read
 // the entry. While that release might still be running, a new account therefore gets UTC, like all
 // accounts that the release opened. The exception is an account with a daily limit, which needs the
 // offset to know when a day starts.
@@ -34,7 +34,7 @@ func (n *Node) defaultUTCOffset(ctx context.Context, req *ledger.Request) error 
 	return nil
 }
 
-// mustKeepUTC reports whether a process of release aa7bca6 might still be reading the ledger.
+// mustKeepUTC reports whether a process of release 0.1.0 might still be reading the ledger.
 func (n *Node) mustKeepUTC(ctx context.Context) (bool, error) {
 	if n.store.Format() != 1 {
 		return false, nil
@@ -48,7 +48,7 @@ func (n *Node) mustKeepUTC(ctx context.Context) (bool, error) {
 }
 
 // allAccountsUseUTC reports whether the ledger has at least one account and no account has an
-// offset. On a server outside UTC, this means that release aa7bca6 opened all of the accounts,
+// offset. On a server outside UTC, this means that release 0.1.0 opened all of the accounts,
 // because later releases store the server's offset in each new account.
 func (n *Node) allAccountsUseUTC() (bool, error) {
 	accounts, hasOffset := 0, false

@@ -57,7 +57,7 @@ func (v View) Transfers(
 	case last == (ledger.ID{}): // there is no next page
 	case v.node.store.Shared():
 		// Omit the checksum. The request for the next page might reach a process that runs release
-		// 99e0cae3, which rejects a cursor with a checksum.
+		// 0.3.0, which rejects a cursor with a checksum.
 		next = last.Transfer()
 	default:
 		next = last.Transfer() + checksumSeparator + checksum

@@ -142,7 +142,7 @@ func TestFailedCreateKeepsPreviousFile(t *testing.T) {
 	}
 }
 
-// TestReadsReleasedFormat reads a file that release 69627d4 wrote. Release aa7bca6 has the same format.
+// TestReadsReleasedFormat reads a file that release 0.2.0 wrote. Release 0.1.0 has the same format.
 func TestReadsReleasedFormat(t *testing.T) {
 	f, err := Open("testdata/69627d4")
 	testcheck.NoError(t, err)

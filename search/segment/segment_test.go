@@ -55,7 +55,7 @@ func TestDocumentRoundTrip(t *testing.T) {
 }
 
 // TestDocumentEncodingIsStable pins the bytes that logs and segments store. The first iteration has
-// an ordinary region (location kind 01), as release aa7bca6 stored it. The second has a derived
+// an ordinary region (location kind 01), as release 0.1.0 stored it. The second has a derived
 // region (location kind 02), which that release did not support.
 func TestDocumentEncodingIsStable(t *testing.T) {
 	d := segment.Document{

@@ -182,7 +182,7 @@ func unguardedRelease(name, image string) *v1alpha1.Release {
 	return release
 }
 
-// createFinished creates a release with the status that the operator of commit 99e0cae3 gave to a
+// createFinished creates a release with the status that the operator of release 0.3.0 gave to a
 // finished release. The parameter ready is the status of the condition Ready. The operator must be
 // down during the call.
 func (c *cluster) createFinished(name string, phase v1alpha1.Phase, ready metav1.ConditionStatus,

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The tests of the examples in commit 99e0cae3 import these packages. The packages have moved since
+// The tests of the examples in release 0.3.0 import these packages. The packages have moved since
 // then, but their old import paths must keep working.
 func TestReleasedImportPaths(t *testing.T) {
 	for dir, items := range map[string][]string{

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestReleasedTemplate runs the service that the command "new" generated in commit 69627d4, on data
+// TestReleasedTemplate runs the service that the command "new" generated in release 0.2.0, on data
 // that the service wrote in that version.
 func TestReleasedTemplate(t *testing.T) {
 	const source = "./test/system/testdata/69627d4/reviews"
@@ -35,7 +35,7 @@ func TestReleasedTemplate(t *testing.T) {
 }
 
 // TestReleasedTemplateWithSnapshots runs the service that the command "new" generated in commit
-// 99e0cae3, on data that the service wrote in that version. The data has a snapshot with items 1
+// 0.3.0, on data that the service wrote in that version. The data has a snapshot with items 1
 // and 2. It also has a log that deletes item 2 and creates item 3. The service was killed after it
 // wrote that log. Items 1 and 3 were each created with their text as the idempotency key.
 func TestReleasedTemplateWithSnapshots(t *testing.T) {

@@ -303,7 +303,7 @@ func upgradePay(r *rollout) {
 	r.old.Client(t).As("admin").Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 	r.new = r.start(r.newBinary, "TZ=Asia/Seoul", "SHARDS=2")
 
-	// Commit aa7bca6 can read only ledgers without UTC offsets. The new process therefore stores no
+	// Release 0.1.0 can read only ledgers without UTC offsets. The new process therefore stores no
 	// offset until the first account needs one for its daily limit. Accounts that are opened after
 	// that one get an offset too.
 	for _, account := range []struct{ id, fields, offset string }{

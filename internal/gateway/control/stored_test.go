@@ -12,7 +12,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The fixture is a log that a gateway at commit aa7bca6 wrote, with a snapshot and later slots. Its
+// The fixture is a log that a gateway at release 0.1.0 wrote, with a snapshot and later slots. Its
 // settings must still take effect, callers must stay on their sides, and the release must be able
 // to continue.
 func TestStoredAa7bca6(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
@@ -109,7 +109,7 @@ func checkStored(t *testing.T, dir string) {
 	}
 }
 
-// The fixture is a log that release 69627d4 wrote, which added the mode Redirect. It has a snapshot
+// The fixture is a log that release 0.2.0 wrote, which added the mode Redirect. It has a snapshot
 // and later slots.
 func TestStored69627d4(t *testing.T) {
 	c := newCluster(t, "g1")

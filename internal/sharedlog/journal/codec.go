@@ -27,7 +27,7 @@ type codec struct {
 	version    int
 	migrations map[int]Migration
 	// legacyVersion is the highest version whose migration uses the old behavior of Convert, which
-	// is to skip a field that is null or not stored. Release 99e0cae3 behaved that way, and data
+	// is to skip a field that is null or not stored. Release 0.3.0 behaved that way, and data
 	// that it has migrated must still produce the same state. legacyVersion is 0 until the value
 	// has been recorded in the store. While it is 0, all migrations use the old behavior.
 	legacyVersion int

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/sharedlog/journal"
 )
 
-// TestOpenReadsStoredJournal opens a journal that release 69627d4 wrote.
+// TestOpenReadsStoredJournal opens a journal that release 0.2.0 wrote.
 func TestOpenReadsStoredJournal(t *testing.T) {
 	vars := map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}
 	var got []int

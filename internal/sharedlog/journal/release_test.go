@@ -93,7 +93,7 @@ func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 }
 
 // The fixture has the directories version1 and version2. Both have an item without stars, and no
-// snapshot. In version2, release 99e0cae3 has migrated that item without converting the missing
+// snapshot. In version2, release 0.3.0 has migrated that item without converting the missing
 // field, and has added another item.
 func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 	type review struct {

@@ -294,7 +294,7 @@ func TestAdviceFitsInstallation(t *testing.T) {
 	})
 }
 
-// To restore a backup, version 69627d4 removed DATA_DIR and wrote into DATA_DIR.restoring. A
+// To restore a backup, version 0.2.0 removed DATA_DIR and wrote into DATA_DIR.restoring. A
 // leftover directory of that name blocks the start, unless DATA_DIR has content again.
 func TestInterruptedRestoreOfEarlierVersion(t *testing.T) {
 	parent := directoryWith(t, "data.restoring/pay/", "used.restoring/", "used/pay/")

@@ -28,7 +28,7 @@ const (
 	fullWarningInterval = time.Hour
 
 	// compactAfter is the time from a deletion until etcd's old revisions are compacted. The backup
-	// command of version 69627d4 reads everything at a single revision, so the compaction must
+	// command of version 0.2.0 reads everything at a single revision, so the compaction must
 	// leave that command time to finish.
 	compactAfter = time.Hour
 )

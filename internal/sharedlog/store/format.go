@@ -12,7 +12,7 @@ import (
 )
 
 // A format is a version number for everything that a service is allowed to write to its store.
-// Format 1 is the format that release 69627d4 can read. During a rolling upgrade, processes of two
+// Format 1 is the format that release 0.2.0 can read. During a rolling upgrade, processes of two
 // releases share a store, so a service keeps writing the store's current format until the operator
 // confirms that no older process is left.
 //

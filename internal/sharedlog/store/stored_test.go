@@ -14,7 +14,7 @@ func TestStoredInFiles(t *testing.T) {
 	checkStored(t, "file", filepath.Join(stored, "file"))
 }
 
-// checkStored checks the data that version 69627d4 wrote to a store. The data consists of a setting
+// checkStored checks the data that version 0.2.0 wrote to a store. The data consists of a setting
 // and a log. The log has the items a to d, and was trimmed up to its snapshot.
 //
 // For etcd and DynamoDB, the archive in testdata has the requests that this version sent, which the
