@@ -14,8 +14,8 @@
 //	maelstrom serve                                  # browse the reports of past runs
 //	maelstrom doc kafka                              # show a workload's requests and replies
 //
-// Run maelstrom -h to list all commands. Package cli implements them, and docs/harness.md describes
-// the other packages.
+// Run maelstrom -h to list all commands. Package cli implements them, and
+// docs/maelstrom-internals.md describes the other packages.
 //
 // The exit codes are the same as upstream's: 0 if the run is valid, 1 if it is invalid, 2 if the
 // verdict is unknown, 254 for bad arguments, and 255 if the run itself failed.
