@@ -56,7 +56,7 @@ func parseCursor(text string) (cursor, error) {
 	vector, _, needsReset := strings.Cut(strings.TrimPrefix(text, emptyCursor), resetMark)
 	seen, err := gossip.ParseVector(vector)
 	if err != nil {
-		return cursor{}, fmt.Errorf("%w: %v", ErrInvalidPosition, err)
+		return cursor{}, fmt.Errorf("%w; send the id of an event unchanged", ErrInvalidPosition)
 	}
 	c := cursor{seen: seen, needsReset: needsReset}
 	for o := range c.seen {
