@@ -9,7 +9,8 @@ import (
 
 // pages returns the pages in docs that apply to the copy. Each service or topic has pages called
 // NAME.md and NAME-SUBTOPIC.md. The result has the pages of the copied services and of the topics
-// that are listed below. All other pages describe the original project.
+// that are listed below, and SECURITY.md if it applies. All other pages describe the original
+// project.
 func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 	topics := []string{"operate-backups", "operate-monitoring", "problems", "services", "settings",
 		"troubleshooting", "your-service"}
@@ -27,7 +28,8 @@ func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 		prefix, _, _ := strings.Cut(topic, "-")
 		applies := p.Has(topic) || p.Has(prefix) ||
 			slices.Contains(topics, topic) || slices.Contains(topics, prefix)
-		if applies && name == "docs/"+topic+".md" {
+		isChecklist := name == "SECURITY.md" && p.Gateway && p.Has("auth")
+		if isChecklist || applies && name == "docs/"+topic+".md" {
 			pages = append(pages, name)
 		}
 	}
