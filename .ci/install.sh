@@ -30,6 +30,9 @@ install_for() {
 			install_dynalite
 		fi
 		;;
+	install)
+		command -v systemd-analyze >/dev/null || install_with_apt systemd
+		;;
 	kubernetes)
 		install_with_apt etcd-server postgresql-15 iproute2 nftables curl
 		install_with_conda kubernetes-server=1.34 kubernetes-client=1.34
