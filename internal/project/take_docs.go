@@ -28,6 +28,9 @@ func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 		prefix, _, _ := strings.Cut(topic, "-")
 		applies := p.Has(topic) || p.Has(prefix) ||
 			slices.Contains(topics, topic) || slices.Contains(topics, prefix)
+		if topic == "operate-releases" {
+			continue // a copy never has the Kubernetes operator
+		}
 		isChecklist := name == "SECURITY.md" && p.Gateway && p.Has("auth")
 		if isChecklist || applies && name == "docs/"+topic+".md" {
 			pages = append(pages, name)
