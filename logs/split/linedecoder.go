@@ -22,7 +22,7 @@ const noColumn = -1
 // newLineDecoder returns the decoder for a shape. For each scalar, sources has the number of the
 // column to read, or noColumn. The columns to read must be loaded.
 func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
-	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
+	d := &lineDecoder{hasKeys: true, steps: make([]step, 0, 4), suffix: make([]byte, 0, 512)}
 	for i, source := range sources {
 		d.suffix = append(d.suffix, s.segments.text(s.firstSegment+i, nil)...)
 		switch source {
