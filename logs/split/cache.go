@@ -3,13 +3,13 @@ package split
 import "sync"
 
 // Cache holds decoded data up to a size limit. It has two generations, and entries that are added
-// or used go to the young one. When the young generation fills half of the capacity, it becomes the
-// old generation, and the previous old generation is evicted. A Cache is safe for concurrent use. A
-// nil Cache stores nothing.
+// or used go to the young one. A full cache evicts entries of the old generation. When none are
+// left, the young generation becomes the old one. A Cache is safe for concurrent use. A nil Cache
+// stores nothing.
 type Cache struct {
 	mu         sync.Mutex
 	young, old map[cacheKey]cacheEntry // guarded by mu
-	bytes      int                     // the size of young; guarded by mu
+	bytes      int                     // the size of both generations; guarded by mu
 	maxBytes   int
 }
 
@@ -37,44 +37,60 @@ func NewCache(maxBytes int) *Cache {
 	return &Cache{young: map[cacheKey]cacheEntry{}, maxBytes: maxBytes}
 }
 
-func (c *Cache) get(key cacheKey) any {
+// get returns the value for a key, or nil if there is none.
+func (c *Cache) get(key cacheKey) any { return c.getEntry(key).value }
+
+func (c *Cache) getEntry(key cacheKey) cacheEntry {
 	if c == nil {
-		return nil
+		return cacheEntry{}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if entry, ok := c.young[key]; ok {
-		return entry.value
+		return entry
 	}
 	entry, ok := c.old[key]
 	if ok {
-		c.put(key, entry) // promote it to the young generation
+		delete(c.old, key)
+		c.young[key] = entry
 	}
-	return entry.value
+	return entry
 }
 
+// add stores a value, unless it is so large that it would evict much of the cache.
 func (c *Cache) add(key cacheKey, value any, bytes int) {
-	if c == nil {
+	if c == nil || bytes > c.maxBytes/4 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.put(key, cacheEntry{value, bytes})
+	for c.bytes+bytes > c.maxBytes {
+		c.evict()
+	}
+	c.bytes += bytes - c.young[key].bytes - c.old[key].bytes // another query may have added it too
+	delete(c.old, key)
+	c.young[key] = cacheEntry{value, bytes}
 }
 
-// put adds an entry to the young generation, unless the entry is so large that it would evict much
-// of the cache. The caller must hold mu.
-func (c *Cache) put(key cacheKey, value cacheEntry) {
-	if value.bytes > c.maxBytes/8 {
-		return
+// evict removes arbitrary entries of the old generation. It removes many in one call, because it is
+// slow to start iterating over a map that is almost empty. The caller must hold mu.
+func (c *Cache) evict() {
+	if len(c.old) == 0 {
+		c.old, c.young = c.young, map[cacheKey]cacheEntry{}
 	}
-	if c.bytes+value.bytes > c.maxBytes/2 {
-		c.old = c.young
-		c.young = map[cacheKey]cacheEntry{}
-		c.bytes = 0
+	target := c.bytes - c.maxBytes/32
+	for key, entry := range c.old {
+		delete(c.old, key)
+		c.bytes -= entry.bytes
+		if c.bytes <= target {
+			return
+		}
 	}
-	if _, ok := c.young[key]; !ok {
-		c.bytes += value.bytes
-	}
-	c.young[key] = value
+}
+
+// admits reports whether a query that has used so many bytes of decoded data may add to the cache.
+// A query that needs more than the cache holds would otherwise evict its own entries, and find
+// none of them when a dashboard repeats it. With this limit, it finds those that it read first.
+func (c *Cache) admits(usedBytes int64) bool {
+	return c != nil && usedBytes <= int64(c.maxBytes-c.maxBytes/8)
 }

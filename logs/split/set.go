@@ -33,7 +33,10 @@ func getFrom(data []byte) func(context.Context, int64, int64) ([]byte, error) {
 }
 
 // Cost counts the reads that a query makes from storage. It is safe for concurrent use.
-type Cost struct{ Gets, Bytes atomic.Int64 }
+type Cost struct {
+	Gets, Bytes  atomic.Int64
+	decodedBytes atomic.Int64 // the size of the parts of blocks that it has used, cached or not
+}
 
 type costKey struct{}
 
@@ -42,12 +45,19 @@ func WithCost(ctx context.Context, c *Cost) context.Context {
 	return context.WithValue(ctx, costKey{}, c)
 }
 
+// costOf returns the Cost of a context, or a new one if it has none.
+func costOf(ctx context.Context) *Cost {
+	if c, ok := ctx.Value(costKey{}).(*Cost); ok {
+		return c
+	}
+	return new(Cost)
+}
+
 func (s *Source) get(ctx context.Context, offset, length int64) ([]byte, error) {
 	data, err := s.Get(ctx, offset, length)
-	if c, _ := ctx.Value(costKey{}).(*Cost); c != nil {
-		c.Gets.Add(1)
-		c.Bytes.Add(int64(len(data)))
-	}
+	cost := costOf(ctx)
+	cost.Gets.Add(1)
+	cost.Bytes.Add(int64(len(data)))
 	return data, err
 }
 

@@ -180,8 +180,10 @@ func (t *templated) len() int { return len(t.slots) }
 
 func (t *templated) bytes() int {
 	// This is an estimate that includes the tables and the variables that are decoded later.
-	n := 10 * len(t.slots)
-	for _, v := range t.parts {
+	// Variables are short, so their ends take about as much memory as their text. Verbatim strings
+	// are long, and there is at most one for each slot.
+	n := 14*len(t.slots) + t.parts[0].size
+	for _, v := range t.parts[1:] {
 		n += 2 * v.size
 	}
 	return n

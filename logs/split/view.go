@@ -87,13 +87,13 @@ func (view *BlockView) load(ctx context.Context, parts []int) error {
 	// A time column may be stored as a reference to the lines' times. A column that is not full
 	// needs the shapes to find the line of each cell.
 	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && isTime(view.Block.columns[i].path) }) {
-		missing = view.appendIfMissing(partTimes, missing)
+		missing = view.appendIfMissing(ctx, partTimes, missing)
 	}
 	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && !view.Block.columns[i].full }) {
-		missing = view.appendIfMissing(partShapes, missing)
+		missing = view.appendIfMissing(ctx, partShapes, missing)
 	}
 	for _, i := range parts {
-		missing = view.appendIfMissing(i, missing)
+		missing = view.appendIfMissing(ctx, i, missing)
 	}
 	if i := slices.IndexFunc(missing, view.isDerived); i >= 0 {
 		if err := view.deriveLevels(ctx, missing[i]); err != nil {
@@ -120,7 +120,7 @@ func (view *BlockView) load(ctx context.Context, parts []int) error {
 		return err
 	}
 	for i, part := range missing {
-		if err := view.decode(part, data[i], lexicons); err != nil {
+		if err := view.decode(ctx, part, data[i], lexicons); err != nil {
 			return err
 		}
 	}
@@ -185,15 +185,17 @@ func (view *BlockView) lexicons(ctx context.Context, parts []int) (map[string]*l
 }
 
 // appendIfMissing appends part i to parts, unless it is loaded or in the cache.
-func (view *BlockView) appendIfMissing(i int, parts []int) []int {
+func (view *BlockView) appendIfMissing(ctx context.Context, i int, parts []int) []int {
 	if view.isLoaded[i+2] {
 		return parts
 	}
-	if value := view.source.Cache.get(cacheKey{view.source.ID, view.number, i}); value != nil {
-		view.setPart(i, value)
-		return parts
+	entry := view.source.Cache.getEntry(cacheKey{view.source.ID, view.number, i})
+	if entry.value == nil {
+		return append(parts, i)
 	}
-	return append(parts, i)
+	costOf(ctx).decodedBytes.Add(int64(entry.bytes))
+	view.setPart(i, entry.value)
+	return parts
 }
 
 type shapesPart struct {
@@ -214,8 +216,10 @@ func (view *BlockView) setPart(i int, value any) {
 	}
 }
 
-// decode decodes part i from its chunk, stores it in the view, and adds it to the cache.
-func (view *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) error {
+// decode decodes part i from its chunk, stores it in the view, and offers it to the cache.
+func (view *BlockView) decode(
+	ctx context.Context, i int, data []byte, lexicons map[string]*lexicon,
+) error {
 	data, err := verifyChecksum(data)
 	if err != nil {
 		return err
@@ -251,7 +255,11 @@ func (view *BlockView) decode(i int, data []byte, lexicons map[string]*lexicon) 
 	if r.Err() != nil {
 		return r.damageError()
 	}
-	view.source.Cache.add(cacheKey{view.source.ID, view.number, i}, value, size+128)
+	size += 128 // for the entry itself
+	usedBytes := costOf(ctx).decodedBytes.Add(int64(size))
+	if view.source.Cache.admits(usedBytes) {
+		view.source.Cache.add(cacheKey{view.source.ID, view.number, i}, value, size)
+	}
 	view.setPart(i, value)
 	return nil
 }
