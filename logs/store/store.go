@@ -163,8 +163,8 @@ func Open(ctx context.Context, options Options) (*Store, error) {
 	s := &Store{
 		options:        options,
 		journal:        journal,
-		blockCache:     split.NewCache(options.CacheBytes / 2),
-		splitCache:     split.NewCache(options.CacheBytes / 2),
+		blockCache:     split.NewCache(options.CacheBytes / 4 * 3),
+		splitCache:     split.NewCache(options.CacheBytes / 4),
 		seed:           maphash.MakeSeed(),
 		queue:          make(chan *request, maxQueuedRequests),
 		sealQueue:      make(chan *memoryBlock, maxUnsealedBlocks),
