@@ -141,11 +141,37 @@ func chatServer(program string) func(context.Context, string, []room) (*server, 
 			return m[0], m[1], err
 		}
 		s.countStored = func(ctx context.Context) (int, error) {
-			m, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
-			// The log has one entry for each room's creation, and one for each message.
-			return int(m[0]) - len(rooms), err
+			return countMessages(ctx, s.Addr, ids[0], rooms[0].members[0])
 		}
 		return s, nil
+	}
+}
+
+// countMessages reads a room's entire history as a member, and returns the number of messages. The
+// length of the log would be too high, because the log also has the senders' read positions.
+func countMessages(ctx context.Context, addr, roomID, member string) (int, error) {
+	conn, err := load.DialHTTP(ctx, addr)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	count := 0
+	firstPage := "/rooms/" + roomID + "/messages?limit=200"
+	for path := firstPage; ; {
+		response, err := conn.Expect(http.StatusOK, "GET", path, "X-User: "+member+"\r\n", nil)
+		if err != nil {
+			return 0, err
+		}
+		var page struct {
+			Items []struct{}
+			Next  string
+		}
+		err = json.Unmarshal(response, &page)
+		count += len(page.Items)
+		if err != nil || page.Next == "" {
+			return count, err
+		}
+		path = firstPage + "&before=" + page.Next
 	}
 }
 
