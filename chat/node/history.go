@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"dongne/chat/room"
+	"dongne/internal/history/checkpoint"
 )
 
 // The methods in this file copy encoded events out of the history while holding Node.mu, and decode
@@ -236,13 +238,38 @@ func (j *journal) copyContent(ref room.MessageRef) []byte {
 	return j.copyEvent(ref.Record)
 }
 
+// diskReadTime is the duration above which a read of one message has probably waited for the disk.
+const diskReadTime = 30 * time.Microsecond
+
 // copyContents returns the result of copyContent for each reference.
+//
+// A room's messages are scattered over the files, so each can need two disk reads. After the first
+// such message, copyContents prefetches the remaining ones. It does not prefetch earlier, because
+// the system calls would slow down the pages that are already in memory.
 func (j *journal) copyContents(refs []room.MessageRef) [][]byte {
 	events := make([][]byte, len(refs))
+	prefetched := false
 	for i, ref := range refs {
+		start := time.Now()
 		events[i] = j.copyContent(ref)
+		if !prefetched && time.Since(start) > diskReadTime {
+			j.prefetchContents(refs[i+1:])
+			prefetched = true
+		}
 	}
 	return events
+}
+
+// prefetchContents starts the disk reads that copyContent needs for the references. A record
+// has the position of its command, so all records are loaded first.
+func (j *journal) prefetchContents(refs []room.MessageRef) {
+	for _, ref := range refs {
+		checkpoint.Prefetch(j.records.Locate(int(ref.Record)))
+	}
+	for _, ref := range refs {
+		r := j.record(ref.Record)
+		checkpoint.Prefetch(j.commands.Locate(r.command, int(r.commandBytes)))
+	}
 }
 
 // decodeMessages decodes several messages of one room. events is the result of copyContents(refs).

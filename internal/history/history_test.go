@@ -317,3 +317,38 @@ func TestManyFailedFlushes(t *testing.T) {
 		t.Errorf("Get(group 0) = %v, want the newest value [0 99]", value)
 	}
 }
+
+// An extent covers all bytes that a read needs, and is outside the file until its data is saved.
+func TestLocateCoversTheRead(t *testing.T) {
+	p := declare(New())
+	var refs []uint64
+	sizes := []int{0, 1, 127, 128, 20_000}
+	for i, size := range sizes {
+		p.table.Append([]byte{byte(i), 1, 2})
+		refs = append(refs, p.blobs.Append(bytes.Repeat([]byte{7}, size)))
+	}
+	p.flush(t, newDisk())
+	// keepOnly returns a file in which all bytes outside the extent are zero.
+	keepOnly := func(e Extent) []byte {
+		content := make([]byte, len(e.Content))
+		copy(content[e.Offset:], e.Content[e.Offset:min(e.Offset+e.Size, len(e.Content))])
+		return content
+	}
+	for i, size := range sizes {
+		table, blobs := *p.table.stream, *p.blobs.stream
+		table.saved = keepOnly(p.table.Locate(i))
+		blobs.saved = keepOnly(p.blobs.Locate(refs[i], size))
+		damaged := detectsDamage(func() {
+			(&Table{&table}).Row(i)
+			(&Blobs{&blobs}).Get(refs[i])
+		})
+		if damaged {
+			t.Errorf("reading row and blob %d needs bytes outside their extents", i)
+		}
+	}
+	row := p.table.Locate(p.table.Append([]byte("new")))
+	blob := p.blobs.Locate(p.blobs.Append([]byte("new")), 3)
+	if row.Offset < len(row.Content) || blob.Offset < len(blob.Content) {
+		t.Errorf("unsaved data is at bytes %d and %d, want offsets outside the files", row.Offset, blob.Offset)
+	}
+}

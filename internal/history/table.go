@@ -43,6 +43,13 @@ func (st *stream) truncate(size int) {
 	st.unsaved = st.unsaved[:size-len(st.saved)]
 }
 
+// An Extent is a range of bytes in a file. The range is beyond the end of Content if its data has
+// not been saved yet. See checkpoint.Prefetch.
+type Extent struct {
+	Content      []byte // the entire file
+	Offset, Size int
+}
+
 // A Table is an append-only list of rows of the same size. Rows are numbered from 0.
 type Table struct{ stream *stream }
 
@@ -79,6 +86,11 @@ func (t *Table) Row(number int) []byte {
 	return st.unsaved[offset-len(st.saved):][:st.rowBytes:st.rowBytes]
 }
 
+// Locate returns the position of a row in the table's file, without reading the row.
+func (t *Table) Locate(number int) Extent {
+	return Extent{t.stream.saved, number * t.stride(), t.stride()}
+}
+
 // Truncate removes all rows except the first n. It can remove only rows that were appended since
 // the caller locked the store, because earlier rows might already have been saved.
 func (t *Table) Truncate(n int) { t.stream.truncate(n * t.stride()) }
@@ -109,6 +121,12 @@ func (b *Blobs) Get(ref uint64) []byte {
 	record := st.unsaved[offset-len(st.saved):]
 	length, prefixBytes := binary.Uvarint(record)
 	return record[prefixBytes:][:length:length]
+}
+
+// Locate returns the position of a blob of the given size in the list's file, without reading the
+// blob. The extent can be a few bytes longer than the blob's record.
+func (b *Blobs) Locate(ref uint64, size int) Extent {
+	return Extent{b.stream.saved, int(ref - 1), binary.MaxVarintLen32 + size + wire.ChecksumBytes}
 }
 
 // readBlob verifies and returns the blob at the given offset in a file's content. It also returns

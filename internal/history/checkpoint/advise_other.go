@@ -2,5 +2,10 @@
 
 package checkpoint
 
+import "dongne/internal/history"
+
 // adviseReadAhead does nothing, because package syscall has Madvise only on Linux.
 func adviseReadAhead([]byte, bool) {}
+
+// Prefetch does nothing, for the same reason.
+func Prefetch(history.Extent) {}
