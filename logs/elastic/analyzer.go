@@ -108,8 +108,7 @@ func nextSegment(text string) (length int, isToken bool) {
 	for runes := 1; length < len(text) && runes < maxTokenRunes; runes++ {
 		class, size := firstClass(text[length:])
 		if class != extender {
-			following, _ := firstClass(text[length+size:])
-			if !continuesToken(last, class, following) {
+			if !continuesToken(last, class, text[length+size:]) {
 				break
 			}
 			last = class
@@ -127,8 +126,8 @@ func firstClass(text string) (class wordClass, size int) {
 }
 
 // continuesToken reports whether a character of the given class continues a token, given the
-// classes of the characters before and after it.
-func continuesToken(previous, class, following wordClass) bool {
+// class of the character before it, and the text after it.
+func continuesToken(previous, class wordClass, rest string) bool {
 	switch class {
 	case letter, digit:
 		return previous != katakana && previous != standalone && previous != unspaced
@@ -136,14 +135,17 @@ func continuesToken(previous, class, following wordClass) bool {
 		return previous == katakana || previous == connector
 	case connector:
 		return previous != standalone && previous != unspaced
+	case unspaced:
+		return previous == unspaced
+	}
+	following, _ := firstClass(rest)
+	switch class {
 	case midLetter:
 		return previous == letter && following == letter
 	case midDigit:
 		return previous == digit && following == digit
 	case midEither:
 		return previous == following && (previous == letter || previous == digit)
-	case unspaced:
-		return previous == unspaced
 	}
 	return false
 }

@@ -45,14 +45,12 @@ func (s selector) term(term string) *query.Node {
 	return parsed.Root
 }
 
-// ofKind selects the lines in which the field has a value of one of the given kinds.
-func (s selector) ofKind(kinds ...line.Kind) *query.Node {
+// anyString selects the lines in which the field has a string.
+func (s selector) anyString() *query.Node {
 	return query.Satisfies(string(s), func(kind line.Kind, _ []byte) bool {
-		return slices.Contains(kinds, kind)
+		return kind == line.String
 	})
 }
-
-func (s selector) anyString() *query.Node { return s.ofKind(line.String) }
 
 func (s selector) equal(text string) *query.Node { return query.Equals(string(s), text) }
 
@@ -96,17 +94,30 @@ func splitWords(text string) []string {
 // because the store runs the same test on its columns.
 //
 // hint is an index query that narrows the search. It must select at least the lines that match.
+// In such a line, each term that the hint requires must match a value that passes the test.
+// matchValues may modify the hint.
 func matchValues(include func(path string) bool, test func(value) bool, hint *query.Node) *condition {
-	inStore := query.Satisfies("", func(kind line.Kind, text []byte) bool {
+	accept := func(kind line.Kind, text []byte) bool {
 		return test(value{kind: kind, text: string(text)})
-	})
+	}
+	term := hint
+	if hint.Op == query.And {
+		term = hint.Children[1] // it sees fewer lines than the first operand
+	}
+	if term.Leaf != nil && term.Leaf.Path == "" {
+		// Test only the values that match the term, instead of all values of their lines.
+		term.Leaf.Accept = accept
+		*term = *query.InFields(term, include)
+	} else {
+		hint = intersection(hint, query.InFields(query.Satisfies("", accept), include))
+	}
 	return &condition{
 		matches: func(d *document) bool {
 			return slices.ContainsFunc(d.layout.paths, func(path string) bool {
 				return include(path) && slices.ContainsFunc(d.get(path), test)
 			})
 		},
-		candidates: intersection(hint, query.InFields(inStore, include)),
+		candidates: hint,
 		span:       allTime,
 		exact:      true,
 	}

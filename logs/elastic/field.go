@@ -43,7 +43,7 @@ func (f field) selector(suffix string) selector {
 // that text is not a date.
 type fieldTest struct {
 	text    func(string) bool // tests the tokens of a string
-	keyword func(string) bool
+	keyword func(string) bool // nil if the text test accepts every keyword that matches
 	number  func(token string) bool
 	date    func(ns int64) bool // if set, it is used instead of the text test for dates
 	boolean string              // the boolean that matches: "true", "false", or "" for neither
@@ -90,6 +90,9 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 		}
 		return c, nil
 	}
+	if t.keyword == nil {
+		return c, nil
+	}
 	// A name such as a.keyword can mean the keyword subfield of a, or the member "keyword" of an
 	// object a. The condition c covers the second meaning.
 	return anyOf(c, matchValues(
@@ -105,7 +108,11 @@ func (t *fieldTest) candidates(s selector) *query.Node {
 		nodes = append(nodes, s.anyString())
 	}
 	if t.number != nil {
-		nodes = append(nodes, s.ofKind(line.Number))
+		// The index cannot find a number, because 500 is also written as 5e2. In a search of several
+		// fields, compare the numbers here, so that the strings of most lines are not analyzed.
+		nodes = append(nodes, query.Satisfies(string(s), func(kind line.Kind, token []byte) bool {
+			return kind == line.Number && (s != "" || t.number(string(token)))
+		}))
 	}
 	if t.boolean != "" {
 		nodes = append(nodes, s.equal(t.boolean))

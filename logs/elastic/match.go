@@ -43,6 +43,11 @@ func (p *parser) matchText(f field, text string, options matchOptions) (*conditi
 			keywordCandidates: func(s selector) *query.Node { return s.substring(text) },
 		}
 	}
+	// If a text consists only of its tokens, a string that matches it as a keyword also matches it
+	// as a text. A search of all fields then needs no second pass for the keywords.
+	if f.name == "*" && text != "" && strings.Join(tokens, " ") == strings.ToLower(text) {
+		t.keyword = nil
+	}
 	options.addTextTest(t, tokens)
 	return p.matchField(f, t)
 }

@@ -133,12 +133,33 @@ func TestFilterWithinQuery(t *testing.T) {
 		WantText(`"f":{"doc_count":1}`)
 }
 
+// TestTokensInTemplates searches strings that share a template. The template has the words of each
+// query, but the variables decide whether those words are tokens.
+func TestTokensInTemplates(t *testing.T) {
+	var lines []string
+	for i := range 100 {
+		lines = append(lines, fmt.Sprintf(`{"msg":"failed.%dx in a%d.%d"}`, i, i%2, i),
+			fmt.Sprintf(`{"msg":"failed.x%d in a%d.x%d"}`, i, i%2, i))
+	}
+	s := newStore(t, lines...)
+	testcheck.NoError(t, s.Compact(t.Context()))
+	c := newClient(t, s, "")
+	for search, want := range map[string]int{"failed": 100, "a1": 50, "in": 200, `"in a1"`: 50} {
+		if got, _ := runSearch(c, defaultIndex, search); got.Total != want {
+			t.Errorf("%s: total = %d, want %d", search, got.Total, want)
+		}
+	}
+}
+
 // TestStoreAgreesWithDocuments runs each generated query twice: once with the store's index, and
 // once as a scan that decodes and tests every line. Both must count the same lines.
 func TestStoreAgreesWithDocuments(t *testing.T) {
 	g := newGenerator(2)
 	documents := g.documents(120)
-	c := newClientWithLines(t, documents...)
+	s := newStore(t, documents[:80]...)
+	testcheck.NoError(t, s.Compact(t.Context())) // so that there are lines in a split and in memory
+	c := newClient(t, s, "")
+	loadDocuments(c, defaultIndex, documents[80:])
 	for range 150 {
 		query := g.query(2)
 		selected, _ := runSearch(c, defaultIndex, toJSON(object{"query": query}))

@@ -32,7 +32,7 @@ func Contains(path, text string) *Node {
 // accept has the same arguments as [Leaf.Match], and is not called for [] and {}. It must be
 // deterministic and safe for concurrent use, and must not retain the byte slice that it receives.
 func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Node {
-	return newTerm(Leaf{Path: path, test: testFunc, accept: accept})
+	return newTerm(Leaf{Path: path, test: testFunc, Accept: accept})
 }
 
 // Shape returns a term that selects candidate lines by their keys and layout, without reading their

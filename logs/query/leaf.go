@@ -18,6 +18,9 @@ type Leaf struct {
 	AcceptShape func(blank []byte) bool
 	// IsLevel is set only by [Level]. Such a leaf tests the line's level instead of its values.
 	IsLevel bool
+	// Accept is the test of a leaf from [Satisfies]. You can also set it on a single phrase, or on a
+	// leaf from [Equals]. It is then a second test, which runs only on the values that pass the first.
+	Accept func(line.Kind, []byte) bool
 
 	phrases []phrase // for testPhrase; one of them must match
 
@@ -28,9 +31,8 @@ type Leaf struct {
 	words                [][]uint32 // the result of Words
 	wordsWithoutPrefixes [][]uint32 // the same, for an index that has no word prefixes
 
-	pattern *regexp.Regexp               // for testRegexp
-	accept  func(line.Kind, []byte) bool // for testFunc
-	include func(path string) bool       // selects the fields instead of Path; see InFields
+	pattern *regexp.Regexp         // for testRegexp
+	include func(path string) bool // selects the fields instead of Path; see InFields
 
 	low, high bound // for testRange; other tests keep their text in low.text
 	isNumeric bool  // the bounds are numbers
@@ -103,7 +105,7 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	case kind == line.Empty:
 		return false
 	case l.test == testEquals:
-		return string(plain) == l.low.text
+		return string(plain) == l.low.text && (l.Accept == nil || l.Accept(kind, plain))
 	case l.test == testRange:
 		return l.inRange(kind, plain)
 	case l.test == testRegexp:
@@ -111,13 +113,13 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	case l.test == testContains:
 		return bytes.Contains(plain, []byte(l.low.text))
 	case l.test == testFunc:
-		return l.accept(kind, plain)
+		return l.Accept(kind, plain)
 	case l.byFirstWord != nil:
 		return l.matchLongList(kind, plain)
 	}
 	for i := range l.phrases {
 		if l.phrases[i].matches(kind, plain) {
-			return true
+			return l.Accept == nil || l.Accept(kind, plain)
 		}
 	}
 	return false

@@ -8,8 +8,8 @@ import "strings"
 type TemplateMatcher struct {
 	// Leaf matches the masked form of every ASCII text that the original leaf matches.
 	*Leaf
-	// Exact is true if the original leaf has no variable. In that case, Leaf matches the masked
-	// form of a text if and only if the original leaf matches the text itself.
+	// Exact is true if the original leaf has no variable and no Accept. Leaf then matches the
+	// masked form of a text if and only if the original leaf matches the text itself.
 	Exact bool
 	// Word is a variable that every matching text contains, in lower case, or "" if there is none.
 	Word string
@@ -24,7 +24,7 @@ func (l *Leaf) TemplateMatcher(mask func(text string) string) *TemplateMatcher {
 	if l.test != testPhrase && l.test != testEquals {
 		return nil
 	}
-	m := &TemplateMatcher{Leaf: &Leaf{Path: l.Path, test: l.test, low: l.low}, Exact: true}
+	m := &TemplateMatcher{Leaf: &Leaf{Path: l.Path, test: l.test, low: l.low}, Exact: l.Accept == nil}
 	m.low.text = mask(l.low.text)
 	for i := range l.phrases {
 		ph := &l.phrases[i]
@@ -43,7 +43,7 @@ func (l *Leaf) TemplateMatcher(mask func(text string) string) *TemplateMatcher {
 			isVariable := mask(w.pattern) == mask("0")
 			if len(l.phrases) == 1 && len(w.pattern) > len(m.Word) && isVariable {
 				m.Word = w.pattern
-				m.WordSuffices = l.test == testPhrase && w.pattern == ph.text
+				m.WordSuffices = l.test == testPhrase && w.pattern == ph.text && l.Accept == nil
 			}
 		}
 	}

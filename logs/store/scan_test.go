@@ -84,6 +84,13 @@ func (gen generator) builtTerm(rows []row) *query.Node {
 		}),
 		query.Matches("", regexp.MustCompile("refused|[0-9]{3}")),
 	}
+	if word, err := query.Parse("*:" + query.Quote(string(part))); err == nil {
+		confirmed := []*query.Node{word.Root, query.Equals(path, string(cell.Plain))}
+		for _, term := range confirmed {
+			term.Leaf.Accept = func(_ line.Kind, plain []byte) bool { return len(plain)%2 == 0 }
+		}
+		terms = append(terms, confirmed...)
+	}
 	term := terms[gen.IntN(len(terms))]
 	if gen.IntN(2) == 0 {
 		return term
