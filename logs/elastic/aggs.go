@@ -79,7 +79,7 @@ func (s *aggregationState) newBucket(aggregations []*aggregation, keyBytes int) 
 }
 
 func (b *bucket) collect(d *document, times []int64, state *aggregationState) {
-	b.count += int64(len(times))
+	b.count += max(int64(len(times)), d.group.Count)
 	for _, c := range b.collectors {
 		if state.err == nil && len(times) > 0 {
 			c.collect(d, times, state)

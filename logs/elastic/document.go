@@ -6,6 +6,7 @@ import (
 	"unicode/utf16"
 
 	"dongne/logs/line"
+	"dongne/logs/store"
 )
 
 const (
@@ -26,6 +27,10 @@ type document struct {
 	time   int64 // Unix nanoseconds
 	layout *layout
 	values []value // grouped by path, as the layout describes
+
+	// If group.Count is not 0, the document represents that many lines (groups.go). It then has only
+	// the fields by which they were grouped, and is collected with a single time.
+	group store.Group
 
 	cells       []line.Cell
 	skeleton    []byte             // the line without its values

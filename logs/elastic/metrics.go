@@ -102,6 +102,10 @@ type metricCollector struct {
 }
 
 func (c *metricCollector) collect(d *document, times []int64, state *aggregationState) {
+	if d.group.Count > 0 {
+		c.addSummary(d.group.Summary, state)
+		return
+	}
 	if isTimeField(c.field) || c.field == "_id" {
 		for _, ns := range times {
 			c.addNumber(float64(unixMilli(ns)), 1, state)
@@ -154,6 +158,22 @@ func (c *metricCollector) addNumber(n float64, copies int, state *aggregationSta
 		for range copies {
 			c.sketch.Add(n)
 		}
+		state.reserve(entryBytes * (c.sketch.Bins() - bins))
+	}
+}
+
+// addSummary adds the numbers of a group of lines.
+func (c *metricCollector) addSummary(n split.Numbers, state *aggregationState) {
+	if n.N == 0 {
+		return
+	}
+	c.count += n.N
+	c.sum += n.Sum
+	c.min = min(c.min, n.Min)
+	c.max = max(c.max, n.Max)
+	if c.kind == "percentiles" {
+		bins := c.sketch.Bins()
+		c.sketch.Merge(&n)
 		state.reserve(entryBytes * (c.sketch.Bins() - bins))
 	}
 }

@@ -3,11 +3,13 @@ package elastic
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
 	"dongne/logs/line"
 	"dongne/logs/query"
+	"dongne/logs/split"
 	"dongne/logs/store"
 )
 
@@ -134,17 +136,27 @@ func (h *handlers) aggregate(ctx context.Context, r *result) error {
 
 // fillBucket adds the lines that match a condition to a bucket. If that condition is exact, and the
 // bucket's only aggregations are filters with exact conditions, the store counts the lines without
-// reading them. Each filter then becomes a separate query, which can use the index.
+// reading them. Each filter then becomes a separate query, which can use the index. Other
+// aggregations are computed from groups of lines if possible (groups.go), and otherwise by a scan.
 func (h *handlers) fillBucket(
 	ctx context.Context, r *result, c *condition, b *bucket, state *aggregationState,
 ) error {
-	if !c.exact || slices.ContainsFunc(b.collectors, needsLines) {
+	needsGroups := slices.ContainsFunc(b.collectors, needsLines)
+	q := store.Aggregation{Lossless: needsGroups, Limit: split.MaxGroups}
+	if !c.exact || needsGroups && !addGrouping(&q, b.aggregations) {
 		return h.scanIntoBucket(ctx, r, c, b, state)
 	}
-	q, from, to := storeQuery(c.candidates, c.span)
-	counted, err := h.engine.Aggregate(ctx, store.Aggregation{Query: q, From: from, To: to})
+	q.Query, q.From, q.To = storeQuery(c.candidates, c.span)
+	counted, err := h.engine.Aggregate(ctx, q)
+	if errors.Is(err, store.ErrLimitExceeded) {
+		return h.scanIntoBucket(ctx, r, c, b, state)
+	}
 	if err := cmp.Or(err, r.checkCoverage(counted.Coverage)); err != nil {
 		return err
+	}
+	if needsGroups {
+		b.collectGroups(counted.Groups, q.By, state)
+		return nil
 	}
 	b.count = counted.Total
 	for _, collector := range b.collectors {
@@ -158,7 +170,7 @@ func (h *handlers) fillBucket(
 	return nil
 }
 
-// needsLines reports whether a collector needs decoded lines. All collectors do, except for filters
+// needsLines reports whether a collector needs documents. All collectors do, except for filters
 // whose conditions are all exact.
 func needsLines(c collector) bool {
 	f, ok := c.(*filtersCollector)

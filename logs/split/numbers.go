@@ -61,12 +61,14 @@ func (n *Numbers) Add(v float64) {
 	n.bins[binOf(v)]++
 }
 
-func (n *Numbers) merge(o *Numbers) {
+// Merge adds the numbers of o.
+func (n *Numbers) Merge(o *Numbers) {
 	if o.N == 0 {
 		return
 	}
 	if n.N == 0 {
 		*n = *o
+		n.bins = maps.Clone(o.bins)
 		return
 	}
 	n.N += o.N

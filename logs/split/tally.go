@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"dongne/logs/query"
 )
@@ -23,6 +24,10 @@ const (
 var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values",
 	MaxGroups, maxGroupValueBytes>>20)
 
+// StoredPrefix can precede a field in Count.By, to group by the values exactly as they were sent.
+// Without it, the field "level" stands for the line's normalized level.
+const StoredPrefix = "\xfd"
+
 // Count describes an aggregation.
 type Count struct {
 	Filter
@@ -30,6 +35,10 @@ type Count struct {
 	Origin   int64    // the start of one time bucket in Unix ns; the others are aligned to it
 	By       []string // the fields to group by
 	Of       string   // a field whose numbers are summarized, or ""
+
+	// Normally, a line counts with only its first value of each field in By, and its first number
+	// in the field Of. If Lossless is set, Count returns ErrGroups rather than ignore a value.
+	Lossless bool
 }
 
 // Key identifies a group by the start of its time bucket and by its values of the fields in
@@ -82,7 +91,7 @@ func (t *Tally) Merge(o *Tally) error {
 			return err
 		}
 		g.Count += group.Count
-		g.merge(&group.Numbers)
+		g.Merge(&group.Numbers)
 	}
 	return nil
 }
@@ -100,6 +109,9 @@ func (c *Count) bucket(t int64) int64 {
 // Count searches the given granules of the block, and adds the matching lines to t. It fails if the
 // block cannot be read, and returns ErrGroups if t exceeds its limits.
 func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
+	if c.Lossless && slices.ContainsFunc(view.Block.columns, c.mayLoseValues) {
+		return ErrGroups
+	}
 	if done, err := view.countFromFooter(c, t); done || err != nil {
 		return err
 	}
@@ -113,13 +125,13 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 	for i := range labels {
 		labels[i].names = []string{""}
 		if i < len(c.By) {
-			if labels[i], err = view.labels(ctx, c.By[i]); err != nil {
+			if labels[i], err = view.labels(ctx, c.By[i], matched); err != nil {
 				return err
 			}
 		}
 	}
 	for _, path := range c.By[min(len(c.By), len(labels)):] {
-		more, err := view.labels(ctx, path)
+		more, err := view.labels(ctx, path, matched)
 		if err != nil {
 			return err
 		}
@@ -128,6 +140,9 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 	numbers, err := view.numbers(ctx, c.Of)
 	if err != nil {
 		return err
+	}
+	if c.Lossless && view.skippedValue {
+		return ErrGroups
 	}
 	// groups caches the current time bucket's group for each pair of values. The cache must be
 	// cleared whenever the bucket changes, which is cheap enough only if there are few pairs.
@@ -172,6 +187,14 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 		}
 	})
 	return err
+}
+
+// mayLoseValues reports whether a column may hold values that a lossless count needs, but that Count
+// does not read. In Elasticsearch's API, a member named "keyword" has values of its parent field.
+func (c *Count) mayLoseValues(column Column) bool {
+	return column.form == wholeLine ||
+		column.path == c.Of && column.form != number ||
+		strings.HasSuffix(column.path, ".keyword")
 }
 
 // countFromFooter counts a block without reading it. This is possible if all its lines match and the
@@ -250,8 +273,8 @@ func (l *labels) combine(o *labels) labels {
 	return combined
 }
 
-// labels returns each line's first value of a field.
-func (view *BlockView) labels(ctx context.Context, path string) (labels, error) {
+// labels returns each matched line's first value of a field.
+func (view *BlockView) labels(ctx context.Context, path string, matched lineSet) (labels, error) {
 	l := labels{[]string{""}, make([]uint16, view.Lines)}
 	ids := map[string]uint16{}
 	intern := func(f form, text []byte) uint16 {
@@ -273,7 +296,11 @@ func (view *BlockView) labels(ctx context.Context, path string) (labels, error) 
 		labelOf := make([]uint16, c.len()) // by value
 		for cell := range c.cells() {
 			row, value := c.row(cell), cell
+			if !matched.has(row) {
+				continue
+			}
 			if l.indexes[row] != 0 {
+				view.skippedValue = true
 				continue // a line counts once, with its first value
 			}
 			if c.ids != nil {
@@ -300,6 +327,8 @@ func (view *BlockView) numbers(ctx context.Context, path string) ([]float64, err
 	setNumber := func(row int, text []byte) { // only a line's first number counts
 		if n, err := strconv.ParseFloat(string(text), 64); err == nil && math.IsNaN(found[row]) {
 			found[row] = n
+		} else {
+			view.skippedValue = true
 		}
 	}
 	columns := slices.DeleteFunc(view.columnsOf(path), func(i int) bool {

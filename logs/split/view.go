@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"dongne/logs/line"
@@ -24,6 +25,8 @@ type BlockView struct {
 	// the entry for part i is isLoaded[i+2].
 	isLoaded []bool
 	blanks   [][]byte // by shape; see blankLines
+
+	skippedValue bool // Count has ignored a value; see Count.Lossless
 }
 
 // view returns a snapshot of an open block.
@@ -297,7 +300,7 @@ func (view *BlockView) columnsOf(path string) (found []int) {
 			if path == levelPath {
 				found = slices.Insert(found, 0, i)
 			}
-		case c.form == wholeLine, path == "", c.path == path:
+		case c.form == wholeLine, path == "", c.path == strings.TrimPrefix(path, StoredPrefix):
 			found = append(found, i)
 		}
 	}

@@ -28,7 +28,10 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (AggregationResult
 	}
 	run, ctx, finish := s.startQuery(ctx, q.Query.Root, q.From, q.To)
 	defer finish()
-	count := split.Count{Filter: run.filter, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
+	count := split.Count{
+		Filter: run.filter, Interval: q.Interval, Origin: q.Origin,
+		By: q.By, Of: q.Of, Lossless: q.Lossless,
+	}
 	tally, err := run.countBlocks(ctx, func(tgt target, t *split.Tally) error {
 		return tgt.view.Count(ctx, &count, tgt.granules, t)
 	})
@@ -90,7 +93,7 @@ func sortGroups(t *split.Tally, q *Aggregation) AggregationResult {
 		group := Group{
 			Time: key.Time, By: by, Count: g.Count,
 			Numbers: g.N, Min: g.Min, Max: g.Max, Sum: g.Sum,
-			Percentiles: g.Percentiles(q.Percentiles),
+			Percentiles: g.Percentiles(q.Percentiles), Summary: g.Numbers,
 		}
 		if g.N == 0 {
 			group.Min, group.Max, group.Sum = math.NaN(), math.NaN(), math.NaN()

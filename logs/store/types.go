@@ -122,6 +122,10 @@ type Aggregation struct {
 	Of          string    // a field whose numbers are summarized, or ""
 	Percentiles []float64 // the percentiles (0 to 100) to compute for that field
 
+	// Lossless makes the aggregation fail with ErrLimitExceeded rather than ignore a value, such as
+	// the second element of an array.
+	Lossless bool
+
 	// Limit is the maximum number of groups. The largest groups are kept, or the earliest ones if
 	// Interval is set.
 	Limit int
@@ -135,6 +139,7 @@ type Group struct {
 	Numbers       int64   // the number of lines in which the field Aggregation.Of is a number
 	Min, Max, Sum float64 // of those numbers; NaN if there are none
 	Percentiles   []float64
+	Summary       split.Numbers // of those numbers, for combining groups
 }
 
 // AggregationResult is the result of an Aggregation.
