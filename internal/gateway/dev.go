@@ -96,7 +96,9 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 		return err
 	}
 	listening := func(addr string) { d.gatewayBackend.setListening(localAddress(addr)) }
-	d.logWriter = NewRelay(d.lines, "gateway", "INFO", listening)
+	relay := NewRelay(d.lines, "gateway", "INFO", listening)
+	relay.fromSlog = true
+	d.logWriter = relay
 	if logs := findBackend(d.Supervised, logsName); logs != nil {
 		if err := d.startLogsProxy(logs); err != nil {
 			return err

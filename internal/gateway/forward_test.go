@@ -58,16 +58,16 @@ func TestRelayFastPath(t *testing.T) {
 		fast, _ := relayOutput(line + "\n")
 		// A space after the opening brace forces the slow path.
 		slow, _ := relayOutput(" " + strings.Replace(line, `{"`, `{ "`, 1) + "\n")
-		if !isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
+		if !new(Relay).isOrdinaryJSON([]byte(line)) || fast != strings.Replace(slow, `, "`, `,"`, 1) {
 			t.Errorf("%s: isOrdinaryJSON = %v, output = %q; want true and %q",
-				line, isOrdinaryJSON([]byte(line)), fast, slow)
+				line, new(Relay).isOrdinaryJSON([]byte(line)), fast, slow)
 		}
 	}
 	for _, line := range []string{
 		`{}`, `{"service":"x"}`, `{"s\u0065rvice":"x"}`, `{"msg":"listening","addr":"x"}`, `{"a":1`,
 		`{"a":1}}`, `["a"]`, `text`, "{\"a\":\"\xff\"}", ``,
 	} {
-		if isOrdinaryJSON([]byte(line)) {
+		if new(Relay).isOrdinaryJSON([]byte(line)) {
 			t.Errorf("isOrdinaryJSON(%s) = true, want false", line)
 		}
 	}

@@ -36,6 +36,7 @@ type Relay struct {
 	prefix    []byte            // the start of a labeled line: {"service":"chat"
 	level     string            // the log level of wrapped lines
 	listening func(addr string) // may be nil
+	fromSlog  bool              // all lines come from a slog.JSONHandler, so they are valid JSON
 
 	mu           sync.Mutex // guards the following fields
 	line         []byte     // the current line, up to maxLineBytes
@@ -97,7 +98,7 @@ func (r *Relay) flushLine() error {
 	if len(line) == 0 {
 		return nil
 	}
-	if droppedBytes == 0 && isOrdinaryJSON(line) {
+	if droppedBytes == 0 && r.isOrdinaryJSON(line) {
 		return r.writeLabeled(line)
 	}
 	if droppedBytes > 0 || !utf8.Valid(line) {
@@ -122,13 +123,14 @@ func (r *Relay) flushLine() error {
 // isOrdinaryJSON reports whether a line is certainly a non-empty JSON object without a "service"
 // field or the message "listening". That is true of almost all lines, which then need not be
 // decoded. A line with a \u escape is not ordinary, because the escape could hide either word.
-func isOrdinaryJSON(line []byte) bool {
+func (r *Relay) isOrdinaryJSON(line []byte) bool {
 	for _, unusual := range []string{`"service"`, `"listening"`, `\u`} {
 		if bytes.Contains(line, []byte(unusual)) {
 			return false
 		}
 	}
-	return len(line) > 2 && line[0] == '{' && line[1] == '"' && utf8.Valid(line) && json.Valid(line)
+	startsObject := len(line) > 2 && line[0] == '{' && line[1] == '"'
+	return startsObject && utf8.Valid(line) && (r.fromSlog || json.Valid(line))
 }
 
 // writeLabeled writes a JSON object with the service's name added as its first field.

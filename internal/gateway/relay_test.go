@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strings"
 	"testing"
@@ -122,6 +123,23 @@ func TestRelayOutputIsIndependentOfWriteBoundaries(t *testing.T) {
 				t.Fatalf("line %q: error = %v, service = %q; want a JSON object with a service",
 					line, err, object.Service)
 			}
+		}
+	})
+}
+
+func TestRelayFromSlogMatchesValidatingRelay(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{"service", "\xff", "\n", `"`}))
+		var line, got bytes.Buffer
+		slog.New(slog.NewJSONHandler(&line, nil)).Info(text.Draw(t, "message"),
+			text.Draw(t, "key"), text.Draw(t, "value"), "number", rapid.Float64().Draw(t, "number"))
+		var want bytes.Buffer
+		NewRelay(&Lines{out: &want}, "chat", "INFO", nil).Write(line.Bytes())
+		relay := NewRelay(&Lines{out: &got}, "chat", "INFO", nil)
+		relay.fromSlog = true
+		relay.Write(line.Bytes())
+		if diff := cmp.Diff(want.String(), got.String()); diff != "" {
+			t.Fatalf("relay of %q mismatch (-validating +fromSlog):\n%s", line.String(), diff)
 		}
 	})
 }
