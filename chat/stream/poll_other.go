@@ -2,7 +2,10 @@
 
 package stream
 
-import "net"
+import (
+	"net"
+	"os"
+)
 
 type poller struct{}
 
@@ -12,3 +15,6 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	attachNet(c, nc)
 	return nil
 }
+
+// newMemoryFile returns nil, because only the sockets of the Linux poller can send a file.
+func newMemoryFile([]byte) *os.File { return nil }
