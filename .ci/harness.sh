@@ -40,7 +40,8 @@ harness_runs() {
 	harness 0 test -w bank --node-count 3 --time-limit 8 --rate 50 "${faults[@]}" --nemesis-seed 4
 	harness_end
 	harness 0 test -w txn-list-append --node-count 3 --time-limit 8 --rate 100 "${faults[@]}" --nemesis-seed 5
-	harness 0 test -w kafka --node-count 2 --concurrency 2n --time-limit 8 --rate 100 --nemesis partition --nemesis-interval 2
+	harness 0 test -w kafka --node-count 2 --concurrency 2n --time-limit 8 --rate 100 \
+		--nemesis partition --nemesis-interval 2
 	harness_end
 	harness 0 services -w chat --node-count 3 --time-limit 12 "${faults[@]}" --seed 8
 	harness 0 services -w chat --store etcd --node-count 3 --time-limit 12 "${faults[@]}" --seed 9
@@ -53,8 +54,10 @@ harness_runs() {
 	harness 0 sim -w g-counter --seeds 1-250 --staleness 1 --nemesis $weather
 	harness 0 sim -w pn-counter --seeds 1-250 --staleness 1 --nemesis $weather
 	harness 0 sim -w bank --seeds 1-125 --nemesis $weather
-	harness 1 test -w broadcast --node-count 3 --time-limit 3 --rate 50 --bin "$scratch/maelstrom" -- node mutant broadcast-forgetful
-	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 --bin "$scratch/maelstrom" -- node mutant bank-refunds-twice
+	harness 1 test -w broadcast --node-count 3 --time-limit 3 --rate 50 \
+		--bin "$scratch/maelstrom" -- node mutant broadcast-forgetful
+	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 \
+		--bin "$scratch/maelstrom" -- node mutant bank-refunds-twice
 	harness_end
 }
 

@@ -25,7 +25,7 @@ const (
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
-// Allowing them keeps old reports working. The first hash is that of page.js in releases 0.1.0
+// Allowing them keeps old reports working. The first hash is for page.js in releases 0.1.0
 // and 0.2.0.
 const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " +
 	"'sha256-EOoxRv7+gzkA1bbf5IZKCSjsY1twbs1x54KlZgHfZbM=' " + // page.js of 0.3.0
