@@ -184,10 +184,12 @@ func (b *benchmark) lookupPaths() (paths []string) {
 }
 
 // measurePaths measures clients that request the given paths in a cycle until the measurement
-// window ends. It first requests each path once, to warm the caches.
+// window ends. It first requests each path once, to warm the caches. The clients accept gzip, as
+// browsers do. Otherwise, the service would have to decompress each cached tile.
 func (s *service) measurePaths(
 	ctx context.Context, paths []string, window load.Window,
 ) (report.Figures, error) {
+	const acceptGzip = "Accept-Encoding: gzip\r\n"
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
 		return nil, err
@@ -200,7 +202,8 @@ func (s *service) measurePaths(
 	}
 	figures, err := s.MeasureClients(ctx, clients, window, func(conn *load.HTTP, client, i int) error {
 		// Each client starts at a different offset in the list of paths.
-		_, err := conn.Get(paths[(client*len(paths)/clients+i)%len(paths)])
+		path := paths[(client*len(paths)/clients+i)%len(paths)]
+		_, err := conn.Expect(http.StatusOK, "GET", path, acceptGzip, nil)
 		return err
 	})
 	if err != nil {

@@ -14,8 +14,11 @@ import (
 
 const (
 	adjacencyGoal = 10.0 // minimum speedup over ST_Touches
-	tileGoal      = 2.0  // minimum speedup over ST_AsMVT
 	maxTiles      = 60   // for each zoom level
+
+	// These are the minimum speedups over ST_AsMVT. Simplified borders save less at a higher zoom.
+	zoom8Goal  = 2.0
+	zoom10Goal = 1.2
 )
 
 const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < b.number AND ST_Touches(a.geom, b.geom)"
@@ -64,12 +67,12 @@ type tileKey struct{ z, x, y int }
 func (b *benchmark) runTilesPart(ctx context.Context) error {
 	firstHalf, cancel := report.WithTimeShare(ctx, 0.5)
 	defer cancel()
-	b.compareTiles(firstHalf, 8)
-	b.compareTiles(ctx, 10)
+	b.compareTiles(firstHalf, 8, zoom8Goal)
+	b.compareTiles(ctx, 10, zoom10Goal)
 	return nil
 }
 
-func (b *benchmark) compareTiles(ctx context.Context, zoom int) {
+func (b *benchmark) compareTiles(ctx context.Context, zoom int, goal float64) {
 	tiles := b.country.sampleTiles(zoom)
 	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
@@ -84,7 +87,7 @@ func (b *benchmark) compareTiles(ctx context.Context, zoom int) {
 	results.Table(fmt.Sprintf("%d uncached tiles at zoom %d", len(tiles), zoom),
 		report.Number("CPU ms per tile", "%.2f"), report.Integer("bytes per tile"))
 	b.Goal(fmt.Sprintf("tiles at zoom %d, speedup over ST_AsMVT", zoom), "≥",
-		results.Ratio(postgisName, dongneName, "CPU ms per tile"), tileGoal)
+		results.Ratio(postgisName, dongneName, "CPU ms per tile"), goal)
 }
 
 // measureEncoding encodes all tiles repeatedly, and returns the mean CPU time and size per tile.

@@ -71,7 +71,7 @@ func (b *benchmark) runLogQLPart(ctx context.Context) error {
 	}
 	b.Step("building VictoriaLogs")
 	peer := buildVictoria(ctx, b.Dir)
-	results := b.measureAll(ctx, []system{dongneSystem(b.program, ""), peer}, d)
+	results := b.measureAll(ctx, []system{dongneSystem(b.program, b.options.profile), peer}, d)
 	results.Table("ms of CPU time per dashboard query; every result is verified",
 		d.columns("cpu", twoDecimals)...)
 	for _, q := range d.queries {

@@ -126,7 +126,7 @@ func (b *benchmark) runVictoriaPart(ctx context.Context) error {
 	}
 	b.Step("building VictoriaLogs")
 	peer := buildVictoria(ctx, b.Dir)
-	results := b.measureAll(ctx, []system{dongneSystem(b.program, ""), peer}, d)
+	results := b.measureAll(ctx, []system{dongneSystem(b.program, b.options.profile), peer}, d)
 	results.Table("ms of CPU time per query; every result is verified", d.columns("cpu", twoDecimals)...)
 	goal := func(name, figure string) {
 		b.Goal("dongne ÷ "+victoriaName+", "+name, "≤", results.Ratio(dongneName, peer.name, figure), 1)
