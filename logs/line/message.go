@@ -52,19 +52,58 @@ var (
 	// already ended, so the word is not the line's level.
 	pastHeader = regexp.MustCompile(`[ =:]["']|=$` + // a quotation or a value
 		`|(?:^| )(?:/|\w+://)\S*$` + // a URL
-		`|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) ` +
-		`|(?:^| )(?:[A-Z][a-z]*|[a-z]+ [a-z]+) [a-z]+ `) // a sentence
-
-	// twoWords matches two lowercase words. They could be the start of a sentence, or the names of
-	// a logger and a module. A level that follows them counts only if it is warn or higher. Lower
-	// levels are ignored because a retention rule might delete a line early if it were wrongly
-	// classified as debug.
-	twoWords = regexp.MustCompile(`(?:^| )[a-z]+ [a-z]+ `)
+		`|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) `)
 
 	// accessTime matches the text after the user name in an access log line. The web server's
 	// visitor chooses that name, so it must not be read as a level.
 	accessTime = regexp.MustCompile(`^[^"\n]* \[\d\d/\w{3}/\d{4}:`)
 )
+
+// A regular expression costs more than the rest of a line's ingestion, so most lines must not reach
+// one. The next three functions first run a quick test that every match passes.
+
+func startsError(text []byte) bool {
+	firstLine, _, _ := bytes.Cut(text, []byte("\n"))
+	mayBePath := bytes.LastIndexByte(firstLine, ' ') <= 0
+	hasPiece := containsOneOf(firstLine, "rror: ", "xception", "Traceback", `File "`, ":in ")
+	return (mayBePath || hasPiece) && errorStart.Match(text)
+}
+
+func isPastHeader(text []byte) bool {
+	mayEndInURL := bytes.LastIndexByte(text, '/') > bytes.LastIndexByte(text, ' ')
+	hasPiece := containsOneOf(text, `"`, "'", "=", "T ", "HEAD", "PATCH", "DELETE", "OPTIONS")
+	return (mayEndInURL || hasPiece) && pastHeader.Match(text)
+}
+
+func isAccessUser(before, after []byte) bool {
+	return containsOneOf(before, " - ") && containsOneOf(after, " [") && accessTime.Match(after)
+}
+
+func containsOneOf(text []byte, pieces ...string) bool {
+	return slices.ContainsFunc(pieces, func(p string) bool { return bytes.Contains(text, []byte(p)) })
+}
+
+// countProseWords returns the length of the longest run of lowercase words that are each followed
+// by a space. A capitalized word before a run counts as two more words.
+func countProseWords(text []byte) (longest int) {
+	run := 0
+	for word := range bytes.SplitAfterSeq(text, []byte(" ")) {
+		switch {
+		case len(word) < 2 || !isLetter(word[0]) || !isLowercaseThenSpace(word[1:]):
+			run = 0
+		case word[0] <= 'Z':
+			run = 2
+		default:
+			run++
+			longest = max(longest, run)
+		}
+	}
+	return longest
+}
+
+func isLowercaseThenSpace(text []byte) bool {
+	return string(bytes.TrimLeftFunc(text, func(r rune) bool { return r >= 'a' && r <= 'z' })) == " "
+}
 
 // IsFailure reports whether a level is warn or a higher one.
 func IsFailure(level string) bool { return level == "warn" || level == "error" || level == "fatal" }
@@ -79,7 +118,7 @@ func StartsCrash(text []byte) bool { return crashStart.Match(text) }
 func LevelInMessage(message []byte) string {
 	message = StripColors(message)
 	text := message[:min(len(message), maxLevelPrefixBytes)]
-	if errorStart.Match(text) {
+	if startsError(text) {
 		return "error"
 	}
 	for start, end := NextWord(text, 0); start < len(text); start, end = NextWord(text, end) {
@@ -92,10 +131,13 @@ func LevelInMessage(message []byte) string {
 		if level == "" || bytes.HasPrefix(after, []byte("=")) {
 			continue
 		}
-		if pastHeader.Match(before) || bytes.Contains(before, []byte(" - ")) && accessTime.Match(after) {
+		if isPastHeader(before) || isAccessUser(before, after) {
 			break
 		}
-		if !IsFailure(level) && twoWords.Match(before) {
+		// Three words are a sentence. Two could also be the names of a logger and a module. A level
+		// that follows two words counts only if it is warn or higher, because a retention rule might
+		// delete a line early if it were wrongly classified as debug.
+		if n := countProseWords(before); n > 2 || n == 2 && !IsFailure(level) {
 			break
 		}
 		return level
