@@ -165,9 +165,13 @@ func TestTextLines(t *testing.T) {
 			t.Errorf("the events of the container %s (-want +got):\n%s", name, diff)
 		}
 	}
-	for _, query := range []string{"level:error IllegalStateException", "level:error KeyError", "order:=1"} {
-		if got := p.logs.count(t, query); got != 1 {
-			t.Errorf("%q matches %d events, want 1", query, got)
+	for query, want := range map[string]int{
+		"level:error IllegalStateException": 1,
+		"level:error KeyError":              2, // the logged exception and the uncaught one
+		"order:=1":                          1,
+	} {
+		if got := p.logs.count(t, query); got != want {
+			t.Errorf("%q matches %d events, want %d", query, got, want)
 		}
 	}
 }
