@@ -268,12 +268,13 @@ func (t *tracker) startFile(f *file) {
 	// A predecessor is an earlier file at this path. It might have started with the same lines, so
 	// the new file needs different idempotency keys. A position with a random ID provides them.
 	hasPredecessor := false
+	isAtPath := !f.gone && printablePath(f.path) == f.label // a moved file replaces nothing
 	for _, p := range t.positions.inSameDir(f.label) {
 		if p.File != f.label {
 			continue
 		}
 		hasPredecessor = true
-		if !p.Replaced && f.listed && !f.gone {
+		if !p.Replaced && isAtPath {
 			p.Replaced, p.dirty = true, true
 			t.replaced = append(t.replaced, p)
 		}

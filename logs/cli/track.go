@@ -299,6 +299,12 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 	f.quietFor += pollInterval
 	if f.version() != before {
 		f.quietFor, f.idle = 0, false
+		// Until a part of a closed file is sent, nothing shows whether it is still the same file.
+		// Rotation can give its name, and even its inode, to a copy of another file.
+		if f.rotated && f.handle == nil && f.position != nil && f.position.end() == 0 {
+			t.positions.remove(f.position)
+			t.release(f)
+		}
 		// If the file might no longer have the text that was sent, it must be identified again.
 		if f.position != nil && (f.needsDecoding || !t.hasSentText(f, f.position)) {
 			t.release(f)
@@ -415,6 +421,11 @@ func (t *tracker) withContent(f *file, fn func(content) error) error {
 			return readError{err}
 		}
 		defer handle.Close()
+		// A new file can have reused the inode since the scan. The size from the scan may then be
+		// in the middle of a line, so the end of the text must not count as complete.
+		if info, err := handle.Stat(); err != nil || info.Size() != f.info.Size() {
+			f.quietFor = 0
+		}
 	}
 	text, err := openContent(handle, f.info.Size(), t.encoding)
 	_, f.needsDecoding = text.(*streamContent)

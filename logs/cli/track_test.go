@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -119,6 +120,51 @@ func TestRotationStoresEachLineOnce(t *testing.T) {
 			r.wantLines(r.written.String())
 		})
 	}
+}
+
+// A new copy can have the name and the inode of a rotated file from which nothing was sent yet.
+func TestCopyReplacesUnsentFile(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log", "sent\n")
+	m.write("a.log.1", "no newline, so this is held back")
+	m.follow(50, map[int]func(){
+		10: func() {
+			m.truncate("a.log.1")
+			m.write("a.log.1", "sent\nnot sent yet\n")
+			m.truncate("a.log")
+		},
+	}, "a.log*")
+	m.wantLines("sent\nnot sent yet\n")
+}
+
+// The size from the scan is wrong if a new file has the name and the inode of the scanned one.
+func TestFileReplacedAfterScanIsNotCutInsideLine(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log.1", "first\n")
+	m.write("a.log.2", "short\n")
+	m.write("a.log", "last\n")
+	m.onStored = sync.OnceFunc(func() {
+		m.truncate("a.log.2")
+		m.write("a.log.2", "a longer line\n")
+	})
+	m.ingest("a.log*")
+	m.ingest("a.log*")
+	m.wantLines("first\na longer line\nlast\n")
+}
+
+// A file that is identified only after its rotation is older than the file at its original path.
+func TestRotatedFileDoesNotReplaceItsSuccessor(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log", "")
+	m.follow(30, map[int]func(){
+		1: func() {
+			m.write("a.log", "old\n")
+			m.rename("a.log", "a.log.1")
+			m.write("a.log", "new\n")
+		},
+	}, "a.log")
+	m.ingest("a.log")
+	m.wantLines("old\nnew\n")
 }
 
 func TestFollowPattern(t *testing.T) {
