@@ -39,12 +39,14 @@ func (s *sampleQuery) needs() *record.Needs {
 	if !ok {
 		return nil
 	}
+	// Metadata can affect a stream label, because it changes the name of an extracted label.
+	extracts := inputs.ReadsText || inputs.ReadsJSON
 	return &record.Needs{
 		Names:         inputs.Names,
 		Inferred:      s.inferred,
 		ReadsJSON:     inputs.ReadsJSON,
 		ReadsText:     inputs.ReadsText,
-		ReadsMetadata: inputs.KeepsAll && !s.streamsOnly,
+		ReadsMetadata: inputs.KeepsAll && (!s.streamsOnly || extracts),
 	}
 }
 
