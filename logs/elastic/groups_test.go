@@ -74,7 +74,9 @@ func TestGroupsAgreeWithScan(t *testing.T) {
 	compare := newComparison(t, g.documents(200)...)
 	grouped := 0
 	for range 200 {
-		body := object{"aggs": object{"a": g.aggregation(g.IntN(3)), "b": g.aggregation(g.IntN(2))}}
+		aggregations := object{"a": g.aggregation(g.IntN(3))}
+		g.maybeSet(aggregations, "b", g.aggregation(g.IntN(2)))
+		body := object{"aggs": aggregations}
 		g.maybeSet(body, "query", g.query(0))
 		if compare(toJSON(body)) {
 			grouped++
