@@ -302,7 +302,7 @@ func startOAuth2Proxy(t *testing.T, issuer string, front *relay) bool {
 		if os.Getenv("CI") != "" {
 			t.Fatal(err)
 		}
-		t.Log("skipping oauth2-proxy: go install github.com/oauth2-proxy/oauth2-proxy/v7@latest")
+		t.Log("skipping oauth2-proxy: go install github.com/oauth2-proxy/oauth2-proxy/v7@v7.15.1")
 		return false
 	}
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
