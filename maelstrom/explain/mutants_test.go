@@ -137,8 +137,9 @@ const maxSeeds = 20
 // rareCauses are further true causes of a mutant's failures. They are allowed but not required,
 // because only a few seeds produce them.
 var rareCauses = map[string]ID{
-	"counter-in-memory":   CounterDropped, // a killed node stops resending its adds
-	"broadcast-forgetful": ValueForgotten, // no read comes between forgetting a value and a kill
+	"counter-in-memory":        CounterDropped, // a killed node stops resending its adds
+	"broadcast-forgetful":      ValueForgotten, // no read comes between forgetting a value and a kill
+	"broadcast-only-when-busy": ValueNotSent,   // the node falls idle before it has sent a value
 }
 
 // In the run with seed 12, the last write repeats an old value, and seq-kv applies that write to a
