@@ -65,12 +65,14 @@ var (
 func startsError(text []byte) bool {
 	firstLine, _, _ := bytes.Cut(text, []byte("\n"))
 	mayBePath := bytes.LastIndexByte(firstLine, ' ') <= 0
+	// The first two pieces omit a letter that can be in either case. The last one is Ruby's.
 	hasPiece := containsOneOf(firstLine, "rror: ", "xception", "Traceback", `File "`, ":in ")
 	return (mayBePath || hasPiece) && errorStart.Match(text)
 }
 
 func isPastHeader(text []byte) bool {
 	mayEndInURL := bytes.LastIndexByte(text, '/') > bytes.LastIndexByte(text, ' ')
+	// "T " is the end of GET, POST and PUT.
 	hasPiece := containsOneOf(text, `"`, "'", "=", "T ", "HEAD", "PATCH", "DELETE", "OPTIONS")
 	return (mayEndInURL || hasPiece) && pastHeader.Match(text)
 }
@@ -91,7 +93,7 @@ func countProseWords(text []byte) (longest int) {
 		switch {
 		case len(word) < 2 || !isLetter(word[0]) || !isLowercaseThenSpace(word[1:]):
 			run = 0
-		case word[0] <= 'Z':
+		case isUppercase(word[:1]):
 			run = 2
 		default:
 			run++
