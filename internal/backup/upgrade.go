@@ -35,6 +35,8 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 		}
 		found++
 		switch {
+		case err != nil && service == p.service: // the error gets the program's name as its prefix
+			return err
 		case err != nil:
 			errs = append(errs, fmt.Errorf("%s: %w", service, err))
 		case changed:

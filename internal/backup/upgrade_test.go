@@ -1,0 +1,27 @@
+package backup
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/sharedlog/store"
+)
+
+func TestConfirmUpgradeErrorNamesServiceOnce(t *testing.T) {
+	dir := t.TempDir()
+	payDir := filepath.Join(dir, "pay")
+	mustRun(t, "file", payDir, "pay", "money")
+	tooNew := fmt.Sprintf("format-pay-%d", store.NewestFormat("pay")+1)
+	_, err := openStore(t, "file", payDir, "pay").Setting(t.Context(), tooNew, "allowed")
+	must(t, err)
+
+	useEnvironment(t, "file", payDir)
+	got := runCommand(t, standalone("pay"), nil, store.ConfirmCommand).stderr
+	if want := "pay: STORE: "; !strings.HasPrefix(got, want) {
+		t.Errorf("pay printed %q, want the prefix %q", got, want)
+	}
+	useEnvironment(t, "file", dir)
+	runCommand(t, testGateway("pay"), nil, store.ConfirmCommand).wantFailure(t, "dongne: pay: STORE: ")
+}
