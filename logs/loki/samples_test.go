@@ -91,6 +91,44 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 	}
 }
 
+// The metadata renames the extracted label to user_extracted, which replaces that stream label.
+func TestMetadataAffectsStreamLabels(t *testing.T) {
+	reader, err := format.New("", "")
+	testcheck.NoError(t, err)
+	builder := record.Builder{Reader: reader, Now: now * 1e9}
+	var entries []store.Entry
+	for i := range 50 {
+		entries = append(entries, store.Entry{Line: builder.Append(nil, record.Event{
+			Time:     now * 1e9,
+			Text:     []byte("user=minji"),
+			Labels:   []record.Field{{Name: "user_extracted", Value: []byte(`"junho"`)}},
+			Metadata: []record.Field{{Name: "user", Value: fmt.Appendf(nil, `"u%d"`, i)}},
+		})})
+	}
+	lines := openStore(t)
+	_, err = lines.Append(t.Context(), "", entries)
+	testcheck.NoError(t, err)
+	testcheck.NoError(t, lines.Compact(t.Context())) // only a split has columns to skip
+
+	query, err := parseLogQuery("{} | logfmt")
+	testcheck.NoError(t, err)
+	r := &request{server: &server{engine: lines}, http: httptest.NewRequest("GET", "/", nil)}
+	got, err := collectSamples(r, sampleQuery{
+		aggregation: &logql.RangeAggregation{Op: "count_over_time", Query: query},
+		times:       timeRange{-1 << 62, 1 << 62},
+		streamsOnly: true,
+	})
+	testcheck.NoError(t, err)
+	if len(got) != len(entries) {
+		t.Fatalf("got %d samples, want %d", len(got), len(entries))
+	}
+	for _, sample := range got {
+		if strings.Contains(sample, "junho") {
+			t.Fatalf("the sample %s has the replaced stream label", sample)
+		}
+	}
+}
+
 // fillStore stores random records, some in a split and some in memory. It stores up to five copies
 // of each record, with slightly different values, so that the split encodes its columns with
 // dictionaries.
