@@ -35,7 +35,7 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 		}
 		found++
 		switch {
-		case err != nil && service == p.service: // the error gets the program's name as its prefix
+		case err != nil && service == p.service: // the caller already prints this service's name
 			return err
 		case err != nil:
 			errs = append(errs, fmt.Errorf("%s: %w", service, err))

@@ -299,8 +299,8 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 	f.quietFor += pollInterval
 	if f.version() != before {
 		f.quietFor, f.idle = 0, false
-		// Until a part of a closed file is sent, nothing shows whether it is still the same file.
-		// Rotation can give its name, and even its inode, to a copy of another file.
+		// Rotation can give a closed file's name and inode to a copy of another file. Only sent
+		// text can reveal that, so a file without any is identified again.
 		if f.rotated && f.handle == nil && f.position != nil && f.position.end() == 0 {
 			t.positions.remove(f.position)
 			t.release(f)

@@ -65,7 +65,7 @@ var (
 func startsError(text []byte) bool {
 	firstLine, _, _ := bytes.Cut(text, []byte("\n"))
 	mayBePath := bytes.LastIndexByte(firstLine, ' ') <= 0
-	// The first two pieces omit a letter that can be in either case. The last one is Ruby's.
+	// "rror: " and "xception" match with e or E before them. ":in " is in Ruby's stack traces.
 	hasPiece := containsOneOf(firstLine, "rror: ", "xception", "Traceback", `File "`, ":in ")
 	return (mayBePath || hasPiece) && errorStart.Match(text)
 }
