@@ -1,5 +1,5 @@
-// Chat benchmarks the chat service against NATS and nchan, and prints the ratios. The systems take
-// turns within one run. It has these parts, which -only selects:
+// Chat benchmarks the chat service against NATS, and prints the ratios. The systems take turns
+// within one run. It has these parts, which -only selects:
 //
 //   - fanout: 8 publishers send 100-byte messages to 1,000 streams in one room.
 //   - idle: the server's memory per stream, with 5,000 streams that receive nothing.
@@ -9,10 +9,10 @@
 //     compared with the executable in -baseline. This part needs about 8 GB of disk space, and runs
 //     only if the -only flag selects it.
 //
-// The systems to compare with (the peers) are Debian's nats-server, and nginx with
-// libnginx-mod-nchan. A peer that is not installed is skipped, and the report shows how to install
-// it. To sync every write, JetStream needs the setting "sync_interval: always" of nats-server 2.10
-// or later, so the benchmark also builds the version that go.mod pins.
+// The system to compare with (the peer) is Debian's nats-server. If it is not installed, it is
+// skipped, and the report shows how to install it. To sync every write, JetStream needs the setting
+// "sync_interval: always" of nats-server 2.10 or later, so the benchmark also builds the version
+// that go.mod pins.
 //
 // The servers run as child processes on loopback, with empty data directories. The same code reads
 // the streams of every system.
@@ -71,7 +71,7 @@ func main() {
 func (o options) run(ctx context.Context, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
 	var err error
-	if o.Only == "history" { // the history part needs neither NATS nor nchan
+	if o.Only == "history" { // the history part does not need NATS
 		r.Step("building chat")
 		b.program, err = proc.Build(ctx, r.Dir, "dongne/chat")
 	} else {

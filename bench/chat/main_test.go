@@ -48,7 +48,7 @@ func availableSystems(t *testing.T) []system {
 	}
 	found := []system{all.chat}
 
-	for _, sys := range append(all.core, all.nchan) {
+	for _, sys := range all.core {
 		if sys.skipReason != "" {
 			t.Log(sys.name, sys.skipReason)
 		} else {
@@ -77,7 +77,7 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 
 func TestMeasurePrintsEveryGoal(t *testing.T) {
 	reporttest.Run(t, tinyOptions.run, "\ndeliveries per second ÷ NATS core: ",
-		"\nmemory per idle stream, KiB: ", "\nmemory per idle stream ÷ nchan: ",
+		"\nmemory per idle stream, KiB: ",
 		"\ndurable messages per second ÷ JetStream: ")
 }
 

@@ -8,12 +8,10 @@ import (
 	"dongne/bench/report"
 )
 
-// These are the goals. All except idleBytesGoal are ratios of dongne's figure to the figure of NATS
-// or nchan.
+// These are the goals. All except idleBytesGoal are ratios of dongne's figure to the figure of NATS.
 const (
 	fanOutGoal    = 3.0  // minimum, relative to the fastest version of NATS core
 	idleBytesGoal = 2560 // maximum bytes per idle stream
-	idleGoal      = 0.25 // maximum, relative to nchan
 	durableGoal   = 4.0  // minimum, relative to JetStream
 )
 
@@ -32,7 +30,7 @@ func rows(all []system) (rows []report.Row) {
 }
 
 func (b *benchmark) runFanOutPart(ctx context.Context) error {
-	all := append([]system{b.chat, b.nchan}, b.core...)
+	all := append([]system{b.chat}, b.core...)
 	inFlight := make([]int, len(all)) // chosen in the first round, and reused in later ones
 	results := b.Compare(ctx, b.Rounds, rows(all),
 		func(ctx context.Context, i int, dir string) (report.Figures, error) {
@@ -57,7 +55,7 @@ func (b *benchmark) runFanOutPart(ctx context.Context) error {
 }
 
 func (b *benchmark) runIdlePart(ctx context.Context) error {
-	all := []system{b.chat, b.nchan, b.core[0]}
+	all := []system{b.chat, b.core[0]}
 	results := b.Compare(ctx, b.Rounds, rows(all),
 		func(ctx context.Context, i int, dir string) (report.Figures, error) {
 			return measureIdle(ctx, all[i], dir, b.options)
@@ -66,7 +64,6 @@ func (b *benchmark) runIdlePart(ctx context.Context) error {
 		report.Integer("PSS").WithRange(), report.Integer("RSS"), report.Integer("RSS before GC"))
 	b.Goal("memory per idle stream, KiB", "≤", results.Median(b.chat.name, "PSS")/1024,
 		float64(idleBytesGoal)/1024)
-	b.Goal("memory per idle stream ÷ nchan", "≤", results.Ratio(b.chat.name, b.nchan.name, "PSS"), idleGoal)
 	return nil
 }
 

@@ -5,15 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"strconv"
 
 	"dongne/bench/load"
 	"dongne/bench/proc"
 )
 
-// A room is a group of streams that receive the same messages. NATS calls it a subject, and nchan a
-// channel.
+// A room is a group of streams that receive the same messages. NATS calls it a subject.
 type room struct {
 	name    string
 	members []string
@@ -73,29 +71,20 @@ const natsCore = "NATS core" // prefix of the row names; the version follows
 
 // systems holds all systems that the benchmark compares.
 type systems struct {
-	program     string // chat's executable
-	chat, nchan system
-	core        []system // NATS without JetStream: the installed version and the one that go.mod pins
-	jetStream   system
+	program   string // chat's executable
+	chat      system
+	core      []system // NATS without JetStream: the installed version and the one that go.mod pins
+	jetStream system
 }
 
-// findSystems builds chat and the version of nats-server that go.mod pins. It also looks for
-// installed versions of nats-server and nchan. It fails only if chat cannot be built.
+// findSystems builds chat and the version of nats-server that go.mod pins. It also looks for an
+// installed nats-server. It fails only if chat cannot be built.
 func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	s.program, err = proc.Build(ctx, dir, "dongne/chat")
 	if err != nil {
 		return s, err
 	}
 	s.chat = system{name: "dongne", start: chatServer(s.program)}
-
-	s.nchan = system{name: "nchan"}
-	if _, version, err := proc.InstalledVersion("nginx", "-v"); err != nil {
-		s.nchan.skipReason = "skipped: run apt-get install nginx libnginx-mod-nchan"
-	} else if _, err := os.Stat(nchanModule); err != nil {
-		s.nchan.skipReason = "skipped: run apt-get install libnginx-mod-nchan"
-	} else {
-		s.nchan = system{name: s.nchan.name + " on nginx " + version, start: startNchan}
-	}
 
 	core := system{name: natsCore}
 	if nats, version, err := proc.InstalledVersion("nats-server", "-v"); err != nil {
@@ -117,8 +106,8 @@ func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	return s, nil
 }
 
-// chatServer returns a function that starts dongne's chat with durable writes. Like NATS and nchan
-// in this benchmark, chat does not log requests.
+// chatServer returns a function that starts dongne's chat with durable writes. Like NATS in this
+// benchmark, chat does not log requests.
 func chatServer(program string) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
 		chat, err := proc.StartService(ctx, dir, []string{"SENDS_PER_SECOND=1000000"}, program)

@@ -162,7 +162,21 @@ const nginxAuthRequest = `auth_request /_auth;
 // authentication.
 func startNginx(directives string) starter {
 	return func(ctx context.Context, dir string, addrs backends) (*proc.Server, error) {
-		return proc.StartNginx(ctx, dir, nginxConfig, addrs.upstream, addrs.auth, directives)
+		addr, err := proc.FreeAddr()
+		if err != nil {
+			return nil, err
+		}
+		file, log := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "error.log")
+		text := fmt.Appendf(nil, nginxConfig, dir, addr, addrs.upstream, addrs.auth, directives)
+		if err := os.WriteFile(file, text, 0o600); err != nil {
+			return nil, err
+		}
+		s, err := proc.Serve(ctx, addr, nil, "nginx", "-p", dir, "-c", file, "-e", log)
+		if err != nil {
+			logged, _ := os.ReadFile(log)
+			return nil, fmt.Errorf("%w: %s", err, logged)
+		}
+		return s, nil
 	}
 }
 

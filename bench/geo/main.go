@@ -6,7 +6,7 @@
 //     are tidwall's geometry with its R-tree, S2, H3, orb and PostGIS.
 //   - simplify: how many neighbors still touch after simplification to a quarter of the points. The
 //     peers are mapshaper and orb.
-//   - triangles: the Delaunay triangulation of 100,000 points. The peer is d3-delaunay.
+//   - triangles: the Delaunay triangulation of 100,000 points. It has no peer.
 //   - adjacency: finding all pairs of neighbors. The peer is PostGIS with ST_Touches.
 //   - tiles: encoding uncached vector tiles. The peer is PostGIS with ST_AsMVT.
 //   - http: requests of 10,000 points, compared with a join in PostGIS, and requests of one point,
@@ -18,7 +18,7 @@
 // machine.
 //
 // Most peers are Go modules in go.mod. The others are Debian's postgresql-15-postgis-3 and the npm
-// packages in node/package.json, and they are skipped if they are unavailable.
+// package in node/package.json, and they are skipped if they are unavailable.
 //
 // To run it, use "go run ./geo" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -93,9 +93,9 @@ func runIfChild() {
 type benchmark struct {
 	*report.Report
 	options
-	country *country
-	postgis *postgis
-	node    *nodePeers
+	country   *country
+	postgis   *postgis
+	mapshaper *mapshaper
 }
 
 // run runs the selected parts and prints the results. If a system fails, its row shows the error,
@@ -109,7 +109,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 		return err
 	}
 	b.postgis = &postgis{country: b.country, report: r}
-	b.node = &nodePeers{dir: filepath.Join(r.Dir, "node")}
+	b.mapshaper = &mapshaper{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
 	// Each number is the part's weight, which determines its share of the time budget.
@@ -123,15 +123,15 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return r.Run(ctx, o.Options)
 }
 
-// setUp installs the Node.js packages and starts PostGIS, if the selected parts need them. Both
+// setUp installs mapshaper and starts PostGIS, if the selected parts need them. Both
 // steps are slow, so they run only once.
 func (b *benchmark) setUp(ctx context.Context) {
 	ctx, cancel := report.WithTimeShare(ctx, setupShare)
 	defer cancel()
-	if b.Wants("simplify") || b.Wants("triangles") {
-		b.Step("installing mapshaper and d3-delaunay")
+	if b.Wants("simplify") {
+		b.Step("installing mapshaper")
 		if err := proc.InstallNodePackages(ctx, nodeFiles, b.Dir); err != nil {
-			b.node.skipReason = setupSkipReason(ctx, b.Report, "the Node.js peers", err)
+			b.mapshaper.skipReason = setupSkipReason(ctx, b.Report, mapshaperName, err)
 		}
 	}
 	if b.Wants("lookup") || b.Wants("adjacency") || b.Wants("tiles") || b.Wants("http") {

@@ -22,7 +22,7 @@ func TestRunPrintsEveryFigure(t *testing.T) {
 		"border points in exactly one region, percent: 100.00 ",
 		"heap with one dataset, MB: ", "heap during a replacement ÷ heap with one dataset: ",
 		"neighbors preserved by simplification, percent: 100.00 ",
-		"CPU time of the triangulation ÷ d3-delaunay: ", "finding neighbors, speedup over ST_Touches: ",
+		"Delaunay triangulation of 1,000 points", "finding neighbors, speedup over ST_Touches: ",
 		"tiles at zoom 8, speedup over ST_AsMVT: ",
 		"tiles at zoom 10, speedup over ST_AsMVT: ", "points per CPU second in HTTP batches: ",
 		"÷ a join in PostGIS: ",

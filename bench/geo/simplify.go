@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -43,7 +44,7 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 		source = append(source, s.polygons)
 	}
 	rows := []report.Row{
-		{Name: dongneName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"},
+		{Name: dongneName}, {Name: mapshaperName, SkipReason: b.mapshaper.skipReason}, {Name: "orb"},
 	}
 	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		switch i {
@@ -51,7 +52,7 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 			cpu, err := b.country.measureSimplification(b.Duration())
 			return compareShapes(detailed, simplified, cpu), err
 		case 1: // mapshaper
-			after, cpu, err := b.node.simplify(ctx, source, share)
+			after, cpu, err := b.mapshaper.simplify(ctx, source, share)
 			return compareShapes(source, after, cpu), err
 		}
 		// The remaining row is orb.
@@ -126,7 +127,7 @@ func simplifyWithOrb(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 }
 
 // simplify simplifies the regions with mapshaper, and returns the result and the CPU seconds.
-func (n *nodePeers) simplify(
+func (m *mapshaper) simplify(
 	ctx context.Context, all []orb.MultiPolygon, share float64,
 ) (after []orb.MultiPolygon, cpu float64, err error) {
 	type object map[string]any
@@ -142,7 +143,7 @@ func (n *nodePeers) simplify(
 	if err != nil {
 		return nil, 0, err
 	}
-	file := filepath.Join(n.dir, "regions.json")
+	file := filepath.Join(m.dir, "regions.json")
 	if err := os.WriteFile(file, text, 0o644); err != nil {
 		return nil, 0, err
 	}
@@ -150,7 +151,9 @@ func (n *nodePeers) simplify(
 		Seconds float64
 		Shapes  []orb.MultiPolygon
 	}
-	err = n.runTask(ctx, &response, "simplify", file, strconv.FormatFloat(share, 'f', -1, 64))
+	cmd := exec.CommandContext(ctx, "node", "peer.mjs", file, strconv.FormatFloat(share, 'f', -1, 64))
+	cmd.Dir = m.dir
+	err = proc.RunAndDecode(cmd, &response)
 	if err == nil && len(response.Shapes) != len(all) {
 		return nil, 0, fmt.Errorf("mapshaper returned %d of %d regions", len(response.Shapes), len(all))
 	}

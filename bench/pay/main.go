@@ -1,5 +1,5 @@
-// Pay benchmarks the pay service against PostgreSQL, bbolt and etcd, and prints the ratios. The
-// systems take turns within one run. It has these parts, which -only selects:
+// Pay benchmarks the pay service against PostgreSQL, and prints the ratios. The systems take turns
+// within one run. It has these parts, which -only selects:
 //
 //   - transfers: 1, 16 and 64 HTTP clients that each wait until their transfer is on disk, compared
 //     with the disk's fdatasync rate. The transfers either use random accounts out of 1,000, or all
@@ -9,10 +9,10 @@
 //     nothing.
 //
 // The systems that pay is compared with are called peers. They are PostgreSQL with a stored
-// procedure call per transfer, PostgreSQL with up to 64 transfers per commit, bbolt with Batch and
-// with Update, and etcd with a compare-and-swap of two accounts. Each peer runs behind the same
-// small HTTP server, responds only after a transfer is durable, and gets settings that favor it.
-// After a system is measured, its ledger must contain exactly the acknowledged transfers.
+// procedure call per transfer, and PostgreSQL with up to 64 transfers per commit. Each peer runs
+// behind the same small HTTP server, responds only after a transfer is durable, and gets settings
+// that favor it. After a system is measured, its ledger must contain exactly the acknowledged
+// transfers.
 //
 // The pay service is measured on files, on PostgreSQL and on etcd. Every system that uses PostgreSQL
 // gets a new server with the same version and settings, and connects to it over TCP.
@@ -138,7 +138,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	all := slices.DeleteFunc(findSystems(program), func(sys system) bool { return !o.wantsSystem(sys.name) })
 	if len(all) == 0 {
 		return fmt.Errorf(
-			"-systems: %q matches no system; use a word such as ours, PostgreSQL, bbolt or etcd",
+			"-systems: %q matches no system; use a word such as ours, PostgreSQL or etcd",
 			o.systems)
 	}
 	return measure(ctx, o, all, r)

@@ -40,10 +40,9 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 	reporttest.Run(t, tinyOptions.run, "hot account, 64 clients ÷ PostgreSQL's procedure: ",
 		"hot account, 64 clients ÷ PostgreSQL with 64 per commit: ",
 		"random accounts, 16 clients ÷ PostgreSQL's procedure: ",
-		"random accounts, 16 clients ÷ bbolt's Batch: ", "one client ÷ the disk's rate: ",
+		"one client ÷ the disk's rate: ",
 		"hot account ÷ random accounts, 64 clients: ",
-		"on PostgreSQL: hot account",
-		"on etcd: hot account, 64 clients ÷ naive CAS: ",
+		"on PostgreSQL: hot account", dongneEtcdName,
 		"batches of 50 transfers ÷ single transfers in PostgreSQL with 64 per commit: ",
 		"repeated requests per second: ", "write + fdatasync/s")
 }
@@ -137,10 +136,7 @@ func TestGoalsAreRatiosToPeers(t *testing.T) {
 		row(dongneFilesName, rates{hot64: 40, uniform1: 500, uniform16: 70, uniform64: 80, batch: 900}),
 		row(procedureName, rates{hot64: 2, uniform16: 7, uniform64: 10}),
 		row(combinerName, rates{hot64: 10, uniform64: 30, batch: 100}),
-		row(boltBatchName, rates{uniform16: 35, uniform64: 20}),
 		row(dongnePostgresName, rates{hot64: 24}),
-		row(dongneEtcdName, rates{hot64: 330}),
-		row(casName, rates{hot64: 3}),
 	}
 	b.recordGoals()
 	b.Finish()
@@ -148,12 +144,9 @@ func TestGoalsAreRatiosToPeers(t *testing.T) {
 		"hot account, 64 clients ÷ PostgreSQL with 64 per commit: 4.00 (",
 		"random accounts, 16 clients ÷ PostgreSQL's procedure: 10.00 (",
 		"random accounts, 64 clients ÷ PostgreSQL's procedure: 8.00 (",
-		"random accounts, 16 clients ÷ bbolt's Batch: 2.00 (",
-		"random accounts, 64 clients ÷ bbolt's Batch: 4.00 (",
 		"one client ÷ the disk's rate: 0.50 (goal ≥ 0.70: missed)",
 		"hot account ÷ random accounts, 64 clients: 0.50 (",
 		"on PostgreSQL: hot account, 64 clients ÷ its procedure: 12.00 (goal ≥ 10.00: met)",
-		"on etcd: hot account, 64 clients ÷ naive CAS: 110.00 (goal ≥ 100.00: met)",
 		"transfers ÷ single transfers in PostgreSQL with 64 per commit: 30.00 (",
 		"transfers ÷ the same batches in PostgreSQL: 9.00 (",
 		"repeated requests per second: 60000.00 (goal ≥ 30000.00: met)"} {

@@ -30,7 +30,7 @@ const randomAccounts = false
 // measure prepares the server and measures one part.
 func (d driver) measure(ctx context.Context, part string, quietPeriod time.Duration) (report.Figures, error) {
 	if d.prepare != nil {
-		if err := d.prepare(ctx, d.clients); err != nil {
+		if err := d.prepare(ctx); err != nil {
 			return nil, fmt.Errorf("prepare for the measurement: %w", err)
 		}
 	}

@@ -25,14 +25,6 @@ type config struct {
 	Opening  int64  // initial balance of each account, paid by the bank
 }
 
-// openingBalance returns the initial balance of account i.
-func (c config) openingBalance(i int) int64 {
-	if i == bank {
-		return -int64(c.Accounts) * c.Opening
-	}
-	return c.Opening
-}
-
 // A status is the outcome of a transfer. Every status except keyReused is stored with the
 // idempotency key.
 type status int16
@@ -63,10 +55,9 @@ type result struct {
 type engine interface {
 	pay(ctx context.Context, p payment) (result, error)
 	readLedger(ctx context.Context) (ledgerState, error)
-	// prepare gets the engine ready for a measurement with the given number of clients. It does the
-	// maintenance that the database's manual recommends after a bulk load, and tunes settings for
-	// that many clients. No payments run during the call.
-	prepare(ctx context.Context, clients int) error
+	// prepare does the maintenance that the database's manual recommends after a bulk load. No
+	// payments run during the call.
+	prepare(ctx context.Context) error
 	close() error
 }
 
@@ -77,11 +68,8 @@ type batchEngine interface {
 
 // engines maps each peer engine's name to a function that opens it and creates the accounts.
 var engines = map[string]func(context.Context, config) (engine, error){
-	"procedure":   openProcedure,
-	"combiner":    openCombiner,
-	"bolt-batch":  openBoltBatch,
-	"bolt-update": openBoltUpdate,
-	"etcd-cas":    openCAS,
+	"procedure": openProcedure,
+	"combiner":  openCombiner,
 }
 
 // runPeer serves the engine that configJSON describes, until ctx is canceled.
@@ -117,8 +105,7 @@ func peerHandler(e engine) http.Handler {
 		writeJSON(w, http.StatusOK, ledger, err)
 	})
 	mux.HandleFunc("POST /settle", func(w http.ResponseWriter, r *http.Request) {
-		clients, err := strconv.Atoi(r.FormValue("clients"))
-		writeJSON(w, http.StatusOK, struct{}{}, cmp.Or(err, e.prepare(r.Context(), max(1, clients))))
+		writeJSON(w, http.StatusOK, struct{}{}, e.prepare(r.Context()))
 	})
 	return mux
 }

@@ -101,8 +101,8 @@ func (m *memoryEngine) readLedger(context.Context) (ledgerState, error) {
 	return ledgerState{Balances: maps.Clone(m.balances), Transfers: m.transferCount}, nil
 }
 
-func (m *memoryEngine) prepare(context.Context, int) error { return nil }
-func (m *memoryEngine) close() error                       { return nil }
+func (m *memoryEngine) prepare(context.Context) error { return nil }
+func (m *memoryEngine) close() error                  { return nil }
 
 // memoryServer serves m over HTTP in this process.
 func memoryServer(t *testing.T, m *memoryEngine) *server {

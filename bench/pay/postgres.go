@@ -47,7 +47,7 @@ func openPostgresLedger(
 	statements := []string{
 		postgresSchema,
 		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`,
-			accountName(bank), c.openingBalance(bank)),
+			accountName(bank), -int64(c.Accounts)*c.Opening),
 		fmt.Sprintf(`INSERT INTO accounts SELECT 'a' || i, %d, false FROM generate_series(1, %d) AS i`,
 			c.Opening, c.Accounts),
 		"VACUUM ANALYZE",
@@ -117,7 +117,7 @@ func (e *procedureEngine) readLedger(ctx context.Context) (ledgerState, error) {
 	return ledger, err
 }
 
-func (e *procedureEngine) prepare(ctx context.Context, _ int) error {
+func (e *procedureEngine) prepare(ctx context.Context) error {
 	_, err := e.pool.Exec(ctx, "VACUUM ANALYZE")
 	return err
 }

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"dongne/bench/proc"
 	"dongne/bench/report"
 	"dongne/internal/wait"
@@ -33,14 +31,6 @@ func (inst installation) measureStarts(ctx context.Context) error {
 	}
 	defer etcd.Stop()
 	inst.etcdAddr = etcd.Addr
-	client, err := clientv3.New(clientv3.Config{
-		Endpoints:   []string{inst.etcdAddr},
-		DialTimeout: etcdDialTimeout,
-	})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	if err := inst.open(ctx, "start", min(inst.accounts, 10_000)); err != nil {
 		return err
 	}
@@ -49,7 +39,7 @@ func (inst installation) measureStarts(ctx context.Context) error {
 	if err := inst.postTransfers(ctx, inst.etcdTransfers); err != nil {
 		return err
 	}
-	if err := inst.refreshSharedCheckpoint(ctx, client); err != nil {
+	if err := inst.refreshSharedCheckpoint(ctx); err != nil {
 		return err
 	}
 
@@ -62,7 +52,7 @@ func (inst installation) measureStarts(ctx context.Context) error {
 		// For the third start, delete the shared checkpoint too, so that pay has to read the full
 		// log.
 		if i == 2 {
-			if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
+			if err := etcdPrefix(sharedCheckpoints).delete(ctx, inst.etcdAddr); err != nil {
 				return err
 			}
 		}
@@ -96,20 +86,19 @@ func (inst *installation) printStart(ctx context.Context, from string) error {
 // refreshSharedCheckpoint replaces the shared checkpoint with a recent one. The pay service
 // normally replaces it only every 10 minutes. This function therefore deletes the checkpoint, and
 // adds transfers until pay has saved and uploaded the next one.
-func (inst *installation) refreshSharedCheckpoint(ctx context.Context, client *clientv3.Client) error {
+func (inst *installation) refreshSharedCheckpoint(ctx context.Context) error {
 	if err := inst.pay.Terminate(ctx); err != nil { // so that no upload is in progress
 		return err
 	}
-	if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
+	if err := etcdPrefix(sharedCheckpoints).delete(ctx, inst.etcdAddr); err != nil {
 		return err
 	}
 	if _, err := inst.start(ctx); err != nil {
 		return err
 	}
 	for {
-		heads, err := client.Get(ctx, sharedCheckpoints+"head/", clientv3.WithPrefix(),
-			clientv3.WithCountOnly())
-		if err != nil || heads.Count > 0 {
+		heads, err := etcdPrefix(sharedCheckpoints+"head/").count(ctx, inst.etcdAddr)
+		if err != nil || heads > 0 {
 			return err
 		}
 		if err := inst.postTransfers(ctx, memoryBatchSize); err != nil {

@@ -21,8 +21,8 @@ const maxClients = 64 // concurrent clients in any measurement
 type server struct {
 	*proc.Server
 	readLedger func(ctx context.Context) (ledgerState, error)
-	// prepare gets a peer ready for a measurement with the given number of clients. It may be nil.
-	prepare func(ctx context.Context, clients int) error
+	// prepare gets a peer ready for a measurement. It may be nil.
+	prepare func(ctx context.Context) error
 	// readEffects returns all state that a transfer changes. It is nil for the peers.
 	readEffects func(ctx context.Context) (effects, error)
 }
@@ -63,9 +63,6 @@ func (start starter) withDatabase(
 const (
 	procedureName      = "PostgreSQL, stored procedure"
 	combinerName       = "PostgreSQL, sets of 64 per commit"
-	boltBatchName      = "bbolt, Batch"
-	boltUpdateName     = "bbolt, Update"
-	casName            = "etcd, naive CAS"
 	dongneFilesName    = "ours (dongne pay), files"
 	dongnePostgresName = "ours (dongne pay), PostgreSQL"
 	dongneEtcdName     = "ours (dongne pay), etcd"
@@ -78,7 +75,6 @@ func findSystems(program string) []system {
 	startPostgres := func(ctx context.Context, dir string) (*proc.Server, error) {
 		return postgres.Start(ctx, bin, dir)
 	}
-	noEtcd := proc.SkipReason("etcd", "etcd-server")
 	return []system{
 		{
 			name:       procedureName,
@@ -98,13 +94,10 @@ func findSystems(program string) []system {
 			skipReason:      noPostgres,
 			start:           peerServer("combiner").withDatabase(startPostgres),
 		},
-		{name: boltBatchName, start: peerServer("bolt-batch")},
-		{name: boltUpdateName, start: peerServer("bolt-update")},
-		{name: casName, skipReason: noEtcd, start: peerServer("etcd-cas").withDatabase(startEtcd)},
 		{
 			name:            dongneEtcdName,
 			supportsBatches: true,
-			skipReason:      noEtcd,
+			skipReason:      proc.SkipReason("etcd", "etcd-server"),
 			start:           payServer(program).withDatabase(startEtcd),
 		},
 	}
@@ -122,9 +115,8 @@ func peerServer(engine string) starter {
 		peer, err := proc.Serve(ctx, addr, []string{peerEnv + "=" + string(text)}, load.SelfExecutable)
 		s := &server{Server: peer}
 		s.readLedger = func(ctx context.Context) (ledgerState, error) { return readPeerLedger(ctx, addr) }
-		s.prepare = func(ctx context.Context, clients int) error {
-			_, err := load.Send(ctx, addr, http.StatusOK, "POST",
-				fmt.Sprintf("/settle?clients=%d", clients), "", nil)
+		s.prepare = func(ctx context.Context) error {
+			_, err := load.Send(ctx, addr, http.StatusOK, "POST", "/settle", "", nil)
 			return err
 		}
 		return s, err

@@ -14,12 +14,10 @@ const (
 	hotProcedureGoal     = 20.0
 	hotCombinerGoal      = 0.7
 	uniformProcedureGoal = 2.5
-	uniformBoltGoal      = 1.5
 	oneClientGoal        = 0.7      // relative to the disk's sync rate
 	hotUniformGoal       = 0.9      // dongne's hot rate relative to its uniform rate
 	batchGoal            = 2.0      // transfers in batches, relative to PostgreSQL with 64 per commit
 	postgresGoal         = 10.0     // dongne on PostgreSQL relative to the stored procedure
-	etcdGoal             = 100.0    // dongne on etcd relative to the naive compare-and-swap
 	stormGoal            = 30_000.0 // requests per second
 )
 
@@ -101,8 +99,6 @@ func (b *benchmark) recordGoals() {
 			ours := rate(dongneFilesName, uniformPart, n)
 			b.Goal(fmt.Sprintf("random accounts, %d clients ÷ PostgreSQL's procedure", n), "≥",
 				ours/rate(procedureName, uniformPart, n), uniformProcedureGoal)
-			b.Goal(fmt.Sprintf("random accounts, %d clients ÷ bbolt's Batch", n), "≥",
-				ours/rate(boltBatchName, uniformPart, n), uniformBoltGoal)
 		}
 		b.Goal("one client ÷ the disk's rate", "≥",
 			rate(dongneFilesName, uniformPart, 1)/report.Median(b.disk), oneClientGoal)
@@ -110,8 +106,6 @@ func (b *benchmark) recordGoals() {
 			hotUniformGoal)
 		b.Goal("on PostgreSQL: hot account, 64 clients ÷ its procedure", "≥",
 			rate(dongnePostgresName, hotPart, 64)/rate(procedureName, hotPart, 64), postgresGoal)
-		b.Goal("on etcd: hot account, 64 clients ÷ naive CAS", "≥",
-			rate(dongneEtcdName, hotPart, 64)/rate(casName, hotPart, 64), etcdGoal)
 	}
 	if b.Wants("batch") {
 		part := fmt.Sprint(batchPart, slices.Max(b.batchSizes))

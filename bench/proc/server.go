@@ -2,10 +2,7 @@ package proc
 
 import (
 	"context"
-	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 
 	"dongne/bench/load"
 )
@@ -87,24 +84,4 @@ func StartService(ctx context.Context, dir string, env []string, command ...stri
 		_, err := load.Get(ctx, s.Addr, "/ready")
 		return err
 	}))
-}
-
-// StartNginx starts nginx and waits until it accepts connections. Its configuration file is the
-// result of fmt.Sprintf(config, dir, addr, args...), where addr is a free address to listen on.
-func StartNginx(ctx context.Context, dir, config string, args ...any) (*Server, error) {
-	addr, err := FreeAddr()
-	if err != nil {
-		return nil, err
-	}
-	file, log := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "error.log")
-	text := fmt.Appendf(nil, config, append([]any{dir, addr}, args...)...)
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		return nil, err
-	}
-	s, err := Serve(ctx, addr, nil, "nginx", "-p", dir, "-c", file, "-e", log)
-	if err != nil {
-		logged, _ := os.ReadFile(log)
-		return nil, fmt.Errorf("%w: %s", err, logged)
-	}
-	return s, nil
 }
