@@ -5,17 +5,16 @@
 //     acknowledged, and query times. The queries are a rare trace ID, two words and a level within
 //     one hour, phrases, histograms, the newest lines, counts by field, percentiles, and a word
 //     that does not occur.
-//   - peers: the same measurements, compared with other tools, which are called peers. These are
-//     ripgrep and zgrep on hourly gzip files, and SQLite's FTS5. If -peer-lines gives the peers
-//     fewer lines, dongne is measured again on those lines.
+//   - peers: the same measurements, compared with SQLite's FTS5. If -peer-lines gives SQLite fewer
+//     lines, dongne is measured again on those lines.
 //   - cold: finding a trace ID with empty caches, in a bucket that takes 50 ms per request.
 //   - victoria: the CPU time of ingestion and queries, compared with VictoriaLogs.
 //   - logql: the CPU time of two LogQL dashboard queries, one with json and one with pattern,
 //     compared with VictoriaLogs. Both systems receive the same requests of Loki's push API.
 //
-// Every query result is compared with a naive scan of the lines. The peers run as their own
-// command-line programs, and are skipped if they are not installed. SQLite is not configured to
-// survive a crash, which favors it.
+// Every query result is compared with a naive scan of the lines. SQLite runs as its command-line
+// program, and is skipped if that is not installed. It is not configured to survive a crash, which
+// favors it.
 //
 // For the comparison with VictoriaLogs, set -public (or PUBLIC_LINES) to a directory of *.log
 // files, such as the samples of logpai/loghub. The benchmark repeats the lines of these files, and
@@ -82,7 +81,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
 	b := benchmark{Report: r, options: o, program: program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	all := append([]system{dongneSystem(program, o.profile)}, findPeers(r.Dir)...)
+	all := []system{dongneSystem(program, o.profile), sqliteSystem()}
 	r.Step("generating %s lines and computing the expected results", report.FormatCount(o.lines))
 	d, err := generateDataset(ctx, o.seed, o.lines)
 	if err != nil {

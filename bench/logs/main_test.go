@@ -40,7 +40,7 @@ func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
 	t.Setenv("FAKE_LOGS", "")
 	o := tinyOptions
 	o.Only = "ours,peers"
-	checkOutput(t, o, os.Args[0], "ripgrep on gzip", "zgrep", "SQLite FTS5", "query times as multiples of dongne's")
+	checkOutput(t, o, os.Args[0], "SQLite FTS5", "query times as multiples of dongne's")
 }
 
 // checkOutput runs the benchmark, and fails the test unless the output contains the given strings,

@@ -14,14 +14,11 @@ type querySpec struct {
 	name       string
 	goalMillis float64 // the latency goal of the logs service; 0 if there is none
 	path       string  // the request to the logs service
-	// These are the query's versions for the peers: grep is a shell command, sql is for SQLite, and
-	// logsql is for VictoriaLogs. Each must print expected.rows() lines. If a version is empty, its
-	// system skips the query.
-	//
-	// In the shell command, $READ is the program that searches compressed files. $DAY expands to
-	// all files, $HOUR to the file of queryHour, and $LAST to the file of the last hour.
-	grep, sql, logsql string
-	expected          expectation
+	// These are the query's versions for the peers: sql is for SQLite, and logsql is for
+	// VictoriaLogs. Each must print expected.rows() lines. If a version is empty, its system skips
+	// the query.
+	sql, logsql string
+	expected    expectation
 }
 
 // An expectation computes the correct result of a query. Its add method is called with every line
@@ -97,7 +94,6 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "trace ID",
 			goalMillis: 2,
 			path:       searchPath(trace, entireDay),
-			grep:       "$READ " + trace + " $DAY",
 			sql:        "select line" + sqlMatchWords + "'" + trace + "'",
 			logsql:     "trace_id:" + trace,
 			expected:   &matchingLines{match: func(e *entry) bool { return e.containsPhrase(trace) }},
@@ -106,7 +102,6 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "2 words and level in 1 h",
 			goalMillis: 6,
 			path:       searchPath("level:error AND payment AND timeout", onlyQueryHour),
-			grep:       `$READ '"level":"error"' $HOUR | grep -iw payment | grep -iw timeout`,
 			// In the upper bound, "~" sorts after all minutes and seconds of the hour.
 			sql: "select line" + sqlMatchWords + "'payment timeout' and level = 'error' and time >= '" +
 				day.Date + "T" + queryHour + "' and time < '" + day.Date + "T" + queryHour + "~'",
@@ -121,7 +116,6 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "phrase",
 			goalMillis: 20,
 			path:       searchPath(`"connection refused"`, entireDay),
-			grep:       "$READ -iw 'connection refused' $DAY",
 			sql:        "select line" + sqlMatchWords + `'"connection refused"'`,
 			logsql:     `i("connection refused")`,
 			expected: &matchingLines{match: func(e *entry) bool {
@@ -131,7 +125,6 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:   "common phrase",
 			path:   searchPath(`"bank timeout"`, entireDay),
-			grep:   "$READ -iw 'bank timeout' $DAY",
 			sql:    "select line" + sqlMatchWords + `'"bank timeout"'`,
 			logsql: `i("bank timeout")`,
 			expected: &matchingLines{match: func(e *entry) bool {
@@ -142,7 +135,6 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "count by level and hour",
 			goalMillis: 20,
 			path:       aggregatePath("by=level&interval=1h"),
-			grep:       `for file in $DAY; do $READ -o '"level":"[a-z]*"' $file | sort | uniq -c; done`,
 			sql:        "select substr(time, 1, 13), level, count(*) from log group by 1, 2",
 			logsql:     "* | stats by (_time:1h, level) count()",
 			expected:   &groupCounts{intervalMinutes: 60, field: "level"},
@@ -158,7 +150,6 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "newest 100",
 			goalMillis: 3,
 			path:       fmt.Sprintf("/search?limit=%d", newestLimit),
-			grep:       fmt.Sprintf("$READ '' $LAST | sort | tail -n %d", newestLimit),
 			sql:        fmt.Sprintf("select line from log order by time desc limit %d", newestLimit),
 			logsql:     fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
 			expected:   &newestLines{},
@@ -166,7 +157,6 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:     "count by service",
 			path:     aggregatePath("by=service"),
-			grep:     `$READ -o '"service":"[a-z]*"' $DAY | sort | uniq -c`,
 			sql:      "select service, count(*) from log group by 1",
 			logsql:   "* | stats by (service) count()",
 			expected: &groupCounts{field: "service"},
@@ -181,7 +171,6 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:     "word that does not occur",
 			path:     searchPath(missingWord, entireDay),
-			grep:     "$READ -iw " + missingWord + " $DAY",
 			sql:      "select line" + sqlMatchWords + "'" + missingWord + "'",
 			logsql:   "i(" + missingWord + ")",
 			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase(missingWord) }},

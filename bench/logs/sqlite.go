@@ -16,6 +16,15 @@ import (
 	"dongne/bench/proc"
 )
 
+// sqliteSystem returns the installed SQLite, or a system that is skipped.
+func sqliteSystem() system {
+	_, version, err := proc.InstalledVersion("sqlite3", "--version")
+	if err != nil {
+		return system{name: "SQLite FTS5", skipReason: "skipped: run apt-get install sqlite3"}
+	}
+	return system{name: "SQLite FTS5 " + version, open: openSQLite}
+}
+
 // sqliteImportScript creates two tables. The table "log" has the lines, and the columns that the
 // aggregations need. The table "words" is a full-text index of all values, which does not store the
 // text itself. Journaling and syncing are off, which is faster but not crash-safe.
@@ -91,7 +100,7 @@ func importIntoSQLite(ctx context.Context, name string, d *dataset) (cpuSeconds 
 	if err != nil || out.Len() > len("off\n") {
 		return 0, fmt.Errorf("sqlite3: %w: %s", err, &out)
 	}
-	return cpuSecondsOf(cmd.ProcessState), nil
+	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), nil
 }
 
 func writeRows(w io.Writer, d *dataset, appendRow func(dst []byte, e *entry) []byte) error {
