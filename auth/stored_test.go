@@ -147,3 +147,22 @@ func TestStoredAddresses(t *testing.T) {
 		a.stop()
 	}
 }
+
+// TestStoredRecovery opens the data of release 0.4.0, which has format 3. Ana made her second phone
+// number the primary one. A month later she added an e-mail address, an intruder added another one,
+// and she requested a reset code.
+func TestStoredRecovery(t *testing.T) {
+	for _, fromLog := range []bool{false, true} {
+		a, record := openStored(t, "52a2603a", fromLog)
+		for _, answer := range record.Answers {
+			got := a.Bearer(record.Secrets[answer.Token]).Get(answer.Path).Want(200).Body
+			if diff := cmp.Diff(answer.Answer, strings.TrimSpace(got)); diff != "" {
+				t.Errorf("from the log %v: GET %s mismatch (-want +got):\n%s", fromLog, answer.Path, diff)
+			}
+		}
+		a.reset("ana", record.Secrets["reset"], testPassword).Want(204)
+		wantAddresses(a.clientOf("ana"), "ana@example.com", true, "", "+821033334444")
+		a.tryLogIn("intruder@example.com", testPassword).Want(401)
+		a.stop()
+	}
+}

@@ -46,8 +46,10 @@ var checksumPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 // events to resumed streams. That must hold whether the directory has only a log, also has a
 // snapshot, or had its deleted messages erased. The directory of version 0.2.0 also has items,
 // chat requests, settings, a deletion of all messages, a silenced user and a disabled webhook.
+// The directory of version 0.3.0 has history files instead of a snapshot.
 func TestStored(t *testing.T) {
 	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
+	removeHistory := func(dir string) error { return os.RemoveAll(filepath.Join(dir, "history")) }
 	addSnapshot := func(dir string) error {
 		data, err := os.ReadFile("testdata/b064934.snapshot")
 		return errors.Join(err, os.WriteFile(filepath.Join(dir, "snapshot"), data, 0o600))
@@ -60,6 +62,8 @@ func TestStored(t *testing.T) {
 		"aa7bca6 erased":   erase,
 		"69627d4 log":      removeSnapshot,
 		"69627d4 snapshot": nil,
+		"99e0cae3 log":     removeHistory,
+		"99e0cae3 history": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {

@@ -365,3 +365,13 @@ func TestStoredRepairs(t *testing.T) {
 		{"/runs/1", 200, `"version":"VERSION"`},
 	})
 }
+
+// Release 0.4.0 stored the findings of a report as codes with values, instead of as sentences.
+func TestStoredFindingCodes(t *testing.T) {
+	g := start(t, servetest.Stored(t, "testdata/52a2603a.tar.gz"))
+	g.check("5078f8e3debf", []step{
+		{"/lookup?lon=127.05&lat=37.05", 200, `"border_m":4437.3,"on_border":false,"version":"VERSION"`},
+		{"/datasets/VERSION/report", 200, `"the layers are neighbourhood=adm_cd:name,district=district,`},
+		{"/datasets/VERSION/report", 200, `"4.9 km² overlap \"b\" and were assigned to it`},
+	})
+}

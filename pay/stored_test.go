@@ -140,11 +140,19 @@ func TestStoredSnapshot(t *testing.T) {
 	}
 }
 
-// TestStoredCommands runs verify and export on a ledger that release 0.2.0 wrote, and expects the
-// output that the same commit produced. The ledger has escrows, a user's wallet, UTC offsets, long
-// strings and a snapshot.
+// TestStoredCommands runs verify and export on the ledgers of two releases, and expects the output
+// that each release produced. The ledger of 0.2.0 has escrows, a user's wallet, UTC offsets, long
+// strings and a snapshot. The ledger of 0.3.0 has format 2, with a payment to a login, and history
+// files.
 func TestStoredCommands(t *testing.T) {
-	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
+	for _, commit := range []string{"69627d4", "99e0cae3"} {
+		t.Run(commit, func(t *testing.T) {
+			checkStoredCommands(t, servetest.Stored(t, "testdata/"+commit+".tar.gz"))
+		})
+	}
+}
+
+func checkStoredCommands(t *testing.T, dir string) {
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
 	for file, got := range map[string]string{
 		"verify.txt": commandOutput(t, node.Verify, env),
@@ -157,4 +165,15 @@ func TestStoredCommands(t *testing.T) {
 			t.Errorf("%s mismatch (-want +got):\n%s", file, diff)
 		}
 	}
+}
+
+func TestStoredHistoryFiles(t *testing.T) {
+	dir := servetest.Stored(t, "testdata/99e0cae3.tar.gz")
+	admin := start(t, "DATA_DIR", dir, "SHARDS", "2").as("admin")
+	for _, account := range []string{"shop", "cafe"} {
+		retry := `{"from":"bank","to":"` + account + `","amount":{"amount":"5000","currency":"KRW"}}`
+		admin.Post("/transfers", retry, "Idempotency-Key", "to-"+account).Want(201)
+		admin.Get("/accounts/"+account).WantText(`"posted":{"amount":"5000"`, `"entries":1`)
+	}
+	admin.Get("/transfers/tr_06hc7g2q6s0000000030").Want(200).WantText(`"recipient":"hana"`)
 }

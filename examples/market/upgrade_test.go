@@ -9,7 +9,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// storedChair is the ID of minji's listing in the journals in testdata.
+// storedChair is the ID of minji's listing in the journals of releases 0.2.0 and 0.3.0.
 const storedChair = "ffc397c6fc84f0f6"
 
 // Entries that release 0.2.0 wrote have the format 0. None of the newer rules and notices apply
@@ -79,4 +79,15 @@ func TestStored99e0cae3(t *testing.T) {
 	junho.Post("/listings/"+storedChair+"/received", nil).Want(200)
 	services.awaitNotices(t, "junho", storedChair, "paid(junho) cancel-requested(junho) sold(junho)")
 	services.awaitRequests(t, "PUT /photos/photos/"+strings.Repeat("a", 32)+"/uploaders/minji/hidden market")
+}
+
+// TestStoredExpiry opens a journal of release 0.4.0, which has format 3. Junho paid for minji's
+// bicycle. Then chat went down, the market reminded them of the payment, and the payment expired.
+func TestStoredExpiry(t *testing.T) {
+	const id = "65636fcaff3d0077"
+	services := newStubs(t)
+	p := start(t, servetest.Stored(t, "testdata/52a2603a.tar.gz"), services.URL, nil)
+	p.As("junho").Get("/listings/"+id).WantText(`"version":4`, `"refunded":90000`,
+		`"reservation":{"buyer":"junho","price":90000,"expired":true}`)
+	services.awaitNotices(t, "junho", id, "expires-soon(junho) expired(junho)")
 }

@@ -100,3 +100,14 @@ func TestHiddenPhotoIsPurged(t *testing.T) {
 	c.Get(path).Want(404)
 	wantEvents("deleting the last public upload", 3)
 }
+
+// TestStoredHiddenPhotos opens a data directory of release 0.4.0. Two of minji's photos were
+// hidden, and one of them was shown again.
+func TestStoredHiddenPhotos(t *testing.T) {
+	c, _ := start(t, servetest.Stored(t, "testdata/52a2603a.tar.gz"))
+	wantSize(c.Get("/photos/fe7ba1e8e1c9643071d79a61f9d8381a/160"), 20, 10)
+	const hidden = "/photos/569c1279f1a0dd013dcf759df976859d"
+	c.Get(hidden).WantProblem(404, "photo-unknown")
+	c.Delete(hidden + "/uploaders/minji/hidden").Want(204)
+	wantSize(c.Get(hidden+"/160"), 20, 10)
+}

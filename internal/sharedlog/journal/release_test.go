@@ -118,6 +118,22 @@ func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 	}
 }
 
+// In the data of release 0.4.0, a service stored one item, and then added the field "stars". It
+// wrote one item with stars to the snapshot, and another to the log. The stored list of the
+// service's releases must still allow a rollback.
+func TestStoredReleaseList(t *testing.T) {
+	e := env{"DATA_DIR": servetest.Stored(t, "testdata/52a2603a.tar.gz")}
+	old := open(t, e, shelfConfig[item1](0, nil))
+	if got, want := propose(t, old, item1{"a"}), "[{first} {snapshot} {log} {a}]"; got != want {
+		t.Errorf("state after the rollback = %s, want %s", got, want)
+	}
+	mustClose(t, old)
+	got := propose(t, open(t, e, shelfConfig[item2Omitting](0, nil)), item2Omitting{})
+	if !strings.Contains(got, "{snapshot} 5") || !strings.Contains(got, "{log} 4") {
+		t.Errorf("state after the upgrade = %s, want the items with 5 and 4 stars", got)
+	}
+}
+
 func TestConvertOfAMissingValue(t *testing.T) {
 	type (
 		before struct {
