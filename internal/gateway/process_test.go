@@ -180,7 +180,7 @@ func TestBuildReusesAndReplacesBinaries(t *testing.T) {
 		t.Error("Build replaced an up-to-date binary, want it reused")
 	}
 	p, _ := startChild(t, program, "polite")
-	t.Setenv("GOFLAGS", "-ldflags=-s") // forces a new link without recompiling
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -ldflags=-s") // forces a new link without recompiling
 	if os.SameFile(first, build()) {
 		t.Error("Build overwrote a running binary, want a new file")
 	}

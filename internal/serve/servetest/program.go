@@ -2,6 +2,7 @@ package servetest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -93,8 +94,16 @@ func buildProgram(path string) (string, error) {
 	if err := statSources(path); err != nil {
 		return "", err
 	}
+	// A nested module gives the enclosing one a version, which is part of the build cache's key with
+	// -trimpath. Build the package in its own module, so that it is not compiled a second time.
+	const localModule = `{{with .Module.Replace}}{{if not .Version}}{{.Dir}}{{end}}{{end}}`
+	moduleDir, err := runGo("list", "-find", "-f", localModule, path)
+	if err != nil {
+		return "", err
+	}
+	dir := cmp.Or(strings.TrimSpace(string(moduleDir)), ".")
 	for range 2 {
-		out, err := runGo("run", buildTags, "-exec", "echo", path)
+		out, err := runGo("-C", dir, "run", buildTags, "-exec", "echo", path)
 		if err != nil {
 			return "", err
 		}
