@@ -12,24 +12,22 @@ import (
 	"dongne/internal/openapi"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testrelease"
 	"dongne/internal/yaml"
 )
 
-// lastRelease is the commit of the last release. Users might have generated clients from its specs.
-const lastRelease = "99e0cae3"
-
-// releasedSpecEdits are the edits that the specs of lastRelease need to describe today's responses,
-// by service directory.
+// releasedSpecEdits are the edits that released specs need to describe today's responses, by
+// release and service directory.
 var releasedSpecEdits = map[string]struct{ old, new string }{
 	// The released spec was wrong. /fields already returned the kind "literal", and never bool,
 	// null or empty.
-	"logs": {`[string, number, bool, "null", empty]`, `[string, number, literal]`},
+	"0.3.0 logs": {`[string, number, bool, "null", empty]`, `[string, number, literal]`},
 	// Only a token exchange with the parameter "audience" gets this error. The release ignored that
 	// parameter.
-	"auth": {`invalid_scope,`, `invalid_scope, invalid_target,`},
+	"0.3.0 auth": {`invalid_scope,`, `invalid_scope, invalid_target,`},
 	// Only an operator who views a hidden photo gets this Cache-Control value. The release could
 	// not hide photos.
-	"examples/photos": {`"public, max-age=5"]`, `"public, max-age=5", no-store]`},
+	"0.3.0 examples/photos": {`"public, max-age=5"]`, `"public, max-age=5", no-store]`},
 }
 
 // allowNewFields makes every object schema under n allow fields that the schema does not list. The
@@ -50,19 +48,19 @@ func allowNewFields(n *yaml.Node) {
 	}
 }
 
-// A releasedSpec is a service's spec in lastRelease, changed to allow new fields.
+// A releasedSpec is a service's spec in a release, changed to allow new fields.
 type releasedSpec struct {
 	*servetest.Document
 	routes []string
 }
 
-func readReleasedSpec(t *testing.T, dir string) releasedSpec {
+func readReleasedSpec(t *testing.T, release testrelease.Release, dir string) releasedSpec {
 	t.Helper()
-	text, err := exec.Command("git", "show", lastRelease+":"+dir+"/openapi.yaml").Output()
+	text, err := exec.Command("git", "show", release.Commit+":"+dir+"/openapi.yaml").Output()
 	if err != nil {
-		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", lastRelease)
+		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", release.Commit)
 	}
-	edit := releasedSpecEdits[dir]
+	edit := releasedSpecEdits[release.Number+" "+dir]
 	spec, err := openapi.Parse([]byte(strings.Replace(string(text), edit.old, edit.new, 1)))
 	testcheck.NoError(t, err)
 	allowNewFields(spec.Root)
@@ -85,34 +83,40 @@ func (s releasedSpec) has(e servetest.Exchange) bool {
 	return slices.Contains(s.routes, e.Method+" "+patternSuffixes.ReplaceAllString(route, ""))
 }
 
-// A client of the last release can read today's responses, provided that it ignores new fields.
-func TestResponsesMatchLastRelease(t *testing.T) {
+// A client that was generated from a released spec can read today's responses, provided that it
+// ignores new fields.
+func TestResponsesMatchReleasedSpecs(t *testing.T) {
 	t.Parallel()
 	recordings := exchangesDir(t)
 	for _, dir := range append(serviceNames(t), exampleDirs...) {
-		t.Run(dir, func(t *testing.T) {
-			spec := readReleasedSpec(t, dir)
-			all := readExchanges(t, filepath.Join(recordings, path.Base(dir)+".jsonl"))
-			checked := 0
-			for _, e := range slices.DeleteFunc(all, newExcessFilter()) {
-				if !spec.has(e) {
-					continue
-				}
-				checked++
-				if err := spec.Check(e); err != nil {
-					t.Errorf("%s: %s %s: the %d response violates the released spec: %v",
-						e.Test, e.Method, e.URL, e.Response.Status, err)
-				}
-			}
-			if checked == 0 {
-				t.Errorf("no recorded request is for an operation of %s", lastRelease)
-			}
-		})
+		exchanges := readExchanges(t, filepath.Join(recordings, path.Base(dir)+".jsonl"))
+		exchanges = slices.DeleteFunc(exchanges, newExcessFilter())
+		for _, release := range testrelease.Since(t, root, "0.3.0") {
+			t.Run(dir+" "+release.Number, func(t *testing.T) {
+				readReleasedSpec(t, release, dir).checkAll(t, exchanges)
+			})
+		}
+	}
+}
+
+// checkAll validates the exchanges whose operations the release had.
+func (s releasedSpec) checkAll(t *testing.T, exchanges []servetest.Exchange) {
+	if !slices.ContainsFunc(exchanges, s.has) {
+		t.Error("no recorded request is for an operation of this release")
+	}
+	for _, e := range exchanges {
+		if !s.has(e) {
+			continue
+		}
+		if err := s.Check(e); err != nil {
+			t.Errorf("%s: %s %s: the %d response violates the released spec: %v",
+				e.Test, e.Method, e.URL, e.Response.Status, err)
+		}
 	}
 }
 
 func TestLastReleaseAllowsOnlyNewFields(t *testing.T) {
-	spec := readReleasedSpec(t, "examples/photos")
+	spec := readReleasedSpec(t, testrelease.Last(t, root), "examples/photos")
 	const id = `"id":"0123456789abcdef0123456789abcdef"`
 	for body, wantValid := range map[string]bool{
 		`{` + id + `,"widths":[160],"added":1}`: true,

@@ -15,6 +15,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testserver/etcd"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testrelease"
 )
 
 // TestBaseManifests starts with a Secret that has only the keys of the previous release. It adds
@@ -55,7 +56,7 @@ func TestPostgresOverlay(t *testing.T) {
 	})
 }
 
-// TestEtcd applies the manifests of the previous release and then the current ones, so it fails if
+// TestEtcd applies the manifests of the last release and then the current ones, so it fails if
 // an immutable field has changed. Both sets of manifests run the current programs.
 func TestEtcd(t *testing.T) {
 	withCluster(t, func(c *cluster) {
@@ -65,8 +66,8 @@ func TestEtcd(t *testing.T) {
 		c.Cleanup(func() { store.Close() })
 		c.expose("etcd", 2379, store.Endpoints()[0])
 
-		shell(c.T, fmt.Sprintf("git -C %s archive 69627d4 deploy/kubernetes | tar -xC %s",
-			repository, stateDir))
+		shell(c.T, fmt.Sprintf("git -C %s archive %s deploy/kubernetes | tar -xC %s",
+			repository, testrelease.Last(c, repository).Commit, stateDir))
 		released := strings.Replace(c.kustomization("etcd"), "dongne/deploy", "../deploy", 1)
 		c.apply(released)
 		c.awaitRollout()

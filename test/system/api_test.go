@@ -9,11 +9,25 @@ import (
 	"go/types"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"dongne/internal/serve/servetest"
 )
+
+// listPublicPackages returns the directories of the packages that a user's code may depend on,
+// which are those that the template, the examples and the docs import.
+func listPublicPackages(t *testing.T) (dirs []string) {
+	const importPath = `"dongne/(internal|maelstrom|examples/photos)/[a-z0-9/]+"`
+	found := git.MustRun(t, "grep", "--no-index", "-ohE", importPath, "--",
+		"internal/project/testdata", "examples", "maelstrom/examples", "*.md")
+	for quoted := range strings.FieldsSeq(found) {
+		dirs = append(dirs, strings.TrimPrefix(strings.Trim(quoted, `"`), "dongne/"))
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
 
 // listAPI returns the exported declarations of the package in dir, as one string for each constant,
 // variable, function, type, field and method.

@@ -2,14 +2,11 @@
 
 package system
 
-// These tests keep the promise that programs written against a release keep working. Each file in
-// testdata/69627d4 lists one part of what that release offered, one item per line, and each test
-// checks that today's tree still offers every item. Never remove a line. The stored formats are
-// tested next to the code that reads them.
+// These tests keep the promise that programs written against a release keep working. Each one lists
+// a part of what today's tree offers, and compares it with the pins (see pins_test.go). The stored
+// formats are tested next to the code that reads them.
 
 import (
-	"go/scanner"
-	"go/token"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,7 +16,9 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog/store"
 	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testserver/postgres/postgrestest"
 	"dongne/internal/yaml"
 )
 
@@ -34,29 +33,58 @@ func readFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// checkReleased checks that every item in a file of released items still exists. Each line of the
-// file is "subject: item". The function list returns the items that a subject has today.
-func checkReleased(t *testing.T, file string, list func(t *testing.T, subject string) []string) {
-	today := map[string][]string{}
-	for line := range strings.Lines(readFile(t, "test/system/testdata/69627d4/"+file)) {
-		if strings.HasPrefix(line, "#") {
-			continue
-		}
-		subject, item, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		if today[subject] == nil {
-			today[subject] = list(t, subject)
-		}
-		if !slices.Contains(today[subject], item) {
-			t.Errorf("%s no longer has %s", subject, item)
-		}
-	}
+func TestReleasedRoutes(t *testing.T) {
+	checkPins(t, "routes.txt", documentedPrograms, listRoutes)
 }
 
-func TestReleasedRoutes(t *testing.T)   { checkReleased(t, "routes.txt", listRoutes) }
-func TestReleasedOptions(t *testing.T)  { checkReleased(t, "options.txt", listOptions) }
-func TestReleasedProblems(t *testing.T) { checkReleased(t, "problems.txt", listStrings) }
-func TestReleasedMetrics(t *testing.T)  { checkReleased(t, "metrics.txt", listMetrics) }
-func TestReleasedAPI(t *testing.T)      { checkReleased(t, "api.txt", listAPI) }
+func TestReleasedOptions(t *testing.T) {
+	commands := append([]string{"deploy"}, documentedPrograms...)
+	for program, subcommands := range map[string]string{
+		".":         "backup restore move new take",
+		"auth":      "backup restore move",
+		"chat":      "backup restore move erase",
+		"geo":       "backup restore generate build narrow lookup diff",
+		"logs":      "backup restore move ingest search delete",
+		"maelstrom": "check test sim mutants services serve analyze demo",
+		"pay":       "backup restore move",
+		"search":    "backup restore move generate load find rebuild",
+	} {
+		for subcommand := range strings.FieldsSeq(subcommands) {
+			commands = append(commands, program+" "+subcommand)
+		}
+	}
+	slices.Sort(commands)
+	checkPins(t, "options.txt", commands, listOptions)
+}
+
+func TestReleasedProblems(t *testing.T) {
+	codesByPackage := map[string][]string{}
+	checkPins(t, "problems.txt", documentedPrograms, func(t *testing.T, dir string) []string {
+		return listProblemCodes(t, dir, codesByPackage)
+	})
+}
+
+func TestReleasedMetrics(t *testing.T) {
+	commands := []string{
+		". geo GEO_URL=$AUTH AUTH_URL=$AUTH", "auth", "chat", "chat STORE=etcd://$ETCD", "geo", "logs",
+		"pay", "pay STORE=$POSTGRES", "search",
+		"examples/desk", "examples/market GATEWAY_URL=$AUTH", "examples/photos",
+	}
+	checkPins(t, "metrics.txt", commands, listMetrics)
+}
+
+func TestReleasedAPI(t *testing.T) {
+	checkPins(t, "api.txt", listPublicPackages(t), listAPI)
+}
+
+func TestReleasedFormats(t *testing.T) {
+	checkPins(t, "formats.txt", serviceDirs(), func(_ *testing.T, dir string) (formats []string) {
+		for format := range store.NewestFormat(programName(dir)) {
+			formats = append(formats, strconv.Itoa(format+1))
+		}
+		return formats
+	})
+}
 
 // listRoutes returns the method, path and ID of the operations in a directory's OpenAPI spec. Each
 // service's own tests compare the spec with the route table.
@@ -89,7 +117,8 @@ func listOptions(t *testing.T, command string) (options []string) {
 	help := result.Stdout + result.Stderr
 	for _, flag := range flagHelp.FindAllStringSubmatch(help, -1) {
 		options = append(options, flag[1])
-		if value := flagDefault.FindStringSubmatch(flag[0]); value != nil {
+		value := flagDefault.FindStringSubmatch(flag[0])
+		if value != nil && flag[1] != "-jobs" { // that default is the number of CPUs
 			options = append(options, flag[1]+"="+value[1])
 		}
 	}
@@ -99,34 +128,19 @@ func listOptions(t *testing.T, command string) (options []string) {
 	return options
 }
 
-// listStrings returns the string literals in all of this module's packages that a program links. If
-// a released problem code is not among the literals, the program can no longer send that code. The
-// services' own tests check when each code is sent.
-func listStrings(t *testing.T, dir string) (literals []string) {
-	const format = `{{if .Module}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
-	for name := range strings.Lines(goTool.MustRun(t, "list", "-deps", "-f", format, "./"+dir)) {
-		source := readFile(t, strings.TrimSpace(name))
-		var s scanner.Scanner
-		s.Init(token.NewFileSet().AddFile(name, -1, len(source)), []byte(source), nil, 0)
-		for _, kind, text := s.Scan(); kind != token.EOF; _, kind, text = s.Scan() {
-			if literal, err := strconv.Unquote(text); err == nil {
-				literals = append(literals, literal)
-			}
-		}
-	}
-	return literals
-}
-
 var metricType = regexp.MustCompile(`(?m)^# TYPE (.*)$`)
 
 // listMetrics starts a program and returns the names and types of its metrics. The command is a
-// package directory, followed by arguments and environment variables. $ETCD and $AUTH in the
-// command are replaced with the addresses of test servers.
+// package directory, followed by arguments and environment variables. $ETCD, $POSTGRES and $AUTH in
+// the command are replaced with the addresses of test servers.
 func listMetrics(t *testing.T, command string) (metrics []string) {
 	auth := servetest.NewAuth(t)
 	command = os.Expand(command, func(name string) string {
-		if name == "ETCD" {
+		switch name {
+		case "ETCD":
 			return etcdtest.Start(t, 1).Endpoints()[0]
+		case "POSTGRES":
+			return postgrestest.Start(t).URL()
 		}
 		return auth.URL
 	})

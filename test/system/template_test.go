@@ -13,15 +13,47 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testrelease"
 	"dongne/internal/testutil/testwait"
 )
+
+// firstTemplate is the service that the command "new reviews" generated in release 0.2.0.
+const firstTemplate = "./test/system/testdata/69627d4/reviews"
+
+// writeReleasedService replaces root/reviews with the service that a release's command
+// "new reviews" generated.
+func writeReleasedService(t *testing.T, release testrelease.Release, root string) {
+	template := firstTemplate
+	if release.Number != "0.2.0" {
+		template = filepath.Join(checkOutRelease(t, release.Commit), "internal/project/testdata/example")
+	}
+	source := filepath.Join(root, "reviews")
+	testcheck.NoError(t, os.RemoveAll(source))
+	testcheck.NoError(t, os.CopyFS(source, os.DirFS(template)))
+	files, err := filepath.Glob(source + "/*")
+	testcheck.NoError(t, err)
+	for _, file := range files {
+		saveSource(t, file, strings.ReplaceAll(readFile(t, file), "example-service", "reviews"))
+	}
+}
+
+// buildReleasedService builds a release's generated service with today's packages. It also returns
+// a go command that runs in the service's workspace.
+func buildReleasedService(
+	t *testing.T, release testrelease.Release,
+) (binary string, tool *servetest.Process) {
+	root, tool := newWorkspace(t)
+	writeReleasedService(t, release, root)
+	binary = filepath.Join(t.TempDir(), "reviews")
+	tool.MustRun(t, "build", "-ldflags=-s -w", "-o", binary, "./reviews")
+	return binary, tool
+}
 
 // TestReleasedTemplate runs the service that the command "new" generated in release 0.2.0, on data
 // that the service wrote in that version.
 func TestReleasedTemplate(t *testing.T) {
-	const source = "./test/system/testdata/69627d4/reviews"
-	data := servetest.Stored(t, source+"-data.tar.gz")
-	p := newProcess(t, servetest.Program(t, source), "DATA_DIR="+data)
+	data := servetest.Stored(t, firstTemplate+"-data.tar.gz")
+	p := newProcess(t, servetest.Program(t, firstTemplate), "DATA_DIR="+data)
 	p.Start(t)
 	p.Client(t).As("minji").Post("/items", `{"text":"later"}`).Want(201)
 	p.End(t)
@@ -31,32 +63,43 @@ func TestReleasedTemplate(t *testing.T) {
 		`{"by":"minji","text":"안녕","at":"2026-12-26T12:32:56.182807343Z"}`,
 		`{"by":"junho","text":"hello","at":"2026-12-26T12:32:56.202921167Z"}`)
 	p.End(t)
-	goTool.MustRun(t, "test", source)
+	goTool.MustRun(t, "test", firstTemplate)
 }
 
-// TestReleasedTemplateWithSnapshots runs the service that the command "new" generated in commit
-// 0.3.0, on data that the service wrote in that version. The data has a snapshot with items 1
-// and 2. It also has a log that deletes item 2 and creates item 3. The service was killed after it
-// wrote that log. Items 1 and 3 were each created with their text as the idempotency key.
+// TestReleasedTemplateWithSnapshots tests the services that the later releases generated.
 func TestReleasedTemplateWithSnapshots(t *testing.T) {
-	template := filepath.Join(checkOutRelease(t, "99e0cae3"), "internal/project/testdata/example")
-	root, tool := newWorkspace(t)
-	source := filepath.Join(root, "reviews")
-	testcheck.NoError(t, os.RemoveAll(source))
-	testcheck.NoError(t, os.Rename(template, source))
-	files, err := filepath.Glob(source + "/*")
-	testcheck.NoError(t, err)
-	for _, file := range files {
-		saveSource(t, file, strings.ReplaceAll(readFile(t, file), "example-service", "reviews"))
+	for _, release := range testrelease.Since(t, ".", "0.3.0") {
+		t.Run(release.Number, func(t *testing.T) {
+			binary, tool := buildReleasedService(t, release)
+			tool.MustRun(t, "test", "./reviews")
+			if storedReviews[release.Commit] != nil {
+				checkStoredReviews(t, binary, release.Commit)
+			}
+		})
 	}
-	tool.MustRun(t, "test", "./reviews")
-	binary := filepath.Join(t.TempDir(), "reviews")
-	tool.MustRun(t, "build", "-o", binary, "./reviews")
+}
 
-	data := servetest.Stored(t, "test/system/testdata/99e0cae3/reviews-data.tar.gz")
+// storedReviews has items 1 and 3 of each data directory for checkStoredReviews, by commit.
+var storedReviews = map[string][]string{
+	"99e0cae3": {
+		`{"id":1,"by":"minji","text":"snapshot","at":"2026-12-28T23:23:06.359879223Z"}`,
+		`{"id":3,"by":"junho","text":"log","at":"2026-12-28T23:23:06.849468814Z"}`,
+	},
+	"52a2603a": {
+		`{"id":"1","by":"minji","text":"snapshot","created_at":"2026-12-29T22:15:28.097047741Z",`,
+		`{"id":"3","by":"junho","text":"log","created_at":"2026-12-29T22:15:30.131155758Z",`,
+	},
+}
+
+// checkStoredReviews runs a release's generated service on data that it wrote in that release. The
+// data has a snapshot with items 1 and 2. It also has a log that deletes item 2 and creates item 3.
+// The service was killed after it wrote that log. Items 1 and 3 were each created with their text
+// as the idempotency key.
+func checkStoredReviews(t *testing.T, binary, commit string) {
+	data := servetest.Stored(t, "test/system/testdata/"+commit+"/reviews-data.tar.gz")
 	p := newProcess(t, binary, "DATA_DIR="+data)
 	p.Start(t)
-	p.Client(t).As("minji").Post("/items", `{"text":"later"}`).Want(201).WantText(`"id":4`)
+	p.Client(t).As("minji").Post("/items", `{"text":"later"}`).Want(201)
 	p.End(t)
 
 	p.Start(t)
@@ -64,9 +107,9 @@ func TestReleasedTemplateWithSnapshots(t *testing.T) {
 	c.Get("/items/2").Want(404)
 	c.Get("/items/4").Want(200).WantText(`"later"`)
 	c.As("minji").Post("/items", `{"text":"snapshot"}`, "Idempotency-Key", "snapshot").Want(201).
-		WantText(`{"id":1,"by":"minji","text":"snapshot","at":"2026-12-28T23:23:06.359879223Z"}`)
+		WantText(storedReviews[commit][0])
 	c.As("junho").Post("/items", `{"text":"log"}`, "Idempotency-Key", "log").Want(201).
-		WantText(`{"id":3,"by":"junho","text":"log","at":"2026-12-28T23:23:06.849468814Z"}`)
+		WantText(storedReviews[commit][1])
 	p.End(t)
 }
 

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,60 +22,85 @@ import (
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testrelease"
 	"dongne/internal/testutil/testwait"
 )
 
-// previousRelease is the commit of the previous release. Its processes must be able to share a
-// store with processes of the current version.
-const previousRelease = "69627d4"
-
-// reviewsSource is the directory of a service that the previous release's command "new" generated.
-// The service stores its state in a journal.
-const reviewsSource = "./test/system/testdata/" + previousRelease + "/reviews"
-
-// TestRollingUpgrade runs the previous release and the current version of each service on one etcd.
-// Each subtest sends the requests that the previous release understood to both processes. It then
-// rolls the new process back, confirms the upgrade, and finally writes an entry that the current
-// version cannot read.
+// TestRollingUpgrade runs a release and the current version of each service on one etcd, for every
+// release that supports a rolling upgrade. Each subtest sends the requests that the release
+// understood to both processes. It then rolls the new process back, confirms the upgrade, and
+// finally writes an entry that the current version cannot read.
 func TestRollingUpgrade(t *testing.T) {
-	previous := buildPreviousRelease(t)
+	for _, release := range testrelease.Since(t, ".", "0.2.0") {
+		t.Run(release.Number, func(t *testing.T) { upgradeFrom(t, release) })
+	}
+}
+
+func upgradeFrom(t *testing.T, release testrelease.Release) {
+	dirs := []string{"./auth", "./chat", "./pay", "./search", "./examples/market"}
+	source := checkOutRelease(t, release.Commit, dirs...)
+	writeReleasedService(t, release, source)
+	oldBinaries := buildRelease(t, source, append(dirs, "./reviews")...)
 	storeURL := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	for service, test := range map[string]func(*rollout){
+	for dir, test := range map[string]func(*rollout){
 		"auth": upgradeAuth, "chat": upgradeChat, "pay": upgradePay, "search": upgradeSearch,
-		"reviews": upgradeReviews, "market": upgradeMarket,
+		"reviews": upgradeReviews, "examples/market": upgradeMarket,
 	} {
+		service := programName(dir)
 		t.Run(service, func(t *testing.T) {
-			source := "dongne/" + service
-			switch service {
-			case "reviews":
-				source = reviewsSource
-			case "market":
-				source = "dongne/examples/market"
-			}
-			test(&rollout{
+			r := &rollout{
 				t:         t,
 				service:   service,
 				store:     storeURL,
-				oldBinary: filepath.Join(previous, service),
-				newBinary: servetest.Program(t, source),
-			})
+				oldFormat: releasedFormat(t, release, dir),
+				oldBinary: filepath.Join(oldBinaries, service),
+			}
+			if service == "reviews" {
+				r.newBinary, _ = buildReleasedService(t, release)
+			} else {
+				r.newBinary = servetest.Program(t, "dongne/"+dir)
+			}
+			test(r)
 		})
 	}
 }
 
-// buildPreviousRelease builds the services of previousRelease, and returns their directory.
-func buildPreviousRelease(t *testing.T) string {
-	source := checkOutRelease(t, previousRelease, "auth", "chat", "pay", "search", "examples/market")
-	testcheck.NoError(t, os.CopyFS(filepath.Join(source, "reviews"), os.DirFS(reviewsSource)))
-	return buildRelease(t, source, "./auth", "./chat", "./pay", "./search", "./reviews", "./examples/market")
+// releasedFormat returns the newest stored format that the service in dir had in a release.
+func releasedFormat(t *testing.T, release testrelease.Release, dir string) int {
+	pins, _ := readPins(t, "formats.txt")
+	all := testrelease.All(t, ".")
+	formats := 0
+	for _, earlier := range all[:slices.Index(all, release)+1] {
+		for _, p := range pins {
+			if p.subject == dir && p.release == earlier.Number {
+				formats++
+			}
+		}
+	}
+	return max(1, formats)
 }
 
 // A rollout is the upgrade of one service.
 type rollout struct {
 	t                    *testing.T
 	service, store       string
+	oldFormat            int // the newest format that the old binary can read
 	oldBinary, newBinary string
 	old, new             *servetest.Process
+	deferred             []func() // checks of the requests that wait for the confirmation
+}
+
+// wantSinceFormat checks a request to the new process that needs the given format. If the old
+// release has that format, the request must get the status immediately. Otherwise it must be
+// rejected now, and get the status after the confirmation.
+func (r *rollout) wantSinceFormat(format, status int, send func() *servetest.Reply) {
+	r.t.Helper()
+	if r.oldFormat >= format {
+		send().Want(status)
+		return
+	}
+	send().WantProblem(409, "upgrade-unconfirmed").WantText("confirm-upgrade")
+	r.deferred = append(r.deferred, func() { send().Want(status) })
 }
 
 func (r *rollout) start(binary string, env ...string) *servetest.Process {
@@ -118,15 +142,28 @@ func (r *rollout) rollBack(check func(c servetest.Client)) {
 	check(r.new.Client(r.t))
 }
 
-// confirm stops the old process and confirms the upgrade while the new process is running.
+// confirm stops the old process and confirms the upgrade while the new process is running. It then
+// repeats the requests that were waiting for the confirmation.
 func (r *rollout) confirm() {
-	r.new.AwaitLine(r.t, "the upgrade is not confirmed.*confirm-upgrade")
 	r.old.End(r.t)
-	confirmed := fmt.Sprint(": confirmed format ", store.NewestFormat(r.service))
-	for _, want := range []string{confirmed, ": nothing to confirm"} {
-		if got := r.new.MustRun(r.t, "confirm-upgrade"); !strings.HasPrefix(got, r.service+want) {
-			r.t.Errorf("confirm-upgrade printed %q, want %q", got, r.service+want)
-		}
+	if newest := store.NewestFormat(r.service); r.oldFormat < newest {
+		r.new.AwaitLine(r.t, "the upgrade is not confirmed.*confirm-upgrade")
+		r.wantConfirmOutput(fmt.Sprint("confirmed format ", newest))
+	}
+	r.wantConfirmOutput("nothing to confirm")
+	for _, check := range r.deferred {
+		check()
+	}
+}
+
+func (r *rollout) wantConfirmOutput(want string) {
+	command := r.new
+	if r.service == "market" { // only the gateway has the command for the examples
+		command = newProcess(r.t, servetest.Program(r.t, "dongne"), "STORE="+r.store)
+	}
+	want = r.service + ": " + want
+	if got := command.MustRun(r.t, "confirm-upgrade"); !strings.Contains(got, want) {
+		r.t.Errorf("confirm-upgrade printed %q, want %q", got, want)
 	}
 }
 
@@ -190,19 +227,23 @@ func upgradeAuth(r *rollout) {
 		admin.Post("/api-keys", map[string]string{"name": name}).Want(201)
 		logInToNewApp(admin, "app-"+name)
 	})
-	admin := r.new.Client(t).Bearer(login)
-	admin.Post("/api-keys", limitedKey).WantProblem(409, "upgrade-unconfirmed").WantText("confirm-upgrade")
-	admin.Put("/users/admin/email", email).WantProblem(409, "upgrade-unconfirmed")
-	admin.Put("/clients/wiki", withLogoutURI).WantProblem(409, "upgrade-unconfirmed")
-	admin.Delete("/clients/wiki").WantProblem(404, "client-unknown")
-	primary := addAddress(r, admin, "admin@home.example") + "/primary"
-	admin.Put(primary, nil).WantProblem(409, "upgrade-unconfirmed")
-	wantPasswordReset(admin, r.old.Client(t), "before")
-	wantNoStartWithLogoutURI(r)
-	logInToNewApp(admin, "removed")
-	admin.Delete("/clients/removed").Want(204)
-	admin.Delete("/clients/removed").WantProblem(404, "client-unknown")
-	admin.Get("/metrics").WantText("store_upgrade_unconfirmed 1")
+	admin := func() servetest.Client { return r.new.Client(t).Bearer(login) }
+	r.wantSinceFormat(2, 201, func() *servetest.Reply { return admin().Post("/api-keys", limitedKey) })
+	r.wantSinceFormat(2, 204, func() *servetest.Reply { return admin().Put("/users/admin/email", email) })
+	r.wantSinceFormat(2, 200, func() *servetest.Reply { return admin().Put("/clients/wiki", withLogoutURI) })
+	if r.oldFormat < 2 {
+		admin().Delete("/clients/wiki").WantProblem(404, "client-unknown")
+		wantNoStartWithLogoutURI(r)
+	}
+	primary := addAddress(r, admin(), "admin@home.example") + "/primary"
+	r.wantSinceFormat(3, 204, func() *servetest.Reply { return admin().Put(primary, nil) })
+	wantPasswordReset(admin(), r.old.Client(t), "before")
+	logInToNewApp(admin(), "removed")
+	admin().Delete("/clients/removed").Want(204)
+	admin().Delete("/clients/removed").WantProblem(404, "client-unknown")
+	if r.oldFormat < store.NewestFormat("auth") {
+		admin().Get("/metrics").WantText("store_upgrade_unconfirmed 1")
+	}
 
 	r.rollBack(func(c servetest.Client) {
 		sessions := c.Bearer(login).Get("/sessions").Want(200).WantText("app-old", "app-new").Body
@@ -210,21 +251,17 @@ func upgradeAuth(r *rollout) {
 			t.Errorf("the removed client still has a session: %s", sessions)
 		}
 	})
-	admin = r.new.Client(t).Bearer(login)
-	admin.Get("/users/admin").WantText(`"trusted_email":"admin@home.example"`)
+	admin().Get("/users/admin").WantText(`"trusted_email":"admin@home.example"`)
 
 	r.confirm()
-	admin.Post("/api-keys", limitedKey).Want(201)
-	admin.Put("/users/admin/email", email).Want(204)
-	admin.Put("/clients/wiki", withLogoutURI).Want(200).WantText("https://app.test/logout")
-	admin.Put(primary, nil).Want(204)
-	wantPasswordReset(admin, r.new.Client(t), "after")
-	admin.Get("/metrics").WantText("store_upgrade_unconfirmed 0")
+	admin().Get("/clients").Want(200).WantText("https://app.test/logout")
+	wantPasswordReset(admin(), r.new.Client(t), "after")
+	admin().Get("/metrics").WantText("store_upgrade_unconfirmed 0")
 	second := r.new.Client(t).Bearer(logInAsAdmin(r.new.Client(t)))
 	logInToNewApp(second, "bound")
-	admin.Get("/sessions").WantText("bound")
+	admin().Get("/sessions").WantText("bound")
 	second.Post("/logout", nil).Want(204)
-	if sessions := admin.Get("/sessions").Want(200).Body; strings.Contains(sessions, "bound") {
+	if sessions := admin().Get("/sessions").Want(200).Body; strings.Contains(sessions, "bound") {
 		t.Errorf("the app's session has outlived its login: %s", sessions)
 	}
 	// The command has the unknown request type 200.
@@ -303,11 +340,15 @@ func upgradePay(r *rollout) {
 	r.old.Client(t).As("admin").Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 	r.new = r.start(r.newBinary, "TZ=Asia/Seoul", "SHARDS=2")
 
-	// Release 0.1.0 can read only ledgers without UTC offsets. The new process therefore stores no
-	// offset until the first account needs one for its daily limit. Accounts that are opened after
-	// that one get an offset too.
+	// Release 0.1.0 can read only ledgers without UTC offsets. In format 1, the new process therefore
+	// stores no offset until the first account needs one for its daily limit. Accounts that are
+	// opened after that one get an offset too.
+	firstOffset := "+09:00"
+	if r.oldFormat == 1 {
+		firstOffset = ""
+	}
 	for _, account := range []struct{ id, fields, offset string }{
-		{"plain", "", ""},
+		{"plain", "", firstOffset},
 		{"limited", `,"limits":{"per_day":"100"}`, "+09:00"},
 		{"later", "", "+09:00"},
 	} {
@@ -329,19 +370,21 @@ func upgradePay(r *rollout) {
 		c.As("admin").Post("/accounts", account, "Idempotency-Key", name).Want(201)
 		transfers[name] = idOf(transfer(c, name))
 	})
-	transferToLogin := func() *servetest.Reply {
+	r.wantSinceFormat(2, 201, func() *servetest.Reply {
 		const body = `{"from":"bank","recipient":"@hana","amount":{"amount":"1","currency":"KRW"}}`
 		return r.new.Client(t).As("admin").Post("/transfers", body, "Idempotency-Key", "login")
+	})
+	balance := `"10001"`
+	if r.oldFormat < 2 {
+		balance = `"10000"`
 	}
-	transferToLogin().WantProblem(409, "upgrade-unconfirmed")
 	r.rollBack(func(c servetest.Client) {
 		for name, id := range transfers {
 			transfer(c, name).WantText(id) // a retry
 		}
-		c.As("admin").Get("/accounts/bank").Want(200).WantText("10000")
+		c.As("admin").Get("/accounts/bank").Want(200).WantText(balance)
 	})
 	r.confirm()
-	transferToLogin().Want(201)
 	// The command has the unknown kind 200.
 	r.wantExitOnUnreadable("shard-1", []byte{1, 0, 200})
 }
@@ -422,24 +465,33 @@ func upgradeMarket(r *rollout) {
 	sold := "/listings/" + idOf(minji.Post("/listings", offer).Want(200))
 	junho.Post(sold+"/purchase", `{"price":9000}`, "If-Match", `"2"`).WantProblem(412, "listing-changed")
 	junho.Post(sold+"/purchase", `{"price":9000}`, "If-Match", `"1"`).Want(200)
-	junho.Post(sold+"/purchase/cancel-request", nil).WantProblem(409, "upgrade-unconfirmed")
 	junho.Post(sold+"/received", nil).Want(200)
-	minji.Delete(sold).WantProblem(409, "bought")
-	minji.Put(unsold+"/reservation", `{"buyer":"junho"}`).WantProblem(409, "upgrade-unconfirmed")
+	if r.oldFormat < 2 {
+		minji.Delete(sold).WantProblem(409, "bought")
+	}
 	minji.Delete(unsold, "If-Match", `"2"`).WantProblem(412, "listing-changed")
 	minji.Put(unsold, strings.Replace(offer, "9000", "8000", 1), "If-Match", `"1"`).Want(200)
+
+	paid := "/listings/" + idOf(minji.Post("/listings", offer).Want(200))
+	junho.Post(paid+"/purchase", `{"price":9000}`).Want(200)
+	cancelRequest := junho.Post(paid+"/purchase/cancel-request", nil)
+	if r.oldFormat < 2 {
+		cancelRequest.WantProblem(409, "upgrade-unconfirmed")
+	} else {
+		cancelRequest.Want(200)
+	}
+	reserved := "/listings/" + idOf(minji.Post("/listings", offer).Want(200))
+	r.wantSinceFormat(2, 200, func() *servetest.Reply {
+		return r.new.Client(t).As("minji").Put(reserved+"/reservation", `{"buyer":"junho"}`)
+	})
 	r.rollBack(func(c servetest.Client) {
 		c.As("minji").Get(sold).WantText(`"status":"sold"`)
 		c.As("minji").Get(unsold).WantText(`"price":8000`, `"status":"on_sale"`)
 	})
 
-	r.old.End(t)
-	s, err := store.Open(r.store, t.TempDir(), r.service)
-	testcheck.NoError(t, err)
-	_, err = s.ConfirmFormat(t.Context()) // as the gateway's confirm-upgrade does
-	testcheck.NoError(t, err)
+	r.confirm()
 	minji = r.new.Client(t).As("minji")
-	minji.Put(unsold+"/reservation", `{"buyer":"junho"}`).Want(200)
+	minji.Get(reserved).WantText(`"status":"reserved"`)
 	minji.Delete(sold).Want(200)
 }
 

@@ -1,0 +1,52 @@
+// Package testrelease lists dongne's releases for the compatibility tests. It reads them from the
+// table at the top of CHANGELOG.md.
+package testrelease
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"dongne/internal/testutil/testcheck"
+)
+
+// A Release is a version number, such as "0.2.0", with its abbreviated commit hash.
+type Release struct{ Number, Commit string }
+
+var tableRow = regexp.MustCompile("(?m)^\\| ([0-9.]+) \\| `([0-9a-f]+)` \\|")
+
+// All returns the releases of the checkout in root, oldest first. It omits a release that is still
+// being prepared, which has no commit yet.
+func All(t testing.TB, root string) []Release {
+	t.Helper()
+	changelog, err := os.ReadFile(filepath.Join(root, "CHANGELOG.md"))
+	testcheck.NoError(t, err)
+	var releases []Release
+	for _, row := range slices.Backward(tableRow.FindAllStringSubmatch(string(changelog), -1)) {
+		releases = append(releases, Release{Number: row[1], Commit: row[2]})
+	}
+	if len(releases) == 0 {
+		t.Fatal("CHANGELOG.md has no table of releases and their commits")
+	}
+	return releases
+}
+
+// Since returns the release with the given number and all later ones.
+func Since(t testing.TB, root, number string) []Release {
+	t.Helper()
+	releases := All(t, root)
+	first := slices.IndexFunc(releases, func(r Release) bool { return r.Number == number })
+	if first < 0 {
+		t.Fatalf("CHANGELOG.md has no commit for the release %s", number)
+	}
+	return releases[first:]
+}
+
+// Last returns the newest release that has a commit.
+func Last(t testing.TB, root string) Release {
+	t.Helper()
+	releases := All(t, root)
+	return releases[len(releases)-1]
+}

@@ -1,0 +1,130 @@
+//go:build system
+
+package system
+
+// Each file in testdata/released pins one part of what the releases have offered. A line
+// "## NUMBER" starts the items that were pinned for a release, and each item is a line
+// "subject: item". The section of 0.2.0 includes 0.1.0. Never remove a line. "Releases" in
+// CONTRIBUTING.md has the steps that this file enforces.
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testrelease"
+	"dongne/internal/version"
+)
+
+const (
+	pinsDir    = "test/system/testdata/released/"
+	pinCommand = "go test -tags system -run Released ./test/system -update"
+)
+
+// A pin is an item that a subject offered in a release, such as a flag of a command.
+type pin struct{ release, subject, item string }
+
+// readPins returns the pins in a file, and the number of the last release that the file covers.
+func readPins(t *testing.T, file string) (pins []pin, release string) {
+	for line := range strings.Lines(readFile(t, pinsDir+file)) {
+		line = strings.TrimSpace(line)
+		if number, ok := strings.CutPrefix(line, "## "); ok {
+			release = number
+		} else if line != "" && !strings.HasPrefix(line, "#") {
+			subject, item, _ := strings.Cut(line, ": ")
+			pins = append(pins, pin{release: release, subject: subject, item: item})
+		}
+	}
+	return pins, release
+}
+
+// A lister returns the items that a subject has today.
+type lister func(t *testing.T, subject string) []string
+
+// checkPins checks that every item in a file still exists. While a release is being prepared, the
+// file must also have every item of the given subjects, and -update adds the missing ones.
+func checkPins(t *testing.T, file string, subjects []string, list lister) {
+	pins, covered := readPins(t, file)
+	today := map[string][]string{}
+	itemsOf := func(subject string) []string {
+		if today[subject] == nil {
+			today[subject] = list(t, subject)
+		}
+		return today[subject]
+	}
+	pinned := map[string]bool{}
+	for _, p := range pins {
+		pinned[p.subject+": "+p.item] = true
+		if !slices.Contains(itemsOf(p.subject), p.item) {
+			t.Errorf("%s no longer has %s, which release %s had", p.subject, p.item, p.release)
+		}
+	}
+
+	var missing strings.Builder
+	if covered != version.Number {
+		missing.WriteString("\n## " + version.Number + "\n")
+	} else if testrelease.Last(t, ".").Number == version.Number {
+		return // anything new belongs to the next release
+	}
+	for _, subject := range subjects {
+		for _, item := range slices.Compact(slices.Sorted(slices.Values(itemsOf(subject)))) {
+			if line := subject + ": " + item; !pinned[line] {
+				missing.WriteString(line + "\n")
+			}
+		}
+	}
+	if *update {
+		text := readFile(t, pinsDir+file) + missing.String()
+		testcheck.NoError(t, os.WriteFile(pinsDir+file, []byte(text), 0o644))
+	} else if missing.Len() > 0 {
+		t.Errorf("%s lacks the lines below. If %s was released without them, enter its commit in "+
+			"CHANGELOG.md. Otherwise run %s\n%s", pinsDir+file, version.Number, pinCommand, &missing)
+	}
+}
+
+var releaseHeading = regexp.MustCompile(`(?m)^## (\d+\.\d+\.\d+)`)
+
+// A commit cannot contain its own hash, so the newest release may lack one until the first commit
+// after its tag.
+func TestReleasedCommits(t *testing.T) {
+	commits := map[string]string{}
+	for _, release := range testrelease.All(t, ".") {
+		commits[release.Number] = release.Commit
+	}
+	requireCommit(t, testrelease.Last(t, ".").Commit)
+	head := git.MustRun(t, "rev-parse", "HEAD")
+	for _, heading := range releaseHeading.FindAllStringSubmatch(readFile(t, "CHANGELOG.md"), -1) {
+		number := heading[1]
+		tagged := git.Run(t, "rev-parse", "--quiet", "--verify", "v"+number+"^{commit}").Stdout
+		inPreparation := number == version.Number && (tagged == "" || tagged == head)
+		if commits[number] == "" && !inPreparation {
+			t.Errorf("%s is released; enter its commit in the table in CHANGELOG.md", number)
+		}
+		if tagged != "" && !strings.HasPrefix(tagged, commits[number]) {
+			t.Errorf("CHANGELOG.md has the commit %s for %s, but its tag is at %s",
+				commits[number], number, tagged)
+		}
+	}
+}
+
+// A service has a data directory of each release that introduced one of its formats.
+func TestReleasedData(t *testing.T) {
+	pins, _ := readPins(t, "formats.txt")
+	for _, release := range testrelease.All(t, ".") {
+		for _, p := range pins {
+			if p.release != release.Number {
+				continue
+			}
+			archive := p.subject + "/testdata/" + release.Commit + ".tar.gz"
+			_, err := os.Stat(archive)
+			users := git.Run(t, "grep", "--untracked", release.Commit, "--", p.subject+"/*_test.go")
+			if err != nil || users.Stdout == "" {
+				t.Errorf("%s introduced format %s of %s; add its data as %s, and a test that opens it",
+					release.Number, p.item, p.subject, archive)
+			}
+		}
+	}
+}
