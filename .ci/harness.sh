@@ -26,15 +26,33 @@ harness_end() {
 	runs=() pids=()
 }
 
-# harness_runs makes short runs of the harness's commands, including two mutants that it must catch.
-harness_runs() {
-	local faults=(--nemesis "partition,kill,pause" --nemesis-interval 2)
+faults=(--nemesis "partition,kill,pause" --nemesis-interval 2)
+
+# step_harness runs check, real chat and pay processes with faults, and two mutants that the harness
+# must catch.
+step_harness() {
+	go build -ldflags='-s -w' -o "$scratch/maelstrom" ./maelstrom
+	harness 0 check
+	harness_end
+	harness 0 services -w chat --node-count 3 --time-limit 12 "${faults[@]}" --seed 8
+	harness 0 services -w pay --node-count 3 --time-limit 12 "${faults[@]}" --seed 10
+	harness_end
+	harness 1 test -w broadcast --node-count 3 --time-limit 3 --rate 50 \
+		--bin "$scratch/maelstrom" -- node mutant broadcast-forgetful
+	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 \
+		--bin "$scratch/maelstrom" -- node mutant bank-refunds-twice
+	harness_end
+	if $long; then
+		workloads
+		challenges
+	fi
+}
+
+# workloads makes short runs and simulations of the workloads, and of the services on other stores.
+workloads() {
 	local on_postgres=(--store postgres --node-count 2 --time-limit 12 --recovery 90
 		--nemesis "partition,kill,store-restart" --nemesis-interval 3)
 	local weather=partition,store-partition,one-way,kill,pause,loss,duplicate,reorder,slow,slow-disk,stall,lost-reply
-	go build -o "$scratch/maelstrom" ./maelstrom
-	harness 0 check
-	harness_end
 	harness 0 test -w broadcast --node-count 5 --time-limit 8 --rate 50 "${faults[@]}" --nemesis-seed 2
 	harness 0 test -w pn-counter --node-count 3 --time-limit 8 --rate 100 --staleness 1 "${faults[@]}" --nemesis-seed 3
 	harness 0 test -w bank --node-count 3 --time-limit 8 --rate 50 "${faults[@]}" --nemesis-seed 4
@@ -43,9 +61,7 @@ harness_runs() {
 	harness 0 test -w kafka --node-count 2 --concurrency 2n --time-limit 8 --rate 100 \
 		--nemesis partition --nemesis-interval 2
 	harness_end
-	harness 0 services -w chat --node-count 3 --time-limit 12 "${faults[@]}" --seed 8
 	harness 0 services -w chat --store etcd --node-count 3 --time-limit 12 "${faults[@]}" --seed 9
-	harness 0 services -w pay --node-count 3 --time-limit 12 "${faults[@]}" --seed 10
 	# These seeds start by cutting open connections, and both crash and shut down a running database.
 	harness 0 services -w chat "${on_postgres[@]}" --seed 70
 	harness 0 services -w pay "${on_postgres[@]}" --seed 17
@@ -54,10 +70,6 @@ harness_runs() {
 	harness 0 sim -w g-counter --seeds 1-250 --staleness 1 --nemesis $weather
 	harness 0 sim -w pn-counter --seeds 1-250 --staleness 1 --nemesis $weather
 	harness 0 sim -w bank --seeds 1-125 --nemesis $weather
-	harness 1 test -w broadcast --node-count 3 --time-limit 3 --rate 50 \
-		--bin "$scratch/maelstrom" -- node mutant broadcast-forgetful
-	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 \
-		--bin "$scratch/maelstrom" -- node mutant bank-refunds-twice
 	harness_end
 }
 

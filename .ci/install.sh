@@ -3,25 +3,32 @@
 # Debian's packages are installed on the system, with apt. All other programs have a pinned version,
 # and go into $scratch. Their downloads and builds are cached by Go, npm and micromamba.
 
-PATH=$scratch/bin:$PATH
+PATH=$scratch/bin:$scratch/dynalite/node_modules/.bin:$PATH
 
 # install_for STEP installs the programs that a step needs.
 install_for() {
 	case $1 in
+	pages)
+		install_with_apt chromium-headless-shell curl
+		install_node
+		;;
 	lint)
+		install_with_apt gcc # for the benchmarks' peers
 		GOFLAGS=$optimized_flags install_with_go honnef.co/go/tools/cmd/staticcheck@v0.8.2
 		;;
 	harness)
 		install_with_apt etcd-server postgresql-15
 		;;
 	system | seeds)
-		install_with_apt etcd-server postgresql-15 pgbouncer nginx haproxy prometheus \
-			gdal-bin libvips-tools
-		install_versitygw
+		install_with_apt etcd-server postgresql-15 pgbouncer
 		install_dynalite
-		install_current_postgres
-		install_opensearch
 		fetch_history
+		if $long || [ "$1" = seeds ]; then
+			install_with_apt nginx haproxy prometheus gdal-bin libvips-tools
+			install_versitygw
+			install_current_postgres
+			install_opensearch
+		fi
 		;;
 	race)
 		install_with_apt gcc etcd-server
@@ -39,19 +46,22 @@ install_for() {
 		fetch_history
 		;;
 	e2e)
-		# Unlike apache2, apache2-bin has no service.
-		install_with_apt chromium-headless-shell python3 curl openssl nginx caddy gdal-bin \
-			libvips-tools rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
-		install_node
-		install_with_conda traefik=3.7.1
-		install_with_conda oauth2-proxy=7.15.1
+		fetch_history
+		if $long; then
+			install_for pages
+			# Unlike apache2, apache2-bin has no service.
+			install_with_apt python3 openssl nginx caddy gdal-bin libvips-tools \
+				rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
+			install_with_conda traefik=3.7.1
+			install_with_conda oauth2-proxy=7.15.1
+		fi
 		;;
 	opensearch)
 		install_opensearch
 		;;
 	bench)
 		install_with_apt gcc etcd-server postgresql-15 postgresql-15-postgis-3 nginx caddy wrk \
-			libnginx-mod-nchan nats-server ripgrep sqlite3 libvips-tools
+			nats-server sqlite3 libvips-tools
 		install_node
 		install_versitygw
 		;;
@@ -78,9 +88,10 @@ install_with_go() {
 }
 
 # create_conda_prefix PACKAGE=VERSION… installs packages from conda-forge in the first one's
-# directory in $scratch, readable by all users.
+# directory in $scratch, readable by all users, unless an earlier step has.
 create_conda_prefix() {
 	local dir=$scratch/${1%=*}
+	[ ! -d "$dir" ] || return 0
 	if ! command -v micromamba >/dev/null; then
 		echo "install micromamba, to fetch $1 from conda-forge"
 		return 1
@@ -109,7 +120,6 @@ install_dynalite() {
 	install_node
 	cp -r test/e2e/dynalite "$scratch"
 	(cd "$scratch/dynalite" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline)
-	PATH=$scratch/dynalite/node_modules/.bin:$PATH
 }
 
 install_current_postgres() {

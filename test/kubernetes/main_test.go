@@ -1,6 +1,6 @@
 // Package kubernetes runs the manifests in deploy/kubernetes and the operator in deploy/operator on
 // a one-node cluster that needs no container runtime. docs/operate-containers.md says what that
-// covers. The tests need root, and the programs that .ci/run installs.
+// covers. The tests need root, and the programs that ".ci/run kubernetes" installs.
 //
 // The API server, the controller manager, kube-proxy and kubectl are real (cluster_test.go). The
 // tests replace the kubelet (kubelet_test.go, container_test.go) and the DNS server

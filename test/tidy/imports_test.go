@@ -140,3 +140,23 @@ func TestRequirements(t *testing.T) {
 		t.Errorf("go.mod requires %q, want %q", direct, want)
 	}
 }
+
+// If the operator and its tests required different versions of one library, Go would compile and
+// analyze all Kubernetes packages that import it twice, which takes minutes.
+func TestOperatorAndItsTestsShareVersions(t *testing.T) {
+	requirement := regexp.MustCompile(`(?m)^\t(\S+) (v\S+)`)
+	versions := map[string]string{}
+	for _, name := range []string{"deploy/operator/go.mod", "test/kubernetes/go.mod"} {
+		goMod, err := fs.ReadFile(root, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range requirement.FindAllStringSubmatch(string(goMod), -1) {
+			module, version := match[1], match[2]
+			if other, ok := versions[module]; ok && other != version {
+				t.Errorf("%s requires %s %s, but the operator requires %s", name, module, version, other)
+			}
+			versions[module] = version
+		}
+	}
+}
