@@ -9,7 +9,7 @@ PATH=$scratch/bin:$scratch/dynalite/node_modules/.bin:$PATH
 install_for() {
 	case $1 in
 	pages)
-		install_with_apt chromium-headless-shell curl
+		install_with_apt chromium-headless-shell
 		install_node
 		;;
 	lint)
@@ -50,7 +50,7 @@ install_for() {
 		if $long; then
 			install_for pages
 			# Unlike apache2, apache2-bin has no service.
-			install_with_apt python3 openssl nginx caddy gdal-bin libvips-tools \
+			install_with_apt python3 curl openssl nginx caddy gdal-bin libvips-tools \
 				rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
 			install_with_conda traefik=3.7.1
 			install_with_conda oauth2-proxy=7.15.1
