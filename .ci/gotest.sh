@@ -38,6 +38,9 @@ go_test_twice() {
 	if go_test -run="$(any_of $1)" "${@:2}"; then
 		return
 	fi
+	if grep -qaE '^ *--- SKIP' "$scratch/$step.out"; then
+		return 1
+	fi
 	passed=$(awk '/^--- PASS: / { print $3 }' "$scratch/$step.out")
 	failed=$(grep -vxF "$passed" <<<"$1") # the step fails here if no single test is to blame
 	echo "REPEATING after a failure:" $failed

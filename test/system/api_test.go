@@ -20,8 +20,11 @@ import (
 // which are those that the template, the examples and the docs import.
 func listPublicPackages(t *testing.T) (dirs []string) {
 	const importPath = `"dongne/(internal|maelstrom|examples/photos)/[a-z0-9/]+"`
-	found := git.MustRun(t, "grep", "--no-index", "-ohE", importPath, "--",
+	found := queryGit("grep", "--no-index", "-ohE", importPath, "--",
 		"internal/project/testdata", "examples", "maelstrom/examples", "*.md")
+	if found == "" {
+		t.Fatal("git grep found no imports in the examples; is git installed?")
+	}
 	for quoted := range strings.FieldsSeq(found) {
 		dirs = append(dirs, strings.TrimPrefix(strings.Trim(quoted, `"`), "dongne/"))
 	}

@@ -3,19 +3,30 @@
 package system
 
 import (
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"dongne/internal/serve/servetest"
 )
 
-var git = &servetest.Process{Binary: "git"}
+// queryGit returns the trimmed output of a git command, which is empty if git finds nothing.
+func queryGit(args ...string) string {
+	out, _ := exec.Command("git", args...).Output()
+	return strings.TrimSpace(string(out))
+}
 
-// requireCommit skips the test if the checkout lacks a commit.
+// requireCommit stops the test if a commit does not exist. That is a failure if the checkout has
+// the full history.
 func requireCommit(t *testing.T, commit string) {
-	if git.Run(t, "cat-file", "-e", commit).Code != 0 {
-		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
+	if queryGit("cat-file", "-t", commit) == "commit" {
+		return
 	}
+	if queryGit("rev-parse", "--is-shallow-repository") == "false" {
+		t.Fatalf("CHANGELOG.md names the commit %s, which is not in the history", commit)
+	}
+	t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
 }
 
 // checkOutRelease extracts go.mod, go.sum, the directory internal and the given directories from a
@@ -25,7 +36,7 @@ func checkOutRelease(t *testing.T, commit string, dirs ...string) string {
 	source := t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
 	args := []string{"archive", "--output", archive, commit, "go.mod", "go.sum", "internal"}
-	git.MustRun(t, append(args, dirs...)...)
+	(&servetest.Process{Binary: "git"}).MustRun(t, append(args, dirs...)...)
 	(&servetest.Process{Binary: "tar"}).MustRun(t, "-xf", archive, "-C", source)
 	return source
 }

@@ -80,8 +80,9 @@ func checkPins(t *testing.T, file string, subjects []string, list lister) {
 		text := readFile(t, pinsDir+file) + missing.String()
 		testcheck.NoError(t, os.WriteFile(pinsDir+file, []byte(text), 0o644))
 	} else if missing.Len() > 0 {
-		t.Errorf("%s lacks the lines below. If %s was released without them, enter its commit in "+
-			"CHANGELOG.md. Otherwise run %s\n%s", pinsDir+file, version.Number, pinCommand, &missing)
+		t.Errorf("%s lacks the lines below. To pin them for %s, run %s. If they are newer than that "+
+			"release, enter its commit in CHANGELOG.md instead.\n%s",
+			pinsDir+file, version.Number, pinCommand, &missing)
 	}
 }
 
@@ -94,14 +95,23 @@ func TestReleasedCommits(t *testing.T) {
 	for _, release := range testrelease.All(t, ".") {
 		commits[release.Number] = release.Commit
 	}
-	requireCommit(t, testrelease.Last(t, ".").Commit)
-	head := git.MustRun(t, "rev-parse", "HEAD")
-	for _, heading := range releaseHeading.FindAllStringSubmatch(readFile(t, "CHANGELOG.md"), -1) {
+	last := testrelease.Last(t, ".")
+	requireCommit(t, last.Commit)
+	source := queryGit("show", last.Commit+":internal/version/version.go")
+	if !strings.Contains(source, `Number = "`+last.Number+`"`) {
+		t.Errorf("CHANGELOG.md has the commit %s for %s, but that commit has another version.Number",
+			last.Commit, last.Number)
+	}
+	changelog := readFile(t, "CHANGELOG.md")
+	head := queryGit("rev-parse", "HEAD")
+	for _, heading := range releaseHeading.FindAllStringSubmatch(changelog, -1) {
 		number := heading[1]
-		tagged := git.Run(t, "rev-parse", "--quiet", "--verify", "v"+number+"^{commit}").Stdout
-		inPreparation := number == version.Number && (tagged == "" || tagged == head)
+		tagged := queryGit("rev-parse", "--quiet", "--verify", "v"+number+"^{commit}")
+		inPreparation := number == version.Number && (tagged == "" || tagged == head) &&
+			strings.Contains(changelog, "| "+number+" | the current code |")
 		if commits[number] == "" && !inPreparation {
-			t.Errorf("%s is released; enter its commit in the table in CHANGELOG.md", number)
+			t.Errorf("CHANGELOG.md needs the row \"| %s | `HASH` |\", or \"| %[1]s | the current code |\" "+
+				"until that version is released", number)
 		}
 		if tagged != "" && !strings.HasPrefix(tagged, commits[number]) {
 			t.Errorf("CHANGELOG.md has the commit %s for %s, but its tag is at %s",
@@ -120,8 +130,8 @@ func TestReleasedData(t *testing.T) {
 			}
 			archive := p.subject + "/testdata/" + release.Commit + ".tar.gz"
 			_, err := os.Stat(archive)
-			users := git.Run(t, "grep", "--untracked", release.Commit, "--", p.subject+"/*_test.go")
-			if err != nil || users.Stdout == "" {
+			users := queryGit("grep", "--untracked", release.Commit, "--", p.subject+"/*_test.go")
+			if err != nil || users == "" {
 				t.Errorf("%s introduced format %s of %s; add its data as %s, and a test that opens it",
 					release.Number, p.item, p.subject, archive)
 			}
