@@ -3,9 +3,6 @@
 //
 //   - dongne's gateway, which verifies tokens itself, with and without a token.
 //   - nginx with auth_request to the auth service, and without authentication.
-//   - Two handlers that show the lowest possible cost with net/http, called floors (floor.go). The
-//     bare handler responds without an upstream, and the minimal proxy only writes the request and
-//     reads the response.
 //
 // The load comes from wrk, with one thread. Each connection waits for a response before it sends
 // the next request, so the request rates and percentiles describe a saturated proxy. The upstream
@@ -33,7 +30,6 @@ import (
 	"strings"
 
 	"dongne/bench/authserver"
-	"dongne/bench/proc"
 	"dongne/bench/report"
 )
 
@@ -53,13 +49,12 @@ type options struct {
 }
 
 func main() {
-	proc.RunIfChild(childVariable, serveHandler)
 	var o options
 	// By default, each measurement takes 5 seconds.
 	o.Register(5)
 	flag.IntVar(&o.connections, "connections", 64, "number of connections that wrk opens")
 	flag.StringVar(&o.systems, "only", "",
-		"comma-separated name prefixes of the systems to measure, such as ours,nginx,floor; "+
+		"comma-separated name prefixes of the systems to measure, such as ours,nginx; "+
 			"if unset, all are measured")
 	flag.Parse()
 	report.Main("gateway", o.Options, o.run)
@@ -75,7 +70,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	}
 	systems = slices.DeleteFunc(systems, func(s system) bool { return !o.selects(s.name) })
 	if len(systems) == 0 {
-		return fmt.Errorf("-only: %q matches no system; use ours, nginx or floor", o.systems)
+		return fmt.Errorf("-only: %q matches no system; use ours or nginx", o.systems)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

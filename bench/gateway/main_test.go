@@ -15,11 +15,6 @@ import (
 	"dongne/bench/report/reporttest"
 )
 
-func TestMain(m *testing.M) {
-	proc.RunIfChild(childVariable, serveHandler)
-	os.Exit(m.Run())
-}
-
 const wrkText = `Running 1s test @ http://127.0.0.1:1/
   1 threads and 64 connections
   Thread Stats   Avg      Stdev     Max   +/- Stdev
@@ -54,23 +49,25 @@ func TestParseWrk(t *testing.T) {
 	}
 }
 
-// skipWithoutWrk skips the test if wrk is not installed, except in CI, where wrk is required.
-func skipWithoutWrk(t *testing.T) {
+// skipWithoutPrograms skips the test if wrk or nginx is missing, except in CI, which requires both.
+func skipWithoutPrograms(t *testing.T) {
 	t.Helper()
-	if _, err := exec.LookPath("wrk"); err != nil && os.Getenv("CI") == "" {
-		t.Skip("apt-get install wrk")
+	for _, program := range []string{"wrk", "nginx"} {
+		if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "" {
+			t.Skip("apt-get install " + program)
+		}
 	}
 }
 
 func TestComparePrintsEveryGoal(t *testing.T) {
-	skipWithoutWrk(t)
+	skipWithoutPrograms(t)
 	o := options{Options: report.Options{Seconds: 1, Rounds: 1}, connections: 8}
 	reporttest.Run(t, o.run, "CPU per request, µs: ", "CPU per request ÷ nginx + auth_request: ",
 		"CPU per request ÷ nginx without authentication: ")
 }
 
 func TestMeasureRejectsBrokenProxies(t *testing.T) {
-	skipWithoutWrk(t)
+	skipWithoutPrograms(t)
 	ctx := t.Context()
 	dir := t.TempDir()
 	systems, authProgram, err := findSystems(ctx, dir)
@@ -96,8 +93,8 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 	}{
 		{"admits anonymous callers", starters[dongneAnonymous], "got status 200"},
 		{"has the wrong upstream", wrongUpstream, "a request with a token got status 404"},
-		{"calls no upstream", starters[floorBare], "not forwarded"},
-		{"sends no identity", starters[floorMinimal], "did not receive the caller's identity"},
+		{"ignores the path", startNginx("rewrite ^ /rooms break;"), "not forwarded"},
+		{"sends no identity", starters[nginxBare], "did not receive the caller's identity"},
 	} {
 		sys := system{name: test.name, authenticates: true, start: test.start}
 		_, err := measure(ctx, sys, t.TempDir(), auth, upstream, o)

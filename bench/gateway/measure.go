@@ -67,7 +67,7 @@ func measure(ctx context.Context, sys system, dir string, auth *authserver.Serve
 }
 
 // checkSystem returns an error if a system does not do the work that it is measured for. Every
-// system must send the complete response, and a proxy must forward requests without routePrefix.
+// system must send the complete response, and forward requests without routePrefix.
 func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens authserver.Tokens) error {
 	conn, err := load.DialHTTP(ctx, server.Addr)
 	if err != nil {
@@ -80,10 +80,6 @@ func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens au
 	}
 	if status != http.StatusOK || !bytes.Equal(body, responseBody) {
 		return fmt.Errorf("a request with a token got status %d and the body %q", status, body)
-	}
-	// The bare handler has no upstream, so there is no forwarding to check.
-	if sys.name == floorBare {
-		return nil
 	}
 
 	// The upstream responds to echoPath with the request line and the headers that it received.

@@ -10,10 +10,6 @@ import (
 	"dongne/bench/proc"
 )
 
-// maxIdleConns is the number of idle connections that a proxy may keep to a backend. The
-// configuration of nginx has the same number.
-const maxIdleConns = 256
-
 // backends holds the addresses, as host:port, of the servers that a proxy calls.
 type backends struct {
 	upstream, auth string
@@ -36,8 +32,6 @@ const (
 	dongneAnonymous = "ours (dongne), without a token"
 	nginxAuth       = "nginx + auth_request"
 	nginxBare       = "nginx, no authentication"
-	floorMinimal    = "floor: minimal net/http proxy"
-	floorBare       = "floor: bare net/http handler"
 )
 
 // findSystems builds the gateway and auth in dir. It returns the systems to measure, and the path
@@ -65,8 +59,6 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 			authenticates: true,
 			start:         startNginx(nginxAuthRequest),
 		},
-		{name: floorMinimal, start: startHandler(kindMinimal)},
-		{name: floorBare, start: startHandler(kindBare)},
 		{name: dongneAnonymous, start: startGateway(gateway, "optional")},
 		{name: nginxBare, skipReason: nginxSkipReason, start: startNginx("")},
 	}, auth, nil
