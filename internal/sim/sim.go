@@ -10,6 +10,7 @@
 package sim
 
 import (
+	"container/heap"
 	"hash/fnv"
 	"io"
 	"math/rand/v2"
@@ -44,7 +45,7 @@ func (w *World) Now() time.Duration { return w.now }
 // At schedules a call of action for the given time, or for now if that time has passed. Events with
 // the same time run in the order in which they were scheduled.
 func (w *World) At(at time.Duration, action func()) {
-	w.events.push(event{at: max(at, w.now), seq: w.next, action: action})
+	heap.Push(&w.events, &event{at: max(at, w.now), seq: w.next, action: action})
 	w.next++
 }
 
@@ -55,7 +56,7 @@ func (w *World) After(d time.Duration, action func()) { w.At(w.now+d, action) }
 // clock to that time.
 func (w *World) Run(until time.Duration) {
 	for len(w.events) > 0 && w.events[0].at <= until {
-		e := w.events.pop()
+		e := heap.Pop(&w.events).(*event)
 		w.now = e.at
 		e.action()
 	}
@@ -100,49 +101,21 @@ func (w *World) mixString(s string) {
 	w.mix(0xff) // marks the end of the string
 }
 
-// eventHeap is a binary min-heap of events. It does not use container/heap, which would convert
-// each event to an interface and so allocate on every push and pop.
-type eventHeap []event
+// eventHeap is a container/heap of events.
+type eventHeap []*event
 
-func (e *event) before(other *event) bool {
-	return e.at < other.at || (e.at == other.at && e.seq < other.seq)
+func (h eventHeap) Len() int      { return len(h) }
+func (h eventHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *eventHeap) Push(e any)   { *h = append(*h, e.(*event)) }
+
+func (h eventHeap) Less(i, j int) bool {
+	a, b := h[i], h[j]
+	return a.at < b.at || (a.at == b.at && a.seq < b.seq)
 }
 
-func (h *eventHeap) push(e event) {
-	events := append(*h, e)
-	i := len(events) - 1
-	// Sift up: move parents down until e is not earlier than its parent.
-	for ; i > 0 && e.before(&events[(i-1)/2]); i = (i - 1) / 2 {
-		events[i] = events[(i-1)/2]
-	}
-	events[i] = e
-	*h = events
-}
-
-func (h *eventHeap) pop() event {
-	events := *h
-	first, e := events[0], events[len(events)-1]
-	events[len(events)-1] = event{}
-	events = events[:len(events)-1]
-	if len(events) > 0 {
-		events.siftDown(e)
-	}
-	*h = events
-	return first
-}
-
-// siftDown replaces the root with e, and moves e down until the heap is ordered again.
-func (h eventHeap) siftDown(e event) {
-	i := 0
-	for child := 1; child < len(h); child = 2*i + 1 {
-		if child+1 < len(h) && h[child+1].before(&h[child]) {
-			child++
-		}
-		if e.before(&h[child]) {
-			break
-		}
-		h[i] = h[child]
-		i = child
-	}
-	h[i] = e
+func (h *eventHeap) Pop() any {
+	last := len(*h) - 1
+	e := (*h)[last]
+	*h = (*h)[:last]
+	return e
 }
