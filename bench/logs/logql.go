@@ -69,15 +69,7 @@ func (b *benchmark) runLogQLPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.Step("building VictoriaLogs")
-	peer := buildVictoria(ctx, b.Dir)
-	results := b.measureAll(ctx, []system{dongneSystem(b.program), peer}, d)
-	results.Table("ms of CPU time per dashboard query; every result is verified",
-		d.columns("cpu")...)
-	for _, q := range d.queries {
-		ratio := results.Ratio(dongneName, peer.name, q.name+" cpu")
-		b.Goal("dongne ÷ "+victoriaName+", CPU for LogQL with "+q.name, "≤", ratio, 1)
-	}
+	b.compareWithVictoria(ctx, d)
 	return nil
 }
 

@@ -115,15 +115,19 @@ func publicQueries(rareWord string) []*querySpec {
 	}
 }
 
-// runVictoriaPart measures dongne and VictoriaLogs on the same lines. The goal is that dongne needs
-// no more CPU time, disk or memory than VictoriaLogs. The disk space of dongne's journal is not
-// counted, because the journal holds only recent lines and does not grow with the number of stored
-// lines.
+// runVictoriaPart compares dongne and VictoriaLogs on public logs.
 func (b *benchmark) runVictoriaPart(ctx context.Context) error {
 	d, err := b.generatePublicDataset(ctx)
 	if err != nil {
 		return err
 	}
+	b.compareWithVictoria(ctx, d)
+	return nil
+}
+
+// compareWithVictoria measures both systems on d. The goal is that dongne needs no more CPU time,
+// disk or memory. dongne's journal is not counted, because it holds only recent lines.
+func (b *benchmark) compareWithVictoria(ctx context.Context, d *dataset) {
 	b.Step("building VictoriaLogs")
 	peer := buildVictoria(ctx, b.Dir)
 	results := b.measureAll(ctx, []system{dongneSystem(b.program), peer}, d)
@@ -137,5 +141,4 @@ func (b *benchmark) runVictoriaPart(ctx context.Context) error {
 	for _, q := range d.queries {
 		goal("CPU for "+q.name, q.name+" cpu")
 	}
-	return nil
 }
