@@ -1,6 +1,7 @@
-// Package memory reports how much memory a process can still use. It reads the files that Linux
-// provides, so it finds no limits on other systems. See proc_meminfo(5), proc_pid_limits(5), and
-// the kernel's Documentation/admin-guide/cgroup-v2.rst and cgroup-v1/memory.rst.
+// Package memory reports how much memory a process can still use, and its container's CPU limit. It
+// reads the files that Linux provides, so it finds no limits on other systems. See proc_meminfo(5),
+// proc_pid_limits(5), and the kernel's Documentation/admin-guide/cgroup-v2.rst and
+// cgroup-v1/memory.rst.
 //
 // Several functions take a file system called root. Pass os.DirFS("/"), except in tests.
 package memory
@@ -8,7 +9,6 @@ package memory
 import (
 	"io/fs"
 	"math"
-	"path"
 	"runtime"
 	"strconv"
 	"strings"
@@ -26,50 +26,6 @@ func Available(root fs.FS) int64 {
 		available = min(available, kiB<<10)
 	}
 	return available
-}
-
-// Container returns the smallest limit of the process's cgroups, and the smallest amount that is
-// left in any of them, in bytes.
-func Container(root fs.FS) (limit, available int64) {
-	limit, available = Unlimited, Unlimited
-	for line := range strings.Lines(readFile(root, "proc/self/cgroup")) {
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3) // id:controllers:path
-		if len(parts) != 3 || (parts[1] != "" && parts[1] != "memory") {
-			continue
-		}
-		// The limits of parent groups also apply, so walk up to the root group. This also handles
-		// containers. There, the listed path might exist only on the host, and the container's own
-		// group is mounted as the root group.
-		for group := path.Clean("/" + parts[2]); ; group = path.Dir(group) {
-			dir := path.Join("sys/fs/cgroup", parts[1], group)
-			groupLimit, used := readGroup(root, dir)
-			limit = min(limit, groupLimit)
-			available = min(available, max(0, groupLimit-used))
-			if group == "/" {
-				break
-			}
-		}
-	}
-	return limit, available
-}
-
-// readGroup returns the limit and the used bytes of the cgroup at dir. It supports
-// cgroups version 1 and version 2.
-func readGroup(root fs.FS, dir string) (limit, used int64) {
-	// Each version of cgroups has its own name for the file with the limit, and for the lines of
-	// memory.stat that count anonymous and shared memory.
-	for _, version := range []struct{ limit, anonymous, shared string }{
-		{limit: "memory.max", anonymous: "anon ", shared: "shmem "}, // version 2
-		{limit: "memory.limit_in_bytes", anonymous: "total_rss ", shared: "total_shmem "},
-	} {
-		limit := findNumber(readFile(root, path.Join(dir, version.limit)), "")
-		if limit > 0 && limit < 1<<62 { // version 1 represents "no limit" as a huge number
-			stat := readFile(root, path.Join(dir, "memory.stat"))
-			used := findNumber(stat, version.anonymous) + findNumber(stat, version.shared)
-			return limit, used
-		}
-	}
-	return Unlimited, 0
 }
 
 // DataLimit returns this process's RLIMIT_DATA in bytes, as set by ulimit -d or prlimit --data. A

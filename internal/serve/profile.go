@@ -107,12 +107,12 @@ type profiler struct {
 	recorder *trace.FlightRecorder // nil under normal load, so that it costs nothing
 }
 
-// startProfiler monitors the process's load in the background. The returned function stops the
-// profiler and waits for it.
-func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
+// startProfiler monitors the process's load in the background, against the container's limits. The
+// returned function stops the profiler and waits for it.
+func startProfiler(dir string, cpus float64, memoryBytes int64, log *slog.Logger) (stop func()) {
 	meter := loadMeter{
-		cpuLimit:    cmp.Or(limit.cpus, float64(runtime.GOMAXPROCS(0))),
-		memoryLimit: memoryLimit(limit.memory),
+		cpuLimit:    cmp.Or(cpus, float64(runtime.GOMAXPROCS(0))),
+		memoryLimit: memoryLimit(memoryBytes),
 	}
 	p := &profiler{dir: dir, log: log, read: meter.read}
 	ctx, cancel := context.WithCancel(context.Background())

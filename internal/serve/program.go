@@ -166,13 +166,15 @@ func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 		stdout = shipper
 	}
 	log := env.Logger(stdout)
-	limit := readCgroup(os.DirFS("/"))
-	limitBytes := setMemoryLimit(limit.memory, os.Getenv("GOMEMLIMIT"))
+	root := os.DirFS("/")
+	containerBytes, _ := memory.Container(root)
+	limitBytes := setMemoryLimit(containerBytes, os.Getenv("GOMEMLIMIT"))
 	if limitBytes > 0 {
 		log.Info("set the Go memory limit from the cgroup", "bytes", limitBytes)
-		go memory.Share(ctx, os.DirFS("/"), limit.memory-limitBytes)
+		go memory.Share(ctx, root, containerBytes-limitBytes)
 	}
-	stop := startProfiler(filepath.Join(getenv("DATA_DIR"), "profiles"), limit, log)
+	profileDir := filepath.Join(getenv("DATA_DIR"), "profiles")
+	stop := startProfiler(profileDir, memory.ContainerCPUs(root), containerBytes, log)
 	defer stop()
 	return Abortable(ctx, func(ctx context.Context) error { return p.Run(ctx, getenv, stdout) })
 }

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -10,67 +9,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
+
+	"dongne/internal/memory"
 
 	"github.com/google/go-cmp/cmp"
 )
-
-func TestReadCgroup(t *testing.T) {
-	file := func(s string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(s + "\n")} }
-	for name, tt := range map[string]struct {
-		root fs.FS
-		want cgroup
-	}{
-		"none": {fstest.MapFS{}, cgroup{}},
-		"v2": {fstest.MapFS{
-			"proc/self/cgroup":         file("0::/"),
-			"sys/fs/cgroup/memory.max": file("536870912"),
-			"sys/fs/cgroup/cpu.max":    file("150000 100000"),
-		}, cgroup{memory: 536870912, cpus: 1.5}},
-		"v2 without limits": {fstest.MapFS{
-			"proc/self/cgroup":         file("0::/"),
-			"sys/fs/cgroup/memory.max": file("max"),
-			"sys/fs/cgroup/cpu.max":    file("max 100000"),
-		}, cgroup{}},
-		"v2, the parent group has lower limits": {fstest.MapFS{
-			"proc/self/cgroup":                 file("0::/pod/app"),
-			"sys/fs/cgroup/pod/app/memory.max": file("2000"),
-			"sys/fs/cgroup/pod/memory.max":     file("1000"),
-			"sys/fs/cgroup/pod/app/cpu.max":    file("max 100000"),
-			"sys/fs/cgroup/pod/cpu.max":        file("50000 100000"),
-		}, cgroup{memory: 1000, cpus: 0.5}},
-		"v2, the path is the host's": {fstest.MapFS{
-			"proc/self/cgroup":         file("0::/kubepods/pod1/app"),
-			"sys/fs/cgroup/memory.max": file("1000"),
-		}, cgroup{memory: 1000}},
-		"v1": {fstest.MapFS{
-			"proc/self/cgroup": file(
-				"9:name=systemd:/\n4:memory:/docker/x\n2:cpu,cpuacct:/docker/x\n0::/"),
-			"sys/fs/cgroup/memory/memory.limit_in_bytes":          file("9223372036854771712"),
-			"sys/fs/cgroup/memory/docker/x/memory.limit_in_bytes": file("1000"),
-			"sys/fs/cgroup/cpu/docker/x/cpu.cfs_quota_us":         file("25000"),
-			"sys/fs/cgroup/cpu/docker/x/cpu.cfs_period_us":        file("100000"),
-			"sys/fs/cgroup/cpu/cpu.cfs_quota_us":                  file("-1"),
-			"sys/fs/cgroup/cpu/cpu.cfs_period_us":                 file("100000"),
-		}, cgroup{memory: 1000, cpus: 0.25}},
-		"garbage": {fstest.MapFS{
-			"proc/self/cgroup":         file("x\n0::/../../etc\n4:memory"),
-			"sys/fs/cgroup/memory.max": file("-5"),
-			"sys/fs/cgroup/cpu.max":    file("1"),
-		}, cgroup{}},
-	} {
-		if got := readCgroup(tt.root); got != tt.want {
-			t.Errorf("%s: readCgroup = %+v, want %+v", name, got, tt.want)
-		}
-	}
-}
 
 func TestSetMemoryLimit(t *testing.T) {
 	// A negative argument reads the limit without changing it.
 	before := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(before)
-	if got := setMemoryLimit(0, ""); got != 0 || debug.SetMemoryLimit(-1) != before {
+	if got := setMemoryLimit(memory.Unlimited, ""); got != 0 || debug.SetMemoryLimit(-1) != before {
 		t.Errorf("setMemoryLimit without a container limit = %d, want 0 and no change", got)
 	}
 	if got := setMemoryLimit(1<<40, "1GiB"); got != 0 || debug.SetMemoryLimit(-1) != before {
@@ -80,7 +30,7 @@ func TestSetMemoryLimit(t *testing.T) {
 	if got := setMemoryLimit(10<<40, ""); got != want || debug.SetMemoryLimit(-1) != want {
 		t.Errorf("setMemoryLimit(10 TiB) = %d, runtime has %d; want %d", got, debug.SetMemoryLimit(-1), int64(want))
 	}
-	if got := memoryLimit(0); got != want {
+	if got := memoryLimit(memory.Unlimited); got != want {
 		t.Errorf("memoryLimit without a container's = %d, want the runtime's %d", got, int64(want))
 	}
 }
