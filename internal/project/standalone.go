@@ -31,7 +31,9 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 	}
 	name := path.Base(versionSuffix.ReplaceAllString(modulePath, ""))
 	files := fileSet{}
-	files.put("go.mod", fmt.Sprintf("module %s\n\ngo %s\n", modulePath, standaloneGo))
+	// Without the patch number, an older Go tries to download a toolchain that does not exist
+	// (https://go.dev/issue/62278).
+	files.put("go.mod", fmt.Sprintf("module %s\n\ngo %s.0\n", modulePath, standaloneGo))
 	err := files.addRenamed(embedded, gateway.StandaloneExample, name)
 	if err != nil {
 		return fmt.Errorf("this program was built without the standalone example: %w", err)

@@ -36,8 +36,9 @@ func TestStandaloneNeedsNoCheckout(t *testing.T) {
 		if err := runNew(args, fakeStarter, io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if got := readFile(t, dir+"/go.mod"); !strings.HasPrefix(got, "module example.com/hello/v2\n") {
-			t.Errorf("go.mod = %q, want the module example.com/hello/v2", got)
+		const wantGoMod = "module example.com/hello/v2\n\ngo 1.26.0\n"
+		if got := readFile(t, dir+"/go.mod"); got != wantGoMod {
+			t.Errorf("go.mod = %q, want %q", got, wantGoMod)
 		}
 		if got := readFile(t, dir+"/.github/workflows/ci.yml"); got != "# hello\n" {
 			t.Errorf("ci.yml = %q, want the example's name replaced with hello", got)

@@ -29,7 +29,7 @@ type templateData struct {
 	*plan
 	Name         string // the name of the repository and the image
 	First        service
-	GoVersion    string
+	GoVersion    string // without the patch number, so that the image gets security fixes
 	HasStore     bool
 	RuntimeFiles []string
 	Pages        []string // the paths of the pages in docs
@@ -42,7 +42,7 @@ type templateData struct {
 const copyVersion = "0.0.0"
 
 var (
-	goDirective  = regexp.MustCompile(`(?m)^go (\S+)`)
+	goDirective  = regexp.MustCompile(`(?m)^go (\d+\.\d+)`)
 	nonNameChars = regexp.MustCompile(`[^a-z0-9]+`)
 )
 
