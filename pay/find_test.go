@@ -218,7 +218,8 @@ func TestStatementLines(t *testing.T) {
 		}
 
 		// The CSV statement has a header, the opening balance, four entries and the closing
-		// balance.
+		// balance. Its times are in the account's zone, which is the process's by default.
+		ana.Patch("/accounts/ana", `{"utc_offset":"+00:00"}`).Want(200)
 		statement := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00",
 			"Accept", "text/csv").Want(200)
 		rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(statement.Body, "\uFEFF"))).ReadAll()

@@ -680,19 +680,33 @@ type unwrapper struct{ http.ResponseWriter }
 func (u unwrapper) Unwrap() http.ResponseWriter { return u.ResponseWriter }
 
 // Each idle stream receives one heartbeat per period, and a corked stream receives none.
-func TestHeartbeat(t *testing.T) {
+func TestHeartbeat(t *testing.T) { forEachSocketType(t, testHeartbeat) }
+
+func testHeartbeat(t *testing.T, cfg Config) {
 	clock := newManualClock()
-	fx := newFixture(t, Config{clock: clock, Heartbeat: heartbeatGroups * time.Second})
+	cfg.clock, cfg.Heartbeat = clock, heartbeatGroups*time.Second
+	fx := newFixture(t, cfg)
+	var conns []*Conn
 	var clients []*testClient
 	for range 3 {
-		_, client := fx.start("a")
+		conn, client := fx.start("a")
+		conns = append(conns, conn)
 		clients = append(clients, client)
+	}
+	hasQueuedData := func(c *Conn) bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return len(c.queue) > 0
 	}
 	corked, corkedClient := fx.open("a")
 	for range 2 * heartbeatGroups {
+		// A portable socket writes in the background, and gets no heartbeat until it has finished.
+		testwait.Eventually(t, "the queues are empty", func() bool {
+			return !slices.ContainsFunc(conns, hasQueuedData)
+		})
 		clock.advance(time.Second)
 	}
-	clock.advance(time.Second) // returns once the earlier heartbeats are written
+	clock.advance(time.Second) // returns once the earlier heartbeats are written or queued
 	for _, c := range clients {
 		c.wantBytes(":\n\n:\n\n")
 	}

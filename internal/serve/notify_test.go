@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"crypto/rand"
 	"io"
 	"net"
 	"os"
@@ -16,10 +17,11 @@ import (
 // The service manager is notified when the service is ready and when it stops. Child processes do
 // not inherit the socket.
 func TestServiceManagerIsNotified(t *testing.T) {
-	sockets := []string{filepath.Join(t.TempDir(), "notify")}
+	t.Chdir(t.TempDir()) // a socket's path is limited to about 100 bytes, so use a relative one
+	sockets := []string{"notify"}
 	if runtime.GOOS == "linux" {
 		// A name that starts with "@" is in Linux's abstract namespace.
-		sockets = append(sockets, "@"+t.TempDir())
+		sockets = append(sockets, "@"+rand.Text())
 	}
 	for _, socket := range sockets {
 		manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})

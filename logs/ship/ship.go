@@ -81,7 +81,11 @@ type Store interface {
 // under an index name, as in POST /{index}/_search.
 func Routes(dest Store, keys Keys, searchRoutes map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: dest, keys: keys, now: time.Now}
-	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: dest.Check} }
+	return h.routes(searchRoutes)
+}
+
+func (h *handlers) routes(searchRoutes map[string]serve.Handler) map[string]serve.Handler {
+	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: h.store.Check} }
 	bulk := h.newHandler(h.bulk, writeBulkFailure)
 	document := h.newHandler(h.singleDocument, writeBulkFailure)
 	routes := elasticRoutes(bulk, document, searchRoutes)

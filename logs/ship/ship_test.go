@@ -17,6 +17,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
@@ -93,8 +94,11 @@ func (m *memoryStore) wantLines(t testing.TB, want ...string) {
 func newHandler(t testing.TB, dest Store, keys Keys, authURL string, logged io.Writer) http.Handler {
 	t.Helper()
 	getenv := serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] })
+	// The clock is fixed, because it supplies the year of a syslog time.
+	now := func() time.Time { return time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC) }
+	h := &handlers{store: dest, keys: keys, now: now}
 	handler, err := serve.New(t.Context(), getenv, logged,
-		serve.Service{Name: "logs", Routes: Routes(dest, keys, nil)})
+		serve.Service{Name: "logs", Routes: h.routes(nil)})
 	testcheck.NoError(t, err)
 	return handler
 }

@@ -139,6 +139,9 @@ func (o *Options) setDefaults() {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	if o.Catalog.Now == nil {
+		o.Catalog.Now = o.Now
+	}
 	if o.findCandidates == nil {
 		o.findCandidates = (*split.BlockView).Find
 	}
