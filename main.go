@@ -95,6 +95,8 @@ func main() {
 		},
 		AcceptsArgs: true,
 		Log:         console,
+		// Only the services mark their development data, each in its own subdirectory.
+		IsDevelopment: func(func(string) string) bool { return false },
 		Run: func(ctx context.Context, getenv func(string) string, _ io.Writer) error {
 			return run(ctx, getenv, catalog, console)
 		},

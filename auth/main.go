@@ -77,6 +77,8 @@ func main() {
 		Vars:     vars,
 		Run:      run,
 		Commands: []serve.Command{backup.Command("auth", vars, node.NewCounter())},
+		// Auth has no AUTH_URL. The gateway and every production setup give it an ISSUER.
+		IsDevelopment: func(getenv func(string) string) bool { return getenv("ISSUER") == "" },
 	}.Main()
 }
 

@@ -163,7 +163,7 @@ func (a *Archive) open() (err error) {
 			return err
 		}
 	}
-	a.lock, err = disk.Lock(filepath.Join(a.Dir, "LOCK"), 0o600)
+	a.lock, err = disk.LockWithPID(filepath.Join(a.Dir, "LOCK"))
 	if err != nil {
 		return err
 	}

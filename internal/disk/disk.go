@@ -8,9 +8,11 @@
 package disk
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,6 +23,31 @@ import (
 // ErrLocked means that a file is locked by another process, or through another open file in this
 // process.
 var ErrLocked = errors.New("another process has it open")
+
+// LockWithPID is like Lock, but also writes this process's ID into the file. If the file is already
+// locked, it returns the result of LockedError.
+func LockWithPID(path string) (*os.File, error) {
+	f, err := Lock(path, 0o600)
+	if errors.Is(err, ErrLocked) {
+		return nil, LockedError(path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Truncate(0); err == nil {
+		fmt.Fprintln(f, os.Getpid()) // only for messages, so a full disk is not an error
+	}
+	return f, nil
+}
+
+// LockedError returns ErrLocked, with the process ID that LockWithPID has written to path, if any.
+func LockedError(path string) error {
+	holder, _ := os.ReadFile(path) // fails on Windows, where the file is locked
+	if len(holder) == 0 {
+		return ErrLocked
+	}
+	return fmt.Errorf("%w (process %s)", ErrLocked, bytes.TrimSpace(holder))
+}
 
 // IsFull reports whether an error means that the disk or the user's quota has no space left.
 func IsFull(err error) bool {

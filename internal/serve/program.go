@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,7 +13,9 @@ import (
 	"syscall"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/memory"
+	"dongne/internal/subprocess"
 )
 
 // A RunFunc runs a service until ctx is canceled. It reads its settings from getenv (see Env) and
@@ -44,18 +47,22 @@ type Program struct {
 	AcceptsArgs bool
 	// Log receives the log lines. The default is standard output.
 	Log io.Writer
+	// IsDevelopment reports whether the settings select development mode; see DevelopmentMarker. By
+	// default they do if AUTH_URL is unset.
+	IsDevelopment func(getenv func(string) string) bool
 }
 
 // Main runs the command that the arguments name, or else the service, and exits. It also
 // handles -h and -version.
 //
 // The first SIGINT, SIGTERM or SIGHUP cancels the context of Run. A second one, at least half a
-// second later, exits immediately with code 1. Otherwise the exit code is 0 if Run returns nil, 1
-// if it returns an error or calls [Abort], and 2 for an unknown argument. An error is printed as one
-// line.
+// second later, exits immediately with code 1. So does the exit of the gateway that started the
+// service. Otherwise the exit code is 0 if Run returns nil, 1 if it returns an error or calls
+// [Abort], and 2 for an unknown argument. An error is printed as one line.
 //
-// Main also sets up three process-wide features:
+// Main also sets up these process-wide features:
 //
+//   - It maintains the [DevelopmentMarker] in DATA_DIR.
 //   - It sets the Go memory limit from the cgroup (see memory.Share), unless GOMEMLIMIT is set.
 //   - It writes profiles to DATA_DIR/profiles when CPU or memory use stays high.
 //   - It starts a Shipper that sends the log to LOGS_URL, if that is set.
@@ -130,19 +137,33 @@ func (p Program) runService(stdout, stderr io.Writer) int {
 		awaitSignals(signals, cancel)
 		close(secondSignal)
 	}()
+	parentExited := subprocess.WatchParent()
 	result := make(chan error, 1)
 	go func() { result <- p.runProcess(ctx, stdout) }()
 	select {
 	case err := <-result:
 		if err != nil {
-			fmt.Fprintln(stderr, strings.ReplaceAll(err.Error(), "\n", "; "))
+			fmt.Fprintln(stderr, strings.ReplaceAll(err.Error(), "\n", "; ")+remedy(err))
 			return 1
 		}
 		return 0
 	case <-secondSignal:
 		fmt.Fprintln(stderr, "received a second signal; exiting immediately")
 		return 1
+	case <-parentExited:
+		return 1 // print nothing, because only the parent read this process's output
 	}
+}
+
+// remedy returns the advice to append to err if a directory or a port is in use, and otherwise "".
+func remedy(err error) string {
+	switch {
+	case errors.Is(err, disk.ErrLocked):
+		return "; stop that process, or set DATA_DIR to another directory"
+	case errors.Is(err, syscall.EADDRINUSE):
+		return "; stop the process that uses the port, or choose a free port with that setting"
+	}
+	return ""
 }
 
 // awaitSignals calls cancel at the first signal and returns at the second. It ignores signals within
@@ -176,5 +197,10 @@ func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	profileDir := filepath.Join(getenv("DATA_DIR"), "profiles")
 	stop := startProfiler(profileDir, memory.ContainerCPUs(root), containerBytes, log)
 	defer stop()
+	isDevelopment := getenv("AUTH_URL") == ""
+	if p.IsDevelopment != nil {
+		isDevelopment = p.IsDevelopment(getenv)
+	}
+	ctx = withDevelopmentMarker(ctx, getenv("DATA_DIR"), isDevelopment, log)
 	return Abortable(ctx, func(ctx context.Context) error { return p.Run(ctx, getenv, stdout) })
 }

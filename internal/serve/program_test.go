@@ -6,10 +6,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,6 +20,8 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/subprocess"
+	"dongne/internal/testutil/testcheck"
 	"dongne/internal/testutil/testwait"
 )
 
@@ -24,6 +29,9 @@ func TestMain(m *testing.M) { servetest.Main(m, main) }
 
 // main runs a service with one route, whose handler never returns.
 func main() {
+	if script := os.Getenv("PARENT_OF"); script != "" {
+		runParent(script)
+	}
 	run := func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 		stuck := func(w http.ResponseWriter, r *http.Request) error {
 			serve.Logger(r.Context()).Info("stuck")
@@ -32,6 +40,17 @@ func main() {
 		return serve.Run(ctx, getenv, stdout, serve.Service{Routes: map[string]serve.Handler{"GET /stuck": stuck}})
 	}
 	serve.Program{About: "child: a service", Run: run}.Main()
+}
+
+// runParent starts a script as the gateway starts a service, and never returns.
+func runParent(script string) {
+	runtime.LockOSThread()
+	os.Unsetenv("PARENT_OF")
+	process, err := subprocess.Exec(script, os.Environ(), os.Stdout, os.Stderr)
+	if err == nil {
+		err = process.Wait()
+	}
+	log.Fatal("the script has exited: ", err)
 }
 
 func child(t *testing.T, env ...string) *servetest.Process {
@@ -60,6 +79,38 @@ func TestProcessExitsImmediatelyAtSecondSignal(t *testing.T) {
 	})
 	if code := p.Wait(t); code != 1 || p.Stderr() != "received a second signal; exiting immediately\n" {
 		t.Errorf("exit code %d, want 1 and the reason", code)
+	}
+}
+
+// Linux kills only the parent's direct child, which is a shell here. The service must therefore
+// notice the exit by itself, as on other systems, even while a request is stuck.
+func TestProcessExitsWithItsParent(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "service")
+	text := "#!/bin/sh\n\"$SERVICE\"\nexit\n"
+	testcheck.NoError(t, os.WriteFile(script, []byte(text), 0o700))
+	parent := child(t, "PARENT_OF="+script, "SERVICE="+os.Args[0])
+	parent.Start(t)
+	ended := make(chan error)
+	go func() {
+		_, err := http.Get(parent.URL() + "/stuck")
+		ended <- err
+	}()
+	parent.AwaitLog(t, "stuck")
+	parent.Signal(t, syscall.SIGKILL)
+	if err := testwait.Receive(t, "the end of the request", ended); err == nil {
+		t.Error("the request got a response, want a closed connection")
+	}
+}
+
+// A service that was not started by the gateway ignores its standard input. That includes one that
+// has inherited the gateway's variable without its pipe.
+func TestProcessIgnoresStandardInput(t *testing.T) {
+	withPipe, withVariable := child(t), child(t, "DONGNE_WATCH_STDIN=true")
+	withPipe.Stdin = strings.NewReader("")
+	for _, p := range []*servetest.Process{withPipe, withVariable} {
+		p.Start(t)
+		p.Client(t).Get("/health").Want(200)
+		p.End(t)
 	}
 }
 

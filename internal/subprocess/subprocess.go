@@ -1,5 +1,5 @@
-// Package subprocess starts and stops child processes, each in its own process group. On Linux, a
-// child does not outlive its parent. Start with [Exec].
+// Package subprocess starts and stops child processes, each in its own process group, and makes
+// them exit with their parent. Start with [Exec].
 package subprocess
 
 import (
@@ -24,12 +24,17 @@ type Process struct {
 // Exec starts the program at path with the environment env. It gets its own process group, so that
 // Ctrl-C in a terminal reaches only the parent.
 //
-// On Linux, the kernel kills the child when the thread that called Exec exits, so even a killed
-// parent leaves no orphan. The caller must therefore keep that thread alive with
-// runtime.LockOSThread while the process runs.
+// Even a killed parent leaves no orphan, if the child calls [WatchParent]. On Linux, the kernel also
+// kills any child when the thread that called Exec exits. The caller must therefore keep that thread
+// alive with runtime.LockOSThread while the process runs.
 func Exec(path string, env []string, stdout, stderr io.WriteCloser) (*Process, error) {
 	cmd := exec.Command(path)
 	cmd.Env = env
+	cmd.Env = append(cmd.Environ(), watchVariable+"=true")
+	// cmd holds the other end of the pipe, and closes it after the child has exited.
+	if _, err := cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	cmd.WaitDelay = outputWait
 	group, err := Start(cmd)

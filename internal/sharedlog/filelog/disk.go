@@ -1,9 +1,6 @@
 package filelog
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -79,20 +76,10 @@ func (d directory) list() ([]string, error) {
 
 func (d directory) syncDir() error { return disk.SyncDir(d.path) }
 
-// lock locks a file and writes this process's ID into it. Another process that fails to get the
-// lock includes that ID in its error message.
 func (d directory) lock(name string) (io.Closer, error) {
-	path := filepath.Join(d.path, name)
-	f, err := disk.Lock(path, 0o600)
-	if errors.Is(err, disk.ErrLocked) {
-		holder, _ := os.ReadFile(path) // only for the message; fails on Windows, where the file is locked
-		return nil, fmt.Errorf("%w (process %s)", err, bytes.TrimSpace(holder))
-	}
+	f, err := disk.LockWithPID(filepath.Join(d.path, name))
 	if err != nil {
-		return nil, err
-	}
-	if err := f.Truncate(0); err == nil {
-		fmt.Fprintln(f, os.Getpid())
+		return nil, err // returning f would wrap a nil pointer in a non-nil interface
 	}
 	return f, nil
 }
