@@ -40,10 +40,7 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 	}
 	users := d.logIn(ctx) // while the other services start
 	defer d.logOut(ctx, users)
-	for _, backend := range d.Supervised {
-		// Check the service directly, because g.Ready caches its results.
-		AwaitReady(ctx, func(ctx context.Context) error { return backend.Ready(ctx, nil) })
-	}
+	d.awaitServices(ctx)
 	if AwaitReady(ctx, g.Ready) != nil {
 		return
 	}
@@ -58,9 +55,31 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 			d.log.Warn("cannot create the demo chat room", "error", err)
 		}
 	}
-	d.Console.Announce(d.welcomeText(users, g.backends, g.router.docsPath()))
+	d.Console.Announce(d.welcomeText(users, g.backends, g.router.docsPath()) +
+		d.explainDemo(g.config.backends))
 	if err := d.loadDemo(ctx, users, g.backends); err != nil && ctx.Err() == nil {
 		d.log.Warn("cannot create all of the demo data", "error", err)
+	}
+}
+
+// awaitServices waits until all supervised services are ready, or ctx is canceled. That can take
+// forever if a service keeps exiting, so it reports each such service once, with the gateway's URL.
+func (d *Development) awaitServices(ctx context.Context) {
+	reported := map[*Backend]bool{}
+	reportFailures := func() {
+		for _, b := range d.Supervised {
+			if _, state := b.Address(); state == Restarting && !reported[b] {
+				reported[b] = true
+				d.Console.Announce(fmt.Sprintf("  waiting for %s, which has exited; correct the error "+
+					"that it has logged, or use the other services at %s\n", b.Name, d.url()))
+			}
+		}
+	}
+	for _, b := range d.Supervised {
+		AwaitReady(ctx, func(ctx context.Context) error {
+			reportFailures()
+			return b.Ready(ctx, nil) // ask the service, because Gateway.Ready caches its results
+		})
 	}
 }
 
@@ -88,7 +107,7 @@ func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPa
 	}
 	text.WriteString("try first:\n")
 	shown := 0
-	home := slices.IndexFunc(services, func(b *Backend) bool { return b.info.home })
+	home := slices.IndexFunc(services, isHome)
 	if home >= 0 && len(users) > 1 {
 		fmt.Fprintf(&text, "  %s/        %s; use the account %s\n",
 			d.url(), services[home].info.summary, users[1].Login.Login)

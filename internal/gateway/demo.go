@@ -16,15 +16,17 @@ import (
 )
 
 // createDemoRoom creates a group room in which the two sample neighbors greet each other, so that chat
-// has something to show. It does nothing if either of them already has a room.
+// has something to show. It does nothing if either of them already has a room, except in a new
+// installation, where such a room is from development mode.
 func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser) error {
+	isNew := d.isFirstStart && d.isDemoPending()
 	for _, user := range []*demoUser{minji, junho} {
 		var rooms struct{ Items []any }
 		if user.loginErr != nil {
 			return user.loginErr
 		}
 		err := user.send(ctx, d.Chat, "GET", "/rooms", nil, &rooms)
-		if err != nil || len(rooms.Items) > 0 {
+		if err != nil || len(rooms.Items) > 0 && !isNew {
 			return err
 		}
 	}
@@ -50,42 +52,23 @@ func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser
 // response to line 2.
 const demoFile = "demo.txt"
 
-// demoPendingFile is an empty file in DATA_DIR that exists until the demoFile has been sent.
-const demoPendingFile = "sample-data-pending"
-
 var idReference = regexp.MustCompile(`\$[0-9]+`)
-
-// planDemo creates the demoPendingFile in a new installation, and removes it if a setting rules
-// out sample data. Call it before the loginsFile is created.
-func (d *Development) planDemo(hasSampleUsers bool) error {
-	pending := filepath.Join(d.Dir, demoPendingFile)
-	wanted, _ := strconv.ParseBool(cmp.Or(lookupEnv(d.Environ, "DEMO"), "true"))
-	if !wanted || !hasSampleUsers || lookupEnv(d.Environ, "ISSUER") != "" {
-		return os.RemoveAll(pending)
-	}
-	_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
-	if err == nil || d.hasData(authName) || d.hasUserData() {
-		return nil
-	}
-	if err := os.MkdirAll(d.Dir, 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(pending, nil, 0o600)
-}
 
 // loadDemo sends the home service's demoFile if it is pending. After an interruption or an outage,
 // it stays pending for the next start.
 func (d *Development) loadDemo(ctx context.Context, users []*demoUser, backends []*Backend) error {
-	pending := filepath.Join(d.Dir, demoPendingFile)
-	home := slices.IndexFunc(backends, func(b *Backend) bool { return b.info.home })
-	if _, err := os.Stat(pending); err != nil || home < 0 || len(users) < 3 {
+	home := slices.IndexFunc(backends, isHome)
+	if !d.isDemoPending() || home < 0 || len(users) < 3 {
 		return nil
 	}
 	err := runDemoRequests(ctx, filepath.Join(backends[home].Dir, demoFile), users, backends)
 	if errors.Is(err, errUnavailable) {
 		return fmt.Errorf("%w; the next start will continue", err)
 	}
-	return errors.Join(err, os.Remove(pending))
+	if err != nil {
+		err = fmt.Errorf("%w; to get all of it, %s", err, startAgain)
+	}
+	return errors.Join(err, os.Remove(filepath.Join(d.Dir, demoPendingFile)))
 }
 
 // runDemoRequests sends the requests in a file, if it exists, and stops at the first failure. Each

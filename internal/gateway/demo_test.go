@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dongne/internal/serve"
 )
 
 func TestSampleDataAcrossStarts(t *testing.T) {
@@ -77,6 +79,61 @@ func TestSampleDataAcrossStarts(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFirstStartExplainsMissingSampleData(t *testing.T) {
+	const marked = "/" + serve.DevelopmentMarker
+	for _, c := range []struct {
+		files, setting, off string
+		want                string // the reason, or "" for no explanation
+		wantPending         bool
+		wantUserIDs         string
+	}{
+		{wantPending: true},
+		{files: "chat/log chat" + marked + " auth/realm auth" + marked, wantPending: true},
+		{files: "geo/LOCK logs/LOCK", wantPending: true},
+		{files: "chat/log chat" + marked + " pay/log",
+			want: "data/pay already has data", wantUserIDs: "generated-if-empty"},
+		{files: "market/journal", want: "data/market already has data", wantUserIDs: "generated-if-empty"},
+		{files: "auth/realm", want: "data/auth already has data"},
+		{files: loginsFile, want: "data/" + loginsFile + " already has data"},
+		{files: "auth/realm gateway/log"},
+		{setting: "DEMO=0", want: "DEMO is 0"},
+		{setting: "SEED=[]", want: "SEED is set"},
+		{setting: "ISSUER=https://a.test", want: "ISSUER is set"},
+		{setting: "AUTH_URL=https://a.test", off: "auth", want: "AUTH_URL is set"},
+		{setting: "SEED=[]", files: "gateway/log"},
+		{setting: "SEED=[]", files: "gateway/log " + demoPendingFile, want: "SEED is set"},
+		{off: "auth", want: "auth is disabled"},
+		{off: "market", want: "market is not running", wantPending: true},
+		{off: "market", files: "gateway/log " + demoPendingFile, wantPending: true},
+	} {
+		t.Chdir(t.TempDir())
+		for _, file := range append(strings.Fields(c.files), "../market/"+demoFile) {
+			file = filepath.Join("data", file)
+			check(t, os.MkdirAll(filepath.Dir(file), 0o700))
+			check(t, os.WriteFile(file, nil, 0o600))
+		}
+		auth, market := newTestBackend("auth", ""), newTestBackend("market", "info:\n  x-home: true\n")
+		all := []*Backend{auth, market}
+		d := &Development{Dir: "data", Auth: auth, Environ: []string{c.setting}}
+		for _, b := range all {
+			b.Off = b.Name == c.off
+			if !b.Off {
+				d.Supervised = append(d.Supervised, b)
+			}
+		}
+		check(t, d.planDemo())
+		reason, _, _ := strings.Cut(d.explainDemo(all), "\n  to get it, ")
+		reason = strings.TrimPrefix(reason, "no sample data, because ")
+		if reason != c.want || d.isDemoPending() != c.wantPending || d.userIDs("") != c.wantUserIDs {
+			t.Errorf("reason %q, pending %v, USER_IDS %q; want %+v",
+				reason, d.isDemoPending(), d.userIDs(""), c)
+		}
+		if got := d.explainDemo([]*Backend{auth}); got != "" {
+			t.Errorf("without a service that has sample data, the explanation is %q, want none", got)
+		}
 	}
 }
 

@@ -46,6 +46,8 @@ type Development struct {
 	gatewayBackend *Backend // tracks the gateway's own address
 	binDir         string   // contains the services' binaries
 	logins         []Login
+	isFirstStart   bool                // no gateway has run in Dir before
+	demoNote       string              // says why planDemo has ruled out sample data, if that is news
 	appHosts       []string            // the host names of the routes
 	clientSecrets  map[*Backend]string // for the services that need OAuth tokens of their own
 	supervisors    []*Supervisor

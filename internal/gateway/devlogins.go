@@ -66,7 +66,7 @@ func newPassword() string {
 // gateway does not start auth, or if SEED lists other users.
 func (d *Development) prepareLogins() error {
 	hasSampleUsers := slices.Contains(d.Supervised, d.Auth) && lookupEnv(d.Environ, "SEED") == ""
-	err := d.planDemo(hasSampleUsers)
+	err := d.planDemo()
 	if err == nil && hasSampleUsers {
 		d.logins, err = DevLogins(d.Dir)
 	}

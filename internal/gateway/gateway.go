@@ -65,6 +65,9 @@ const (
 	processPattern = "POST /peer/" + processQueryName
 )
 
+// ownDir is the subdirectory of DATA_DIR with the gateway's own data.
+const ownDir = "gateway"
+
 // maxSyncWait is how long a starting gateway delays requests while it waits for its peers.
 const maxSyncWait = 2 * time.Second
 
@@ -161,7 +164,7 @@ func (g *Gateway) newSessions() *Sessions {
 // openControl opens the node that stores kill switches and releases and replicates them to peers.
 func openControl(ctx context.Context, config *Config, logger *slog.Logger) (*control.Node, error) {
 	options := control.Options{
-		Dir:    filepath.Join(config.dir, "gateway"),
+		Dir:    filepath.Join(config.dir, ownDir),
 		Rand:   config.rng,
 		Logger: logger,
 	}

@@ -3,16 +3,13 @@ package gateway
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
 	"dongne/internal/edge"
 	"dongne/internal/gossip"
 	"dongne/internal/peer"
@@ -147,46 +144,4 @@ func (c *Config) scheme() string {
 		return "https"
 	}
 	return "http"
-}
-
-// CheckResources fails if one of the gateway's ports is taken or DATA_DIR is not writable. Call it
-// before the services are built, which takes minutes the first time.
-func (c *Config) CheckResources() error {
-	// Each value is an address to test. Its key is the start of the error message if that address
-	// is not available.
-	addrs := map[string]string{
-		"HOST and PORT": net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT")),
-		"ADMIN_ADDR: want a free host:port, or off": c.adminAddr,
-		"DEBUG_ADDR": c.env.String("DEBUG_ADDR"),
-	}
-	if port := c.env.String("AUTH_PORT"); port != "" && c.env.String("AUTH_URL") == "" {
-		addrs["AUTH_PORT"] = net.JoinHostPort("127.0.0.1", port)
-	}
-	for errorPrefix, addr := range addrs {
-		if addr == "" {
-			continue
-		}
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			return fmt.Errorf("%s: %w", errorPrefix, err)
-		}
-		l.Close()
-	}
-	// On a full disk, the services must still start, to serve reads and to delete old data.
-	if err := checkWritable(c.dir); err != nil && !disk.IsFull(err) {
-		return fmt.Errorf("DATA_DIR: %w", err)
-	}
-	return nil
-}
-
-// checkWritable creates dir if necessary, and tests that a file can be created in it.
-func checkWritable(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(dir, "writable-")
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Close(), os.Remove(f.Name()))
 }

@@ -1,11 +1,17 @@
 package gateway
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/internal/disk"
 )
 
 // The error names every invalid setting and every port that is in use, before anything is opened or
@@ -57,6 +63,38 @@ func TestInvalidSettings(t *testing.T) {
 		if files, _ := os.ReadDir(config.dir); len(files) > 0 {
 			t.Errorf("with %q, DATA_DIR contains %v after the check, want nothing", environ, files)
 		}
+	}
+}
+
+func TestDataInUse(t *testing.T) {
+	for _, c := range []struct {
+		lock, environ string
+		heldFor       time.Duration
+		wantError     bool
+	}{
+		{lock: "chat/log/LOCK", heldFor: time.Hour, wantError: true},
+		{lock: "chat/LOCK", heldFor: time.Hour, wantError: true},
+		{lock: "gateway/log/LOCK", heldFor: time.Hour, wantError: true},
+		{lock: "chat/log/LOCK", heldFor: time.Second},
+		{lock: "chat/log/LOCK", heldFor: time.Hour, environ: "CHAT_URL=http://chat.test"},
+		{lock: "chat/history/shard-0/LOCK", heldFor: time.Hour},
+		{lock: "minichat/LOCK", heldFor: time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			catalog := Catalog{Backends: []*Backend{newTestBackend("chat", "")}}
+			config, err := readTestConfig(t, catalog, c.environ)
+			check(t, err)
+			path := filepath.Join(config.dir, c.lock)
+			check(t, os.MkdirAll(filepath.Dir(path), 0o700))
+			lock, err := disk.LockWithPID(path)
+			check(t, err)
+			defer lock.Close()
+			release := time.AfterFunc(c.heldFor, func() { lock.Close() })
+			defer release.Stop()
+			if err := config.CheckResources(); errors.Is(err, disk.ErrLocked) != c.wantError {
+				t.Errorf("CheckResources() = %v, want %+v", err, c)
+			}
+		})
 	}
 }
 

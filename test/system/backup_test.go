@@ -94,10 +94,7 @@ func TestMissingAuthData(t *testing.T) {
 	signUp := func(service, login, wantID string) {
 		t.Helper()
 		g := launch(t, binary, service, "DATA_DIR="+dir)
-		c := g.awaitUp()
-		account := map[string]string{"login": login, "password": "five grey herons wade"}
-		c.Post("/auth/signup", account).Want(202)
-		c.Post("/auth/login", account).WantText(`"user":"` + wantID)
+		wantNewID(g.awaitUp(), login, wantID)
 		g.stop()
 	}
 	signUp("chat", "olga", "olga")

@@ -1,0 +1,101 @@
+package gateway
+
+// This file decides whether an installation gets sample data, and explains why if it does not.
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+)
+
+// demoPendingFile is an empty file in DATA_DIR that exists until the demoFile has been sent.
+const demoPendingFile = "sample-data-pending"
+
+// startAgain is the advice for an installation that will never get sample data.
+const startAgain = "start with a new DATA_DIR"
+
+// planDemo creates the demoPendingFile in a new installation, and removes it if a setting rules
+// out sample data. Call it before the loginsFile and the gateway's own data are created.
+func (d *Development) planDemo() error {
+	d.isFirstStart = !d.hasRealData(ownDir)
+	pending := filepath.Join(d.Dir, demoPendingFile)
+	wasPending := d.isDemoPending()
+	if setting := d.settingAgainstDemo(); setting != "" {
+		if d.isFirstStart || wasPending {
+			d.demoNote = describeNoDemo(setting, "change that, and "+startAgain)
+		}
+		return os.RemoveAll(pending)
+	}
+	if wasPending {
+		return nil
+	}
+	if path := d.findEarlierData(); path != "" {
+		if d.isFirstStart {
+			d.demoNote = describeNoDemo(path+" already has data", startAgain)
+		}
+		return nil
+	}
+	if err := os.MkdirAll(d.Dir, 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(pending, nil, 0o600)
+}
+
+func (d *Development) isDemoPending() bool { return exists(filepath.Join(d.Dir, demoPendingFile)) }
+
+// settingAgainstDemo describes a setting that rules out sample data. It returns "" if there is none.
+func (d *Development) settingAgainstDemo() string {
+	demo := cmp.Or(lookupEnv(d.Environ, "DEMO"), "true")
+	if wanted, _ := strconv.ParseBool(demo); !wanted {
+		return "DEMO is " + demo
+	}
+	for _, name := range []string{"SEED", "ISSUER", "AUTH_URL"} {
+		if lookupEnv(d.Environ, name) != "" {
+			return name + " is set"
+		}
+	}
+	if !slices.Contains(d.Supervised, d.Auth) {
+		return "auth is disabled"
+	}
+	return ""
+}
+
+// findEarlierData returns a path that shows that the installation is not new, or "".
+func (d *Development) findEarlierData() string {
+	for _, name := range append(d.servicesWithUserIDs(), authName) {
+		if d.hasRealData(name) {
+			return filepath.Join(d.Dir, name)
+		}
+	}
+	if logins := filepath.Join(d.Dir, loginsFile); exists(logins) {
+		return logins
+	}
+	return ""
+}
+
+// explainDemo returns the lines of the welcome text that say why this start loads no sample data. It
+// returns "" if no service has sample data, or if an earlier start has explained it.
+func (d *Development) explainDemo(services []*Backend) string {
+	i := slices.IndexFunc(services, isHome)
+	if i < 0 || !exists(filepath.Join(services[i].Dir, demoFile)) {
+		return ""
+	}
+	if home := services[i]; home.Off && d.isFirstStart && d.isDemoPending() {
+		return describeNoDemo(home.Name+" is not running", "include "+home.Name+" in a later start")
+	}
+	return d.demoNote
+}
+
+func describeNoDemo(reason, remedy string) string {
+	return fmt.Sprintf("no sample data, because %s\n  to get it, %s\n", reason, remedy)
+}
+
+func isHome(b *Backend) bool { return b.info.home }
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

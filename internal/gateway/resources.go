@@ -1,0 +1,105 @@
+package gateway
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"dongne/internal/disk"
+)
+
+// maxLockWait is how long a start waits for a data directory that is in use. The services of a
+// gateway that was just killed need a moment to exit.
+const maxLockWait = 3 * time.Second
+
+// CheckResources fails if one of the gateway's ports is taken, if DATA_DIR is not writable, or if
+// another process uses the data of the gateway or of a service that it will start. Call it before
+// the services are built, which takes minutes the first time.
+func (c *Config) CheckResources() error {
+	if err := c.checkPorts(); err != nil {
+		return err
+	}
+	// On a full disk, the services must still start, to serve reads and to delete old data.
+	if err := checkWritable(c.dir); err != nil && !disk.IsFull(err) {
+		return fmt.Errorf("DATA_DIR: %w", err)
+	}
+	err := c.checkLocks()
+	for start := time.Now(); err != nil && time.Since(start) < maxLockWait; {
+		time.Sleep(readyPollInterval)
+		err = c.checkLocks()
+	}
+	return err
+}
+
+// checkPorts returns an error for each address on which the gateway or auth could not listen.
+func (c *Config) checkPorts() error {
+	var errs []error
+	check := func(setting, addr string) {
+		if addr == "" {
+			return
+		}
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", setting, err))
+			return
+		}
+		l.Close()
+	}
+	check("HOST and PORT", net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT")))
+	check("ADMIN_ADDR: want a free host:port, or off", c.adminAddr)
+	check("DEBUG_ADDR", c.env.String("DEBUG_ADDR"))
+	if port := c.env.String("AUTH_PORT"); port != "" && c.env.String("AUTH_URL") == "" {
+		check("AUTH_PORT", net.JoinHostPort("127.0.0.1", port))
+	}
+	return errors.Join(errs...)
+}
+
+// checkWritable creates dir if necessary, and tests that a file can be created in it.
+func checkWritable(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, "writable-")
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
+}
+
+// checkLocks fails if another process uses the data of the gateway or of a supervised service.
+func (c *Config) checkLocks() error {
+	if err := checkUnlocked(filepath.Join(c.dir, ownDir)); err != nil {
+		return err // another gateway is running, so do not list its services too
+	}
+	var errs []error
+	for _, b := range c.backends {
+		if b.supervised && !b.Off {
+			errs = append(errs, checkUnlocked(filepath.Join(c.dir, b.Name)))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkUnlocked returns disk.ErrLocked if a process holds a file named LOCK in a service's data
+// directory, or in one of its logs. It ignores the deeper locks of history files, because processes
+// on a shared store can share those directories. It leaves all other errors to the service.
+func checkUnlocked(dir string) error {
+	logLocks, _ := fs.Glob(os.DirFS(dir), "*/LOCK") // the pattern is valid
+	for _, name := range slices.Concat([]string{"LOCK"}, logLocks) {
+		f, err := os.Open(filepath.Join(dir, name))
+		if err != nil {
+			continue
+		}
+		err = disk.TryLockShared(f)
+		f.Close()
+		if errors.Is(err, disk.ErrLocked) {
+			return fmt.Errorf("cannot use %s: %w", dir, disk.LockedError(f.Name()))
+		}
+	}
+	return nil
+}
