@@ -46,7 +46,8 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	port := cmp.Or(getenv("PORT"), "8000")
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, port))
 	if err != nil {
-		return fmt.Errorf("cannot use HOST=%q and PORT=%q: %w", host, port, err)
+		return fmt.Errorf("cannot use HOST=%q and PORT=%q: %w; stop any process on that port, or set PORT",
+			host, port, err)
 	}
 
 	log := slog.New(slog.NewJSONHandler(stdout, nil))

@@ -479,7 +479,7 @@ func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
 	}
 	if conn, err := net.Dial("unix", path); err == nil {
 		conn.Close()
-		return nil, fmt.Errorf("DATA_DIR: another process is using %s", dir)
+		return nil, fmt.Errorf("DATA_DIR: another process is using %s; stop it, or set DATA_DIR", dir)
 	}
 	os.Remove(path) // A process that was killed leaves its socket behind.
 	listener, err := net.Listen("unix", path)
@@ -571,7 +571,7 @@ func serve(ctx context.Context, getenv func(string) string, log *slog.Logger, ro
 	host := cmp.Or(getenv("HOST"), "127.0.0.1")
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, cmp.Or(getenv("PORT"), defaultPort)))
 	if err != nil {
-		return fmt.Errorf("cannot use HOST and PORT: %w", err)
+		return fmt.Errorf("cannot use HOST and PORT: %w; stop any process on that port, or set PORT", err)
 	}
 	server := &http.Server{
 		Handler:      newMux(log, routes),
