@@ -2,7 +2,7 @@
 // platform, and a Debian package with systemd units for each Linux architecture. The binaries are
 // static, and the build is reproducible: the same commit and Go version produce identical files.
 //
-//	go run ./deploy        # in the repository root; writes to dist/
+// Run "go run ./deploy" in the repository root. It writes to dist/.
 //
 // Start reading at buildRelease. The file formats are in archive.go and debian.go.
 package main

@@ -5,14 +5,18 @@
 // line. The harness starts several nodes, delivers their messages, partitions the network between
 // them, and checks the replies that clients received.
 //
-// Some typical commands:
+// These commands check chat and pay under partitions, test your node as real processes, simulate a
+// built-in node in virtual time, and test the complete pay service under faults:
 //
-//	maelstrom check                                  # check chat and pay under partitions
-//	maelstrom test -w broadcast --bin ./node         # test your node as real processes
-//	maelstrom sim -w broadcast --seeds 1-1000        # simulate a built-in node in virtual time
-//	maelstrom services -w pay --nemesis partition    # test the complete pay service under faults
-//	maelstrom serve                                  # browse the reports of past runs
-//	maelstrom doc kafka                              # show a workload's requests and replies
+//	maelstrom check
+//	maelstrom test -w broadcast --bin ./node
+//	maelstrom sim -w broadcast --seeds 1-1000
+//	maelstrom services -w pay --nemesis partition
+//
+// These let you browse the reports of past runs, and show a workload's requests and replies:
+//
+//	maelstrom serve
+//	maelstrom doc kafka
 //
 // Run maelstrom -h to list all commands. Package cli implements them, and
 // docs/maelstrom-internals.md describes the other packages.

@@ -287,8 +287,8 @@ func (p *plan) report(w io.Writer, files fileSet) {
 	if len(p.notes) > 0 {
 		fmt.Fprintf(w, "\n%s\n", strings.Join(p.notes, "\n"))
 	}
-	fmt.Fprintf(w, "\nNext:\n\n  cd %s\n", quoteForShell(p.Dir))
-	fmt.Fprintln(w, `  # first commit the unchanged copy; see "Updates" in README.md`)
+	fmt.Fprintln(w, "\nFirst commit the unchanged copy (see \"Updates\" in its README.md). Then run:")
+	fmt.Fprintf(w, "\n  cd %s\n", quoteForShell(p.Dir))
 	fmt.Fprintf(w, "  go test ./...\n  go run %s\n", mainPackage)
 }
 

@@ -28,9 +28,11 @@ maelstrom doc WORKLOAD shows a workload's requests and replies.
   maelstrom services -w pay --store postgres --shards 3 --nemesis partition
 
 `,
-	"analyze": `  maelstrom analyze              # the newest run
+	"analyze": `  maelstrom analyze
   maelstrom analyze -t store/echo/latest
   maelstrom analyze --history history.edn -w txn-list-append --consistency-models serializable
+
+Without -t or --history, the command analyzes the newest run.
 
 `,
 }
