@@ -119,7 +119,7 @@ func TestDocumentedRsyslogConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	const firstLine, port = `module(load="omelasticsearch")`, `serverport="8086"`
-	_, documented, _ := strings.Cut(string(docs), "```\n"+firstLine)
+	_, documented, _ := strings.Cut(string(docs), "```text\n"+firstLine)
 	documented, _, _ = strings.Cut(documented, "```")
 	if !strings.Contains(documented, port) {
 		t.Fatalf("docs/logs-clients.md has no rsyslog configuration with %s", port)

@@ -102,6 +102,7 @@ func (s student) fork(t *testing.T) student {
 
 // follow performs the step that a block describes, depending on the block's kind and text:
 //   - A block without a kind has commands to run.
+//   - A text block only shows output.
 //   - A diff is applied to the block's file.
 //   - Go code that starts with "package main" replaces the file.
 //   - Other Go code is appended to the file.
@@ -111,6 +112,8 @@ func (s student) follow(t *testing.T, b block) {
 	switch {
 	case b.kind == "":
 		s.runCommands(t, b.text)
+		return
+	case b.kind == "text":
 		return
 	case b.kind == "diff":
 		text = applyDiff(t, readText(t, s.dir, b.file), b.text)
