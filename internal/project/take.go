@@ -292,9 +292,9 @@ func (p *plan) report(w io.Writer, files fileSet) {
 	fmt.Fprintf(w, "  go test ./...\n  go run %s\n", mainPackage)
 }
 
-// quoteForShell quotes text, if necessary, so that a POSIX shell reads it as one literal word.
+// quoteForShell quotes text, if necessary, so that sh or zsh reads it as one literal word.
 func quoteForShell(text string) string {
-	if !strings.ContainsAny(text, " \t\n'\"\\$`&|;<>()*?[]{}#!~") {
+	if !strings.ContainsAny(text, " \t\n'\"\\$`&|;<>()*?[]{}#!~=") {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"

@@ -140,7 +140,7 @@ async function loadOlderLines() {
 // most similar search that has results. That search has either another time range or another query.
 function showNoResults({ read: interpretation, nearest }) {
   if (!criteria.q && !nearest) {
-    const command = `curl ${new URL('ingest', location)} -d '{"level":"info","msg":"hello"}'`;
+    const command = `curl '${new URL('ingest', location)}' -d '{"level":"info","msg":"hello"}'`;
     $('end').replaceChildren(make('p', {}, t('noLines')), make('code', {}, command));
     return;
   }

@@ -101,4 +101,5 @@ func shellQuote(args ...string) string {
 	return strings.Join(words, " ")
 }
 
-var shellSafe = regexp.MustCompile(`^[-\w./,:=+@%]+$`)
+// shellSafe matches a word that needs no quotes. zsh replaces =NAME with the path of a program.
+var shellSafe = regexp.MustCompile(`^[-\w./,:+@%][-\w./,:=+@%]*$`)
