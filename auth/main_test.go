@@ -24,6 +24,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sse"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testwait"
 )
 

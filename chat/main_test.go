@@ -8,6 +8,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 
 	"github.com/google/go-cmp/cmp"
 )

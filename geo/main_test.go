@@ -19,6 +19,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testwait"
 )
 

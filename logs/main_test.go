@@ -14,6 +14,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/logs/alert"
 	"dongne/logs/ship"
 	"dongne/logs/topic"

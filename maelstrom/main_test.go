@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // These are the exit codes that the package comment documents.

@@ -10,6 +10,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/search/elastic"
 	"dongne/search/geo"
 	"dongne/search/node"

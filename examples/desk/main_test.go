@@ -19,6 +19,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // TestRoutes checks that openapi.yaml and the route table have the same routes.

@@ -13,6 +13,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // newHandler returns the service's handler, which increments the given counter for each upstream

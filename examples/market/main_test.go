@@ -16,6 +16,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testwait"
 )
 

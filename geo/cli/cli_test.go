@@ -13,6 +13,7 @@ import (
 
 	"dongne/internal/terminal"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // run runs a command line with GEO_URL set to url.

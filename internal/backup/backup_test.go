@@ -14,6 +14,7 @@ import (
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 
 	"github.com/google/go-cmp/cmp"
 )

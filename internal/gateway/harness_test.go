@@ -22,6 +22,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testhttp"
 	"dongne/internal/testutil/testnet"
 	"dongne/internal/testutil/testwait"

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // chdirToCheckout changes to a temporary checkout with the given files. It adds a go.mod unless the

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testhttp"
 )
 

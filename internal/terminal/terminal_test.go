@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // Flags can appear anywhere. An argument that only looks like a flag is a positional argument or a

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // dropResponse is a special value in fakeService.faults. The service stores the batch, and then

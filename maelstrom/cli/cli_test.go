@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // runCommand runs a command line in this process, and returns its output. It stops the test unless

@@ -21,6 +21,7 @@ import (
 
 	"dongne/internal/terminal"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/search/api"
 )
 

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 const builder = "go.opentelemetry.io/collector/cmd/builder@v0.165.0"

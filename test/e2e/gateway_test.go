@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testwait"
 
 	"github.com/chromedp/chromedp"

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/internal/testutil/testwait"
 )
 

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // noUsers is a setting that keeps auth from creating the development users. It is for tests that do

@@ -18,6 +18,7 @@ import (
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // A gatedBucket counts its reads, and blocks them until the channel gate is closed.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/journal"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // The total is still there when the journal is opened again.
