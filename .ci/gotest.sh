@@ -78,3 +78,13 @@ find_files() {
 	globs=$(go list -tags=system -f "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}/$2{{end}}" ./...)
 	grep -lE "$1" ${globs//"$PWD"/.}
 }
+
+# export_invalid_settings gives every documented setting an invalid value, so that a test fails if it
+# uses the developer's settings; see internal/testutil/testenv. It leaves out HOME, and the variable
+# that would direct such a test to the metadata address of ECS.
+export_invalid_settings() {
+	local name
+	for name in $(grep -oP '^\| `\K[A-Z][A-Z0-9_]+' docs/settings.md | grep -vE '^HOME$|RELATIVE_URI'); do
+		export "$name=::invalid"
+	done
+}

@@ -7,6 +7,7 @@ PATH=$scratch/bin:$scratch/dynalite/node_modules/.bin:$PATH
 
 # install_for STEP installs the programs that a step needs.
 install_for() {
+	install_with_apt tzdata # without it, Go ignores TZ
 	case $1 in
 	pages)
 		install_with_apt chromium-headless-shell

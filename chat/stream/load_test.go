@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,7 +89,7 @@ func TestOrderUnderLoad(t *testing.T) {
 			})
 		}
 		// Only the poller limits the kernel's buffer. Without that limit, no socket might fill up.
-		if !cfg.portable && runtime.GOOS == "linux" {
+		if fx.hub.poll != nil {
 			testwait.Eventually(t, "a socket is full", anySocketFull)
 		}
 		close(published)
