@@ -97,6 +97,55 @@ func TestStoredExpiry(t *testing.T) {
 	services.awaitNotices(t, "junho", id, "expires-soon(junho) expired(junho)")
 }
 
+// TestStoredReverts opens the data of release 0.5.0, which has format 4. Minji reserved a chair for
+// junho at 8000, and then lowered its price to 7000 and removed a photo. Junho paid, and pay was
+// restored from an older backup. Another seller, hana, was deleted. All that is in the snapshot.
+// The log repeats it with a lamp and the seller bora. Chat and photos got none of their messages.
+func TestStoredReverts(t *testing.T) {
+	services := newStubs(t)
+	p := start(t, servetest.Stored(t, "testdata/c12b911c.tar.gz"), services.URL, nil)
+	p.market.db.ReadLocal(func(s *state) {
+		got := state{People: s.People, Gone: s.Gone, Positions: s.Positions, ByTransfer: s.ByTransfer}
+		want := state{
+			People:    map[string]bool{"minji": true, "hana": true, "bora": true},
+			Gone:      map[string]string{"hana": people.Deleted, "bora": people.Deleted},
+			Positions: map[string]string{"auth": "29-1798671804000", "pay": "6~ec654e59"},
+			ByTransfer: map[string]string{
+				"tr_06hcicc2ks0000000030": "ca7c7929b6ce1836",
+				"tr_06hciccprs000000003g": "7c982e3f9ad08b47",
+			},
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("the state differs (-want +got):\n%s", diff)
+		}
+	})
+	photo := func(digit string) string { return "/photos/photos/" + strings.Repeat(digit, 32) }
+	services.awaitRequests(t,
+		"PUT "+photo("b")+"/uploaders/minji/hidden market",
+		"PUT "+photo("d")+"/uploaders/minji/hidden market")
+
+	for _, want := range []struct{ id, title, photo, created, erasedID string }{
+		{"ca7c7929b6ce1836", "chair", photo("a"), "2026-12-30T23:03:14.666572733Z", "50a508db495b4ea3"},
+		{"7c982e3f9ad08b47", "lamp", photo("c"), "2026-12-30T23:03:20.610792137Z", "0066b47950ac1cb7"},
+	} {
+		path := "/listings/" + want.id
+		p.As("junho").Get(path).WantText(
+			`"seller":"minji","title":"`+want.title+`","text":"Like new","price":7000,"category":"home"`,
+			`"photos":["`+want.photo+`"],"lon":127.053,"lat":37.05,"status":"reserved","region":"역삼동"`,
+			`"created_at":"`+want.created+`","lifted_at":"`+want.created+`","version":6`,
+			`"reservation":{"buyer":"junho","price":7000}`)
+		if l := p.market.listing(want.id); l.Purchase.Buyer != "" || len(l.TimedOut) != 1 {
+			t.Errorf("the %s is %+v, want only a purchase that can still resume", want.title, l)
+		}
+		if l := p.market.listing(want.erasedID); l.Status != deleted || l.Text != "" {
+			t.Errorf("the listing of a deleted seller is %+v, want it deleted and erased", l)
+		}
+		p.As("junho").Post(path+"/purchase", `{"price":7000}`).Want(200)
+		services.awaitNotices(t, "junho", want.id, "reserved-for-you(junho) price-changed "+
+			"reserved-for-you(junho) paid(junho) payment-reverted(junho) paid(junho)")
+	}
+}
+
 // The first start replays a release's journal, and the second loads a snapshot.
 func TestStoredSurvivesSnapshot(t *testing.T) {
 	down := httptest.NewServer(http.NotFoundHandler()) // the outbox keeps its messages
