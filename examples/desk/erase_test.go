@@ -58,6 +58,37 @@ func TestDeletedUserIsErased(t *testing.T) {
 	}
 }
 
+// TestStoredErasure opens the data of release 0.5.0, which has format 2. Hana's question was decided,
+// minji reported one of hana's messages, and hana was deleted. All that is in the snapshot. The log
+// repeats it with bora, and has a second decision that was rejected.
+func TestStoredErasure(t *testing.T) {
+	s := start(t, map[string]string{
+		"DATA_DIR":    servetest.Stored(t, "testdata/c12b911c.tar.gz"),
+		"GATEWAY_URL": newFakeServices(t).URL,
+	})
+	s.desk.db.ReadLocal(func(s *state) {
+		if want := "29-1798671804000"; s.Position != want || len(s.Cases) != 4 || len(s.Trail) != 6 {
+			t.Errorf("the state has the position %q, %d cases and %d steps; want %q, 4 and 6",
+				s.Position, len(s.Cases), len(s.Trail), want)
+		}
+	})
+	admin := s.As("admin")
+	for _, want := range []struct{ user, question, at, report, message string }{
+		{"hana", "/cases/1", "2026-12-30T23:03:17.753166175Z", "/cases/2", "m1"},
+		{"bora", "/cases/3", "2026-12-30T23:03:23.782428605Z", "/cases/4", "m2"},
+	} {
+		admin.Get(want.question).WantText(
+			`"kind":"question","by":"`+want.user+`","at":"`+want.at+`","values":{}`,
+			`"state":"decided","operator":"admin","decision":"Because."`,
+			`"do":"report"`, `"do":"decide","note":"Because."`)
+		admin.Get(want.report).WantText(`"kind":"harassment","by":"minji"`,
+			`"values":{"message":"r1/`+want.message+`","reason":"spam","text":"Help me"},"state":"open"`,
+			`"from":"`+want.user+`","text":"nobody asked you"`)
+		// The decision erases the evidence only if the desk still knows that the user is deleted.
+		admin.Post(want.report+"/steps", `{"do":"decide","note":"Muted."}`).WantText(`"copies":{}`)
+	}
+}
+
 func TestOwnerOf(t *testing.T) {
 	for _, resource := range []string{
 		`{"seller":"junho"}`, `{"fields":{"seller":"junho","from":"market"}}`, `{"from":"junho"}`,
