@@ -89,6 +89,10 @@ var storedReviews = map[string][]string{
 		`{"id":"1","by":"minji","text":"snapshot","created_at":"2026-12-29T22:15:28.097047741Z",`,
 		`{"id":"3","by":"junho","text":"log","created_at":"2026-12-29T22:15:30.131155758Z",`,
 	},
+	"c12b911c": { // its log also has outcome records, and a rejected deletion of item 1
+		`{"id":"1","by":"minji","text":"snapshot","created_at":"2026-12-30T23:01:29.931994845Z",`,
+		`{"id":"3","by":"junho","text":"log","created_at":"2026-12-30T23:01:30.102705894Z",`,
+	},
 }
 
 // checkStoredReviews runs a release's generated service on data that it wrote in that release. The

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -132,6 +133,31 @@ func TestStoredReleaseList(t *testing.T) {
 	if !strings.Contains(got, "{snapshot} 5") || !strings.Contains(got, "{log} 4") {
 		t.Errorf("state after the upgrade = %s, want the items with 5 and 4 stars", got)
 	}
+}
+
+// In the data of release 0.5.0, the snapshot has the notes 1 and 2. The log deletes note 1, fails to
+// delete note 9, and adds note 3. Its outcome records must stop a program that decides otherwise.
+func TestStoredOutcomes(t *testing.T) {
+	stored := func() env { return env{"DATA_DIR": servetest.Stored(t, "testdata/c12b911c.tar.gz")} }
+	for want, result := range map[string]error{
+		"was accepted, but this program rejects it": errNoNote,
+		"was rejected, but this program accepts it": nil,
+	} {
+		config := correctConfig()
+		config.Apply = func(*notes, time.Time, edit) (int, error) { return 0, result }
+		openFails(t, stored(), config, want)
+	}
+
+	db := open(t, stored(), correctConfig())
+	if _, err := db.Propose(t.Context(), edit{Add: &note{Text: "later"}}); err != nil {
+		t.Fatal(err)
+	}
+	want := map[int]note{2: {"snapshot", 5}, 3: {"log", 4}, 4: {"later", 0}}
+	db.ReadLocal(func(n *notes) {
+		if !maps.Equal(n.Items, want) {
+			t.Errorf("the notes are %v, want %v", n.Items, want)
+		}
+	})
 }
 
 func TestConvertOfAMissingValue(t *testing.T) {
