@@ -1,0 +1,161 @@
+//go:build system
+
+package starters
+
+// The directory testdata/STARTER has two files for each release that introduced a stored format.
+// COMMIT.tar.gz is a data directory that the released starter wrote. COMMIT.json has the responses
+// that it gave with that data, just before it stopped.
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
+)
+
+// firstRelease is the commit of release 0.5.0, which introduced the starters.
+const firstRelease = "c12b911c"
+
+func unpackStored(t *testing.T, service string) (dir string) {
+	t.Helper()
+	return servetest.Stored(t, "testdata/mini"+service+"/"+firstRelease+".tar.gz")
+}
+
+// startStored starts a starter on the directory from unpackStored, and repeats the recorded
+// requests. The responses must be the same, except that they may have more fields.
+func startStored(t *testing.T, service, dir string) *servetest.Process {
+	t.Helper()
+	var exchanges []struct {
+		User, Method, Path, Key string
+		Body                    any
+		Status                  int
+		Response                json.RawMessage
+	}
+	readJSONFile(t, "testdata/mini"+service+"/"+firstRelease+".json", &exchanges)
+	p := startStarter(t, service, "DATA_DIR="+dir)
+	for _, want := range exchanges {
+		c := p.Client(t).As(want.User)
+		got := c.Do(want.Method, want.Path, want.Body, "Idempotency-Key", want.Key).Want(want.Status)
+		if subsetDiff(string(want.Response), got.Body) != "" {
+			t.Errorf("%v\nwant the body %s", got, want.Response)
+		}
+	}
+	return p
+}
+
+func readJSONFile(t *testing.T, name string, value any) {
+	t.Helper()
+	data, err := os.ReadFile(name)
+	testcheck.NoError(t, err)
+	testcheck.NoError(t, json.Unmarshal(data, value))
+}
+
+// restart stops and starts a starter, and returns a client for its new port.
+func restart(t *testing.T, p *servetest.Process) servetest.Client {
+	t.Helper()
+	p.End(t)
+	p.Start(t)
+	return p.Client(t)
+}
+
+// The journal has the signing key, and the users admin and minji. Minji has refreshed one session,
+// and logged out of another. The archive also has their refresh tokens, in tokens.json.
+func TestAuthStored(t *testing.T) {
+	dir := unpackStored(t, "auth")
+	var tokens struct{ Previous, Current, Revoked string }
+	readJSONFile(t, filepath.Join(dir, "tokens.json"), &tokens)
+	extendSessions(t, filepath.Join(dir, "journal"))
+	p := startStored(t, "auth", dir)
+
+	c := p.Client(t)
+	authLogIn(c, "admin")
+	authLogIn(c, "minji")
+	c.Post("/login", authCredentials("minji", "another long phrase")).Want(401)
+	authTokens{Refresh: tokens.Revoked}.refresh(c, 400)
+	retried := authTokens{Refresh: tokens.Previous}.refresh(c, 200)
+	if retried.Refresh != tokens.Current {
+		t.Errorf("a repeated refresh returned %s, want %s", retried.Refresh, tokens.Current)
+	}
+	next := retried.refresh(c, 200)
+
+	c = restart(t, p)
+	c.Bearer(next.refresh(c, 200).Access).Get("/userinfo").WantBody(`{"sub":"minji"}`)
+}
+
+// extendSessions moves the expiry of the stored sessions from 2027 to 9027, because a test cannot
+// set a starter's clock back.
+func extendSessions(t *testing.T, journal string) {
+	t.Helper()
+	data, err := os.ReadFile(journal)
+	testcheck.NoError(t, err)
+	var extended []byte
+	for line := range strings.Lines(string(data)) {
+		_, record, _ := strings.Cut(strings.TrimSpace(line), " ")
+		record = strings.Replace(record, `"Expires":"2027-`, `"Expires":"9027-`, 1)
+		extended = fmt.Appendf(extended, "%08x %s\n", crc32.ChecksumIEEE([]byte(record)), record)
+	}
+	testcheck.NoError(t, os.WriteFile(journal, extended, 0o600))
+}
+
+// The journal has two rooms and three messages, from three origins: two runs of this node, and a
+// peer.
+func TestChatStored(t *testing.T) {
+	p := startStored(t, "chat", unpackStored(t, "chat"))
+	type page struct{ Items []struct{ ID, Text string } }
+	junho := p.Client(t).As("junho")
+	messages := "/rooms/" + servetest.Decode[page](junho.Get("/rooms")).Items[0].ID + "/messages"
+	junho.Post(messages, `{"text":"Deal"}`).Want(201)
+
+	got := servetest.Decode[page](restart(t, p).As("minji").Get(messages).Want(200)).Items
+	if len(got) != 4 || got[3].Text != "Deal" {
+		t.Errorf("the messages are %v, want the three stored ones and then the new one", got)
+	}
+}
+
+// The journal has three accounts, a rejected transfer and two successful ones. The recording
+// retries all six requests. The rejection must stay, although minji now has the money.
+func TestPayStored(t *testing.T) {
+	p := startStored(t, "pay", unpackStored(t, "pay"))
+	const transfer = `{"from":"acct_minji:KRW","to":"shop","amount":{"amount":"7000","currency":"KRW"}}`
+	p.Client(t).As("minji").Post("/transfers", transfer, "Idempotency-Key", "rest").
+		Want(201).WantText(`"id":"tr_6"`)
+	restart(t, p).As("junho").Get("/accounts/shop").WantText(`"amount":"10000"`)
+}
+
+// The journal has a replaced listing, a deleted one, one without a price, and one that is free.
+func TestSearchStored(t *testing.T) {
+	p := startStored(t, "search", unpackStored(t, "search"))
+	p.Client(t).As("admin").Put("/documents/helmet", `{"title":"자전거 헬멧","region":"mapo"}`).Want(200)
+	restart(t, p).As("minji").Get("/search?q=자전거").WantText(`"id":"bike"`, `"id":"helmet"`)
+}
+
+// The first file has two short lines, and 18 long ones that fill it. The second file has a line
+// that is older than all of them.
+func TestLogsStored(t *testing.T) {
+	p := startStored(t, "logs", unpackStored(t, "logs"))
+	p.Client(t).As("admin").Post("/ingest", `{"msg":"appended"}`).Want(200)
+
+	admin := restart(t, p).As("admin")
+	admin.Get("/search?q=appended").WantText(`"id":"21"`)
+	padding := `"padding":"` + strings.Repeat("x", 60_000) + `"`
+	if got := strings.Count(admin.Get("/search").Want(200).Body, padding); got != 18 {
+		t.Errorf("a search returned %d long lines, want 18", got)
+	}
+}
+
+// The journal has two uploads, whose IDs and names are in different properties. The second one has
+// a region with a hole, and a region with two islands.
+func TestGeoStored(t *testing.T) {
+	p := startStored(t, "geo", unpackStored(t, "geo"))
+	const file = `{"type":"FeatureCollection","features":[{"id":"new","properties":{"name":"New"},` +
+		`"geometry":{"type":"Polygon","coordinates":[[[0,0],[2,0],[0,2],[0,0]]]}}]}`
+	p.Client(t).As("admin").Post("/datasets?id=id&name=name&activate=true&force=true", file).
+		Want(202).WantText(`"id":"3"`)
+	restart(t, p).Get("/lookup?lon=0.5&lat=0.5").WantText(`"id":"new"`)
+}
