@@ -57,7 +57,8 @@ var ignoreNewFields = cmp.FilterPath(func(path cmp.Path) bool {
 // events to resumed streams. That must hold whether the directory has only a log, also has a
 // snapshot, or had its deleted messages erased. The directory of version 0.2.0 also has items,
 // chat requests, settings, a deletion of all messages, a silenced user and a disabled webhook.
-// The directory of version 0.3.0 has history files instead of a snapshot.
+// The directories of versions 0.3.0 and 0.5.0 have history files instead of a snapshot, in
+// different formats.
 func TestStored(t *testing.T) {
 	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
 	removeHistory := func(dir string) error { return os.RemoveAll(filepath.Join(dir, "history")) }
@@ -75,6 +76,8 @@ func TestStored(t *testing.T) {
 		"69627d4 snapshot": nil,
 		"99e0cae3 log":     removeHistory,
 		"99e0cae3 history": nil,
+		"c12b911c log":     removeHistory,
+		"c12b911c history": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
