@@ -140,12 +140,12 @@ func TestStoredSnapshot(t *testing.T) {
 	}
 }
 
-// TestStoredCommands runs verify and export on the ledgers of two releases, and expects the output
+// TestStoredCommands runs verify and export on the ledgers of three releases, and expects the output
 // that each release produced. The ledger of 0.2.0 has escrows, a user's wallet, UTC offsets, long
 // strings and a snapshot. The ledger of 0.3.0 has format 2, with a payment to a login, and history
-// files.
+// files. The ledger of 0.5.0 is like it, but its history files have a newer format.
 func TestStoredCommands(t *testing.T) {
-	for _, commit := range []string{"69627d4", "99e0cae3"} {
+	for _, commit := range []string{"69627d4", "99e0cae3", "c12b911c"} {
 		t.Run(commit, func(t *testing.T) {
 			checkStoredCommands(t, servetest.Stored(t, "testdata/"+commit+".tar.gz"))
 		})
@@ -168,12 +168,19 @@ func checkStoredCommands(t *testing.T, dir string) {
 }
 
 func TestStoredHistoryFiles(t *testing.T) {
-	dir := servetest.Stored(t, "testdata/99e0cae3.tar.gz")
-	admin := start(t, "DATA_DIR", dir, "SHARDS", "2").as("admin")
-	for _, account := range []string{"shop", "cafe"} {
-		retry := `{"from":"bank","to":"` + account + `","amount":{"amount":"5000","currency":"KRW"}}`
-		admin.Post("/transfers", retry, "Idempotency-Key", "to-"+account).Want(201)
-		admin.Get("/accounts/"+account).WantText(`"posted":{"amount":"5000"`, `"entries":1`)
+	for commit, claimable := range map[string]string{
+		"99e0cae3": "tr_06hc7g2q6s0000000030",
+		"c12b911c": "tr_06hcibvae40000000030",
+	} {
+		t.Run(commit, func(t *testing.T) {
+			dir := servetest.Stored(t, "testdata/"+commit+".tar.gz")
+			admin := start(t, "DATA_DIR", dir, "SHARDS", "2").as("admin")
+			for _, account := range []string{"shop", "cafe"} {
+				retry := `{"from":"bank","to":"` + account + `","amount":{"amount":"5000","currency":"KRW"}}`
+				admin.Post("/transfers", retry, "Idempotency-Key", "to-"+account).Want(201)
+				admin.Get("/accounts/"+account).WantText(`"posted":{"amount":"5000"`, `"entries":1`)
+			}
+			admin.Get("/transfers/" + claimable).Want(200).WantText(`"recipient":"hana"`)
+		})
 	}
-	admin.Get("/transfers/tr_06hc7g2q6s0000000030").Want(200).WantText(`"recipient":"hana"`)
 }
