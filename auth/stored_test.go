@@ -166,3 +166,31 @@ func TestStoredRecovery(t *testing.T) {
 		a.stop()
 	}
 }
+
+// TestStoredUserIDs opens the data of release 0.5.0, whose store has three settings about user IDs.
+// Auth was restored from a backup, "shop" was a client, and a user from SEED got a generated ID.
+func TestStoredUserIDs(t *testing.T) {
+	const seeded = "ana@example.com"
+	a, record := openStored(t, "c12b911c", false)
+	wantGeneratedID := func(login string, want bool) {
+		t.Helper()
+		a.signUp(login).Want(202)
+		if id := a.logIn(login).User; (id != login) != want {
+			t.Errorf("%s has the ID %s, want a generated ID: %t", login, id, want)
+		}
+	}
+	wantGeneratedID("cy", true)
+	a.clientOf("root").Delete("/users/" + record.Secrets["ana"]).Want(204)
+	a.stop()
+
+	// The recorded loss would hide the effect of the other settings.
+	if err := os.Remove(filepath.Join(a.env["DATA_DIR"], "settings", "lost-users")); err != nil {
+		t.Fatal(err)
+	}
+	a.advance(40 * 24 * time.Hour) // the deleted user's login is free again
+	a.env["SEED"] = `[{"login":"` + seeded + `","password":"` + testPassword + `"}]`
+	a.open()
+	a.tryLogIn(seeded, testPassword).Want(401)
+	wantGeneratedID("shop", true)
+	wantGeneratedID("dana", false)
+}
