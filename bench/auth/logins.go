@@ -29,6 +29,13 @@ var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
 
 // runLoginsPart measures how much concurrent logins slow down authenticated requests.
 func (b *bench) runLoginsPart(ctx context.Context) error {
+	// Creating a user takes as long as a login, so do it once for all rounds.
+	b.Step("creating %d users", b.logins)
+	auth, err := b.startLoginsAuth(ctx)
+	if err != nil {
+		return err
+	}
+	auth.Stop()
 	// A single measurement covers both verifiers, so Compare runs with one row, which is split into
 	// two rows below. The measured figures have names such as "auth itself alone p99", where
 	// "alone" means without logins and "beside" means during logins.
@@ -54,11 +61,16 @@ func (b *bench) runLoginsPart(ctx context.Context) error {
 	return nil
 }
 
+// startLoginsAuth starts auth with one user for each client. With a shared user, auth would merge
+// the clients' identical logins, and hash only one password for all of them.
+func (b *bench) startLoginsAuth(ctx context.Context) (*authserver.Server, error) {
+	return authserver.Start(ctx, b.authProgram, filepath.Join(b.Dir, "logins-auth"), b.logins)
+}
+
 // measureLoginBurst measures request latency first without logins, and then during concurrent
 // logins.
 func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (report.Figures, error) {
-	const users = 4
-	auth, err := authserver.Start(ctx, b.authProgram, filepath.Join(dir, "auth"), users)
+	auth, err := b.startLoginsAuth(ctx)
 	if err != nil {
 		return nil, err
 	}

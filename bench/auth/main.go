@@ -3,8 +3,8 @@
 //   - refresh: 64 clients that each refresh a session in a loop, over HTTP. Every refresh is
 //     durable.
 //   - introspect: 64 clients that call POST /oauth2/introspect in a loop.
-//   - logins: how much 100 concurrent logins, whose password hashing saturates the CPU, slow down
-//     authenticated requests to chat and to auth itself.
+//   - logins: the login rate of 100 clients, each with its own user, and how much their password
+//     hashing slows down authenticated requests to chat and to auth itself.
 //   - revoke: the delay from revoking a session until a verifier in another process rejects its
 //     token.
 //
@@ -69,7 +69,7 @@ func (o options) run(ctx context.Context, r *report.Report) (err error) {
 	// The numbers are weights, which decide each part's share of the time budget.
 	r.Part("refresh", 3, b.runRefreshPart)
 	r.Part("introspect", 3, b.runIntrospectPart)
-	r.Part("logins", 5, b.runLoginsPart)
 	r.Part("revoke", 3, b.runRevokePart)
+	r.Part("logins", 9, b.runLoginsPart)
 	return r.Run(ctx, o.Options)
 }

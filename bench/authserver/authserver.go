@@ -69,7 +69,7 @@ func (s *Server) LogIn(ctx context.Context, i int) (Tokens, error) {
 }
 
 // LogInBody returns the body of POST /login for user number i.
-func (s *Server) LogInBody(i int) []byte { return credentials(userLogin(i % s.users)) }
+func (s *Server) LogInBody(i int) []byte { return credentials(userLogin(i)) }
 
 func credentials(login string) []byte {
 	return fmt.Appendf(nil, `{"login":%q,"password":%q}`, login, password)
