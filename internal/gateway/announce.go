@@ -55,8 +55,8 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 			d.log.Warn("cannot create the demo chat room", "error", err)
 		}
 	}
-	d.Console.Announce(d.welcomeText(users, g.backends, g.router.docsPath()) +
-		d.explainDemo(g.config.backends))
+	welcome := d.welcomeText(users, g.backends, g.router.docsPath())
+	d.Console.Announce(welcome + d.explainDemo(g.config.backends))
 	if err := d.loadDemo(ctx, users, g.backends); err != nil && ctx.Err() == nil {
 		d.log.Warn("cannot create all of the demo data", "error", err)
 	}

@@ -47,7 +47,7 @@ type Development struct {
 	binDir         string   // contains the services' binaries
 	logins         []Login
 	isFirstStart   bool                // no gateway has run in Dir before
-	demoNote       string              // says why planDemo has ruled out sample data, if that is news
+	demoNote       string              // why planDemo has just ruled out sample data, or ""
 	appHosts       []string            // the host names of the routes
 	clientSecrets  map[*Backend]string // for the services that need OAuth tokens of their own
 	supervisors    []*Supervisor

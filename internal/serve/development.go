@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"dongne/internal/disk"
 )
@@ -19,48 +20,57 @@ const DevelopmentMarker = "development-data"
 const developmentMarkerText = "This data was created in development mode. " +
 	"The service deletes this file when it first runs in another mode.\n"
 
-// updateMarkerKey is the context key of a func() that creates or removes the DevelopmentMarker.
-type updateMarkerKey struct{}
-
-// withDevelopmentMarker returns a context with which Run updates the marker in dir. Call it before
-// the service opens its data. The update is left to Run, because the service has then opened and
-// locked its data. A start that fails earlier therefore changes nothing.
-func withDevelopmentMarker(
-	ctx context.Context, dir string, isDevelopment bool, log *slog.Logger,
-) context.Context {
-	marker := filepath.Join(dir, DevelopmentMarker)
-	entries, _ := os.ReadDir(dir) // the service reports a directory that it cannot read
-	isNew := len(entries) == 0
-	return context.WithValue(ctx, updateMarkerKey{}, func() {
-		var err error
-		switch {
-		case !isDevelopment:
-			err = removeMarker(marker)
-		case isNew:
-			err = disk.WriteFile(marker, []byte(developmentMarkerText), disk.Options{Perm: 0o644})
-		}
-		// If the directory does not exist, the service stores nothing.
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			log.Warn("cannot update the marker of development data", "error", err)
-		}
-	})
+// A marker maintains the DevelopmentMarker during one run of a service.
+type marker struct {
+	dir           string
+	isDevelopment bool
+	wasEmpty      bool // dir had no data before the service started
+	log           *slog.Logger
+	once          sync.Once
 }
 
-// removeMarker removes a file durably. It fails with fs.ErrNotExist if there is none, also on a
-// read-only file system.
-func removeMarker(path string) error {
-	if _, err := os.Stat(path); err != nil {
-		return fs.ErrNotExist
+type markerKey struct{}
+
+// runWithMarker calls a service's run function, and updates the DevelopmentMarker in dir. [Run] does
+// the update, because the service has then opened and locked its data. A start that fails earlier
+// never removes the marker.
+func runWithMarker(ctx context.Context, dir string, isDevelopment bool, log *slog.Logger,
+	run func(context.Context) error) error {
+	m := &marker{dir: dir, isDevelopment: isDevelopment, wasEmpty: isEmptyDir(dir), log: log}
+	err := run(context.WithValue(ctx, markerKey{}, m))
+	// A start that failed or was interrupted may have created data too. If the data is locked,
+	// another process has created it.
+	if isDevelopment && !isEmptyDir(dir) && !errors.Is(err, disk.ErrLocked) {
+		m.once.Do(m.update)
 	}
-	if err := os.Remove(path); err != nil {
-		return err
-	}
-	return disk.SyncDir(filepath.Dir(path))
+	return err
 }
 
-// updateDevelopmentMarker does nothing unless ctx is derived from withDevelopmentMarker's.
-func updateDevelopmentMarker(ctx context.Context) {
-	if update, ok := ctx.Value(updateMarkerKey{}).(func()); ok {
-		update()
+// updateMarker does nothing unless ctx comes from runWithMarker.
+func updateMarker(ctx context.Context) {
+	if m, ok := ctx.Value(markerKey{}).(*marker); ok {
+		m.once.Do(m.update)
 	}
+}
+
+func (m *marker) update() {
+	path := filepath.Join(m.dir, DevelopmentMarker)
+	_, statErr := os.Stat(path)
+	var err error
+	switch {
+	case m.isDevelopment && m.wasEmpty:
+		err = disk.WriteFile(path, []byte(developmentMarkerText), disk.Options{Perm: 0o644})
+	case !m.isDevelopment && statErr == nil:
+		err = errors.Join(os.Remove(path), disk.SyncDir(m.dir))
+	}
+	// If the directory does not exist, the service stores nothing.
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		m.log.Warn("cannot update the marker of development data", "error", err)
+	}
+}
+
+// isEmptyDir reports whether a directory is empty or missing.
+func isEmptyDir(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return len(entries) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
 }

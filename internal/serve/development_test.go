@@ -4,49 +4,53 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"dongne/internal/disk"
 	"dongne/internal/testutil/testcheck"
 )
 
 func TestDevelopmentMarker(t *testing.T) {
 	type start struct {
-		isDevelopment bool
-		fails         bool // the service fails before it has opened its data
-		stateless     bool
-		wantMarker    bool
+		isReal     bool  // the service does not run in development mode
+		noData     bool  // no data appears during the start
+		err        error // the start fails before the service serves
+		wantMarker bool
 	}
-	development := start{isDevelopment: true, wantMarker: true}
+	development := start{wantMarker: true}
 	for name, starts := range map[string][]start{
-		"only development mode":       {development, development},
-		"development, then real":      {development, {}, {isDevelopment: true}},
-		"real, then development":      {{}, {isDevelopment: true}},
-		"failed development start":    {{isDevelopment: true, fails: true}, development},
-		"failed real start":           {development, {fails: true, wantMarker: true}},
-		"service that stores nothing": {{isDevelopment: true, stateless: true}},
+		"only development mode":  {development, development},
+		"development, then real": {development, {isReal: true}, {}},
+		"real, then development": {{isReal: true}, {}},
+		"invalid setting":        {{noData: true, err: errors.ErrUnsupported}, development},
+		"interrupted start":      {{err: context.Canceled, wantMarker: true}},
+		"lost race for the lock": {{err: disk.ErrLocked}},
+		"failed real start":      {development, {isReal: true, err: disk.ErrLocked, wantMarker: true}},
+		"service without data":   {{noData: true}},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")
-		t.Setenv("DATA_DIR", dir)
 		for i, s := range starts {
-			run := func(ctx context.Context, _ func(string) string, stdout io.Writer) error {
-				if s.fails {
-					return errors.New("invalid setting")
-				}
-				if !s.stateless {
+			run := func(ctx context.Context) error {
+				if !s.noData {
 					testcheck.NoError(t, os.MkdirAll(filepath.Join(dir, "log"), 0o700))
+				}
+				if s.err != nil {
+					return s.err
 				}
 				ctx, stop := context.WithCancel(ctx)
 				stop()
-				return Run(ctx, Env(nil, func(string) string { return "" }), stdout, Service{})
+				return Run(ctx, Env(nil, func(string) string { return "" }), io.Discard, Service{})
 			}
-			p := Program{Run: run, IsDevelopment: func(func(string) string) bool { return s.isDevelopment }}
-			code := p.execute(nil, io.Discard, io.Discard)
-			_, err := os.Stat(filepath.Join(dir, DevelopmentMarker))
-			if hasMarker := err == nil; hasMarker != s.wantMarker || (code != 0) != s.fails {
-				t.Errorf("%s: after start %d, exit code %d and marker %v; want %+v",
-					name, i+1, code, hasMarker, s)
+			var logged strings.Builder
+			err := runWithMarker(t.Context(), dir, !s.isReal, slog.New(slog.NewTextHandler(&logged, nil)), run)
+			_, statErr := os.Stat(filepath.Join(dir, DevelopmentMarker))
+			if hasMarker := statErr == nil; hasMarker != s.wantMarker || err != s.err || logged.Len() > 0 {
+				t.Errorf("%s: start %d has the error %v, the marker %v and the log %q; want %+v",
+					name, i+1, err, hasMarker, &logged, s)
 			}
 		}
 	}

@@ -201,6 +201,8 @@ func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	if p.IsDevelopment != nil {
 		isDevelopment = p.IsDevelopment(getenv)
 	}
-	ctx = withDevelopmentMarker(ctx, getenv("DATA_DIR"), isDevelopment, log)
-	return Abortable(ctx, func(ctx context.Context) error { return p.Run(ctx, getenv, stdout) })
+	run := func(ctx context.Context) error { return p.Run(ctx, getenv, stdout) }
+	return Abortable(ctx, func(ctx context.Context) error {
+		return runWithMarker(ctx, getenv("DATA_DIR"), isDevelopment, log, run)
+	})
 }

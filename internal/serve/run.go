@@ -39,7 +39,7 @@ func Run(ctx context.Context, getenv func(string) string, stdout io.Writer, serv
 
 func (s *Server) run(ctx context.Context) error {
 	defer s.close()
-	updateDevelopmentMarker(ctx)
+	updateMarker(ctx)
 	listener, err := net.Listen("tcp", s.config.addr)
 	if err != nil {
 		return fmt.Errorf("cannot listen on HOST and PORT: %w", err)
