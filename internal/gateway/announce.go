@@ -55,8 +55,7 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 			d.log.Warn("cannot create the demo chat room", "error", err)
 		}
 	}
-	welcome := d.welcomeText(users, g.backends, g.router.docsPath())
-	d.Console.Announce(welcome + d.explainDemo(g.config.backends))
+	d.Console.Announce(d.welcomeText(users, g.backends, g.router.docsPath()))
 	if err := d.loadDemo(ctx, users, g.backends); err != nil && ctx.Err() == nil {
 		d.log.Warn("cannot create all of the demo data", "error", err)
 	}
@@ -105,6 +104,7 @@ func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPa
 		text.WriteString("  running without auth: the X-User header identifies callers, " +
 			"and only this machine can connect\n")
 	}
+	text.WriteString(d.explainDemo())
 	text.WriteString("try first:\n")
 	shown := 0
 	home := slices.IndexFunc(services, isHome)

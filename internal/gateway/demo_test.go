@@ -97,7 +97,7 @@ func TestFirstStartExplainsMissingSampleData(t *testing.T) {
 			want: "data/pay already has data", wantUserIDs: "generated-if-empty"},
 		{files: "market/journal", want: "data/market already has data", wantUserIDs: "generated-if-empty"},
 		{files: "auth/realm", want: "data/auth already has data"},
-		{files: loginsFile, want: "data/" + loginsFile + " already has data"},
+		{files: loginsFile, want: "data/" + loginsFile + " already exists"},
 		{files: "auth/realm gateway/log"},
 		{setting: "DEMO=0", want: "DEMO is 0"},
 		{setting: "SEED=[]", want: "SEED is set"},
@@ -116,22 +116,22 @@ func TestFirstStartExplainsMissingSampleData(t *testing.T) {
 			check(t, os.WriteFile(file, nil, 0o600))
 		}
 		auth, market := newTestBackend("auth", ""), newTestBackend("market", "info:\n  x-home: true\n")
-		all := []*Backend{auth, market}
-		d := &Development{Dir: "data", Auth: auth, Environ: []string{c.setting}}
-		for _, b := range all {
+		d := &Development{Dir: "data", Auth: auth, Environ: []string{c.setting}, home: market}
+		for _, b := range []*Backend{auth, market} {
 			b.Off = b.Name == c.off
 			if !b.Off {
 				d.Supervised = append(d.Supervised, b)
 			}
 		}
 		check(t, d.planDemo())
-		reason, _, _ := strings.Cut(d.explainDemo(all), "\n  to get it, ")
+		reason, _, _ := strings.Cut(d.explainDemo(), "\n  to get it, ")
 		reason = strings.TrimPrefix(reason, "no sample data, because ")
 		if reason != c.want || d.isDemoPending() != c.wantPending || d.userIDs("") != c.wantUserIDs {
 			t.Errorf("reason %q, pending %v, USER_IDS %q; want %+v",
 				reason, d.isDemoPending(), d.userIDs(""), c)
 		}
-		if got := d.explainDemo([]*Backend{auth}); got != "" {
+		d.home = nil
+		if got := d.explainDemo(); got != "" {
 			t.Errorf("without a service that has sample data, the explanation is %q, want none", got)
 		}
 	}

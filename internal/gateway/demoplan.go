@@ -32,9 +32,9 @@ func (d *Development) planDemo() error {
 	if wasPending {
 		return nil
 	}
-	if path := d.findEarlierData(); path != "" {
+	if reason := d.describeEarlierData(); reason != "" {
 		if d.isFirstStart {
-			d.demoNote = describeNoDemo(path+" already has data", startAgain)
+			d.demoNote = describeNoDemo(reason, startAgain)
 		}
 		return nil
 	}
@@ -63,28 +63,27 @@ func (d *Development) settingAgainstDemo() string {
 	return ""
 }
 
-// findEarlierData returns a path that shows that the installation is not new, or "".
-func (d *Development) findEarlierData() string {
+// describeEarlierData says why the installation is not new. It returns "" if it is new.
+func (d *Development) describeEarlierData() string {
 	for _, name := range append(d.servicesWithUserIDs(), authName) {
 		if d.hasRealData(name) {
-			return filepath.Join(d.Dir, name)
+			return filepath.Join(d.Dir, name) + " already has data"
 		}
 	}
 	if logins := filepath.Join(d.Dir, loginsFile); exists(logins) {
-		return logins
+		return logins + " already exists"
 	}
 	return ""
 }
 
 // explainDemo returns the lines of the welcome text that say why this start loads no sample data. It
 // returns "" if no service has sample data, or if an earlier start has explained it.
-func (d *Development) explainDemo(services []*Backend) string {
-	i := slices.IndexFunc(services, isHome)
-	if i < 0 || !exists(filepath.Join(services[i].Dir, demoFile)) {
+func (d *Development) explainDemo() string {
+	if d.home == nil || !exists(filepath.Join(d.home.Dir, demoFile)) {
 		return ""
 	}
-	if home := services[i]; home.Off && d.isFirstStart && d.isDemoPending() {
-		return describeNoDemo(home.Name+" is not running", "include "+home.Name+" in a later start")
+	if d.home.Off && d.isFirstStart && d.isDemoPending() {
+		return describeNoDemo(d.home.Name+" is not running", "include "+d.home.Name+" in a later start")
 	}
 	return d.demoNote
 }

@@ -43,6 +43,7 @@ type Development struct {
 	logWriter      io.Writer      // receives the gateway's log
 	shipper        *serve.Shipper // the same as logWriter, if lines are sent to the logs service
 	closeLogs      func() error
+	home           *Backend // provides the home page, even if it is switched off; may be nil
 	gatewayBackend *Backend // tracks the gateway's own address
 	binDir         string   // contains the services' binaries
 	logins         []Login
@@ -79,6 +80,9 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 		if b.supervised && !b.Off {
 			d.Supervised = append(d.Supervised, b)
 		}
+	}
+	if i := slices.IndexFunc(config.backends, isHome); i >= 0 {
+		d.home = config.backends[i]
 	}
 	for _, route := range config.routes {
 		if route.Host != "" {
