@@ -52,8 +52,7 @@ func lockBuildDir(dir string) (release func(), err error) {
 	}
 	tagFile, err := disk.Lock(filepath.Join(dir, "CACHEDIR.TAG"), 0o644)
 	if errors.Is(err, disk.ErrLocked) {
-		return nil, fmt.Errorf("another gateway is building in %s; "+
-			"wait for it to finish, or use a different DATA_DIR", dir)
+		return nil, fmt.Errorf("another gateway is building in %s: %w", dir, err)
 	}
 	if err != nil {
 		return nil, err
@@ -97,7 +96,7 @@ func LocateBinaries(ctx context.Context, dataDir string, services []string, log 
 		if err == nil {
 			err = Build(ctx, module, binDir, services, console)
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, disk.ErrLocked) {
 			err = fmt.Errorf("%s: not set, and building %s failed: %w",
 				strings.Join(variables, ", "), strings.Join(services, ", "), err)
 		}

@@ -132,7 +132,7 @@ type demoUser struct {
 }
 
 // errUnauthorized means that auth rejected a login.
-var errUnauthorized = errors.New("unauthorized")
+var errUnauthorized = errors.New("auth has this user with another password")
 
 // errUnavailable means that a request may succeed later.
 var errUnavailable = errors.New("unavailable")
@@ -184,7 +184,9 @@ func (u *demoUser) send(ctx context.Context, service *Backend, method, path stri
 		response.StatusCode == http.StatusUnauthorized: // the token has expired
 		return fmt.Errorf("%s is %w: %s", service.Name, errUnavailable, response.Status)
 	case response.StatusCode/100 != 2:
-		return fmt.Errorf("%s %s%s: %s", method, service.Name, path, response.Status)
+		var problem struct{ Detail string }
+		json.Unmarshal(data, &problem) // any other body leaves it empty
+		return fmt.Errorf("%s %s%s: %s: %s", method, service.Name, path, response.Status, problem.Detail)
 	case result == nil:
 		return nil
 	}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -94,9 +95,9 @@ func TestFirstStartExplainsMissingSampleData(t *testing.T) {
 		{files: "chat/log chat" + marked + " auth/realm auth" + marked, wantPending: true},
 		{files: "geo/LOCK logs/LOCK", wantPending: true},
 		{files: "chat/log chat" + marked + " pay/log",
-			want: "data/pay already has data", wantUserIDs: "generated-if-empty"},
-		{files: "market/journal", want: "data/market already has data", wantUserIDs: "generated-if-empty"},
-		{files: "auth/realm", want: "data/auth already has data"},
+			want: "data/pay has data that may be real", wantUserIDs: "generated-if-empty"},
+		{files: "market/journal", want: "data/market has data that may be real", wantUserIDs: "generated-if-empty"},
+		{files: "auth/realm", want: "data/auth has data that may be real"},
 		{files: loginsFile, want: "data/" + loginsFile + " already exists"},
 		{files: "auth/realm gateway/log"},
 		{setting: "DEMO=0", want: "DEMO is 0"},
@@ -137,6 +138,19 @@ func TestFirstStartExplainsMissingSampleData(t *testing.T) {
 	}
 }
 
+// Geo rejects a misspelled DEMO, so that start must not cancel the sample data.
+func TestInvalidDemoChangesNothing(t *testing.T) {
+	auth, geo := newTestBackend("auth", ""), newTestBackend("geo", "")
+	d := &Development{Dir: t.TempDir(), Auth: auth, Geo: geo, Environ: []string{"DEMO=maybe"}}
+	d.Supervised = []*Backend{auth, geo}
+	err := d.prepareLogins()
+	if files, _ := os.ReadDir(d.Dir); err == nil || len(files) > 0 {
+		t.Errorf("prepareLogins() = %v and created %v, want an error and no files", err, files)
+	}
+	d.Supervised = []*Backend{auth} // without geo, any other value has always meant false
+	check(t, d.prepareLogins())
+}
+
 func TestServiceStartsAfterItsNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pay, market := newTestBackend("pay", ""), newTestBackend("market", "info:\n  x-needs: pay absent\n")
@@ -153,5 +167,7 @@ func TestServiceStartsAfterItsNeeds(t *testing.T) {
 		wantWait("listens after a second", time.Second)
 		pay.setDown(Restarting)
 		wantWait("has crashed", 0)
+		d.verifierReady = func(context.Context) error { return errUnavailable }
+		wantWait("is behind a gateway that cannot verify tokens", needsWait)
 	})
 }

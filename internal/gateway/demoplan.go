@@ -15,17 +15,23 @@ import (
 const demoPendingFile = "sample-data-pending"
 
 // startAgain is the advice for an installation that will never get sample data.
-const startAgain = "start with a new DATA_DIR"
+const startAgain = "start with an empty DATA_DIR"
 
 // planDemo creates the demoPendingFile in a new installation, and removes it if a setting rules
-// out sample data. Call it before the loginsFile and the gateway's own data are created.
+// out sample data. Call it before the loginsFile and the gateway's own data are created. It fails
+// without a change if geo would reject the value of DEMO.
 func (d *Development) planDemo() error {
+	demo := cmp.Or(lookupEnv(d.Environ, "DEMO"), "true")
+	wanted, err := strconv.ParseBool(demo)
+	if err != nil && slices.Contains(d.Supervised, d.Geo) {
+		return fmt.Errorf("DEMO=%q: want true or false", demo)
+	}
 	d.isFirstStart = !d.hasRealData(ownDir)
 	pending := filepath.Join(d.Dir, demoPendingFile)
 	wasPending := d.isDemoPending()
-	if setting := d.settingAgainstDemo(); setting != "" {
+	if reason, remedy := d.findSettingAgainstDemo(wanted); reason != "" {
 		if d.isFirstStart || wasPending {
-			d.demoNote = describeNoDemo(setting, "change that, and "+startAgain)
+			d.demoNote = describeNoDemo(reason, remedy+", and "+startAgain)
 		}
 		return os.RemoveAll(pending)
 	}
@@ -46,28 +52,28 @@ func (d *Development) planDemo() error {
 
 func (d *Development) isDemoPending() bool { return exists(filepath.Join(d.Dir, demoPendingFile)) }
 
-// settingAgainstDemo describes a setting that rules out sample data. It returns "" if there is none.
-func (d *Development) settingAgainstDemo() string {
-	demo := cmp.Or(lookupEnv(d.Environ, "DEMO"), "true")
-	if wanted, _ := strconv.ParseBool(demo); !wanted {
-		return "DEMO is " + demo
+// findSettingAgainstDemo describes a setting that rules out sample data, and how to change it. The
+// reason is empty if there is no such setting.
+func (d *Development) findSettingAgainstDemo(wanted bool) (reason, remedy string) {
+	if !wanted {
+		return "DEMO is " + lookupEnv(d.Environ, "DEMO"), "unset DEMO"
 	}
 	for _, name := range []string{"SEED", "ISSUER", "AUTH_URL"} {
 		if lookupEnv(d.Environ, name) != "" {
-			return name + " is set"
+			return name + " is set", "unset " + name
 		}
 	}
 	if !slices.Contains(d.Supervised, d.Auth) {
-		return "auth is disabled"
+		return "auth is disabled", "enable auth"
 	}
-	return ""
+	return "", ""
 }
 
 // describeEarlierData says why the installation is not new. It returns "" if it is new.
 func (d *Development) describeEarlierData() string {
 	for _, name := range append(d.servicesWithUserIDs(), authName) {
 		if d.hasRealData(name) {
-			return filepath.Join(d.Dir, name) + " already has data"
+			return filepath.Join(d.Dir, name) + " has data that may be real"
 		}
 	}
 	if logins := filepath.Join(d.Dir, loginsFile); exists(logins) {

@@ -53,6 +53,8 @@ type Development struct {
 	clientSecrets  map[*Backend]string // for the services that need OAuth tokens of their own
 	supervisors    []*Supervisor
 	log            *slog.Logger
+
+	verifierReady func(context.Context) error // nil unless the gateway starts auth
 }
 
 // NewDevelopment returns a Development for the selected services that have no URL. Their processes
@@ -140,6 +142,9 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 // them have stopped.
 func (d *Development) Run(ctx context.Context, g *Gateway) error {
 	d.watchExposure(g)
+	if slices.Contains(d.Supervised, d.Auth) {
+		d.verifierReady = func(context.Context) error { return g.verifier.Ready() }
+	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	superviseErr := make(chan error, 1)
@@ -203,6 +208,9 @@ func (d *Development) awaitDependencies(ctx context.Context, b *Backend) (authUR
 	}
 	ctx, cancel := context.WithTimeout(ctx, needsWait)
 	defer cancel()
+	if len(b.info.needs) > 0 && d.verifierReady != nil {
+		AwaitReady(ctx, d.verifierReady) // until then, the gateway would reject the service's calls
+	}
 	for _, other := range d.Supervised {
 		if _, state := other.Address(); state == Starting && slices.Contains(b.info.needs, other.Name) {
 			other.Await(ctx)

@@ -38,23 +38,26 @@ func (c *Config) CheckResources() error {
 
 // checkPorts returns an error for each address on which the gateway or auth could not listen.
 func (c *Config) checkPorts() error {
-	var errs []error
-	check := func(setting, addr string) {
-		if addr == "" {
-			return
-		}
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", setting, err))
-			return
-		}
-		l.Close()
+	type port struct{ setting, addr string }
+	ports := []port{
+		{"HOST and PORT", net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT"))},
+		{"ADMIN_ADDR: want a free host:port, or off", c.adminAddr},
+		{"DEBUG_ADDR", c.env.String("DEBUG_ADDR")},
 	}
-	check("HOST and PORT", net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT")))
-	check("ADMIN_ADDR: want a free host:port, or off", c.adminAddr)
-	check("DEBUG_ADDR", c.env.String("DEBUG_ADDR"))
-	if port := c.env.String("AUTH_PORT"); port != "" && c.env.String("AUTH_URL") == "" {
-		check("AUTH_PORT", net.JoinHostPort("127.0.0.1", port))
+	if number := c.env.String("AUTH_PORT"); number != "" && c.env.String("AUTH_URL") == "" {
+		ports = append(ports, port{"AUTH_PORT", net.JoinHostPort("127.0.0.1", number)})
+	}
+	var errs []error
+	for _, p := range ports {
+		if p.addr == "" {
+			continue
+		}
+		l, err := net.Listen("tcp", p.addr)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", p.setting, err))
+			continue
+		}
+		defer l.Close() // keep it open, to notice two settings with the same port
 	}
 	return errors.Join(errs...)
 }

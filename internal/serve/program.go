@@ -161,7 +161,7 @@ func remedy(err error) string {
 	case errors.Is(err, disk.ErrLocked):
 		return "; stop that process, or set DATA_DIR to another directory"
 	case errors.Is(err, syscall.EADDRINUSE):
-		return "; stop the process that uses the port, or choose a free port with that setting"
+		return "; stop the process that uses the port, or configure another port"
 	}
 	return ""
 }

@@ -60,7 +60,7 @@ func TestFirstStartAfterDevelopmentMode(t *testing.T) {
 	minji.Get("/chat/rooms").WantText(`"general"`, `"Neighbors"`)
 	wantNewID(c, "olga", "olga")
 	g.stop()
-	for _, unwanted := range []string{lostUsersWarning, "no sample data", "demo data"} {
+	for _, unwanted := range []string{lostUsersWarning, "sample data", "cannot create"} {
 		if strings.Contains(g.Stdout()+g.Stderr(), unwanted) {
 			t.Errorf("the first start printed %q", unwanted)
 		}
@@ -75,7 +75,7 @@ func TestFirstStartAfterDevelopmentMode(t *testing.T) {
 		g = launch(t, binary, "auth", "DATA_DIR="+other)
 		wantNewID(g.awaitUp(), "olga", "u_")
 		g.AwaitLine(t, lostUsersWarning)
-		g.AwaitLine(t, "^no sample data, because .*/"+name+" already has data$")
+		g.AwaitLine(t, "^no sample data, because .*/"+name+" has data that may be real$")
 		g.stop()
 	}
 }
