@@ -138,16 +138,16 @@ func TestFirstStartExplainsMissingSampleData(t *testing.T) {
 	}
 }
 
-// Geo rejects a misspelled DEMO, so that start must not cancel the sample data.
+// Geo rejects any DEMO but true and false, so that start must not cancel the sample data.
 func TestInvalidDemoChangesNothing(t *testing.T) {
 	auth, geo := newTestBackend("auth", ""), newTestBackend("geo", "")
-	d := &Development{Dir: t.TempDir(), Auth: auth, Geo: geo, Environ: []string{"DEMO=maybe"}}
+	d := &Development{Dir: t.TempDir(), Auth: auth, Geo: geo, Environ: []string{"DEMO=0"}}
 	d.Supervised = []*Backend{auth, geo}
 	err := d.prepareLogins()
 	if files, _ := os.ReadDir(d.Dir); err == nil || len(files) > 0 {
 		t.Errorf("prepareLogins() = %v and created %v, want an error and no files", err, files)
 	}
-	d.Supervised = []*Backend{auth} // without geo, any other value has always meant false
+	d.Supervised = []*Backend{auth} // without geo, the value is valid
 	check(t, d.prepareLogins())
 }
 

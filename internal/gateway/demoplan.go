@@ -22,10 +22,10 @@ const startAgain = "start with an empty DATA_DIR"
 // without a change if geo would reject the value of DEMO.
 func (d *Development) planDemo() error {
 	demo := cmp.Or(lookupEnv(d.Environ, "DEMO"), "true")
-	wanted, err := strconv.ParseBool(demo)
-	if err != nil && slices.Contains(d.Supervised, d.Geo) {
+	if demo != "true" && demo != "false" && slices.Contains(d.Supervised, d.Geo) {
 		return fmt.Errorf("DEMO=%q: want true or false", demo)
 	}
+	wanted, _ := strconv.ParseBool(demo)
 	d.isFirstStart = !d.hasRealData(ownDir)
 	pending := filepath.Join(d.Dir, demoPendingFile)
 	wasPending := d.isDemoPending()
