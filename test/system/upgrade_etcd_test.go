@@ -34,7 +34,10 @@ import (
 // finally writes an entry that the current version cannot read.
 func TestRollingUpgrade(t *testing.T) {
 	for _, release := range testrelease.Since(t, ".", "0.2.0") {
-		t.Run(release.Number, func(t *testing.T) { upgradeFrom(t, release) })
+		t.Run(release.Number, func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, release)
+		})
 	}
 }
 
