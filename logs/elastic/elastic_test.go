@@ -16,6 +16,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/logs/ship"
 	"dongne/logs/store"
 )

@@ -14,6 +14,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
+	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
 // TestMain serves a queue in the processes that TestKilled starts.

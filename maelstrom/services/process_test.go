@@ -18,7 +18,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"

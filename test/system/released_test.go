@@ -117,7 +117,9 @@ var (
 // The command is a package directory, followed by the subcommand if there is one.
 func listOptions(t *testing.T, command string) (options []string) {
 	words := strings.Fields(command + " -h")
-	result := (&servetest.Process{Binary: servetest.Program(t, "./"+words[0])}).Run(t, words[1:]...)
+	p := &servetest.Process{Binary: servetest.Program(t, "./"+words[0])}
+	p.Env = []string{"TZ=UTC"} // one default is the local time zone
+	result := p.Run(t, words[1:]...)
 	help := result.Stdout + result.Stderr
 	for _, flag := range flagHelp.FindAllStringSubmatch(help, -1) {
 		options = append(options, flag[1])
