@@ -49,6 +49,10 @@ info:
     429 `rate-limited` and `Retry-After`, and does not use up its key. A request or batch item that already has a result
     still gets that result.
 
+    Over the limit, you can still settle a transfer if you have the permission: void it, claim it, capture it in full or
+    with `final`, or refund the entire remainder. If such a request fails, it counts toward a separate limit of 100 per
+    hour, or `WRITES_PER_HOUR` if that is lower.
+
     ## Permissions
 
     A token with the scope `pay:read` can read all accounts, transfers and events. A token with `pay:write` can also

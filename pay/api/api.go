@@ -51,15 +51,20 @@ type Options struct {
 }
 
 type handlers struct {
-	node    *node.Node
-	limiter *writeLimiter
+	node           *node.Node
+	limiter        *writeLimiter
+	failureLimiter *writeLimiter // see doOverLimit
 	Options
 }
 
 // Routes returns all of pay's handlers by route pattern. The parameter page is the handler that
 // serves the web client.
 func Routes(n *node.Node, page serve.Handler, options Options) map[string]serve.Handler {
-	h := handlers{n, newWriteLimiter(options.WritesPerHour), options}
+	h := handlers{node: n, Options: options}
+	h.limiter = newWriteLimiter(options.WritesPerHour,
+		"writes per hour, in which each item of a batch counts")
+	h.failureLimiter = newWriteLimiter(min(options.WritesPerHour, maxFailuresPerHour),
+		"failed captures, voids, claims and refunds per hour")
 	routes := map[string]serve.Handler{
 		"GET /{$}": page,
 

@@ -15,22 +15,27 @@ import (
 	"dongne/pay/node"
 )
 
+// maxFailuresPerHour limits a user's failed attempts to settle a transfer while they are over the
+// limit for writes. See doOverLimit.
+const maxFailuresPerHour = 100
+
 // writeLimiter limits the writes of each user without ScopeWrite, because the log keeps every
 // request forever, even a rejected one. Each process counts separately.
 type writeLimiter struct {
 	perHour int
+	unit    string // follows perHour in the error message
 
 	mu    sync.Mutex
 	users limit.Keyed
 }
 
 // newWriteLimiter returns a limiter with a burst of twice perHour, or nil if perHour is 0.
-func newWriteLimiter(perHour int) *writeLimiter {
+func newWriteLimiter(perHour int, unit string) *writeLimiter {
 	if perHour == 0 {
 		return nil
 	}
 	rate := limit.Rate{Interval: time.Hour / time.Duration(perHour), Burst: 2 * perHour}
-	return &writeLimiter{perHour: perHour, users: limit.Keyed{Rate: rate}}
+	return &writeLimiter{perHour: perHour, unit: unit, users: limit.Keyed{Rate: rate}}
 }
 
 func (l *writeLimiter) appliesTo(caller serve.Identity) bool {
@@ -49,8 +54,8 @@ func (l *writeLimiter) take(user string, writes int) error {
 		l.users.Charge(user, writes-1)
 		return nil
 	}
-	detail := fmt.Sprintf("you have exceeded the limit of %d writes per hour, in which each item "+
-		"of a batch counts; retry later with the same Idempotency-Key", l.perHour)
+	detail := fmt.Sprintf("you have exceeded the limit of %d %s; "+
+		"retry later with the same Idempotency-Key", l.perHour, l.unit)
 	p := newProblem(http.StatusTooManyRequests, "rate-limited", detail, sharedlog.NotApplied)
 	p.Retryable = true
 	p.wait = l.users.Wait(user, now)
@@ -74,24 +79,56 @@ func (h handlers) do(
 	}
 	limitErr := h.limiter.take(caller.User, 1)
 	if limitErr != nil {
-		// Look for the key only now, because that costs a request to a shared store.
-		isRetry, err := h.node.KeyUsed(ctx, &req)
-		if err != nil {
-			return node.Response{}, err
-		}
-		if !isRetry {
-			return node.Response{}, limitErr
-		}
+		return h.doOverLimit(ctx, req, maxWait, limitErr)
 	}
 	response, err := h.node.Do(ctx, req, maxWait)
-	if limitErr == nil && response.Replayed {
+	if response.Replayed {
 		h.limiter.giveBack(caller.User)
 	}
 	return response, err
 }
 
+// doOverLimit performs a retry, or a request that concludes a transfer, so that held money can
+// always be settled. It returns limitErr for any other request.
+//
+// A transfer can be concluded only once, so successes need no limit. A failure can be repeated and
+// is stored too, so failures have a limit of their own.
+func (h handlers) doOverLimit(
+	ctx context.Context, req ledger.Request, maxWait time.Duration, limitErr error,
+) (node.Response, error) {
+	// Without the lock, concurrent requests would all find the transfer open.
+	unlock, err := h.node.LockTransfer(ctx, &req)
+	if err != nil {
+		return node.Response{}, err
+	}
+	defer unlock()
+	concludes, err := h.node.Concludes(ctx, &req)
+	if err != nil {
+		return node.Response{}, err
+	}
+	isRetry, err := h.node.KeyUsed(ctx, &req)
+	if err != nil {
+		return node.Response{}, err
+	}
+	if isRetry {
+		return h.node.Do(ctx, req, maxWait)
+	}
+	if !concludes {
+		return node.Response{}, limitErr
+	}
+	if err := h.failureLimiter.take(req.By, 1); err != nil {
+		return node.Response{}, err
+	}
+	response, err := h.node.Do(ctx, req, maxWait)
+	if err == nil && response.Rejection == 0 {
+		h.failureLimiter.giveBack(req.By)
+	}
+	return response, err
+}
+
 // doBatch is [node.Node.Batch] within the caller's limit. If any item is new, all items count,
-// because all of them are written to the log. Over the limit, only the new items fail.
+// because all of them are written to the log. Over the limit, only the new items fail. Items
+// only create transfers, so none of them can conclude one.
 func (h handlers) doBatch(
 	ctx context.Context, caller serve.Identity, requests []ledger.Request,
 ) ([]node.Response, []error) {
