@@ -58,6 +58,9 @@ var vars = slices.Concat(serve.Common("pay", 8085), store.Vars, servicetoken.Var
 			"the burst is twice this; 0 turns it off"},
 	{Name: "WEBHOOKS_PRIVATE", Default: "false",
 		Help: "allow webhooks to use private addresses and plain HTTP"},
+	{Name: "WEBHOOKS_PLAIN_IDS", Default: "false",
+		Help: "send only the event's id as webhook-id, as releases up to 0.4.0 did; " +
+			"such IDs are reused after a restore"},
 	{Name: "PLAY_MONEY", Default: "false",
 		Help: "let every user add money to their own account; for development only"},
 })
@@ -104,6 +107,7 @@ func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 		Dir:             env.String("DATA_DIR"),
 		Shards:          env.Int("SHARDS", 1, node.MaxShards),
 		WebhooksPrivate: env.Bool("WEBHOOKS_PRIVATE"),
+		PlainWebhookIDs: env.Bool("WEBHOOKS_PLAIN_IDS"),
 		Credentials:     servicetoken.Read(env, "pay"),
 		Now:             serve.Now,
 		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),

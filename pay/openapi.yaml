@@ -1072,7 +1072,8 @@ paths:
         Each event is sent in a POST request with the [Standard Webhooks](https://www.standardwebhooks.com) headers
         `webhook-id`, `webhook-timestamp` and `webhook-signature`. An event may arrive more than once, so use
         `webhook-id` to detect duplicates. It starts with the event's `id`, but unlike that ID, it is not reused after
-        a backup is restored. You can use either one to skip or resend the event.
+        a backup is restored. You can use either one to skip or resend the event. With `WEBHOOKS_PLAIN_IDS=true`,
+        `webhook-id` equals `id`, and can be reused like it.
 
         Respond with a 2xx status within 15 seconds to acknowledge the event. A 410 response disables the webhook. After
         any other result, including a redirect, pay retries every 30 seconds for about three days, and then

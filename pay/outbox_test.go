@@ -479,6 +479,18 @@ func TestWebhookIDAfterRestoreAndUpgrade(t *testing.T) {
 	ana.Post(path+"/resend", object{"event_id": lost}).WantProblem(404, "event-unknown")
 }
 
+func TestPlainWebhookIDs(t *testing.T) {
+	ids := make(chan string, 100)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		ids <- r.Header.Get("webhook-id")
+	}))
+	defer receiver.Close()
+	ana := start(t, "WEBHOOKS_PLAIN_IDS", "true").as("ana")
+	ana.Post("/webhooks", object{"url": receiver.URL}).Want(201)
+	ana.openAccount("ana", 0)
+	ana.Get("/events").WantText(`"id":"` + testwait.Receive(t, "a delivery", ids) + `"`)
+}
+
 // TestWebhookSkipAndResend registers a webhook that rejects the event "0-2", which is event 2 of
 // shard 0. Another user skips that event, resends it and lists the delivery attempts.
 func TestWebhookSkipAndResend(t *testing.T) {

@@ -55,7 +55,7 @@ func (n *Node) loadPlainIDs(ctx context.Context) error {
 func (n *Node) encodeDelivery(shard int, event ledger.Event) outbox.Event {
 	encoded := encodeEvent(shard, event)
 	encoded.WebhookID = encoded.ID
-	if event.Number > n.lastPlainID[shard] {
+	if !n.config.PlainWebhookIDs && event.Number > n.lastPlainID[shard] {
 		encoded.WebhookID += "_" + strconv.FormatInt(event.Time, 10)
 	}
 	return encoded

@@ -68,6 +68,9 @@ type Config struct {
 	// address.
 	WebhooksPrivate bool
 
+	// PlainWebhookIDs makes each webhook-id equal to the event's ID, which a restore can reuse.
+	PlainWebhookIDs bool
+
 	// Credentials authenticate the node to the auth service. The node reads that service's feed of
 	// deleted users, and closes their wallets.
 	Credentials servicetoken.Credentials
