@@ -31,6 +31,9 @@ const (
 	Deleted  = "deleted"  // final; the ID is never reused
 )
 
+// GeneratedIDPrefix starts every ID that auth generates. No public login starts with it.
+const GeneratedIDPrefix = "u_"
+
 // MaxIDs is the maximum number of IDs in one request to GET /people.
 const MaxIDs = 100
 
