@@ -192,6 +192,13 @@ func TestSquatterDoesNotBlockOwner(t *testing.T) {
 	if user := b.userByCode(address); user != "ana" {
 		t.Errorf("the address logs in as %s, want ana", user)
 	}
+	b.Bearer(b.logIn(address).Access).Get("/userinfo").WantText(`"sub":"u_`) // the squatter
+	b.tryLogIn(address, "neither of the two passwords").WantProblem(401, "credentials-wrong")
+	for range 20 {
+		b.tryLogIn(address, otherPassword).Want(200).WantText(`"user":"ana"`)
+	}
+	// Each of those logins was also a guess at the squatter's password.
+	b.tryLogIn(address, testPassword).WantProblem(429, "throttled")
 }
 
 func TestResetLocksOutIntruder(t *testing.T) {

@@ -150,8 +150,30 @@ type LogIn struct {
 // sessions without another check.
 func (n *Node) checkAndLogIn(
 	ctx context.Context, req LogIn, from Requester,
-) (p Pair, command realm.LogIn, err error) {
+) (Pair, realm.LogIn, error) {
 	login := n.loginOf(req.Login)
+	p, command, err := n.logInAs(ctx, login, req, from)
+	_, throttled := errors.AsType[*ThrottledError](err)
+	if !throttled && !errors.Is(err, ErrCredentials) {
+		return p, command, err
+	}
+	// One user's login can be another user's verified address. The password then decides. The first
+	// attempt still counts as a failure, or one of them could guess the other's password unthrottled.
+	_, owner, _ := n.findUser(req.Login)
+	if owner.ID == "" || owner.Login == login {
+		return p, command, err
+	}
+	p, command, ownerErr := n.logInAs(ctx, owner.Login, req, from)
+	if errors.Is(ownerErr, ErrCredentials) {
+		return p, command, err
+	}
+	return p, command, ownerErr
+}
+
+// logInAs is checkAndLogIn for the user with the given login.
+func (n *Node) logInAs(
+	ctx context.Context, login string, req LogIn, from Requester,
+) (p Pair, command realm.LogIn, err error) {
 	attempt, err := n.startAttempt(login, from)
 	if err != nil {
 		return p, command, err
