@@ -1000,14 +1000,18 @@ paths:
         Returns the public profiles of users. Set either `ids` or `login`. Unknown IDs and logins are left out, and
         there is no way to list or search users. Accepts a login session, a first-party app's token, an unlimited API
         key or a service token, and an upstream token for any of these. An upstream token's scopes do not count here.
+        A limited key needs one of the scopes `admin`, `auth:departures`, `chat:system`, `pay:read` and `pay:write`.
+
+        If a user's login is the ID of a client in `CLIENTS`, `ids` finds a profile without a name for that client, so
+        that you do not take its ID for the login.
 
         A login is public unless it contains `@` or a phone number, or starts with `u_`. A name is public unless it is
         blank, or contains an e-mail address or a phone number. If an earlier release made a phone number a user's ID,
         only that user and callers with the scope `auth:departures` or `admin` find the user.
 
         Each user can look up 600 unknown IDs or logins in a burst, and then one per second. Each request and each
-        user that is found also count, as 1/100 of an unknown ID. Service tokens and callers with one of those scopes
-        have no limit.
+        user that is found also count, as 1/100 of an unknown ID. Service tokens and callers with one of the five
+        scopes above have no limit.
 
         Errors: 400 `query-invalid`; 403 `not-a-session`; 429 `throttled`.
       parameters:
@@ -2465,7 +2469,9 @@ paths:
             type: string
         - name: user
           in: query
-          description: Return only events that affect this user or that this user caused. Use an ID or a login.
+          description: |
+            Return only events that affect this user or that this user caused. Name them as in `GET /users/{user}`. An
+            unknown `@login` fails with 404 `user-unknown`.
           schema:
             type: string
         - name: since
@@ -2645,7 +2651,9 @@ components:
       name: user
       in: path
       required: true
-      description: The user's ID (`sub`) or login. An ID takes precedence.
+      description: |
+        The user's ID (`sub`), or `@` followed by their login. A value without `@` is also tried as a login, unless it is
+        the ID of a user, a deleted user or a client in `CLIENTS`.
       schema:
         type: string
       example: junho

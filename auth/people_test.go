@@ -151,6 +151,37 @@ func TestGuessingIsThrottled(t *testing.T) {
 	}
 }
 
+// Pay looks up names with its caller's token, and a back end may name many users that auth lacks.
+func TestBackEndIsNotThrottled(t *testing.T) {
+	a := startAuth(t)
+	a.clientOf("root").Put("/users/bo/groups", object{"groups": []string{"pay:write"}}).Want(204)
+	bo := a.clientOf("bo")
+	for range 650 {
+		bo.Get("/people?ids=customer").Want(200)
+	}
+}
+
+func TestLoginDoesNotTakeOverAClientID(t *testing.T) {
+	a, _ := startWithShop(t)
+	root := a.clientOf("root")
+	wantPeople(a.clientOf("bo"), "ids=shop")
+	a.signUp("shop").Want(202)
+	wantPeople(a.clientOf("bo"), "ids=shop", people.Person{ID: "shop"})
+	root.Delete("/users/shop").WantProblem(404, "user-unknown")
+	root.Delete("/users/@shop").Want(204)
+	root.Get("/events?user=@shop").WantProblem(404, "user-unknown")
+}
+
+func TestLoginsThatContainAnAt(t *testing.T) {
+	a := startAuth(t)
+	for name, login := range map[string]string{
+		"a@example.com": "a@example.com", "@b@example.com": "b@example.com", "@@ana": "@ana",
+	} {
+		a.signUp(login).Want(202)
+		a.clientOf("root").Get("/users/" + name).Want(200).WantText(`"` + login + `"`)
+	}
+}
+
 // nextEvent returns the next event that has data. It skips the heartbeats, which have only a
 // position.
 func nextEvent(stream *servetest.Stream) sse.Event {

@@ -70,6 +70,10 @@ var (
 
 	resetScopes    = []string{node.ResetScope, node.AdminScope}
 	deletionScopes = []string{DeparturesScope, node.AdminScope}
+
+	// lookupScopes let a caller act on other users in a service, which looks up their names with the
+	// caller's token. They lift the rate limit of GET /people, and a limited key needs one to call it.
+	lookupScopes = []string{DeparturesScope, node.AdminScope, "pay:read", "pay:write", "chat:system"}
 )
 
 // accessRules has a row for every route.
@@ -159,7 +163,7 @@ var accessRules = map[string]rule{
 	"POST /users/{user}/reset-code": resetUser,
 	"GET /departures":               watchDeletions,
 	"GET /people/events":            watchDeletions,
-	"GET /people":                   {allow: loginSession | appToken | apiKey | serviceToken | upstreamToken},
+	"GET /people":                   {allow: adminCredentials | upstreamToken}, // see lookupScopes
 	"POST /oauth2/introspect": {
 		allow:  adminCredentials | noCredential,
 		scopes: []string{IntrospectScope},

@@ -11,9 +11,15 @@ import (
 
 // userInPath returns the ID of the user whose ID or login is in the request's path.
 func (h Handlers) userInPath(r *http.Request) (string, error) {
-	id := h.Node.UserID(r.PathValue("user"))
+	return h.userID(r.PathValue("user"))
+}
+
+// userID returns the ID of the user that a name means, and fails with 404 if there is none.
+func (h Handlers) userID(name string) (string, error) {
+	id := h.Node.UserID(name)
 	if id == "" {
-		return "", &node.RejectedError{Code: realm.UserUnknown}
+		return "", serve.Problem(http.StatusNotFound, realm.UserUnknown.String(),
+			"the user does not exist; send a user ID, or @ followed by a login")
 	}
 	return id, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"dongne/auth/realm"
@@ -39,9 +40,13 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 			*bound = cmp.Or(t.UnixMilli(), -1) // the epoch becomes -1, because 0 means no bound
 		}
 	}
-	// The user parameter can be a login or an ID. If it matches no user, filter by the value as it
-	// is, because it may be a client ID.
-	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User)
+	// Without "@", a name that matches no user stays as it is, because it may be the ID of a client or
+	// of a deleted user.
+	id, err := h.userID(filter.User)
+	if err != nil && strings.HasPrefix(filter.User, "@") {
+		return err
+	}
+	filter.User = cmp.Or(id, filter.User)
 	var events []realm.Event
 	h.Node.Read(func(s *realm.State) { events = s.EventsBefore(before, filter, limit) })
 	next := ""

@@ -23,6 +23,11 @@ const confirmationsPerHeartbeat = 5
 
 // People handles GET /people. It returns public profiles by ID or by login.
 func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
+	c := callerOf(r)
+	actsOnOthers := c.kind&upstreamToken == 0 && len(c.scopesIn(lookupScopes)) > 0
+	if c.kind&limitedKey != 0 && !actsOnOthers {
+		return errNoSession
+	}
 	query, err := serve.Parameters(r, []string{"ids", "login"})
 	if err != nil {
 		return err
@@ -31,10 +36,9 @@ func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	c := callerOf(r)
 	lookup.Caller = c.user
 	lookup.WithStatus = c.kind&upstreamToken == 0 && len(c.scopesIn(deletionScopes)) > 0
-	lookup.Unlimited = lookup.WithStatus || c.kind == serviceToken
+	lookup.Unlimited = actsOnOthers || c.kind == serviceToken
 	found, err := h.Node.People(r.Context(), lookup)
 	if err != nil {
 		return err

@@ -205,12 +205,14 @@ func RouteOf(path string) string {
 	return strings.ToLower(truncate(first, realm.MaxRouteBytes))
 }
 
-// UserID returns the ID of the user with the given ID or, failing that, with the given login. It
-// returns "" if there is no such user.
-func (n *Node) UserID(idOrLogin string) (id string) {
+// UserID returns the ID of the user that a name means, or "" if there is none. As in package naming,
+// "@olga" is a login, and "olga" is a login only if it is not a current or retired ID.
+func (n *Node) UserID(name string) (id string) {
+	login := normalizeLoginOrPlaceholder(strings.TrimPrefix(name, "@"))
+	_, isClient := n.clients[name]
 	n.Read(func(s *realm.State) {
-		user, known := s.User(idOrLogin)
-		if login, err := normalizeLogin(idOrLogin); !known && err == nil {
+		user, exists := s.User(name)
+		if !exists && !isClient && !s.Retired(name) {
 			user, _ = s.UserByLogin(login)
 		}
 		id = user.ID

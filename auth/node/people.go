@@ -92,14 +92,21 @@ func isPrivateID(id string) bool {
 }
 
 // publicProfile returns the profile of a user, or false if no user has ever had the ID.
+//
+// A service gets an empty profile once a user has its ID as their login. Otherwise other services
+// would take that ID for the login.
 func (n *Node) publicProfile(id string) (people.Person, bool) {
 	var user realm.User
-	var exists, deleted bool
+	var exists, deleted, isLogin bool
 	n.Read(func(s *realm.State) {
 		user, exists = s.User(id)
 		deleted = !exists && s.Retired(id)
+		_, isLogin = s.UserByLogin(strings.ToLower(id))
 	})
+	_, isClient := n.clients[id]
 	switch {
+	case !exists && !deleted && isClient:
+		return people.Person{ID: id, Status: people.Active}, isLogin
 	case !exists:
 		return people.Person{ID: id, Gone: true, Status: people.Deleted}, deleted
 	case user.Disabled:
