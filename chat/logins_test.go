@@ -9,7 +9,6 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/chat/api"
 	"dongne/internal/people"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
@@ -55,7 +54,7 @@ func withPeople(t *testing.T, c *cluster) (ana userClient, directory *fakePeople
 	auth := testhttp.ServeOn(t, &c.network, directory)
 	c.adjustConfig = func(config *config) {
 		address, _ := url.Parse(auth.URL)
-		config.directory = api.Directory{People: people.NewClient(address, auth.HTTP)}
+		config.directory = people.NewClient(address, auth.HTTP)
 	}
 	return c.start("n1").as("ana", "n1"), directory
 }
@@ -77,14 +76,16 @@ func TestLogins(t *testing.T) {
 		group := "/rooms/" + ana.createRoom("group")
 		ana.Post(group+"/members", `{"user":"@sujin"}`).Want(204)
 		ana.Get(group).WantText(`"members":["ana","u_1"]`)
-		ana.Delete(group + "/members/@sujin").Want(400)
+		ana.Delete(group + "/members/@sujin").Want(204)
+		ana.Get(group).WantText(`"members":["ana"]`)
 		ana.Put("/blocks/@sujin", nil).Want(204)
 		ana.Get("/blocks").WantText(`["u_1"]`)
 		ana.Delete("/blocks/sujin").Want(204)
 		ana.Get("/blocks").WantText(`[]`)
 
-		// If a new user chooses a login that equals an ID that chat already knows, that name still
-		// refers to the known ID. Here, "desk" must not become u_2.
+		// If a new user chooses a login that equals an ID under which someone has acted, that name
+		// still refers to the ID. Here, "desk" must not become u_2.
+		c.as("desk", "n1").createRoom("group")
 		requestsBefore := directory.set(200, people.Person{ID: "u_2", Login: "desk"})
 		ana.post(direct, "sending does not call auth")
 		if directory.set(200, people.Person{ID: "u_2", Login: "desk"}) != requestsBefore {
@@ -165,8 +166,10 @@ func TestStoredIDIsNotALogin(t *testing.T) {
 		ana.Post("/rooms?exact=maybe", groupWith("sujin")).Want(400)
 		ana.Post("/rooms?exact=true", groupWith("sujin")).Want(201).WantText(`["ana","sujin"]`)
 		ana.Post("/rooms?exact=true", groupWith("@sujin")).Want(201).WantText(`["ana","u_1"]`)
-		ana.Put("/blocks/sujin", nil).Want(204)
+		ana.Put("/blocks/sujin?exact=true", nil).Want(204)
 		ana.Get("/blocks").WantText(`["sujin"]`)
+		ana.Delete("/users/sujin/messages").WantProblem(400, "request-invalid").WantText("u_1")
+		ana.Delete("/users/sujin/messages?exact=true").Want(204)
 	})
 }
 
@@ -180,5 +183,70 @@ func TestSilenceByLogin(t *testing.T) {
 			ana.Delete("/users/" + name + "/silence").Want(204)
 			c.as("u_1", "n1").Post(messages, `{"text":"hi"}`).Want(201)
 		}
+	})
+}
+
+// A lost user keeps their ID even after they have left all rooms, and after a restart.
+func TestUserWhoPostedKeepsTheirID(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		group := ana.createRoom("group", "olga")
+		c.as("olga", "n1").post(group, "hello")
+		directory.set(200, people.Person{ID: "u_2", Login: "olga"})
+		ana.Delete("/rooms/" + group + "/members/olga").Want(204)
+		ana.Get("/export?user=olga").Want(200).WantText("hello")
+		c.restart("n1", func(string) error { return nil })
+		ana.Get("/export?user=olga").Want(200).WantText("hello")
+	})
+}
+
+// Ana names dami before anyone has that login.
+func TestMentionedNameIsNotAUser(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		group := "/rooms/" + ana.createRoom("group", "dami")
+		ana.Put("/blocks/dami", nil).Want(204)
+		ana.Delete("/users/dami/messages").Want(204)
+		directory.set(200, people.Person{ID: "u_2", Login: "dami"})
+		ana.Post(group+"/members", `{"user":"dami"}`).Want(204)
+		ana.Put("/blocks/dami", nil).Want(204)
+
+		// A removal affects the user first, and then the name that is left over.
+		for _, want := range []struct{ members, blocks string }{
+			{`["ana","dami","u_2"]`, `["dami","u_2"]`}, {`["ana","dami"]`, `["dami"]`}, {`["ana"]`, `[]`},
+		} {
+			ana.Get(group).WantText(want.members)
+			ana.Get("/blocks").WantText(want.blocks)
+			ana.Delete(group + "/members/dami").Want(204)
+			ana.Delete("/blocks/dami").Want(204)
+		}
+	})
+}
+
+func TestLoginAmongManyUnknownNames(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana, _ := withPeople(t, c)
+		members := []string{"sujin"}
+		for i := range 25 {
+			members = append(members, fmt.Sprint("guest", i))
+		}
+		ana.Post("/rooms", groupWith(members...)).Want(201).WantText(`"guest24"`, `"u_1"`)
+	})
+}
+
+func TestBareNameWhenLookupsFail(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		directory.set(503)
+		group := "/rooms/" + ana.createRoom("group", "bo")
+		ana.Delete(group + "/members/bo").Want(204)
+		ana.Get(group).WantText(`"members":["ana"]`)
+		ana.Get("/export?user=bo").Want(200)
+		ana.Get("/users/ana/blocks/bo").Want(200)
+		ana.Delete("/users/bo/messages").Want(204)
+
+		directory.set(429, sujin)
+		ana.Post("/rooms", groupWith("sujin")).WantProblem(429, "too-many-lookups")
+		ana.Post("/rooms?exact=true", groupWith("bo")).Want(201)
 	})
 }

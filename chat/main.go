@@ -126,7 +126,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 type config struct {
 	node      node.Config
 	notify    notify.Config
-	directory api.Directory
+	directory *people.Client
 }
 
 // readConfig reads the settings from the environment. It fails if any of them is invalid.
@@ -160,10 +160,9 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 			Sessions:     env.Sessions(),
 			Credentials:  servicetoken.Read(env, "chat"),
 		},
-		directory: api.Directory{
-			People:      people.NewClient(people.AuthURL(env), &http.Client{Transport: serve.Transport(nil)}),
-			Development: env.String("AUTH_URL") == "",
-		},
+	}
+	if env.String("AUTH_URL") != "" {
+		c.directory = people.NewClient(people.AuthURL(env), &http.Client{Transport: serve.Transport(nil)})
 	}
 	return c, env.Err()
 }
@@ -185,7 +184,7 @@ func parsePeers(list, self, storeLocation string) (map[string]string, error) {
 type chat struct {
 	node      *node.Node
 	tickets   *api.Tickets
-	directory api.Directory
+	directory *people.Client
 	notifier  *notify.Notifier // nil if another node sends the notifications
 }
 

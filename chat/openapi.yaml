@@ -181,10 +181,7 @@ paths:
         have 100 pending requests from one sender and 5,000 in total (409 `limit-reached`).
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
-        - name: exact
-          in: query
-          description: If `true`, a member without `@` is never tried as a login. Set it when you send stored IDs.
-          schema: { type: boolean }
+        - $ref: "#/components/parameters/ExactParameter"
       requestBody:
         required: true
         content:
@@ -396,6 +393,7 @@ paths:
         before. Adding a deleted or disabled user fails with 409 `user-gone`.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/ExactParameter"
       requestBody:
         required: true
         content:
@@ -423,6 +421,7 @@ paths:
     parameters:
       - $ref: "#/components/parameters/RoomParameter"
       - $ref: "#/components/parameters/UserParameter"
+      - $ref: "#/components/parameters/ExactParameter"
     delete:
       operationId: removeMember
       tags: [Members]
@@ -759,7 +758,8 @@ paths:
           in: query
           description: The user to export. The default is the caller. Exporting another user requires the scope `admin`.
           schema:
-            $ref: "#/components/schemas/User"
+            $ref: "#/components/schemas/UserReference"
+        - $ref: "#/components/parameters/ExactParameter"
       responses:
         "200":
           description: The export, with one JSON object per line.
@@ -777,6 +777,7 @@ paths:
   /users/{user}/messages:
     parameters:
       - $ref: "#/components/parameters/UserParameter"
+      - $ref: "#/components/parameters/ExactParameter"
     delete:
       operationId: deleteAllMessages
       tags: [User data]
@@ -804,16 +805,8 @@ paths:
           $ref: "#/components/responses/ProblemAnswer"
   /users/{user}/silence:
     parameters:
-      - name: user
-        in: path
-        required: true
-        description: A user ID, or a login such as `@junho`.
-        schema:
-          type: string
-      - name: exact
-        in: query
-        description: If `true`, a user without `@` is never tried as a login.
-        schema: { type: boolean }
+      - $ref: "#/components/parameters/UserParameter"
+      - $ref: "#/components/parameters/ExactParameter"
     put:
       operationId: silence
       tags: [Moderation]
@@ -871,11 +864,12 @@ paths:
   /users/{user}/blocks/{other}:
     parameters:
       - $ref: "#/components/parameters/UserParameter"
+      - $ref: "#/components/parameters/ExactParameter"
       - name: other
         in: path
         required: true
         schema:
-          $ref: "#/components/schemas/User"
+          $ref: "#/components/schemas/UserReference"
     get:
       operationId: getBlock
       tags: [Moderation]
@@ -936,6 +930,7 @@ paths:
         required: true
         schema:
           $ref: "#/components/schemas/UserReference"
+      - $ref: "#/components/parameters/ExactParameter"
     put:
       operationId: block
       tags: [Moderation]
@@ -1464,8 +1459,14 @@ components:
       name: user
       in: path
       required: true
+      description: A user ID, or a login such as `@junho`. See the schema `UserReference`.
       schema:
         type: string
+    ExactParameter:
+      name: exact
+      in: query
+      description: If `true`, a user without `@` is never tried as a login. Set it when you send stored IDs.
+      schema: { type: boolean }
     WebhookParameter:
       name: webhook
       in: path
@@ -1526,8 +1527,10 @@ components:
         most 20 logins. A login fails with 404 `user-unknown`, 429 `too-many-lookups` or 503 `auth-away`, or with 400
         if the identity provider cannot look up users.
 
-        A value without `@` is also tried as a login if neither chat nor auth has a user with that ID. If that lookup
-        finds nothing or fails, the value is used as an ID.
+        A value without `@` is an ID if auth has or had that ID, if someone has used chat under it, or while auth is down.
+        Otherwise it is tried as a login, which can fail with the same 429 or 503, and is used as an ID if no user has that
+        login. To export or delete a user's messages, a login needs its `@`, or the request fails with 400
+        `request-invalid`.
       pattern: "^([A-Za-z0-9._-]{1,64}|@[A-Za-z0-9._+-]{1,64})$"
       examples: [junho, "@sujin"]
     Kind:

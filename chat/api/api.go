@@ -15,6 +15,7 @@ import (
 	"dongne/chat/notify"
 	"dongne/chat/room"
 	"dongne/internal/peer"
+	"dongne/internal/people"
 	"dongne/internal/serve"
 )
 
@@ -40,18 +41,18 @@ var refreshedRoutes = []string{
 }
 
 type handlers struct {
-	node      *node.Node
-	tickets   *Tickets
-	directory Directory
-	notifier  *notify.Notifier
+	node     *node.Node
+	tickets  *Tickets
+	people   *people.Client
+	notifier *notify.Notifier
 }
 
 // Routes returns the handlers of the API, keyed by their route patterns. The notifier argument is
-// nil if another node sends the notifications.
+// nil if another node sends the notifications, and directory is nil in development mode.
 func Routes(
-	n *node.Node, tickets *Tickets, directory Directory, notifier *notify.Notifier,
+	n *node.Node, tickets *Tickets, directory *people.Client, notifier *notify.Notifier,
 ) map[string]serve.Handler {
-	h := handlers{node: n, tickets: tickets, directory: directory, notifier: notifier}
+	h := handlers{node: n, tickets: tickets, people: directory, notifier: notifier}
 	silence := h.writeHandler(room.Silenced, newSilenceBody)
 	liftSilence := h.writeHandler(room.Silenced, nil)
 	routes := map[string]serve.Handler{
@@ -204,11 +205,7 @@ func fillEvent(event *room.Event, r *http.Request, body room.Body) error {
 	event.Message = messageID
 	event.Target = r.PathValue("user")
 	if event.Target != "" {
-		check := room.CheckUser
-		if event.Kind.HasReferences() {
-			check = room.CheckReference
-		}
-		if err := check("user", event.Target); err != nil {
+		if err := room.CheckReference("user", event.Target); err != nil {
 			return err
 		}
 	}

@@ -1,10 +1,8 @@
 package api
 
 import (
-	"cmp"
 	"net/http"
 
-	"dongne/chat/room"
 	"dongne/internal/serve"
 )
 
@@ -23,8 +21,12 @@ func (h handlers) listBlocks(w http.ResponseWriter, r *http.Request) error {
 
 // getBlock lets another service check whether the {user} in the path blocks the {other} user.
 func (h handlers) getBlock(w http.ResponseWriter, r *http.Request) error {
-	user, other := r.PathValue("user"), r.PathValue("other")
-	if err := cmp.Or(room.CheckUser("user", user), room.CheckUser("other", other)); err != nil {
+	user, err := h.userInPath(r, "user")
+	if err != nil {
+		return err
+	}
+	other, err := h.userInPath(r, "other")
+	if err != nil {
 		return err
 	}
 	blocked, err := h.node.IsBlocking(r.Context(), user, other)

@@ -172,7 +172,7 @@ func (h handlers) editMessage(w http.ResponseWriter, r *http.Request) error {
 // deleteAllMessages deletes a user's messages in every room. Only an administrator can do this for
 // another user.
 func (h handlers) deleteAllMessages(w http.ResponseWriter, r *http.Request) error {
-	author, err := targetUser(r, r.PathValue("user"))
+	author, err := h.targetUser(r, r.PathValue("user"))
 	if err != nil {
 		return err
 	}

@@ -2,27 +2,58 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
-	"strings"
-	"time"
 
 	"dongne/chat/room"
-	"dongne/internal/people"
+	"dongne/internal/people/naming"
 	"dongne/internal/serve"
 )
 
-const (
-	maxLoginsPerRequest = 20              // each login costs a request to auth
-	lookupTimeout       = 2 * time.Second // for all lookups of one request
-)
+const maxLoginsPerRequest = 20 // each login costs a request to auth
 
-// A Directory finds the users that a request names.
-type Directory struct {
-	People *people.Client
-	// Development is true if chat runs without authentication. A user's login is then their ID.
-	Development bool
+// resolver returns the resolver for the names in a request. With ?exact=true, it treats every name
+// without "@" as an ID.
+func (h handlers) resolver(r *http.Request) (naming.Resolver, error) {
+	exact, err := parseOptionalBool(r.URL.Query(), "exact")
+	hasActed := func(id string) bool { return exact != nil && *exact || h.node.HasActed(id) }
+	return naming.Resolver{People: h.people, HasActed: hasActed}, err
+}
+
+// userInPath returns the ID of the user that a path parameter names.
+func (h handlers) userInPath(r *http.Request, parameter string) (string, error) {
+	name := r.PathValue(parameter)
+	if err := room.CheckReference(parameter, name); err != nil {
+		return "", err
+	}
+	resolver, err := h.resolver(r)
+	if err != nil {
+		return "", err
+	}
+	return resolver.ID(r, name)
+}
+
+// targetUser returns the user whose data a request exports or deletes, which is the caller if name is
+// empty. Any other user requires the admin scope. Neither request can be undone, and the name might
+// be the ID of a user whom auth has lost, so a login needs its "@".
+func (h handlers) targetUser(r *http.Request, name string) (string, error) {
+	serve.AllowScopes(r, serve.AdminScope)
+	caller, err := serve.User(r)
+	if err != nil || name == "" || name == caller {
+		return caller, err
+	}
+	resolver, err := h.resolver(r)
+	if err != nil {
+		return "", err
+	}
+	id, err := resolver.StrictID(r, name)
+	if err != nil || id == caller {
+		return id, err
+	}
+	if _, err := serve.Scope(r, serve.AdminScope); err != nil {
+		return "", err
+	}
+	return id, room.CheckUser("user", id)
 }
 
 // writeResolved replaces the logins in an event with user IDs, and writes the event.
@@ -36,14 +67,28 @@ func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room
 	if replayed || err != nil {
 		return result, err
 	}
-	references := slices.DeleteFunc(e.References(), func(name string) bool { return name == e.By })
-	users, err := h.resolve(r, references)
+	resolver, err := h.resolver(r)
+	if err != nil {
+		return room.Result{}, err
+	}
+	addsMembers := e.Kind == room.Created || e.Kind == room.Joined
+	names := slices.DeleteFunc(e.References(), func(name string) bool {
+		// A new member needs a lookup even by ID, because their account might be gone.
+		return name == e.By || !addsMembers && resolver.IsID(name)
+	})
+	if err := checkLoginCount(names); err != nil {
+		return room.Result{}, err
+	}
+	users, err := resolver.Find(r, names...)
 	if err != nil {
 		return room.Result{}, err
 	}
 	ids := make(map[string]string)
-	for reference, person := range users {
-		ids[reference] = person.ID
+	for name, person := range users {
+		if name != person.ID && h.removes(r.Context(), &e, name) && !h.removes(r.Context(), &e, person.ID) {
+			continue // the name was stored before anyone had that login, and must stay removable
+		}
+		ids[name] = person.ID
 		if person.Gone {
 			e.Gone = append(e.Gone, person.ID)
 		}
@@ -54,90 +99,30 @@ func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room
 	return h.node.Write(r.Context(), e, key)
 }
 
-// resolve looks up users with the caller's token, and returns a map from reference to user. It
-// fails if it cannot resolve a reference that starts with "@". Any other reference that it cannot
-// resolve is left out of the map, and is later used as a user ID. Requests with IDs therefore work
-// even while the auth service is down. With ?exact=true, only a reference with "@" can be a login.
-func (h handlers) resolve(r *http.Request, references []string) (map[string]people.Person, error) {
-	exact, err := parseOptionalBool(r.URL.Query(), "exact")
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
-	defer cancel()
-	authorization := r.Header.Get("Authorization")
-
-	var logins, possibleIDs []string
-	for _, reference := range references {
-		if strings.HasPrefix(reference, "@") {
-			logins = append(logins, reference)
-		} else {
-			possibleIDs = append(possibleIDs, reference)
+func checkLoginCount(names []string) error {
+	count := 0
+	for _, name := range names {
+		if naming.IsLogin(name) {
+			count++
 		}
 	}
-	if len(logins) > maxLoginsPerRequest {
-		return nil, serve.Invalid("members", "has %d logins, but the limit is %d; use user IDs",
-			len(logins), maxLoginsPerRequest)
+	if count > maxLoginsPerRequest {
+		return serve.Invalid("members", "has %d logins, but the limit is %d; use user IDs",
+			count, maxLoginsPerRequest)
 	}
-	users := make(map[string]people.Person)
-	for _, login := range logins {
-		person, err := h.directory.findLogin(ctx, authorization, login)
-		if err != nil {
-			return nil, lookupProblem(login, err)
-		}
-		users[login] = person
-	}
-
-	found, err := h.directory.People.ByIDs(ctx, authorization, possibleIDs)
-	if err != nil {
-		return users, nil
-	}
-	for _, person := range found {
-		users[person.ID] = person
-	}
-	if exact != nil && *exact {
-		return users, nil
-	}
-	// A reference that is not a known ID might be a login without the "@". A name that chat already
-	// knows, such as a service's name, is never treated as a login.
-	unknown := slices.DeleteFunc(possibleIDs, func(name string) bool {
-		return users[name].ID != "" || h.node.HasUser(name)
-	})
-	if len(logins)+len(unknown) > maxLoginsPerRequest {
-		return users, nil
-	}
-	for _, name := range unknown {
-		person, err := h.directory.findLogin(ctx, authorization, "@"+name)
-		if err == nil {
-			users[name] = person
-		}
-	}
-	return users, nil
+	return nil
 }
 
-// findLogin returns the user who has the given login. The login must start with "@".
-func (d Directory) findLogin(
-	ctx context.Context, authorization, login string,
-) (people.Person, error) {
-	if d.Development {
-		return people.Person{ID: strings.TrimPrefix(login, "@")}, nil
+// removes reports whether an event would remove a member or a block if its target were the given ID.
+func (h handlers) removes(ctx context.Context, e *room.Event, id string) bool {
+	switch e.Kind {
+	case room.Left:
+		_ = h.node.Refresh(ctx, e.Room) // the write reports an unreachable store
+		_, err := h.node.Room(e.Room, id)
+		return err == nil
+	case room.Unblocked:
+		blocked, _ := h.node.IsBlocking(ctx, e.By, id)
+		return blocked
 	}
-	return d.People.Resolve(ctx, authorization, login)
-}
-
-// lookupProblem returns the error response for a login that could not be resolved.
-func lookupProblem(login string, err error) error {
-	switch {
-	case errors.Is(err, people.ErrUnknown):
-		return serve.Problem(http.StatusNotFound, "user-unknown", "no user has the login %s", login)
-	case errors.Is(err, people.ErrUnsupported):
-		return serve.Problem(http.StatusBadRequest, "request-invalid",
-			"cannot resolve %s: %v; use the user's ID", login, err)
-	case errors.Is(err, people.ErrThrottled):
-		problem := serve.Problem(http.StatusTooManyRequests, "too-many-lookups", "%v", err)
-		return problem.RetryAfter(10 * time.Second)
-	}
-	problem := serve.Problem(http.StatusServiceUnavailable, "auth-away",
-		"auth could not look up %s; try again, or use the user's ID", login)
-	return problem.RetryAfter(time.Second).Because(err)
+	return false
 }

@@ -128,11 +128,11 @@ func (n *Node) Blocks(user, after string, limit int) (names []string, more bool)
 	return n.state.Blocks(user, after, limit)
 }
 
-// HasUser reports whether any event on this node has named the user.
-func (n *Node) HasUser(name string) bool {
+// HasActed reports whether this node has seen the user act; see [room.State.HasActed].
+func (n *Node) HasActed(name string) bool {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	return n.state.HasUser(name)
+	return n.state.HasActed(name)
 }
 
 // IsBlocking reports whether the first user blocks the second. With a shared store, the result

@@ -32,7 +32,7 @@ async function setBlocked(user, isBlocked) {
   // Close the open room if it is a chat request from that user. Do this first, because the block's
   // reset event can arrive before the response, and would fetch the open room again.
   if (isBlocked && currentRoom()?.request && requesterOf(currentRoom()) === user) goToRoom('');
-  await request(isBlocked ? 'PUT' : 'DELETE', pathOf('blocks', user));
+  await request(isBlocked ? 'PUT' : 'DELETE', withQuery(pathOf('blocks', user), { exact: true }));
   blockChanges++;
   if (isBlocked) blocked.add(user);
   else blocked.delete(user);

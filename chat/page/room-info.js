@@ -48,7 +48,8 @@ function memberItem(room, user) {
 async function changeRoom(method, segments, body) {
   const id = currentRoomId;
   const key = method === 'POST' ? newKey() : undefined;
-  await request(method, pathOf('rooms', id, ...segments), body, key);
+  const exact = method === 'DELETE' || undefined; // the member to remove is a stored ID
+  await request(method, withQuery(pathOf('rooms', id, ...segments), { exact }), body, key);
   await refreshRoom(id);
 }
 

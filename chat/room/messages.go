@@ -279,6 +279,7 @@ func (s *State) applyPosted(record uint32, e *Event) []Update {
 	m.flags |= flagPosted
 	s.storeMessage(r, m)
 	r.extendPostRange(m)
+	s.usersByNumber[m.author].hasPosted = true
 	r.markIfLate(m)
 	updates := s.rejoinDirect(r)
 	if e.Accepts {

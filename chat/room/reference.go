@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A request that creates a room, adds a member, or changes a block or a silence identifies each user
+// A request that creates a room, or changes a member, a block or a silence, identifies each user
 // with a reference. A reference is either a user ID, or "@" followed by a login name. The caller
 // must replace the login names with IDs before it calls State.Accept.
 
@@ -26,7 +26,7 @@ func CheckReference(field, text string) error {
 
 // HasReferences reports whether a request of this kind names users by reference.
 func (k Kind) HasReferences() bool {
-	return k == Created || k == Joined || k == Blocked || k == Unblocked || k == Silenced
+	return k == Created || k == Joined || k == Left || k == Blocked || k == Unblocked || k == Silenced
 }
 
 // References returns a copy of the event's user references. Call it only if e.Kind.HasReferences
@@ -70,5 +70,14 @@ func (e *Event) checkNotGone(name string) error {
 	return nil
 }
 
-// HasUser reports whether any applied event has named the user.
-func (s *State) HasUser(name string) bool { return s.users[name] != nil }
+// HasActed reports whether a user has ever posted or blocked someone, or has created or read one of
+// their rooms. It is false for a name that only other users' events mention.
+func (s *State) HasActed(name string) bool {
+	u := s.users[name]
+	if u == nil {
+		return false
+	}
+	return u.hasPosted || len(u.blocks) > 0 || slices.ContainsFunc(u.rooms, func(r *room) bool {
+		return r.creator == name || r.reads.has(u.number)
+	})
+}

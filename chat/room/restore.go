@@ -123,6 +123,9 @@ func (d *decoder) readRoom() {
 	if r.kind == Channel {
 		d.state.channels.add(r.id)
 	}
+	for number := range r.posts.all() {
+		d.state.usersByNumber[number].hasPosted = true
+	}
 	for number, member := range r.membership.all() {
 		if member.on {
 			r.memberCount++

@@ -52,6 +52,7 @@ type State struct {
 
 type user struct {
 	number       uint32            // index in State.userNames
+	hasPosted    bool              // in any room; derived from room.posts
 	rooms        []*room           // current memberships, in no particular order
 	blocks       map[string]toggle // by the name of the blocked user; may be nil
 	blockerCount int               // how many users block this user
