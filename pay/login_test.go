@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -32,7 +34,8 @@ func (d *directory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var found []people.Person
 	for person := range maps.Values(d.users) {
-		if person.ID == r.FormValue("ids") || person.Login != "" && person.Login == r.FormValue("login") {
+		hasID := slices.Contains(strings.Split(r.FormValue("ids"), ","), person.ID)
+		if hasID || person.Login != "" && person.Login == r.FormValue("login") {
 			found = append(found, person)
 		}
 	}
@@ -199,11 +202,82 @@ func TestOpenWalletWithOwnLogin(t *testing.T) {
 			d.set(500)
 			p.as(id).Post("/accounts", wallet, "Idempotency-Key", login).WantProblem(503, "auth-away")
 		}
-		// A service's stored ID is not a login, and the user with that login gets their own wallet.
+		// A service must send an ID, and the user with that login gets their own wallet.
 		d.set(0)
 		p.as("shop", "pay:write").Post("/accounts", object{"user": "sujin", "currency": "USD"}).
-			Want(201).WantText(`"owner":"sujin"`)
+			WantProblem(400, "request-invalid").WantText("u_1")
 		p.as("u_1").Post("/accounts", object{"user": "sujin", "currency": "USD"}).
 			Want(201).WantText(`"owner":"u_1"`)
 	}
+}
+
+// A back end opens a wallet for bora before anyone has that login. The test ends with the steps of
+// "Wallets without an owner" in docs/pay.md.
+func TestWalletWithoutOwner(t *testing.T) {
+	for _, shards := range []string{"1", "4"} {
+		p, ana, d := startWithLogins(t, shards)
+		shop := p.as("shop", "pay:write")
+		earlierRequests := func() {
+			shop.Post("/accounts", object{"user": "bora", "currency": "KRW"}, "Idempotency-Key", "w").Want(201)
+			ana.Post("/transfers", toUser("bora", 1), "Idempotency-Key", "t").Want(201)
+			ana.Post("/transfers:batch", object{"items": []object{toUser("bora", 2)}}, "Idempotency-Key", "b").
+				WantText(`"status":201`)
+		}
+		earlierRequests()
+		d.set(0, people.Person{ID: "u_2", Login: "bora"})
+		earlierRequests()
+		for _, reply := range []*servetest.Reply{
+			ana.Post("/transfers", toUser("bora", 4)),
+			ana.Post("/transfers", claimableBody("ana", "bora", 4)),
+			ana.Post("/transfers:batch", object{"items": []object{toUser("bora", 4)}}),
+			ana.Get("/users/bora"),
+		} {
+			reply.WantProblem(400, "request-invalid").WantText("u_2")
+		}
+
+		shop.Post("/transfers", object{"from": "acct_bora:KRW", "to_user": "@bora", "amount": won(3)}).Want(201)
+		shop.Patch("/accounts/acct_bora:KRW", object{"closed": true}).Want(200)
+		ana.transfer(toUser("bora", 8))
+		shop.wantPostedHeldAvailable("acct_bora:KRW", "0 0 0", "acct_u_2:KRW", "11 0 11")
+	}
+}
+
+// Logins are IDs, and a back end opens the wallets. Auth does not know the customer c17.
+func TestWalletsThatABackEndOpened(t *testing.T) {
+	p, ana, d := startWithLogins(t, "1")
+	d.set(0, people.Person{ID: "dan", Login: "dan"})
+	shop := p.as("shop", "pay:write")
+	for _, user := range []string{"dan", "c17"} {
+		shop.Post("/accounts", object{"user": user, "currency": "KRW"}).Want(201)
+		for _, status := range []int{500, 429, 0} {
+			d.set(status)
+			ana.transfer(toUser(user, 1))
+			ana.Post("/transfers:batch", object{"items": []object{toUser(user, 1)}}).Want(200)
+		}
+		shop.wantPostedHeldAvailable("acct_"+user+":KRW", "6 0 6")
+	}
+	before := d.lookupCount()
+	ana.transfer(toUser("dan", 1))
+	if d.lookupCount() != before {
+		t.Error("a payment to an ID that auth has confirmed called auth again")
+	}
+	d.set(500)
+	shop.Post("/accounts", object{"user": "eun", "currency": "KRW"}).Want(201)
+}
+
+func TestLoginFailsOnlyItsChainInABatch(t *testing.T) {
+	p, ana, d := startWithLogins(t, "1")
+	linked := toUser("u_2", 2)
+	linked["linked"] = true
+	items := []object{toUser("u_2", 1), linked, claimableBody("ana", "sujin", 4), toUser("u_2", 8)}
+	type item struct{ Status int }
+	for authStatus, status := range map[int]int{0: 400, 429: 429} {
+		d.set(authStatus)
+		reply := ana.Post("/transfers:batch", object{"items": items}, "Idempotency-Key", "b").Want(200)
+		got := servetest.Decode[struct{ Items []item }](reply).Items
+		if want := []item{{201}, {status}, {status}, {201}}; !slices.Equal(got, want) {
+			t.Errorf("the items have the statuses %v, want %v", got, want)
+		}
+	}
+	p.as("u_2").wantPostedHeldAvailable("acct_u_2:KRW", "9 0 9")
 }

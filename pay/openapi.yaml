@@ -132,7 +132,8 @@ paths:
         - name: owner
           in: query
           description: |
-            Return only this user's accounts. Without `pay:read`, specifying another user returns 403 `scope-missing`.
+            Return only this user's accounts. Name them as in the field `to_user` of a transfer.
+            Without `pay:read`, specifying another user returns 403 `scope-missing`.
             If you have `pay:read` and omit this parameter, the list also includes the ledger's system accounts, whose
             IDs start with `@`.
           schema:
@@ -193,7 +194,8 @@ paths:
                   description: |
                     The user who owns the account. The account's ID is then `acct_USER:CURRENCY`. You cannot combine
                     this field with `id` or with the kind `asset`. A caller without `pay:write` can send their own
-                    login instead of their ID. `USER` is always the ID.
+                    login instead of their ID, unless it is another user's ID. `USER` is always the ID. With `pay:write`, a
+                    login fails with 400 `request-invalid`, whose `detail` has the ID.
                   $ref: "#/components/schemas/User"
                 currency:
                   $ref: "#/components/schemas/Currency"
@@ -614,7 +616,10 @@ paths:
       description: |
         Creates up to 1,000 transfers, holds or claimable transfers. Each item has its own idempotency key and its own
         result, as if you had sent it to `POST /transfers`. Items in the same shard are written to the log together. If
-        any item is malformed, the entire batch is rejected. An item names users only by ID, and not by login.
+        any item is malformed, the entire batch is rejected.
+
+        An item names users only by ID. An `@login` is malformed. An item with a login without `@` fails with 400
+        `request-invalid`, together with its chain, and does not use up its key.
 
         Use `linked` to form a chain of items that succeed or fail together. If one item in a chain is rejected, the
         rest get the final rejection 409 `linked-failed`. All accounts in a chain must be in the same shard, or the
@@ -1438,12 +1443,14 @@ components:
     UserOrLogin:
       type: string
       description: |
-        A user ID, or `@` followed by a login. A value without `@` is also tried as a login if neither pay nor auth has
-        a user with that ID. If that lookup finds nothing or fails, the value is used as an ID. Without dongne's auth
+        A user ID, or `@` followed by a login. A value without `@` is an ID if auth has or had that ID, if someone has opened
+        their own account under it, or while auth is down. Otherwise it is tried as a login, and is used as an ID if no user
+        has that login. Without dongne's auth
         there are no logins, so `@junho` means the ID `junho`. An empty string is the same as omitting the field.
 
         A login can fail with these errors, which do not use up an idempotency key:
 
+        - 400 `request-invalid`: The login has no `@`, and an open wallet has that name as its owner's ID.
         - 404 `user-unknown`: No user has this public login, or the user is disabled or deleted.
         - 409 `upgrade-unconfirmed`: The operator has not confirmed an upgrade yet.
         - 429 `too-many-lookups`

@@ -18,6 +18,13 @@ func (h handlers) listAccounts(w http.ResponseWriter, r *http.Request, caller se
 	}
 	params := r.URL.Query()
 	owner := params.Get("owner")
+	if owner != caller.User {
+		person, err := h.findPerson(r, owner)
+		if err != nil {
+			return err
+		}
+		owner = person.ID
+	}
 	if owner != "" && owner != caller.User && !mayReadAll(caller) {
 		return serve.ScopeMissing(ScopeRead)
 	}
@@ -43,19 +50,36 @@ func (h handlers) getAccount(w http.ResponseWriter, r *http.Request, caller serv
 	return serve.JSON(w, http.StatusOK, account)
 }
 
-// resolveOwnLogin makes req open the caller's wallet if the field "user" is the caller's login. A
-// privileged caller can open any user's wallet and might send a stored ID, so it must use IDs.
-func (h handlers) resolveOwnLogin(r *http.Request, req *ledger.Request, body OpenAccountBody) error {
-	if body.User == "" || body.User == req.By || req.Privileged || h.People == nil {
+// resolveWalletOwner checks the field "user". A privileged caller can open any user's wallet and might
+// send the stored ID of a user whom auth has lost, so it must use IDs.
+func (h handlers) resolveWalletOwner(r *http.Request, req *ledger.Request, body OpenAccountBody) error {
+	if body.User == "" || body.User == req.By || h.People == nil {
 		return nil
 	}
-	found, err := h.People.ByIDs(r.Context(), r.Header.Get("Authorization"), []string{req.By})
+	if !req.Privileged {
+		return h.resolveOwnLogin(r, req, body)
+	}
+	_, nameErr := h.resolver().StrictID(r, body.User)
+	if nameErr == nil {
+		return nil
+	}
+	isRetry, err := h.node.KeyUsed(r.Context(), req)
+	if err != nil || isRetry {
+		return err
+	}
+	return nameErr
+}
+
+// resolveOwnLogin makes req open the caller's wallet if the field "user" is the caller's login, and
+// not also another user's ID.
+func (h handlers) resolveOwnLogin(r *http.Request, req *ledger.Request, body OpenAccountBody) error {
+	found, err := h.People.ByIDs(r.Context(), r.Header.Get("Authorization"), []string{req.By, body.User})
 	if err != nil && !errors.Is(err, people.ErrUnsupported) {
 		problem := serve.Problem(http.StatusServiceUnavailable, "auth-away",
 			"cannot look up your login; try again later, or use your ID %q", req.By)
 		return problem.RetryAfter(retryAfter).Because(err)
 	}
-	if len(found) == 0 || found[0].Login != body.User {
+	if len(found) != 1 || found[0].ID != req.By || found[0].Login != body.User {
 		return nil
 	}
 	// Do not set req.Original. The wallet's ID selects the shard, and requests with the same

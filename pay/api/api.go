@@ -19,6 +19,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"dongne/internal/people"
 	"dongne/internal/serve"
@@ -54,13 +55,16 @@ type handlers struct {
 	node           *node.Node
 	limiter        *writeLimiter
 	failureLimiter *writeLimiter // see doOverLimit
+	// confirmedIDs has the names that auth has reported as IDs, at most one for each of its users. An
+	// ID never becomes a login, so the entries stay valid.
+	confirmedIDs *sync.Map
 	Options
 }
 
 // Routes returns all of pay's handlers by route pattern. The parameter page is the handler that
 // serves the web client.
 func Routes(n *node.Node, page serve.Handler, options Options) map[string]serve.Handler {
-	h := handlers{node: n, Options: options}
+	h := handlers{node: n, confirmedIDs: new(sync.Map), Options: options}
 	h.limiter = newWriteLimiter(options.WritesPerHour,
 		"writes per hour, in which each item of a batch counts")
 	h.failureLimiter = newWriteLimiter(min(options.WritesPerHour, maxFailuresPerHour),
@@ -130,7 +134,7 @@ func submit[B Body](h handlers) serve.Handler {
 		case *TransferBody:
 			err = h.resolveReceiver(r, &req, *body)
 		case *OpenAccountBody:
-			err = h.resolveOwnLogin(r, &req, *body)
+			err = h.resolveWalletOwner(r, &req, *body)
 		}
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dongne/internal/people/naming"
 	"dongne/internal/serve"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
@@ -55,7 +56,7 @@ func (h handlers) submitBatch(
 			return err
 		}
 	}
-	responses, errs := h.doBatch(r.Context(), caller, requests)
+	responses, errs := h.doValidChains(r.Context(), caller, requests, h.checkReceivers(r, body.Items))
 	results, allReplayed, err := batchResults(keys, responses, errs)
 	if err != nil {
 		return err
@@ -93,7 +94,7 @@ func (b *BatchBody) requests(
 		if err != nil {
 			return nil, nil, err
 		}
-		if user := *item.receivingUser(); isLogin(user) {
+		if user := *item.receivingUser(); naming.IsLogin(user) {
 			return nil, nil, invalidField(strings.TrimSuffix(prefix, "."),
 				"a batch needs user IDs, but %q is a login; look it up with GET /users/%s", user, user)
 		}

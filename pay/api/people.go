@@ -2,20 +2,19 @@ package api
 
 import (
 	"cmp"
-	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"dongne/internal/people"
+	"dongne/internal/people/naming"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/pay/ledger"
 )
 
-// In this file, a reference is the string by which a request names a user. A reference that starts
-// with "@", such as "@sujin", is a login. A bare reference, such as "sujin", is a user ID. If
-// neither pay nor the auth service has a user with that ID, the bare reference is tried as a login.
-// The ledger stores only IDs.
+// A reference is the string by which a request names a user. Package naming decides whether it is
+// an ID or a login. The ledger stores only IDs.
 
 // payee is the public information about a user that a caller needs in order to pay them.
 type payee struct {
@@ -28,7 +27,7 @@ type payee struct {
 // allowed to look up any user.
 func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Identity) error {
 	reference := r.PathValue("user")
-	person, err := h.findPerson(r, reference)
+	person, err := h.findPayee(r, reference)
 	if err != nil {
 		return err
 	}
@@ -36,12 +35,12 @@ func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Ident
 	if err != nil {
 		return err
 	}
-	if len(accounts) == 0 && !isLogin(reference) {
+	if len(accounts) == 0 && !naming.IsLogin(reference) {
 		return serve.Problem(http.StatusNotFound, ledger.AccountUnknown.String(),
 			"user %q has no account yet; set recipient to send a transfer that they can claim later",
 			reference)
 	}
-	if person.Name == "" && h.People != nil && !isLogin(reference) {
+	if person.Name == "" && h.People != nil && !naming.IsLogin(reference) {
 		// Ignore an error, because the response can use the ID as the name.
 		found, _ := h.People.ByIDs(r.Context(), r.Header.Get("Authorization"), []string{person.ID})
 		if len(found) == 1 {
@@ -55,41 +54,62 @@ func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Ident
 	})
 }
 
-func isLogin(reference string) bool { return strings.HasPrefix(reference, "@") }
+// resolver returns the resolver for references. A wallet that a back end has opened does not prove
+// that its owner exists, because the back end might have sent a login.
+func (h handlers) resolver() naming.Resolver {
+	return naming.Resolver{People: h.People, HasActed: func(id string) bool {
+		_, confirmed := h.confirmedIDs.Load(id)
+		return confirmed || h.node.HasOpenedAccount(id)
+	}}
+}
 
-// findPerson returns the user that a reference names. Only the ID field of the result is always
-// set. If the reference is the ID of a user who has an account, findPerson does not call auth.
-//
-// If the reference is a login, findPerson fails for an unknown or deleted user, and when auth
-// cannot be queried. If the reference is bare and auth's lookup fails, findPerson treats the
-// reference as a user ID.
-func (h handlers) findPerson(r *http.Request, reference string) (people.Person, error) {
-	if h.People == nil { // there are no logins, so users know each other by ID
-		return people.Person{ID: strings.TrimPrefix(reference, "@")}, nil
+// findPeople is like [naming.Resolver.Find], but leaves out the references that need no lookup.
+func (h handlers) findPeople(r *http.Request, references ...string) (map[string]people.Person, error) {
+	resolver := h.resolver()
+	references = slices.DeleteFunc(slices.Clone(references), resolver.IsID)
+	if len(references) == 0 {
+		return nil, nil
 	}
-	if !isLogin(reference) {
-		accounts, _, err := h.node.FullView().Accounts(r.Context(), "", reference, 1)
-		if err != nil || len(accounts) > 0 {
-			return people.Person{ID: reference}, err
+	found, err := resolver.Find(r, references...)
+	for reference, person := range found {
+		if person.ID == reference {
+			h.confirmedIDs.Store(strings.Clone(reference), true)
 		}
 	}
-	person, err := h.People.Resolve(r.Context(), r.Header.Get("Authorization"), reference)
+	return found, err
+}
+
+// findPerson returns the user that a reference names. Only the ID field of the result is always set.
+//
+// It rejects a login without "@" if an open wallet has that name as its owner. The wallet belongs
+// either to no one or to a user whom auth has lost, so both choices could be wrong.
+func (h handlers) findPerson(r *http.Request, reference string) (people.Person, error) {
+	found, lookupErr := h.findPeople(r, reference)
+	person := cmp.Or(found[reference], people.Person{ID: reference})
+	if naming.IsLogin(reference) || lookupErr == nil && person.ID == reference {
+		return person, lookupErr
+	}
+	wallets, err := h.node.UserAccounts(r.Context(), reference)
 	switch {
-	case err != nil && !isLogin(reference):
-		return people.Person{ID: reference}, nil
-	// A deleted user can still be named by ID, but not by login.
-	case errors.Is(err, people.ErrUnknown), person.Gone && person.ID != reference:
+	case err != nil || len(wallets) == 0:
+		return person, cmp.Or(err, lookupErr)
+	case lookupErr != nil: // payments to an existing wallet do not depend on auth
+		return person, nil
+	}
+	return people.Person{}, serve.Problem(http.StatusBadRequest, "request-invalid",
+		"%q is the login of the user %q, but the wallet %s is not theirs; "+
+			"send %q for the user, or the wallet's ID for that wallet",
+		reference, person.ID, wallets[0].ID, "@"+reference)
+}
+
+// findPayee is like findPerson, but a disabled or deleted user can be named only by ID.
+func (h handlers) findPayee(r *http.Request, reference string) (people.Person, error) {
+	person, err := h.findPerson(r, reference)
+	if err == nil && person.Gone && person.ID != reference {
 		return people.Person{}, serve.Problem(http.StatusNotFound, "user-unknown",
 			"no active user has the login %q", strings.TrimPrefix(reference, "@"))
-	case errors.Is(err, people.ErrThrottled):
-		problem := serve.Problem(http.StatusTooManyRequests, "too-many-lookups", "%v", err)
-		return people.Person{}, problem.RetryAfter(retryAfter)
-	case err != nil:
-		problem := serve.Problem(http.StatusServiceUnavailable, "auth-away",
-			"cannot look up the login %q; try again later, or use the user's ID", reference)
-		return people.Person{}, problem.RetryAfter(retryAfter).Because(err)
 	}
-	return person, nil
+	return person, err
 }
 
 // resolveReceiver replaces a login in the field "to_user" or "recipient" with the user's ID, and
@@ -98,34 +118,25 @@ func (h handlers) findPerson(r *http.Request, reference string) (people.Person, 
 func (h handlers) resolveReceiver(r *http.Request, req *ledger.Request, body TransferBody) error {
 	receiver := body.receivingUser()
 	reference := *receiver
-	if reference == "" {
+	if h.resolver().IsID(reference) {
 		return nil
-	}
-	if !isLogin(reference) {
-		wallet := ledger.UserAccount(reference, body.Amount.Currency.Currency)
-		if h.People == nil || h.node.HasAccount(wallet) {
-			return nil
-		}
 	}
 	isRetry, err := h.node.KeyUsed(r.Context(), req)
 	if err != nil || isRetry {
 		return err
 	}
-	allowed, err := h.node.AllowsLogins(r.Context())
-	switch {
-	case err != nil:
+	person, err := h.findPayee(r, reference)
+	if err != nil || person.ID == reference {
 		return err
-	case !allowed && isLogin(reference):
+	}
+	allowed, err := h.node.AllowsLogins(r.Context())
+	if err != nil {
+		return err
+	}
+	if !allowed {
 		return serve.Problem(http.StatusConflict, "upgrade-unconfirmed",
 			"payments to a login are off until the operator has upgraded all pay processes "+
 				"and has run the command %s; use the user's ID", store.ConfirmCommand)
-	case !allowed:
-		return nil
-	}
-
-	person, err := h.findPerson(r, reference)
-	if err != nil || person.ID == reference {
-		return err
 	}
 	// The variable receiver points to a field of body, so the rebuilt action contains the ID.
 	*receiver = person.ID

@@ -307,6 +307,14 @@ func (s *State) UserAccounts(user string) []UserAccountView {
 	return found
 }
 
+// HasOpenedAccount reports whether a user has opened one of their accounts themselves.
+func (s *State) HasOpenedAccount(user string) bool {
+	owner, known := s.userByName[user]
+	return known && slices.ContainsFunc(s.accountsByOwner[owner], func(n uint32) bool {
+		return s.record(s.accounts[n].openRecord).by == owner
+	})
+}
+
 // Accounts returns a page of up to limit accounts, in the order in which they were opened. If owner
 // is "", it lists all accounts, including system accounts. The result next is a cursor, which is 0
 // on the last page. For the parameter after, pass 0 to get the first page, and the previous page's

@@ -114,6 +114,19 @@ func (n *Node) HasAccount(id string) bool {
 	return err == nil && exists
 }
 
+// HasOpenedAccount reports whether a user has opened one of their accounts themselves. Like HasAccount,
+// it does not read the store.
+func (n *Node) HasOpenedAccount(user string) bool {
+	for _, sh := range n.shards {
+		var opened bool
+		err := sh.read(func(s *ledger.State) { opened = s.HasOpenedAccount(user) })
+		if err == nil && opened {
+			return true
+		}
+	}
+	return false
+}
+
 // collect calls list with the current state of each shard, and concatenates the results.
 func collect[T any](ctx context.Context, n *Node, list func(*ledger.State) []T) ([]T, error) {
 	var all []T
