@@ -104,7 +104,7 @@ type change struct {
 	Exclusive bool `json:"alone,omitempty"`
 
 	// A change with one of these fields has no step.
-	Erase string     `json:"erase,omitempty"` // a user whose account was deleted
+	Erase string     `json:"erase,omitempty"` // a deleted user, or a Case.erasureMark
 	Feed  *feed.Step `json:"feed,omitempty"`  // moves the position in auth's feed
 }
 

@@ -35,29 +35,14 @@ func (d *desk) fetchResource(r *http.Request, resourceType, id string) (json.Raw
 	}
 	for _, path := range resourcePaths[resourceType] {
 		data, err := d.callService(r, http.MethodGet, fmt.Sprintf(path, escaped), "", "")
-		user := lookupJSON(data, "user")
-		if resourceType == "person" && user != "" && user != id && !strings.HasPrefix(id, "@") {
-			continue // pay has matched the ID with another user's login
+		if resourceType == "person" && cmp.Or(ownerOf(data), id) != id {
+			continue // the service has matched the ID with another user's login
 		}
 		if problemStatus(err) != http.StatusNotFound {
 			return data, err
 		}
 	}
 	return nil, invalid(resourceType, "%s %q does not exist or is not visible to you", resourceType, id)
-}
-
-// checkUserID fails if auth is unavailable, or would treat an ID as a login. That happens when auth
-// has lost the user, and another user has since chosen the name.
-func (d *desk) checkUserID(r *http.Request, id string) error {
-	user, err := d.callService(r, http.MethodGet, "/auth/users/"+escapeURL(id), "", "")
-	if problemStatus(err) == http.StatusServiceUnavailable {
-		return err
-	}
-	if err == nil && lookupJSON(user, "sub") != id {
-		return serve.Problem(http.StatusNotFound, "user-unknown",
-			"no user has the ID %q, and the user with that username might be another person", id)
-	}
-	return nil // auth decides about the action itself
 }
 
 // callService sends a request to another service with the token of r's caller, and returns the

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -52,6 +54,29 @@ func (d *desk) followDeletions(ctx context.Context, c servicetoken.Credentials, 
 	}.Run(ctx)
 }
 
+// markForErasure makes the decision of an anonymous report erase its values, if its field "login" is
+// not a user's ID. Deletions name only IDs, so nothing would ever erase the reporter's contact details.
+//
+// The mark is the deletion of a user who cannot exist, so it has no effect on older releases.
+func (d *desk) markForErasure(r *http.Request, c *Case) error {
+	login := c.author()
+	if !c.isAnonymous() || login == "" || c.State == stateDecided {
+		return nil
+	}
+	id, err := d.names.ID(r, "@"+login)
+	if err == nil && id == login {
+		return nil
+	}
+	allowed, err := d.db.AllowsFormat(r.Context(), erasureFormat)
+	if !allowed {
+		return err
+	}
+	_, err = d.db.Propose(r.Context(), change{Erase: c.erasureMark()})
+	return err
+}
+
+func (c *Case) erasureMark() string { return fmt.Sprint("reporter of case ", c.ID) }
+
 // eraseUser records that a user is deleted, and removes their texts from all cases.
 func (s *state) eraseUser(user string) {
 	s.Deleted[user] = true
@@ -67,7 +92,7 @@ func (s *state) eraseUser(user string) {
 // erase removes the texts of deleted users from a case. Copies stay until the case is decided, so
 // that a reported user cannot destroy the evidence by deleting their account.
 func (c *Case) erase(deleted map[string]bool) {
-	if deleted[c.author()] {
+	if deleted[c.author()] || c.State == stateDecided && deleted[c.erasureMark()] {
 		c.Values = maps.Clone(c.Values)
 		// A value that has a copy is the ID of a resource, which the actions need.
 		maps.DeleteFunc(c.Values, func(field, _ string) bool { return c.Copies[field] == nil })
@@ -81,8 +106,11 @@ func (c *Case) erase(deleted map[string]bool) {
 }
 
 // people returns the users whose texts a case has. An unknown user appears as "".
-func (c *Case) people() []string {
-	users := []string{c.author()}
+func (c *Case) people() []string { return append(c.owners(), c.author()) }
+
+// owners returns the users whose resources a case has copied.
+func (c *Case) owners() []string {
+	var users []string
 	for _, resource := range c.Copies {
 		users = append(users, ownerOf(resource))
 	}
@@ -92,11 +120,13 @@ func (c *Case) people() []string {
 // author returns the user who filled in the form. For an anonymous report, that is the user whom
 // its field "login" names, if any.
 func (c *Case) author() string {
-	if strings.HasPrefix(c.By, "@") {
+	if c.isAnonymous() {
 		return c.Values["login"]
 	}
 	return c.By
 }
+
+func (c *Case) isAnonymous() bool { return strings.HasPrefix(c.By, "@") }
 
 // ownerOf returns the user whose listing, message or profile a copy is (see resourcePaths).
 func ownerOf(resource json.RawMessage) string {

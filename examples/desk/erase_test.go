@@ -89,6 +89,30 @@ func TestStoredErasure(t *testing.T) {
 	}
 }
 
+// A decision keeps an anonymous report if its login is an ID, because a deletion then erases it.
+func TestDecisionErasesAnonymousReport(t *testing.T) {
+	auth := servetest.NewAuth(t) // it knows no logins
+	for authURL, want := range map[string]string{"": "010-5555", auth.URL: `"values":{}`} {
+		settings := map[string]string{"DATA_DIR": t.TempDir(), "AUTH_URL": authURL}
+		open := func() (testDesk, servetest.Client) {
+			s := start(t, settings)
+			s.AwaitReady()
+			if authURL == "" {
+				return s, s.As("admin")
+			}
+			return s, s.Bearer(auth.Token("admin", "admin"))
+		}
+		s, admin := open()
+		s.Post("/cases", `{"kind":"lost_account","values":{"login":"junho","contact":"010-5555"}}`).Want(200)
+		s.Post("/cases", `{"kind":"lost_account","values":{"login":"junho","contact":"010-6666"}}`).Want(200)
+		admin.Post("/cases/1/steps", `{"do":"decide","note":"Sent."}`).Want(200)
+		s.desk.db.Close()
+		_, admin = open()
+		admin.Get("/cases/1").WantText(want)
+		admin.Get("/cases/2").WantText("010-6666")
+	}
+}
+
 func TestOwnerOf(t *testing.T) {
 	for _, resource := range []string{
 		`{"seller":"junho"}`, `{"fields":{"seller":"junho","from":"market"}}`, `{"from":"junho"}`,

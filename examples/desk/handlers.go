@@ -121,6 +121,9 @@ func (d *desk) createCase(r *http.Request) (any, error) {
 	if err := k.validateValues(body.Values); err != nil {
 		return nil, err
 	}
+	if err := d.resolveLogins(r, k, body.Values); err != nil {
+		return nil, err
+	}
 	draft := &Case{Report: Report{Kind: k.Name, Values: body.Values}}
 	ch := change{Step: Step{By: user, Do: stepReport}, Report: draft, PerDay: d.reportsPerDay}
 
@@ -181,6 +184,9 @@ func (d *desk) copyResources(
 			continue
 		}
 		resource, err := d.fetchResource(r, f.Type, id)
+		if f.Type == "person" {
+			err = cmp.Or(d.checkPerson(r, id, resource), err)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -192,7 +198,7 @@ func (d *desk) copyResources(
 // listCases returns the undecided cases for which the caller is an operator, oldest first. With a
 // query parameter, it returns other cases instead, newest first:
 //   - "decided" selects the decided cases.
-//   - "about" selects the cases that contain the parameter's value, such as a listing ID.
+//   - "about" selects the cases that contain the parameter's value, such as a listing ID or a user.
 //   - "mine" selects the caller's own reports.
 func (d *desk) listCases(r *http.Request) (any, error) {
 	query, err := serve.Parameters(r, []string{"decided", "about", "mine"})
@@ -207,6 +213,8 @@ func (d *desk) listCases(r *http.Request) (any, error) {
 	if len(query) > 0 {
 		slices.Reverse(cases)
 	}
+	about := query.Get("about")
+	aboutID, lookupErr := d.userAbout(r, cases, about)
 	items := []Report{}
 	for _, c := range cases {
 		k, row := kinds[c.Kind], c.Report
@@ -219,7 +227,7 @@ func (d *desk) listCases(r *http.Request) (any, error) {
 			matches = c.By == user
 		case query.Has("about"):
 			values := append(slices.Collect(maps.Values(c.Values)), row.Columns...)
-			matches = k.Operator && slices.Contains(values, query.Get("about"))
+			matches = k.Operator && (slices.Contains(values, about) || slices.Contains(values, aboutID))
 		case query.Has("decided"):
 			matches = k.Operator && c.State == stateDecided
 		default:
@@ -228,6 +236,9 @@ func (d *desk) listCases(r *http.Request) (any, error) {
 		if matches && len(items) < maxListItems {
 			items = append(items, row)
 		}
+	}
+	if lookupErr != nil && len(items) == 0 {
+		return nil, lookupErr
 	}
 	return map[string]any{"items": items}, nil
 }
@@ -336,6 +347,11 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 		}
 		step.Note = roomID
 	}
+	if step.Do == stepDecide {
+		if err := d.markForErasure(r, c); err != nil {
+			return nil, err
+		}
+	}
 	c, err := d.db.Propose(r.Context(), change{Step: step})
 	if err != nil {
 		return nil, err
@@ -344,8 +360,7 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 		*Case
 		Notified *bool `json:"notified,omitempty"`
 	}{Case: c}
-	isAnonymous := strings.HasPrefix(c.By, "@")
-	if step.Do == stepDecide && !isAnonymous && c.By != user {
+	if step.Do == stepDecide && !c.isAnonymous() && c.By != user {
 		err := d.sendDecision(r, c, k)
 		if err != nil {
 			serve.Logger(r.Context()).Warn("cannot send a decision", "case", c.ID, "error", err)

@@ -71,6 +71,9 @@ paths:
         the caller sees it now. An identical report within 24 hours returns the existing case, unless that case has
         been decided. A kind with `anonymous` set needs no login.
 
+        A `person` is a user ID or a login such as `@junho`, and the desk stores the ID. An unknown login fails with 404
+        `user-unknown`, and a login without `@` with 400 `request-invalid`.
+
         An invalid form fails with 400 `value-invalid`, whose `detail` names the field. A report over the daily limit
         fails with 429 `too-many-reports`.
       security: [{ token: [] }, { user: [] }, {}]
@@ -105,7 +108,7 @@ paths:
       parameters:
         - { name: mine, in: query, description: "If present, return the caller's own reports.", schema: { type: string } }
         - { name: decided, in: query, description: "If present, return decided cases.", schema: { type: string } }
-        - { name: about, in: query, description: "Return cases that have this value, such as a user ID, in a field or a column.", schema: { type: string } }
+        - { name: about, in: query, description: "Return cases that have this value, such as a user ID, in a field or a column. A login, such as `@junho`, also matches that user's ID.", schema: { type: string } }
       responses:
         "200":
           description: The cases, without their stored copies and audit trails.

@@ -146,7 +146,7 @@ function renderFields(kind, about) {
 async function findUserID(typed) {
   const login = typed.replace(/^@/, '');
   const [person] = await getItems(withQuery('../auth/people', { login })).catch(() => []);
-  return person?.id ?? login;
+  return person?.id ?? typed;
 }
 
 async function submitReport(kind, values) {
