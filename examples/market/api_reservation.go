@@ -80,8 +80,8 @@ func (m *market) cancelReservation(r *http.Request, user string) (any, error) {
 	return m.propose(r.Context(), c)
 }
 
-// resolveBuyer returns the user ID of the buyer that a request refers to. The reference is either a
-// user ID or "@" followed by a login name.
+// resolveBuyer returns the user ID of the buyer that a request refers to. The reference has the
+// meaning that package naming gives it, but the buyer must also exist.
 func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (string, error) {
 	if reference == "" {
 		return "", invalidOffer("buyer: must be a user ID or @login")
@@ -101,6 +101,9 @@ func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (st
 		return "", serve.Problem(http.StatusTooManyRequests, "too-many-lookups", "%v", err).Retryable()
 	case err != nil:
 		return "", unavailable("auth", err)
+	case person.ID != reference && m.hasActed(reference):
+		return "", serve.Problem(http.StatusNotFound, "user-unknown",
+			"cannot find the user with the ID %q; for the user with that login, send %q", reference, "@"+reference)
 	case person.Gone:
 		return "", errUserGone
 	}

@@ -118,7 +118,7 @@ func (m *market) checkBlocks(ctx context.Context, a, b string) error {
 	a, b = url.PathEscape(a), url.PathEscape(b)
 	for _, path := range []string{a + "/blocks/" + b, b + "/blocks/" + a} {
 		var block struct{ Blocked bool }
-		err := m.chat.get(ctx, "/chat/users/"+path, &block)
+		err := m.chat.get(ctx, "/chat/users/"+path+"?exact=true", &block)
 		switch {
 		case lacksAccess(err):
 			return nil // blocks cannot be read: chat is too old, or the market has no client in auth

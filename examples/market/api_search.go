@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dongne/internal/people/naming"
 	"dongne/internal/serve"
 )
 
@@ -83,7 +84,12 @@ func (m *market) listByUser(r *http.Request, user string, query url.Values) (any
 	if err != nil {
 		return nil, err
 	}
-	mine, bought, seller := query.Has("mine"), query.Has("bought"), query.Get("seller")
+	names := naming.Resolver{People: m.people, HasActed: m.hasActed}
+	seller, err := names.ID(r, query.Get("seller"))
+	if err != nil {
+		return nil, err
+	}
+	mine, bought := query.Has("mine"), query.Has("bought")
 	found := m.selectListings(func(l *Listing) bool {
 		isPublic := l.Status != deleted && !l.SellerGone
 		matches := (mine && l.Seller == user) ||
@@ -103,6 +109,11 @@ func (m *market) listByUser(r *http.Request, user string, query url.Values) (any
 		response.Items = append(response.Items, l.viewFor(user).Public)
 	}
 	return response, nil
+}
+
+// hasActed reports whether someone has listed or bought an item under an ID.
+func (m *market) hasActed(id string) bool {
+	return len(m.selectListings(func(l *Listing) bool { return l.Seller == id || l.hasBuyer(id) })) > 0
 }
 
 // A cursor is a listing's position in a list. Lists are sorted with the most recently bumped
