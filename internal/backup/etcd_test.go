@@ -414,3 +414,21 @@ func TestBackupOfLogWithGap(t *testing.T) {
 	runCommand(t, standalone("pay"), nil, "backup", "-").
 		wantFailure(t, "log damaged: dongne/pay/shard-0 lacks slot 1")
 }
+
+// The backup runs with an empty DATA_DIR, so only the store shows that something is missing.
+func TestBackupOfTrimmedSharedLogWithoutSnapshot(t *testing.T) {
+	etcd, dir := newEtcd(t), t.TempDir()
+	mustRun(t, etcd, dir, "notes", "a", "b")
+	cluster, prefix := openStore(t, etcd, dir, "notes").Etcd()
+	shard := cluster.Objects(prefix + "/shard-0")
+	must(t, shard.Put(t.Context(), "floor/00000000000000000002", nil))
+	must(t, shard.Delete(t.Context(), "slot/", "slot/00000000000000000002"))
+	for _, part := range []string{snapshotsPart, slotPart} {
+		must(t, shard.Delete(t.Context(), part+"/", part+"/~"))
+		if _, err := runService(t, etcd, t.TempDir(), "notes"); err == nil {
+			t.Errorf("the service starts without the keys under %s", part)
+		}
+		useEnvironment(t, etcd, t.TempDir())
+		runCommand(t, standalone("notes"), nil, "backup", "-").wantFailure(t, "shard-0")
+	}
+}

@@ -101,7 +101,8 @@ func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 					return nil, err
 				}
 			}
-			if !bounds[0].Empty() {
+			// A trimmed log without slots has lost them. Include it, so that AddStored rejects it.
+			if !bounds[0].Empty() || bounds[0].First > 1 {
 				cuts[i].logs = append(cuts[i].logs, s.storedLog(name, bounds[0]))
 			}
 			bounds = bounds[1:]
