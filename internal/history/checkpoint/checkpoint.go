@@ -48,13 +48,14 @@ import (
 
 	"dongne/internal/disk"
 	"dongne/internal/history"
+	"dongne/internal/history/header"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 )
 
 const (
 	// DirName is the subdirectory of a data directory that contains all of its checkpoints.
-	DirName = "history"
+	DirName = header.DirName
 	// SaveBytes is the default for Config.SaveBytes.
 	SaveBytes = 16 << 20
 

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -12,6 +11,7 @@ import (
 
 	"dongne/internal/disk"
 	"dongne/internal/history"
+	"dongne/internal/history/header"
 	"dongne/internal/sharedlog"
 	"dongne/internal/wire"
 )
@@ -36,9 +36,8 @@ import (
 //	the live state
 //	CRC-32C of all preceding bytes
 const (
-	lockName      = "LOCK"
-	manifestName  = "MANIFEST"
-	manifestMagic = "dHM1"
+	lockName     = "LOCK"
+	manifestName = header.FileName
 )
 
 type manifest struct {
@@ -84,7 +83,7 @@ func (m *manifest) fileBytes() int {
 
 func (m *manifest) encode() []byte {
 	b := make([]byte, 0, 4096+len(m.state))
-	b = append(b, manifestMagic...)
+	b = append(b, header.Magic...)
 	b = wire.AppendString(b, m.format)
 	b = binary.AppendUvarint(b, uint64(m.salt))
 	b = binary.AppendUvarint(b, uint64(len(m.logs)))
@@ -126,21 +125,11 @@ func decodeManifest(data []byte) (*manifest, error) {
 		return nil, errors.New("its manifest does not match its checksum")
 	}
 	r := wire.NewReader(body)
-	magic := string(r.Next(len(manifestMagic)))
-	if magic != manifestMagic {
-		return nil, fmt.Errorf("its manifest has the unsupported version %q", magic)
+	h, err := header.Decode(r)
+	if err != nil {
+		return nil, err
 	}
-	m := &manifest{}
-	m.format = r.Text()
-	m.salt = uint32(r.Uvarint())
-	for range r.Count(1) {
-		log, err := sharedlog.DecodeSnapshot(r.Bytes())
-		if err != nil {
-			return nil, err
-		}
-		log.State = nil // an empty subslice would keep the entire manifest in memory
-		m.logs = append(m.logs, log)
-	}
+	m := &manifest{format: h.Format, salt: h.Salt, logs: h.Logs}
 	for range r.Count(1) {
 		m.files = append(m.files, decodeListedFile(r))
 	}
