@@ -226,6 +226,8 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) { // deleted in the meantime
+			// The listing may lack the file's replacement, such as a newer snapshot.
+			l.unchanged = l.unchanged && !e.Type().IsRegular()
 			continue
 		}
 		if err != nil {

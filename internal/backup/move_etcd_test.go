@@ -54,6 +54,7 @@ func TestMoveInstallation(t *testing.T) {
 	must(t, os.CopyFS(filepath.Join(dir, "pay.old"), os.DirFS(filepath.Join(dir, "pay"))))
 	writeSlot(t, dir, "photos", "journal", []byte("photo"))
 	writeSlot(t, dir, "logs", "journal", []byte("line"))
+	must(t, os.WriteFile(filepath.Join(dir, "logs/journal/writer"), []byte("12345678"), 0o600))
 	otherFiles := func() map[string]string {
 		files := readTree(t, dir)
 		maps.DeleteFunc(files, func(name, _ string) bool {

@@ -65,6 +65,7 @@ func TestRestoreFilesIntoEtcd(t *testing.T) {
 	largest := bytes.Repeat([]byte("x"), live.LargeBatchBytes+8)
 	writeSlot(t, dir, "photos", "journal", largest)
 	writeSlot(t, dir, "logs", "journal", []byte("line"))
+	must(t, os.WriteFile(filepath.Join(dir, "logs/journal/writer"), []byte("12345678"), 0o600))
 	archive, before := backUpFiles(t, dir), readTree(t, dir)
 
 	dir = t.TempDir()

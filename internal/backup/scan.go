@@ -36,6 +36,8 @@ type fileLog struct {
 	name                string
 	segments, snapshots []*capturedFile // oldest first
 	floor               *capturedFile   // records where the log starts; nil unless it was trimmed
+
+	contents map[string]*io.SectionReader // all files in the directory, by name
 }
 
 // run scans the files. If the service has data in a shared store, run also scans that data. It
@@ -61,15 +63,23 @@ func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Write
 
 // fileLogs returns the service's logs that are stored in files. Every directory that contains a
 // segment is such a log.
-func (s *scan) fileLogs() (logs []*fileLog) {
+func (s *scan) fileLogs() []*fileLog {
+	return slices.DeleteFunc(s.directories(), func(log *fileLog) bool { return len(log.segments) == 0 })
+}
+
+// directories returns each of the service's directories as a possible log.
+func (s *scan) directories() (logs []*fileLog) {
 	byName := map[string]*fileLog{}
 	for _, captured := range s.files {
 		dir, base := path.Split(strings.TrimPrefix(captured.name, s.root))
 		log := byName[dir]
 		if log == nil {
-			log = &fileLog{name: strings.TrimSuffix(dir, "/")}
+			log = &fileLog{name: strings.TrimSuffix(dir, "/"), contents: map[string]*io.SectionReader{}}
 			byName[dir] = log
 			logs = append(logs, log)
+		}
+		if captured.file != nil {
+			log.contents[base] = captured.content()
 		}
 		switch {
 		case segmentName.MatchString(base):
@@ -80,7 +90,7 @@ func (s *scan) fileLogs() (logs []*fileLog) {
 			log.floor = captured
 		}
 	}
-	return slices.DeleteFunc(logs, func(log *fileLog) bool { return len(log.segments) == 0 })
+	return logs
 }
 
 func (l *fileLog) has(captured *capturedFile) bool {
@@ -140,9 +150,6 @@ func (s *scan) scanFileLog(ctx context.Context, log *fileLog) error {
 	if err := s.scanSnapshotFile(log); err != nil {
 		return err
 	}
-	if log.floor == nil {
-		s.lastLog, s.lastSlot = log.name, 0 // so that addSlot requires slot 1
-	}
 	for _, captured := range log.segments {
 		err := filelog.ReadSegment(captured.file, captured.size, func(slot uint64, data []byte) error {
 			return errors.Join(ctx.Err(), s.addSlot(log.name, slot, data))
@@ -167,10 +174,6 @@ func (s *scan) scanSnapshotFile(log *fileLog) error {
 		err = head.Verify(newest.file, newest.size)
 	}
 	if err == nil && log.floor != nil {
-		// The oldest segment must start no later than the first slot after the snapshot.
-		if path.Base(log.segments[0].name) > fmt.Sprintf("%020d.log", head.Slot+1) {
-			return errMissingSlot(log.name, head.Slot+1)
-		}
 		s.add(Item{Kind: Snapshot, Name: log.name, Size: newest.size, Body: newest.content()})
 	}
 	if !errors.Is(err, sharedlog.ErrDamaged) {
@@ -191,6 +194,6 @@ func (s *scan) scanSnapshotFile(log *fileLog) error {
 
 func errTrimmed(service, snapshot string, damage error) error {
 	return fmt.Errorf("the snapshot %s is damaged and its log was trimmed, so %s could not start from "+
-		"this backup. Keep your last backup; if %s is running, it may still write a new snapshot: %w",
-		snapshot, service, service, damage)
+		"this backup. Keep your last backup. If %s still runs, make one change before you stop it, so "+
+		"that it writes a new snapshot: %w", snapshot, service, service, damage)
 }

@@ -62,7 +62,7 @@ func TestBackupWithoutOldestSegment(t *testing.T) {
 		must(t, log.Close())
 		mustBackUp(t, standalone("pay"))
 		must(t, os.Remove(filepath.Join(dir, "shard-0", fmt.Sprintf("%020d.log", oldest))))
-		want := fmt.Sprintf("slot %d of the log shard-0 is missing", oldest)
+		want := fmt.Sprintf("should start at slot %d, so a *.log file", oldest)
 		runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, want)
 	}
 }

@@ -75,6 +75,7 @@ func (p dataLocation) write(
 	if err != nil {
 		return "", err
 	}
+	histories := p.readHistoryEnds(shared)
 	files, err := p.openFiles(ctx, shared)
 	if err != nil {
 		return "", err
@@ -83,13 +84,20 @@ func (p dataLocation) write(
 	if file, ok := out.(*os.File); ok {
 		files.omitBackups(file)
 	}
+	scans := p.newScans(files, shared, report)
+	for _, s := range scans {
+		err := s.checkComplete(p.dirOf(s.service), histories[s.service], shared[s.service] != nil)
+		if err != nil {
+			return "", err
+		}
+	}
 	archive, err := newArchiveWriter(out, public)
 	if err != nil {
 		return "", err
 	}
 	content := tar.NewWriter(archive)
 	var summaries []string
-	for _, s := range p.newScans(files, shared, report) {
+	for _, s := range scans {
 		s.counter, s.failure = p.newCounter(ctx, s.service)
 		err := s.run(ctx, shared[s.service], content)
 		summary := s.summary()

@@ -48,13 +48,14 @@ func (l *Log) recoverState() (Report, error) {
 		return Report{}, err
 	}
 	if l.snapshotSlot > l.tail {
-		return Report{}, fmt.Errorf("%w: %s covers slot %d, but the last slot in %s is %d",
+		return Report{}, fmt.Errorf("%w: %s covers slot %d, but the last slot in %s is %d, "+
+			"and there is no %s",
 			sharedlog.ErrAhead, fileName(l.snapshotSlot, snapshotSuffix), l.snapshotSlot,
-			l.segments[len(l.segments)-1].name, l.tail)
+			l.segments[len(l.segments)-1].name, l.tail, fileName(l.tail+1, segmentSuffix))
 	}
 	if l.snapshotSlot+1 < l.floor {
 		return Report{}, fmt.Errorf(
-			"%w: slots below %d were trimmed, but there is no snapshot of slot %d or later",
+			"%w: slots below %d were trimmed, but there is no snapshot of slot %d or later (*.snapshot)",
 			sharedlog.ErrDamaged, l.floor, l.floor-1)
 	}
 	for _, slot := range snapshots {
@@ -124,7 +125,7 @@ func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	}
 	if l.floor < l.segments[0].first || l.floor > l.tail+1 {
 		return Cut{}, fmt.Errorf("%w: the segments hold slots %d to %d, "+
-			`but the file "floor" specifies slot %d`,
+			`but the log should start at slot %d, so a *.log file or the file "floor" is missing`,
 			sharedlog.ErrDamaged, l.segments[0].first, l.tail, l.floor)
 	}
 	last := l.segments[len(l.segments)-1]
@@ -191,8 +192,8 @@ func (l *Log) checkHeader(s *segment, first uint64, content []byte) error {
 // createEmptyLog starts a new log in a directory that has no segments.
 func (l *Log) createEmptyLog() error {
 	if l.floor > 1 || l.snapshotSlot > 0 {
-		return fmt.Errorf("%w: there are no segment files, but the log should start at slot %d "+
-			"and the newest snapshot is at slot %d", sharedlog.ErrAhead, l.floor, l.snapshotSlot)
+		return fmt.Errorf("%w: there are no segment files (*.log), but the log should start at "+
+			"slot %d and the newest snapshot is at slot %d", sharedlog.ErrAhead, l.floor, l.snapshotSlot)
 	}
 	if _, err := io.ReadFull(l.random, l.id[:]); err != nil {
 		return err

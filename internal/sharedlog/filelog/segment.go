@@ -143,8 +143,9 @@ func (s *segment) checkEnd(nextFirst uint64) error {
 	if end == nextFirst {
 		return nil
 	}
-	return fmt.Errorf("%w: %s at byte %d holds no valid record of slot %d, but %s follows",
-		sharedlog.ErrDamaged, s.name, s.end, end, fileName(nextFirst, segmentSuffix))
+	return fmt.Errorf("%w: %s at byte %d holds no valid record of slot %d, but %s follows, "+
+		"and there is no %s", sharedlog.ErrDamaged, s.name, s.end, end,
+		fileName(nextFirst, segmentSuffix), fileName(end, segmentSuffix))
 }
 
 // checkNoLaterRecord returns an error if a valid record of nextSlot or a later slot follows s.end.

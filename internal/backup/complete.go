@@ -1,0 +1,114 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"dongne/internal/history/header"
+	"dongne/internal/sharedlog/filelog"
+)
+
+// This file checks that a service's directory has all the files that the service needs. The gateway
+// does not contain the services' code, so it repeats their few rules about the files around a log.
+// TestBackupWithMissingFiles in test/system compares the result with the real services.
+
+// A historyEnd is the last slot of a log that a service's history files include.
+type historyEnd struct {
+	dir, log string // the directory of the history, and the name of the log
+	slot     uint64
+}
+
+// readHistoryEnds returns the ends of chat's and pay's histories, by service. A history is not backed
+// up, but it shows how long its log must be. Call readHistoryEnds before the logs are captured,
+// because a running service extends both. It ignores a history that it cannot read.
+func (p dataLocation) readHistoryEnds(shared sources) map[string][]historyEnd {
+	ends := map[string][]historyEnd{}
+	for _, service := range []string{"chat", "pay"} {
+		if shared[service] != nil {
+			continue
+		}
+		root := filepath.Join(p.dirOf(service), header.DirName)
+		entries, _ := os.ReadDir(root)
+		for _, entry := range entries {
+			dir, log := filepath.Join(root, entry.Name()), logOfHistory(service, entry.Name())
+			h, err := header.Read(dir)
+			if err == nil && log != "" && len(h.Logs) == 1 {
+				ends[service] = append(ends[service], historyEnd{dir, log, h.Logs[0].Slot})
+			}
+		}
+	}
+	return ends
+}
+
+// logOfHistory returns the log from which the named history is derived. It returns "" for a history
+// that the service does not load at its start, such as the copy "shard-0.2" of a second process.
+func logOfHistory(service, name string) string {
+	switch {
+	case service == "chat" && name == "chat":
+		return "log"
+	case service == "pay" && strings.HasPrefix(name, "shard-") && !strings.Contains(name, "."):
+		return name
+	}
+	return ""
+}
+
+// checkComplete fails if one of the logs cannot be opened, or is shorter than its history. dir is
+// the service's directory.
+func (s *scan) checkComplete(dir string, histories []historyEnd, isShared bool) error {
+	incomplete := func(log string, cause error) error {
+		return fmt.Errorf("%s is incomplete: %w. Keep your last backup, and put the missing files back "+
+			`or restore that backup; see "Missing files" in docs/operate-backups.md`,
+			filepath.Join(dir, log), cause)
+	}
+	lastSlots := map[string]uint64{}
+	for _, log := range s.directories() {
+		if len(log.segments) == 0 && (isShared || !s.needsSegments(log)) {
+			continue
+		}
+		report, err := filelog.Verify(log.contents)
+		if err == nil {
+			err = s.checkCompanion(log, report)
+		}
+		if err != nil {
+			return incomplete(log.name, err)
+		}
+		lastSlots[log.name] = report.Tail
+	}
+	for _, history := range histories {
+		if last := lastSlots[history.log]; last < history.slot {
+			return incomplete(history.log, fmt.Errorf("its *.log files lack slots %d to %d, "+
+				"which %s includes", last+1, history.slot, history.dir))
+		}
+	}
+	return nil
+}
+
+// needsSegments reports whether the other files in a directory show that it holds a log.
+func (s *scan) needsSegments(log *fileLog) bool {
+	// The logs service never opens a journal that it has replaced, or a topic that it is deleting.
+	isDiscarded := strings.HasPrefix(log.name, "journal.damaged-") || log.name == "queue/topics/gone"
+	hasFloor := log.floor != nil && filelog.IsFloor(log.floor.content())
+	return !isDiscarded && (hasFloor || len(log.snapshots) > 0 || log.contents[s.companion(log)] != nil)
+}
+
+// companion returns the name of the file that the service stores next to the segments of a log, and
+// cannot rebuild. It returns "" if there is none.
+func (s *scan) companion(log *fileLog) string {
+	return map[string]string{"search/log": "base", "logs/journal": "writer"}[s.service+"/"+log.name]
+}
+
+// checkCompanion fails if a log lacks its companion file, or if only that file is left.
+func (s *scan) checkCompanion(log *fileLog, report filelog.Report) error {
+	name := s.companion(log)
+	isNeeded := name == "base" && report.First > 1 || name == "writer" && report.Tail > 0
+	switch {
+	case isNeeded && log.contents[name] == nil:
+		return fmt.Errorf("the file %s is missing", name)
+	case len(log.segments) == 0:
+		return errors.New("its *.log files are missing")
+	}
+	return nil
+}
