@@ -87,6 +87,10 @@ func (m *market) selectListings(matches func(*Listing) bool) []*Listing {
 	return found
 }
 
+func (m *market) allListings() []*Listing {
+	return m.selectListings(func(*Listing) bool { return true })
+}
+
 // findListing returns the given user's view of a listing. It returns errListingUnknown if the
 // listing does not exist or is hidden from the user.
 func (m *market) findListing(id, user string) (*Listing, error) {

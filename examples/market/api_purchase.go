@@ -70,6 +70,17 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 	if l == nil {
 		return nil, errListingUnknown
 	}
+	if !l.Purchase.isPaid() && l.mayHaveLostPurchase() {
+		// Pay may have just got an earlier payment back, and the item must not be paid for twice.
+		err := m.correctListing(r.Context(), m.pay, l)
+		if lacksAccess(err) {
+			err = m.correctListing(r.Context(), m.asCaller(r), l)
+		}
+		if err != nil {
+			return nil, err
+		}
+		l = m.listing(c.ID)
+	}
 	if l.isBuying(user) && l.Purchase.Status != pending {
 		return l, nil // a retry after the payment was recorded
 	}
@@ -236,7 +247,7 @@ func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantS
 		return nil, err
 	}
 	if t.Status == lost {
-		return nil, cmp.Or(m.revertPurchases(r.Context(), pay, l.ID), actionErr, errPurchaseOver)
+		return nil, cmp.Or(m.correctListing(r.Context(), pay, l), actionErr, errPurchaseOver)
 	}
 	c, _ := l.changeFor(t)
 	if c.Do != opCapture && c.Do != opRelease {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"dongne/internal/feed"
@@ -23,5 +24,23 @@ func (m *market) newFollower(service, url string, httpClient *http.Client) feed.
 			_, err := m.propose(ctx, change{Do: opAdvance, Feed: service, Step: step})
 			return err
 		},
+	}
+}
+
+type resyncFunc = func(ctx context.Context, guard feed.Step) error
+
+// reportBlocked wraps resync, and logs one error when it starts to fail for a reason that needs an
+// operator. The follower repeats resync until it succeeds.
+func (m *market) reportBlocked(service string, resync resyncFunc) resyncFunc {
+	wasBlocked := false
+	return func(ctx context.Context, guard feed.Step) error {
+		err := resync(ctx, guard)
+		blocked := errors.Is(err, errEmptyLedger) || errors.Is(err, errUnconfirmed)
+		if blocked && !wasBlocked {
+			m.logger.Error("another service has lost data, but the market has reverted nothing yet",
+				"peer", service, "error", err)
+		}
+		wasBlocked = blocked
+		return err
 	}
 }

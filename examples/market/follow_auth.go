@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"dongne/internal/feed"
 	"dongne/internal/people"
@@ -15,16 +17,37 @@ import (
 
 // followAuth records which users are disabled or deleted, until ctx is done.
 func (m *market) followAuth(ctx context.Context, authURL *url.URL, httpClient *http.Client) {
+	auth := people.NewClient(authURL, httpClient)
 	follower := m.newFollower("auth", authURL.JoinPath("people/events").String(), httpClient)
 	follower.Handle = func(ctx context.Context, data []byte, step feed.Step) error {
 		var event people.Event
 		if err := json.Unmarshal(data, &event); err != nil {
 			return fmt.Errorf("decode an event of auth: %w", err)
 		}
+		if event.Status == people.Disabled {
+			// When auth gets newer data back, it repeats old events. They must not cancel the
+			// reservations that the user got after being enabled again.
+			users, err := auth.ByIDs(ctx, "", []string{event.User})
+			if err != nil {
+				return err
+			}
+			if len(users) == 1 && users[0].Status == people.Active {
+				return feed.ErrIgnored
+			}
+		}
 		return m.recordUserStatus(ctx, event.User, event.Status, step)
 	}
-	follower.Resync = func(ctx context.Context, guard feed.Step) error {
-		return m.resyncUsers(ctx, people.NewClient(authURL, httpClient), guard)
+	follower.Resync = m.reportBlocked("auth", func(ctx context.Context, guard feed.Step) error {
+		return m.resyncUsers(ctx, auth, guard)
+	})
+	// No event reports that auth has a user again, so check before each connection to the feed.
+	readPosition := follower.Position
+	follower.Position = func(ctx context.Context) (string, error) {
+		position, err := readPosition(ctx)
+		if err != nil {
+			return "", err
+		}
+		return position, m.recheckUnknown(ctx, auth, feed.Step{From: position, To: position})
 	}
 	follower.Run(ctx)
 }
@@ -37,10 +60,8 @@ func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard fee
 	statuses := map[string]string{}
 	m.db.ReadLocal(func(s *state) {
 		ids = s.users()
-		// If auth no longer knows a seller, it was restored from a backup before their sign-up.
-		// They cannot log in, so no one should pay them. Their data stays, in case they reappear.
 		for seller := range s.People {
-			statuses[seller] = cmp.Or(s.Gone[seller], people.Disabled)
+			statuses[seller] = cmp.Or(s.Gone[seller], unknown)
 		}
 	})
 	users, err := auth.ByIDs(ctx, "", ids)
@@ -50,8 +71,34 @@ func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard fee
 	for _, user := range users {
 		statuses[user.ID] = user.Status
 	}
+	var deferred error
 	for user, status := range statuses {
 		err := m.recordUserStatus(ctx, user, status, guard)
+		switch {
+		case errors.Is(err, errUnconfirmed):
+			deferred = err // the other users need not wait
+		case errors.Is(err, feed.ErrIgnored):
+		case err != nil:
+			return err
+		case status == unknown:
+			m.logger.Warn("auth does not know a seller, so their listings are hidden", "user", user)
+		}
+	}
+	return deferred
+}
+
+// recheckUnknown records the status of each unknown user whom auth knows again.
+func (m *market) recheckUnknown(ctx context.Context, auth *people.Client, guard feed.Step) error {
+	var ids []string
+	m.db.ReadLocal(func(s *state) {
+		ids = slices.DeleteFunc(slices.Collect(maps.Keys(s.Gone)), s.isGone)
+	})
+	users, err := auth.ByIDs(ctx, "", ids)
+	if err != nil {
+		return err
+	}
+	for _, user := range users {
+		err := m.recordUserStatus(ctx, user.ID, user.Status, guard)
 		if err != nil && !errors.Is(err, feed.ErrIgnored) {
 			return err
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io/fs"
+	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -178,8 +179,7 @@ func TestAuthLosesSeller(t *testing.T) {
 	_, ofKnown := create(m.logIn("minji"), bicycle)
 	_, ofService := create(m.Bearer(m.auth.Sign(token.Claims{Subject: "shop"})), bicycle)
 
-	authURL, err := url.Parse(m.auth.URL)
-	testcheck.NoError(t, err)
+	authURL := urlOf(t, m.auth)
 	credentials := servicetoken.Credentials{AuthURL: authURL, ID: "market", Secret: "secret"}
 	auth := people.NewClient(authURL, credentials.Client(people.Scope))
 	resync := func() bool {
@@ -194,4 +194,54 @@ func TestAuthLosesSeller(t *testing.T) {
 
 	m.auth.SetStatus("sora", people.Active)
 	awaitText(t, junho, ofLost, "자전거")
+}
+
+// Auth starts with no data or outdated data, and then gets its real data back. Junho is a seller
+// too, and was disabled and enabled again before getting the reservation.
+func TestSwappedAuth(t *testing.T) {
+	for _, wrongStatus := range []string{"", people.Disabled} {
+		m := startWithAuth(t, t.TempDir(), map[string]string{"junho": people.Active})
+		minji, junho := m.logIn("minji"), m.logIn("junho")
+		_, ofJunho := create(junho, bicycle)
+		id, path := create(minji, bicycle)
+		before := minji.Put(path+"/reservation", `{"buyer":"junho","price":6000}`).Want(200).Body
+
+		wrong, original := servetest.NewAuth(t), servetest.NewAuth(t)
+		wantNotices := "reserved-for-you(junho) paid(junho)"
+		if wrongStatus != "" {
+			wrong.SetStatus("junho", wrongStatus)
+			wantNotices = "reserved-for-you(junho) buyer-gone(junho) paid(junho)"
+		}
+		m.awaitPosition(t, "2")
+		auth := people.NewClient(urlOf(t, wrong), http.DefaultClient)
+		testcheck.NoError(t, m.market.resyncUsers(t.Context(), auth, feed.Step{From: "2", To: "2"}))
+		junho.Get(path).Want(404)
+		minji.Get(ofJunho).Want(404)
+
+		// The real feed continues at the stored position, so there is no reset.
+		original.SetStatus("minji", people.Active)
+		for _, status := range []string{people.Active, people.Active, people.Disabled, people.Active} {
+			original.SetStatus("junho", status)
+		}
+		original.SetStatus("sora", people.Deleted)
+		go m.market.followAuth(t.Context(), urlOf(t, original), http.DefaultClient)
+		m.awaitPosition(t, "6")
+		minji.Get(ofJunho).Want(200)
+		junho.Get(path).WantText(before)
+		junho.Post(path+"/purchase", `{"price":6000}`).Want(200)
+		m.services.awaitNotices(t, "junho", id, wantNotices)
+	}
+}
+
+func urlOf(t *testing.T, auth *servetest.Auth) *url.URL {
+	parsed, err := url.Parse(auth.URL)
+	testcheck.NoError(t, err)
+	return parsed
+}
+
+func (m authMarket) awaitPosition(t *testing.T, want string) {
+	testwait.Eventually(t, "the position "+want+" in auth's feed", func() bool {
+		position, _ := m.market.newFollower("auth", "", nil).Position(t.Context())
+		return position == want
+	})
 }

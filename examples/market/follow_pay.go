@@ -27,7 +27,7 @@ const (
 func (m *market) followPay(ctx context.Context) {
 	follower := m.newFollower("pay", m.pay.gateway.String()+"/pay/events", m.pay.http)
 	follower.Handle = m.handlePayEvent
-	follower.Resync = m.resyncPurchases
+	follower.Resync = m.reportBlocked("pay", m.resyncPurchases)
 	follower.Run(ctx)
 }
 
@@ -69,6 +69,16 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 		return err
 	}
 	c, ok := l.changeFor(t)
+	_, contradicts := l.correctionFor(t)
+	isFirstReport := t.paysFor(l, l.Purchase) && l.Purchase.Status == pending
+	if !isFirstReport && (contradicts || len(l.Corrections) > 0) {
+		err := m.correctListing(ctx, m.pay, l)
+		if err != nil && !errors.Is(err, errUnconfirmed) { // see recoverPurchases
+			return err
+		}
+		c, ok = m.listing(l.ID).changeFor(t)
+		ok = ok && err == nil
+	}
 	if !ok {
 		// A handler has recorded the outcome first. Store the position anyway, because pay resets
 		// the feed after a restore only if the position is past the backup.
@@ -81,9 +91,9 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 // listingPaidBy returns the listing that t pays for, or nil. If t is a capture, void or refund, it
 // returns the listing that the original transfer pays for.
 func (m *market) listingPaidBy(t transfer) *Listing {
-	if t.Parent != "" {
-		var id string
-		m.db.ReadLocal(func(s *state) { id = s.ByTransfer[t.Parent] })
+	var id string
+	m.db.ReadLocal(func(s *state) { id = s.ByTransfer[cmp.Or(t.Parent, t.ID)] })
+	if id != "" || t.Parent != "" {
 		return m.listing(id)
 	}
 	l := m.listing(t.Reference)
@@ -96,32 +106,37 @@ func (m *market) listingPaidBy(t transfer) *Listing {
 	return l
 }
 
-// resyncPurchases compares each unfinished or refundable purchase with its transfer in pay, and
-// records any difference. Each step forward carries guard, which makes it take effect only if no
-// other process has advanced the position in pay's feed in the meantime.
+// resyncPurchases compares each purchase with its transfer in pay, and records any difference. Each
+// new payment carries guard, which makes it take effect only if no other process has advanced the
+// position in pay's feed in the meantime.
 func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
-	canChange := func(l *Listing) bool {
-		return l.Purchase.inProgress() || l.Purchase.Status == captured || len(l.TimedOut) > 0
-	}
-	for _, l := range m.selectListings(canChange) {
-		changes, err := fetchPurchaseChanges(ctx, m.pay, l, time.Now())
-		if err != nil {
-			return err
+	var deferred error
+	for id, transfers := range m.knownTransfers(m.allListings()...) {
+		// Correct first, so that a payment from another ledger cannot block a payment in this one.
+		err := m.correctPurchases(ctx, m.pay, m.listing(id), transfers)
+		if err == nil {
+			err = m.findPayments(ctx, m.listing(id), guard)
 		}
-		for _, c := range changes {
-			c.Feed, c.Step = "pay", guard
-			if err := m.recordPayment(ctx, c); err != nil {
-				return err
-			}
-		}
-	}
-	wasPaid := func(l *Listing) bool { return l.Purchase.Transfer != "" || len(l.Refunds) > 0 }
-	for _, l := range m.selectListings(wasPaid) {
-		if err := m.revertPurchases(ctx, m.pay, l.ID); err != nil {
+		if errors.Is(err, errUnconfirmed) {
+			deferred = err // the other listings need not wait
+		} else if err != nil {
 			return err
 		}
 	}
-	return nil
+	return deferred
+}
+
+// findPayments records the payments for a listing's pending and timed-out purchases.
+func (m *market) findPayments(ctx context.Context, l *Listing, guard feed.Step) error {
+	if l.Purchase.Status != pending && len(l.TimedOut) == 0 {
+		return nil
+	}
+	changes, err := fetchPurchaseChanges(ctx, m.pay, l, time.Now())
+	for _, c := range changes {
+		c.Feed, c.Step = "pay", guard
+		err = errors.Join(err, m.recordPayment(ctx, c))
+	}
+	return err
 }
 
 // watchPurchases periodically sends reminders and releases unpaid purchases, until ctx is done. It

@@ -35,6 +35,8 @@ type Listing struct {
 	TimedOut   []Purchase          `json:",omitzero"` // ended purchases whose payment may still appear
 	Refunds    map[string]Purchase `json:",omitzero"` // each buyer's last refunded purchase
 	Reminded   string              `json:",omitzero"` // the last transfer that got a reminder
+
+	Corrections map[string]correction `json:",omitzero"` // the last correction of each transfer
 }
 
 // Public has the fields of a listing that appear in responses.
@@ -50,7 +52,7 @@ type Public struct {
 	Purchase    Purchase    `json:"purchase,omitzero"`
 	Refund      Purchase    `json:"refund,omitzero"` // set by viewFor: the viewer's last refunded purchase
 	DeletedBy   string      `json:"deleted_by,omitempty"`
-	SellerGone  bool        `json:"seller_gone,omitempty"` // the account is disabled or deleted
+	SellerGone  bool        `json:"seller_gone,omitempty"` // the account is not active
 }
 
 // A region is a neighborhood, as the geo service returns it.
@@ -89,6 +91,9 @@ type Purchase struct {
 
 // inProgress reports whether the buyer is paying, or pay holds their money.
 func (p Purchase) inProgress() bool { return p.Status == pending || p.Status == held }
+
+// isPaid reports whether pay holds the buyer's money, or has paid it to the seller.
+func (p Purchase) isPaid() bool { return p.Status == held || p.Status == captured }
 
 // hasBuyer reports whether the given user is buying the listing, has bought it, or has had a
 // purchase of it refunded.

@@ -30,7 +30,7 @@ func (m *model) chair() *Listing { return m.state.Listings["chair"] }
 // apply applies a change, and delivers its notices as chat does.
 func (m *model) apply(c change) error {
 	m.now = m.now.Add(time.Second)
-	c.ID, c.Format = "chair", snapshotFormat
+	c.ID, c.Format = "chair", correctionFormat
 	_, err := m.state.apply(m.now, c)
 	for _, outgoing := range m.state.Outbox["chat"] {
 		// The path is /chat/rooms/ROOM/messages, and each room has its buyer's name as its ID.

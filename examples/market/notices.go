@@ -85,6 +85,16 @@ var (
 	refundLost = template{"payment-reverted",
 		"Correction: a system failure undid a refund of {price}. Please contact the help desk.",
 		"정정: 시스템 장애로 {price} 환불이 취소됐어요. 고객센터에 문의해 주세요."}
+	paidTwice = template{"payment-reverted",
+		"Correction: after a system failure, this item was paid for twice. " +
+			"Please ask the help desk to refund {price}.",
+		"정정: 시스템 장애로 이 물건이 두 번 결제됐어요. 고객센터에 {price} 환불을 요청해 주세요."}
+	paymentBack = template{"paid",
+		"Correction: the payment of {price} was recovered, and is held safely. Do not pay again.",
+		"정정: {price} 결제가 복구되어 안전하게 보관 중이에요. 다시 결제하지 마세요."}
+	saleBack = template{"sold",
+		"Correction: the payment of {price} was recovered, and the sale is complete.",
+		"정정: {price} 결제가 복구됐어요. 판매가 완료된 물건이에요."}
 )
 
 // fill turns the template into a notice for a listing. If the notice is about one buyer, buyer is
@@ -150,7 +160,7 @@ func noticesFor(r room, before, after *Listing) []notice {
 // paymentNotices returns the notices about the progress of a purchase, if r is the buyer's room.
 func paymentNotices(r room, before, after *Listing) []notice {
 	previous, current := before.Purchase, after.Purchase
-	if previous.Status == held && current.Buyer == "" && r.belongsTo(previous.Buyer, after) {
+	if previous.isPaid() && current.Buyer == "" && r.belongsTo(previous.Buyer, after) {
 		return []notice{releaseNotice(after, previous)}
 	}
 	if !r.belongsTo(current.Buyer, after) {
@@ -174,12 +184,12 @@ func paymentNotices(r room, before, after *Listing) []notice {
 	return notices
 }
 
-// releaseNotice returns the notice for a buyer whose held money was returned.
+// releaseNotice returns the notice for a buyer whose money was returned.
 func releaseNotice(l *Listing, p Purchase) notice {
 	switch {
-	case l.Reservation.Expired:
+	case l.Reservation.Expired && l.Reservation.Buyer == p.Buyer:
 		return paymentExpired.fill(l, p.Buyer, p.Price)
-	case !l.searchable():
+	case l.Status != onSale || l.SellerGone:
 		return moneyReturned.fill(l, p.Buyer, p.Price)
 	}
 	n := refundedOnSale.fill(l, p.Buyer, p.Price)

@@ -452,7 +452,7 @@ components:
         lifted_at: { type: string, format: date-time, description: When the listing was created or last bumped. }
         version: { type: integer, description: It increases with every change. Send it in `If-Match`. }
         deleted_by: { type: string, enum: [seller, operator], description: Whether the seller or an operator deleted the listing. }
-        seller_gone: { type: boolean, description: "True if the seller's account is disabled or deleted. Only the listing's buyers still see it then." }
+        seller_gone: { type: boolean, description: "True if the seller's account is disabled, deleted or unknown to auth. Only the listing's buyers still see it then." }
         reservation:
           type: object
           description: The only buyer who can pay, and their price. Only the seller and that buyer can see it.

@@ -26,7 +26,8 @@ const (
 	opRelease       = "free"           // the payment failed, was voided or expired
 	opRequestCancel = "cancel-request" // the buyer asks the seller for a refund
 	opRemind        = "remind"         // the held money will expire soon
-	opRevert        = "revert"         // pay has lost a step that it had reported
+	opRevert        = "revert"         // release 0.5.0's form of opCorrect
+	opCorrect       = "correct"        // pay's data was replaced, and contradicts a purchase
 
 	opSetUser = "user"     // a user was disabled, enabled or deleted
 	opAdvance = "position" // only the position in a feed has changed
@@ -58,8 +59,9 @@ type change struct {
 	Refunded int64     `json:",omitzero"` // the total that the buyer got back from a capture
 	TimedOut bool      `json:",omitzero"` // a purchase is released without a response from pay
 	Expired  bool      `json:",omitzero"` // a purchase is released because its hold has expired
+	Purchase Purchase  `json:",omitzero"` // a corrected purchase, as pay has it
 
-	Status string    `json:",omitzero"` // the new status of By's account, or of a reverted purchase
+	Status string    `json:",omitzero"` // the new status of By's account, or of a corrected purchase
 	Feed   string    `json:",omitzero"` // the service whose event caused the change
 	Step   feed.Step `json:",omitzero"` // moves the position in that service's feed
 	To     string    `json:",omitzero"` // the service that acknowledged a message
@@ -71,7 +73,7 @@ type change struct {
 type state struct {
 	Listings   map[string]*Listing
 	ByTransfer map[string]string    // the ID of the listing that each transfer in pay is for
-	Gone       map[string]string    // the status of each user who is disabled or deleted
+	Gone       map[string]string    // the status of each user who is not active
 	People     map[string]bool      // the sellers who have an account in auth, unlike a service
 	Positions  map[string]string    // the position in each service's feed
 	Outbox     map[string][]message // unacknowledged messages by service, oldest first
@@ -112,6 +114,8 @@ func (s *state) apply(at time.Time, c change) (*Listing, error) {
 		s.setUserStatus(&c)
 	case opCreate:
 		return s.create(at, &c)
+	case opCorrect:
+		return s.correct(&c)
 	default:
 		return s.update(at, &c)
 	}
@@ -145,6 +149,9 @@ func (s *state) update(at time.Time, c *change) (*Listing, error) {
 	if err != nil {
 		return nil, err
 	}
+	if before.Purchase.isPaid() && !after.Purchase.isPaid() {
+		s.undoAfterRefund(&after, before.Purchase, c.Expired)
+	}
 	lostTransfer := before.Purchase.Transfer != "" && after.Purchase.Transfer == ""
 	if lostTransfer && c.Do != opRevert { // the money was returned
 		after.addRefund(before.Purchase)
@@ -166,6 +173,16 @@ func (l *Listing) addRoom(added room) {
 // put stores a listing, and queues the messages that report the change to other services. For a
 // new listing, before is nil.
 func (s *state) put(before, after *Listing, c *change) {
+	s.store(before, after, c)
+	notified := ""
+	if c.Do == opRevert {
+		notified = c.Buyer
+	}
+	s.notifyRooms(before, after, c, notified)
+}
+
+// store is like put, but sends no notices.
+func (s *state) store(before, after *Listing, c *change) {
 	if before == nil || before.Status != deleted {
 		s.updatePhotos(after, after.Photos)
 	}
@@ -188,10 +205,13 @@ func (s *state) put(before, after *Listing, c *change) {
 	default:
 		s.enqueue("search", http.MethodDelete, "/documents/"+after.ID, nil)
 	}
+}
 
+// notifyRooms reports a change to a listing's rooms, except the room of the given buyer, if any.
+func (s *state) notifyRooms(before, after *Listing, c *change, except string) {
 	for _, r := range after.Rooms {
-		if c.Do == opRevert && r.belongsTo(c.Buyer, after) {
-			continue // revert has notified this room
+		if r.belongsTo(except, after) {
+			continue
 		}
 		for _, n := range c.filterNotices(noticesFor(r, before, after), before, after) {
 			s.notify(after, r, n)

@@ -114,7 +114,9 @@ func (s *state) remind(l *Listing, transfer string) {
 // refers to a purchase that has ended.
 func (s *state) applyPayment(l *Listing, c *change) error {
 	timedOutIndex := slices.IndexFunc(l.TimedOut, func(p Purchase) bool { return p.At.Equal(c.Began) })
-	if timedOutIndex >= 0 && c.Transfer != "" {
+	// A transfer that has paid for the listing before is not late. Only opCorrect puts it back.
+	reappeared := c.Format >= correctionFormat && s.ByTransfer[c.Transfer] != ""
+	if timedOutIndex >= 0 && c.Transfer != "" && !reappeared {
 		resumed := s.resumePurchase(l, timedOutIndex, c)
 		if !resumed {
 			return nil

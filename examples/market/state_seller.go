@@ -65,7 +65,7 @@ func (s *state) applySellerChange(l *Listing, at time.Time, c *change) error {
 	case opDelete:
 		l.delete(c.By)
 	case opReserve:
-		if s.Gone[c.Buyer] != "" {
+		if s.isGone(c.Buyer) {
 			return errUserGone
 		}
 		l.Status = reserved

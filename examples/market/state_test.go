@@ -292,7 +292,21 @@ func TestNoticesAndStatusAfterChanges(t *testing.T) {
 		},
 	}) {
 		h.check(t, snapshotFormat)
+		h.check(t, correctionFormat)
 	}
+}
+
+// A user whom auth did not know turns out to be disabled.
+func TestUnknownUserLeaves(t *testing.T) {
+	history{
+		changes: []change{
+			reserveForJunho, setUser("junho", unknown), setUser("junho", people.Disabled),
+			setUser("minji", unknown), setUser("minji", people.Disabled),
+		},
+		wantJunho:  "reserved-for-you(junho) buyer-gone(junho) on_sale seller-gone",
+		wantSora:   "reserved-for-other on_sale seller-gone",
+		wantStatus: "on_sale",
+	}.check(t, correctionFormat)
 }
 
 func TestNoticeText(t *testing.T) {

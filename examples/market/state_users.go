@@ -11,31 +11,49 @@ import (
 // userStatus returns the status of a user's account, as far as the market knows.
 func (s *state) userStatus(user string) string { return cmp.Or(s.Gone[user], people.Active) }
 
+// unknown is the status of a seller whom auth does not know, because it runs on older or empty
+// data. They cannot log in, so their listings are hidden. Nothing else changes, as they may return.
+const unknown = "unknown"
+
+// isGone reports whether a user's account is disabled or deleted.
+func (s *state) isGone(user string) bool { return s.Gone[user] != "" && s.Gone[user] != unknown }
+
 // setUserStatus records the new status of a user's account, and updates the listings that the user
 // sells or is buying.
 func (s *state) setUserStatus(c *change) {
-	user, wasGone := c.By, s.Gone[c.By] != ""
+	user, wasGone := c.By, s.isGone(c.By)
 	if c.Status == people.Active {
 		delete(s.Gone, user)
 	} else {
 		s.Gone[user] = c.Status
 	}
+	leaves := s.isGone(user) && !wasGone
+	cancels := leaves
+	if c.Format >= correctionFormat {
+		// Without an event, the status disabled may come from outdated data.
+		isResync := c.Feed != "" && c.Step.From == c.Step.To
+		cancels = c.Status == people.Deleted || (leaves && !isResync)
+	}
 
 	for _, before := range s.listingsInvolving(user) {
 		after := *before
-		switch {
-		case user == after.Seller:
+		if user == after.Seller {
 			after.setSellerStatus(c.Status)
-		case c.Status != people.Active && !wasGone:
+		} else if leaves {
 			// Money that is held stays held, because the buyer may already have the item.
 			s.notifyBuyer(&after, user, buyerGone, after.Price)
-			if !after.Reservation.Expired {
-				after.cancelReservation()
-			}
 		}
-		s.put(before, &after, c)
+		if user != after.Seller && cancels && !after.Reservation.Expired {
+			after.cancelReservation()
+		}
+		s.store(before, &after, c)
+		if wasGone || leaves { // rooms get no notices about an unknown seller
+			announced := *before
+			announced.SellerGone = before.SellerGone && (wasGone || user != after.Seller)
+			s.notifyRooms(&announced, &after, c, "")
+		}
 		if user == after.Seller && c.Status == people.Deleted {
-			s.erase(&after) // only now, because put needs the photos to hide them
+			s.erase(&after) // only now, because store needs the photos to hide them
 		}
 	}
 }
@@ -54,7 +72,7 @@ func (s *state) erase(l *Listing) {
 	l.Region, l.RegionID = "", ""
 }
 
-// setSellerStatus hides the listing while the seller's account is disabled, and deletes the listing
+// setSellerStatus hides the listing while the seller's account is not active, and deletes the listing
 // when the account is deleted.
 func (l *Listing) setSellerStatus(status string) {
 	l.SellerGone = status != people.Active
@@ -94,7 +112,7 @@ func (s *state) users() []string {
 func (s *state) activeRooms(l *Listing) []room {
 	rooms := []room{}
 	for _, r := range l.Rooms {
-		if r.Buyer != "" && s.Gone[r.Buyer] == "" {
+		if r.Buyer != "" && !s.isGone(r.Buyer) {
 			rooms = append(rooms, r)
 		}
 	}

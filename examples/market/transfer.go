@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -39,6 +40,32 @@ func (t transfer) paysFor(l *Listing, p Purchase) bool {
 		t.Legs[0].Account == accountID(p.Buyer) &&
 		t.Legs[1].Account == accountID(l.Seller) &&
 		t.Amount.Amount == p.Price
+}
+
+// purchase returns the purchase that holdMoney created t for, in the state that t has now. Its
+// status is empty if t is between two states.
+func (t transfer) purchase() Purchase {
+	if t.Status == lost {
+		return Purchase{Transfer: t.ID, Status: lost}
+	}
+	if len(t.Legs) == 0 {
+		return Purchase{}
+	}
+	p := Purchase{
+		Buyer:    strings.TrimSuffix(strings.TrimPrefix(t.Legs[0].Account, "acct_"), ":"+currency),
+		Transfer: t.ID, At: t.ExpiresAt.Add(-holdDuration),
+		Price: t.Amount.Amount, ExpiresAt: t.ExpiresAt,
+	}
+	returned := t.Voided.Amount + t.Refunded.Amount
+	switch {
+	case t.Status == held:
+		p.Status = held
+	case t.Status == captured && returned < p.Price:
+		p.Status, p.Refunded = captured, returned
+	case t.Status == captured || t.Status == "voided" || t.Status == "expired":
+		p.Status, p.Refunded = refunded, p.Price
+	}
+	return p
 }
 
 // purchaseOf returns the purchase that t pays for, and whether there is one. It checks the

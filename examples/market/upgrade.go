@@ -20,9 +20,10 @@ import (
 
 const (
 	// These are the journal formats after the first one (see store.NewestFormat).
-	feedsFormat    = 2 // introduced by release 0.3.0
-	expiryFormat   = 3 // adds opRemind, change.Expired and the version in opBuy
-	snapshotFormat = 4 // adds snapshots, opRevert, change.Person and two rules of opEdit
+	feedsFormat      = 2 // introduced by release 0.3.0
+	expiryFormat     = 3 // adds opRemind, change.Expired and the version in opBuy
+	snapshotFormat   = 4 // adds snapshots, opRevert, change.Person and two rules of opEdit
+	correctionFormat = 5 // replaces opRevert with opCorrect, and adds the user status unknown
 
 	// confirmationPollInterval is how often the market checks whether an operator has confirmed the
 	// upgrade of a shared store.
@@ -67,13 +68,19 @@ func (c *change) filterNotices(notices []notice, before, after *Listing) []notic
 // inStoredFormat returns a change in the form that every process of the market can read. Processes
 // of an earlier release may share the store until the operator confirms the upgrade.
 func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
-	confirmed, err := m.db.AllowsFormat(ctx, snapshotFormat)
+	confirmed, err := m.db.AllowsFormat(ctx, correctionFormat)
+	if confirmed || err != nil {
+		c.Format = correctionFormat
+		return c, err
+	}
+	if c.Do == opCorrect || c.Status == unknown {
+		return c, errUnconfirmed // the older forms of these changes cannot be undone
+	}
+
+	confirmed, err = m.db.AllowsFormat(ctx, snapshotFormat)
 	if confirmed || err != nil {
 		c.Format = snapshotFormat
 		return c, err
-	}
-	if c.Do == opRevert {
-		return c, errUnconfirmed
 	}
 	c.Person = false
 
@@ -134,12 +141,80 @@ func (m *market) checkPayAccess(ctx context.Context) bool {
 // cannot follow that feed. It acts only if the user is the buyer or the seller of the listing in
 // the request's path, because it reads the transfer with the user's token.
 func (m *market) repairPurchase(r *http.Request, user string) {
-	l := m.listing(r.PathValue("id")).viewFor(user)
-	if l != nil && l.Purchase.inProgress() {
-		// If pay is down, the user sees the listing as it is.
-		_ = m.reconcilePurchase(r.Context(), m.asCaller(r), l, time.Now())
-		_ = m.revertPurchases(r.Context(), m.asCaller(r), l.ID)
+	l := m.listing(r.PathValue("id"))
+	if l == nil {
+		return
 	}
+	p := l.Purchase
+	isParty := user == l.Seller || user == p.Buyer || (p.Buyer == "" && l.hasRoomFor(user))
+	if isParty && (p.inProgress() || l.mayHaveLostPurchase()) {
+		// If pay is down, the user sees the listing as it is.
+		_ = m.correctListing(r.Context(), m.asCaller(r), l)
+	}
+	if isParty && p.inProgress() {
+		_ = m.reconcilePurchase(r.Context(), m.asCaller(r), l, time.Now())
+	}
+}
+
+// revert applies an opRevert, and notifies the buyer's room.
+func (s *state) revert(l *Listing, c *change) error {
+	if err := l.checkVersion(c); err != nil {
+		return err
+	}
+	p := l.Purchase
+	if p.Transfer != c.Transfer {
+		p = l.Refunds[c.Buyer]
+		if p.Transfer != c.Transfer {
+			return errPurchaseOver
+		}
+		l.removeRefund(p)
+		if l.checkPurchase(p.Buyer, p.Price) != nil { // the item is no longer available
+			s.notifyBuyer(l, p.Buyer, refundLost, p.Refunded-c.Refunded)
+			return nil
+		}
+	}
+	l.setPurchase(p, c.Status, c.Refunded)
+	if c.Status == lost {
+		l.losePurchase()
+		s.notifyBuyer(l, p.Buyer, paymentLost, p.Price)
+	} else {
+		s.notifyLostStep(l, p.Refunded)
+	}
+	return nil
+}
+
+// recoverPurchases puts back the purchases that an opRevert has removed, if pay has their transfers.
+// No event may be left to report them. It waits until the store allows correctionFormat.
+func (m *market) recoverPurchases(ctx context.Context) {
+	for ctx.Err() == nil {
+		// Errors can be ignored, because the journal and the feed report what is down.
+		confirmed, _ := m.db.AllowsFormat(ctx, correctionFormat)
+		if confirmed {
+			err := m.correctForgotten(ctx)
+			if err == nil || lacksAccess(err) {
+				return
+			}
+		}
+		wait.Sleep(ctx, confirmationPollInterval)
+	}
+}
+
+// correctForgotten corrects the listings that have had more transfers than they have purchases.
+func (m *market) correctForgotten(ctx context.Context) error {
+	for id, transfers := range m.knownTransfers(m.allListings()...) {
+		l := m.listing(id)
+		purchases := len(l.Refunds)
+		if l.Purchase.Transfer != "" {
+			purchases++
+		}
+		if len(transfers) <= purchases {
+			continue
+		}
+		if err := m.correctPurchases(ctx, m.pay, l, transfers); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // belongsTo reports whether r is the room in which buyer talks to the listing's seller.

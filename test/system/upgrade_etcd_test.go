@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"dongne/chat/room"
@@ -455,10 +456,15 @@ func upgradeSearch(r *rollout) {
 
 func upgradeMarket(r *rollout) {
 	t := r.t
-	// The fake sends the same response to every request. It has the fields that market reads from
+	var paymentsLost atomic.Bool
+	// The fake sends the same response to most requests. It has the fields that market reads from
 	// geo's regions, chat's rooms and pay's transfers.
-	fakeServices := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		io.WriteString(w, `{"id":"x","status":"captured","regions":[{"id":"a"}]}`)
+	fakeServices := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if paymentsLost.Load() && strings.HasPrefix(req.URL.Path, "/pay/transfers/") {
+			http.Error(w, `{"code":"transfer-unknown"}`, http.StatusNotFound)
+			return
+		}
+		io.WriteString(w, `{"id":"x","status":"captured","items":[{}],"regions":[{"id":"a"}]}`)
 	}))
 	t.Cleanup(fakeServices.Close)
 	const offer = `{"title":"chair","category":"home","price":9000}`
@@ -489,6 +495,12 @@ func upgradeMarket(r *rollout) {
 	r.wantSinceFormat(2, 200, func() *servetest.Reply {
 		return r.new.Client(t).As("minji").Put(reserved+"/reservation", `{"buyer":"junho"}`)
 	})
+	lost := "/listings/" + idOf(minji.Post("/listings", offer).Want(200))
+	junho.Post(lost+"/purchase", `{"price":9000}`).Want(200)
+	paymentsLost.Store(true)
+	r.wantSinceFormat(5, 404, func() *servetest.Reply {
+		return r.new.Client(t).As("junho").Post(lost+"/received", nil)
+	})
 	r.rollBack(func(c servetest.Client) {
 		c.As("minji").Get(sold).WantText(`"status":"sold"`)
 		c.As("minji").Get(unsold).WantText(`"price":8000`, `"status":"on_sale"`)
@@ -497,6 +509,8 @@ func upgradeMarket(r *rollout) {
 	r.confirm()
 	minji = r.new.Client(t).As("minji")
 	minji.Get(reserved).WantText(`"status":"reserved"`)
+	minji.Get(lost).WantText(`"reservation":{"buyer":"junho","price":9000}}`)
+	paymentsLost.Store(false)
 	minji.Delete(sold).Want(200)
 	r.replaceNew("GATEWAY_URL=" + fakeServices.URL).As("junho").Get(paid).WantText(`"status":"held"`)
 }

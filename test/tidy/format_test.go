@@ -35,7 +35,7 @@ var storedFormats = []struct {
 		"kind user id session subscription key by from to events"},
 	{"chat", 2, "chat/notify", "progress", "key place by told events recipients feed_position"},
 	{"chat", 2, "chat/notify", "event", "id room from at users text"},
-	{"market", 4, "examples/market", "opCreate", "17 constants"},
+	{"market", 5, "examples/market", "opCreate", "18 constants"},
 	{"desk", 2, "examples/desk", "change", "? report per_day begun alone erase feed"},
 	{"photos", 2, "examples/photos/album", "change", "photo by delete operator hide show step"},
 	{"search", 1, "search/node", "documentCommand", "4 constants"},

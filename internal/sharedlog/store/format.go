@@ -28,7 +28,7 @@ const ConfirmCommand = "confirm-upgrade"
 func NewestFormat(service string) int {
 	switch service {
 	case "market":
-		return 4
+		return 5
 	case "auth":
 		return 3
 	case "chat", "pay", "desk", "photos":
