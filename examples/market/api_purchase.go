@@ -87,6 +87,7 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 	if err := m.preparePurchase(r, l, &c); err != nil {
 		return nil, err
 	}
+	isRetry := l.isBuying(user)
 	l, err = m.propose(r.Context(), c)
 	if err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 	if l.Purchase.Status != pending {
 		return l, nil // a concurrent request or an event from pay has recorded the payment
 	}
-	return m.holdMoney(r, l)
+	return m.holdMoney(r, l, isRetry)
 }
 
 // preparePurchase makes the checks and the calls to pay and chat that precede each attempt to pay.
@@ -116,8 +117,8 @@ func (m *market) preparePurchase(r *http.Request, l *Listing, c *change) error {
 }
 
 // holdMoney asks pay to hold the money for a pending purchase, and records the outcome if it is
-// known.
-func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
+// known. isRetry means that an earlier attempt may have held the money.
+func (m *market) holdMoney(r *http.Request, l *Listing, isRetry bool) (*Listing, error) {
 	p := l.Purchase
 	key := fmt.Sprintf("market-%s-%d", l.ID, p.At.UnixNano())
 	// Name the seller's account, because "to_user" could also match another user's login.
@@ -128,10 +129,13 @@ func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
 	}
 	var hold transfer
 	if err := m.asCaller(r).post(r.Context(), "/pay/transfers", key, request, &hold); err != nil {
-		if slices.Contains(finalRejections, rejectionCode(err)) {
+		limited := errors.Is(err, errRateLimited) && !isRetry
+		if limited || slices.Contains(finalRejections, rejectionCode(err)) {
 			// Put the listing on sale again. If this write fails, the error can be ignored: when
 			// the buyer retries, pay rejects the transfer again and the write is repeated.
-			_, _ = m.propose(r.Context(), change{Do: opRelease, ID: l.ID, Began: p.At})
+			// A limited purchase counts as timed out, because pay may admit a concurrent attempt.
+			release := change{Do: opRelease, ID: l.ID, Began: p.At, TimedOut: limited}
+			_, _ = m.propose(r.Context(), release)
 		}
 		if code := rejectionCode(err); code == "account-unknown" {
 			return nil, serve.Problem(http.StatusNotFound, code, "the seller has no wallet yet; "+
@@ -240,7 +244,7 @@ func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantS
 	path := "/pay/transfers/" + p.Transfer + "/" + action
 	actionErr := pay.post(r.Context(), path, rand.Text(), struct{}{}, nil)
 	if actionErr != nil && rejectionCode(actionErr) == "" {
-		return nil, actionErr // the outcome is unknown
+		return nil, actionErr // the outcome is unknown, or the caller is over the rate limit
 	}
 	t, err := fetchTransfer(r.Context(), pay, p.Transfer)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,6 +27,10 @@ const (
 // route. It is not a rejection (see rejectionCode), because the same call succeeds after an
 // operator has added the scope or upgraded the service.
 var errNoAccess = errors.New("a scope or route is missing")
+
+// errRateLimited means that the caller has sent too many requests to pay. The call had no effect,
+// but it is not a rejection, because a retry can succeed.
+var errRateLimited = errors.New("over the rate limit")
 
 // A client calls the other services through the gateway.
 type client struct {
@@ -53,7 +58,7 @@ func (m *market) asCaller(r *http.Request) client {
 // may not have taken effect.
 func rejectionCode(err error) string {
 	problem, ok := errors.AsType[*serve.Error](err)
-	if !ok || problem.Status() >= http.StatusInternalServerError {
+	if !ok || problem.Status() >= http.StatusInternalServerError || errors.Is(err, errRateLimited) {
 		return ""
 	}
 	return problem.Code()
@@ -76,7 +81,7 @@ func (c client) post(ctx context.Context, path, key string, body, result any) er
 
 // send sends a call, and decodes the response into result unless result is nil. If the service
 // rejects the call, the error is a serve.Problem with the service's status and code. If a retry
-// might succeed, it is a serve.Problem with status 503.
+// might succeed, it is a serve.Problem with status 503, or 429 for pay's rate limit.
 func (c client) send(ctx context.Context, outgoing call, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -128,8 +133,8 @@ func (c call) service() string {
 	return name
 }
 
-// responseError converts an error response into a rejection, or into a 503 problem if a retry may
-// succeed.
+// responseError converts an error response into a rejection, or into a 503 or 429 problem if a
+// retry may succeed.
 func (c call) responseError(response *http.Response, body []byte) error {
 	var problem struct {
 		Code, Detail string
@@ -141,6 +146,10 @@ func (c call) responseError(response *http.Response, body []byte) error {
 	switch {
 	case problem.Code == "scope-missing" || problem.Code == "not-found":
 		return unavailable(c.service(), fmt.Errorf("%w: %w", errNoAccess, cause))
+	case c.service() == "pay" && status == http.StatusTooManyRequests:
+		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After")) // 0 becomes one second
+		return serve.Problem(status, "rate-limited", "too many payment requests; try again later").
+			RetryAfter(time.Duration(seconds) * time.Second).Because(errRateLimited)
 	case err != nil || problem.Code == "" || problem.Retryable:
 		return unavailable(c.service(), cause)
 	case status >= http.StatusInternalServerError || status == http.StatusUnauthorized:

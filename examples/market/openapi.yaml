@@ -12,7 +12,8 @@ info:
 
     The market calls other services with the caller's token, and passes their errors through, such as 409
     `insufficient-funds` from pay. If a service is unavailable, the response is a 503 whose code names that service,
-    such as `pay-away`.
+    such as `pay-away`. If pay limits the caller's requests, a purchase, confirmation or refund fails with 429
+    `rate-limited` and `Retry-After`.
 
     **An item is never sold twice.** It is reserved for the first buyer who starts to pay. The pay service holds the
     money until the buyer confirms receipt, which pays the seller, or until the seller refunds it. If a purchase is
@@ -290,6 +291,9 @@ paths:
         The request fails with 403 `blocked` if the buyer or the seller has blocked the other, with 409 `not-on-sale`,
         `price-changed`, `your-own` or `free-of-charge`, with 404 `listing-unknown` if the listing or its seller is gone, or
         with an error from chat or pay.
+
+        A first attempt that gets 429 `rate-limited` reserves nothing, but can change the listing's version. If a retry
+        gets that error, the purchase stays `pending`, because the earlier attempt may have held the money.
 
         Send `If-Match` to buy only the version that the buyer saw. A retry may repeat the first attempt's version,
         because the seller cannot change a listing while it is being bought.
