@@ -142,6 +142,12 @@ func (m *marketTest) reportHandover(originalID string, operator *tab) {
 	seller.pressControl("Send")
 	seller.waitForTextIn("h1", "My reports")
 
+	buyer.waitForTextIn(".note", "unless our support team finds that you received the item")
+	buyer.pressControl("Request a refund")
+	buyer.waitForTextIn("form", "The item is damaged")
+	buyer.waitForTextIn("form", "Something else")
+	buyer.do(chromedp.Navigate(origin + "/market/"))
+
 	operator.do(chromedp.Navigate(origin + "/desk/#queue"))
 	operator.waitForTextIn("td[data-head=Deadline]", "(in 6 days)")
 	operator.waitForTextIn("td[data-head=Memo]", "Teapot")

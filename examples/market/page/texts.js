@@ -141,8 +141,8 @@ const t = translator({
     '결제 결과를 확인하지 못했어요. 다시 시도해 주세요. 중복으로 결제되지 않아요.',
   ],
   youPaid: [
-    'You paid {0}. Confirm receipt when you have the item. If you do not get the item, the money returns to you on {1}.',
-    '{0}을 결제했어요. 물건을 받으면 구매를 확정해 주세요. 받지 못하면 {1}에 환불돼요.',
+    'You paid {0}. Confirm receipt when you have the item. If you do not confirm, the money returns to you on {1}, unless our support team finds that you received the item and pays the seller.',
+    '{0}을 결제했어요. 물건을 받으면 구매를 확정해 주세요. 확정하지 않으면 {1}에 환불돼요. 다만 물건을 받은 것으로 확인되면 운영팀이 판매자에게 지급할 수 있어요.',
   ],
   youWereRefunded: ['Your payment of {0} was refunded.', '결제한 {0}이 환불됐어요.'],
   yourPaymentExpired: [
@@ -213,8 +213,8 @@ const t = translator({
     '구매가 확정되지 않으면 {0}에 구매자에게 자동으로 환불돼요.',
   ],
   reportInTime: [
-    'If the buyer has the item but does not confirm, report the handover well before {0}. The money returns to them then.',
-    '물건을 전달했는데 구매가 확정되지 않으면 미리 전달 신고를 해 주세요. {0}에는 구매자에게 환불돼요.',
+    'If the buyer has the item but does not confirm, report the handover well before {0}. The money returns to them then, unless our support team has paid you or refunded them earlier.',
+    '물건을 전달했는데 구매가 확정되지 않으면 미리 전달 신고를 해 주세요. 운영팀이 먼저 지급하거나 환불하지 않으면 {0}에 구매자에게 환불돼요.',
   ],
   reportHandover: ['Report the handover', '전달 신고'],
   theirPaymentExpired: [
