@@ -53,6 +53,8 @@ type swapTest struct {
 	seen     fakeLedger // the events that the market has received
 	created  int        // the number of transfers in all ledgers
 	failWith int        // the status of every write to a transfer, unless it is 0
+
+	lacksScope bool // whether pay rejects the market's own token
 }
 
 func startSwapTest(t *testing.T, dir string) *swapTest {
@@ -73,6 +75,9 @@ func startSwapTest(t *testing.T, dir string) *swapTest {
 func (s *swapTest) servePay(w http.ResponseWriter, r *http.Request) {
 	t, isWrite := s.ledger.find(r.PathValue("id")), r.Method == http.MethodPost
 	switch {
+	case s.lacksScope && r.Header.Get("X-User") == "market":
+		http.Error(w, `{"code":"scope-missing"}`, http.StatusForbidden)
+		return
 	case isWrite && s.failWith != 0:
 		w.Header().Set("Retry-After", "90")
 		http.Error(w, `{"code":"rate-limited","retryable":true}`, s.failWith)
@@ -339,4 +344,20 @@ func TestStoredRevertsAreRecovered(t *testing.T) {
 	s.As("minji").Delete("/listings/" + lamp + "/purchase").Want(200)
 	s.market.recoverPurchases(t.Context())
 	s.checkAgreement(lamp)
+}
+
+// Without the scope pay:read, the market corrects a purchase with the token of one of its parties.
+func TestCorrectionWithoutPayScope(t *testing.T) {
+	s := startSwapTest(t, t.TempDir())
+	s.services.locked(func() { s.lacksScope = true })
+	id, path := create(s.As("minji"), bicycle)
+	older := s.ledger
+	s.buy("junho", id).Want(200)
+	original := s.ledger
+	s.setLedger(older)
+	s.As("junho").Post(path+"/received", nil).WantProblem(404, "transfer-unknown")
+	s.checkAgreement(id)
+	s.setLedger(original)
+	s.buy("junho", id).WantText("tr_001")
+	s.checkAgreement(id)
 }

@@ -69,6 +69,7 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 		return err
 	}
 	c, ok := l.changeFor(t)
+	// When pay gets newer data back, the feed may repeat the lost events instead of being reset.
 	_, contradicts := l.correctionFor(t)
 	isFirstReport := t.paysFor(l, l.Purchase) && l.Purchase.Status == pending
 	if !isFirstReport && (contradicts || len(l.Corrections) > 0) {
