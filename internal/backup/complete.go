@@ -1,19 +1,25 @@
 package backup
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"dongne/internal/history/header"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/wire"
 )
 
 // This file checks that a service's directory has all the files that the service needs. The gateway
 // does not contain the services' code, so it repeats their few rules about the files around a log.
 // TestBackupWithMissingFiles in test/system compares the result with the real services.
+
+const writerIDBytes = 8 // the size of the logs service's file journal/writer
 
 // A historyEnd is the last slot of a log that a service's history files include.
 type historyEnd struct {
@@ -100,7 +106,7 @@ func (s *scan) companion(log *fileLog) string {
 	return map[string]string{"search/log": "base", "logs/journal": "writer"}[s.service+"/"+log.name]
 }
 
-// checkCompanion fails if a log lacks its companion file, or if only that file is left.
+// checkCompanion fails if a log's companion file is missing or damaged, or if only that file is left.
 func (s *scan) checkCompanion(log *fileLog, report filelog.Report) error {
 	name := s.companion(log)
 	isNeeded := name == "base" && report.First > 1 || name == "writer" && report.Tail > 0
@@ -109,6 +115,37 @@ func (s *scan) checkCompanion(log *fileLog, report filelog.Report) error {
 		return fmt.Errorf("the file %s is missing", name)
 	case len(log.segments) == 0:
 		return errors.New("its *.log files are missing")
+	case isNeeded && name == "writer" && log.contents[name].Size() != writerIDBytes,
+		name == "base" && log.contents[name] != nil && !isIntactBase(log.contents[name]):
+		return fmt.Errorf("the file %s is damaged", name)
 	}
 	return nil
+}
+
+// isIntactBase reports whether search's base ends with an empty block, and all blocks match their
+// checksums. Package search/base describes the format.
+func isIntactBase(file *io.SectionReader) bool {
+	content := io.NewSectionReader(file, 0, file.Size())
+	var magic [8]byte
+	_, err := io.ReadFull(content, magic[:])
+	if err != nil || string(magic[:]) != "dongneB1" {
+		return false
+	}
+	for {
+		var head [16]byte
+		if _, err := io.ReadFull(content, head[:]); err != nil {
+			return false
+		}
+		sum := crc32.New(wire.Castagnoli)
+		sum.Write(head[:4])
+		sum.Write(head[8:])
+		size, err := io.CopyN(sum, content, int64(binary.LittleEndian.Uint32(head[:])))
+		if err != nil || sum.Sum32() != binary.LittleEndian.Uint32(head[4:]) {
+			return false
+		}
+		if size == 0 {
+			_, err := content.Read(head[:])
+			return err == io.EOF
+		}
+	}
 }

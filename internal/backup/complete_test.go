@@ -26,7 +26,8 @@ func TestBackupOfCompactedLogWithoutFiles(t *testing.T) {
 		"nothing": "", "base": "base is missing", "floor": `"floor"`, "*.snapshot": "*.snapshot",
 		"*.log": "*.log", "0*": "*.log", "[0f]*": "*.log",
 	} {
-		dir := tempDirWith(t, map[string]string{"search/log/base": "listings"})
+		const emptyBase = "dongneB1\x00\x00\x00\x00\x5d\xb5\x60\x2b\x00\x00\x00\x00\x00\x00\x00\x00"
+		dir := tempDirWith(t, map[string]string{"search/log/base": emptyBase})
 		log, _, err := filelog.Open(filepath.Join(dir, "search/log"), filelog.Options{})
 		must(t, err)
 		must(t, errors.Join(appendAndCompact(t, log), log.Close()))

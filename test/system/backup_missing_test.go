@@ -16,6 +16,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
+	"dongne/search/base"
 )
 
 // TestBackupOfReleasedData backs up every data directory that a release has written.
@@ -81,6 +82,40 @@ func TestBackupWithMissingFiles(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+// These files are neither segments nor snapshots, but their services cannot rebuild them.
+func TestBackupWithDamagedFiles(t *testing.T) {
+	t.Parallel()
+	cutOff := func(b []byte) []byte { return b[:len(b)-1] }
+	for _, test := range []struct {
+		service, file string
+		damage        func([]byte) []byte
+	}{
+		{"logs", "journal/writer", cutOff},
+		{"search", "log/base", cutOff},
+		{"search", "log/base", func(b []byte) []byte { return append(b, 0) }},
+		{"search", "log/base", func(b []byte) []byte { return slices.Replace(b, 30, 31, ^b[30]) }},
+	} {
+		dir := servetest.Stored(t, test.service+"/testdata/69627d4.tar.gz")
+		name := filepath.Join(dir, test.file)
+		if test.service == "search" {
+			file, err := base.Create(name, 1, func(uint64) (uint64, []base.Write, error) {
+				return 1, []base.Write{{Seq: 1, Data: []byte("some listing")}}, nil
+			})
+			testcheck.NoError(t, err)
+			file.Close()
+		}
+		p := newProcess(t, servetest.Program(t, "dongne/"+test.service), "DATA_DIR="+dir)
+		p.MustRun(t, "backup", filepath.Join(t.TempDir(), "backup"))
+		content, err := os.ReadFile(name)
+		testcheck.NoError(t, err)
+		testcheck.NoError(t, os.WriteFile(name, test.damage(content), 0o600))
+		result := p.Run(t, "backup", filepath.Join(t.TempDir(), "backup"))
+		if want := path.Base(test.file) + " is damaged"; result.Code == 0 || !strings.Contains(result.Stderr, want) {
+			t.Errorf("%s backup = %+v, want a failure with %q", test.service, result, want)
+		}
 	}
 }
 
