@@ -62,7 +62,7 @@ paths:
         - { name: ids, in: query, description: "Up to 100 listing IDs, separated by commas. It cannot be combined with other parameters.", schema: { type: string } }
         - { name: mine, in: query, description: "If present, return the caller's listings, including hidden and sold ones.", schema: { type: string } }
         - { name: bought, in: query, description: "If present, return the listings that the caller is buying, has bought or was refunded for.", schema: { type: string } }
-        - { name: seller, in: query, description: "Return this user's listings, including sold ones.", schema: { type: string } }
+        - { name: seller, in: query, description: "Return this user's listings, including sold ones. Use a user ID or a login such as `@junho`. A login can fail with 404 `user-unknown`, 429 `too-many-lookups` or 503 `auth-away`.", schema: { type: string } }
         - { name: q, in: query, description: "The search query, in the syntax of the search service.", schema: { type: string } }
         - { name: category, in: query, description: Return only listings in this category., schema: { type: string } }
         - { name: lon, in: query, description: The longitude of the center of the search area., schema: { type: number } }
