@@ -64,7 +64,8 @@ func (d *desk) markForErasure(r *http.Request, c *Case) error {
 		return nil
 	}
 	id, err := d.names.ID(r, "@"+login)
-	if err == nil && id == login {
+	lookupFailed := err != nil && problemStatus(err) != http.StatusNotFound
+	if id == login || lookupFailed { // an erasure cannot be undone, but the decision can be repeated
 		return nil
 	}
 	allowed, err := d.db.AllowsFormat(r.Context(), erasureFormat)

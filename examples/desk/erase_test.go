@@ -2,6 +2,7 @@ package main
 
 import (
 	"io/fs"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -111,6 +112,13 @@ func TestDecisionErasesAnonymousReport(t *testing.T) {
 		admin.Get("/cases/1").WantText(want)
 		admin.Get("/cases/2").WantText("010-6666")
 	}
+}
+
+func TestDecisionErasesNothingWhileAuthIsDown(t *testing.T) {
+	s := start(t, map[string]string{"DATA_DIR": t.TempDir()})
+	s.desk.names.People = people.NewClient(&url.URL{Scheme: "http", Host: servetest.Nobody(t)}, &s.desk.client)
+	s.Post("/cases", `{"kind":"lost_account","values":{"login":"junho","contact":"010-5555"}}`).Want(200)
+	s.As("admin").Post("/cases/1/steps", `{"do":"decide","note":"Sent."}`).Want(200).WantText("010-5555")
 }
 
 func TestOwnerOf(t *testing.T) {
