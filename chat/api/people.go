@@ -85,7 +85,8 @@ func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room
 	}
 	ids := make(map[string]string)
 	for name, person := range users {
-		if name != person.ID && h.removes(r.Context(), &e, name) && !h.removes(r.Context(), &e, person.ID) {
+		isStoredLogin := name != person.ID && h.removes(r.Context(), &e, name)
+		if isStoredLogin && !h.removes(r.Context(), &e, person.ID) {
 			continue // the name was stored before anyone had that login, and must stay removable
 		}
 		ids[name] = person.ID

@@ -103,7 +103,8 @@ func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (st
 		return "", unavailable("auth", err)
 	case person.ID != reference && m.hasActed(reference):
 		return "", serve.Problem(http.StatusNotFound, "user-unknown",
-			"cannot find the user with the ID %q; for the user with that login, send %q", reference, "@"+reference)
+			"cannot find the user with the ID %q; for the user with that login, send %q",
+			reference, "@"+reference)
 	case person.Gone:
 		return "", errUserGone
 	}
