@@ -12,7 +12,7 @@ import (
 	"dongne/internal/people"
 )
 
-// A correction can report these statuses in addition to those of a purchase.
+// A correction can report these statuses in addition to a purchase's statuses.
 const (
 	lost      = "lost"      // pay does not have the transfer
 	duplicate = "duplicate" // pay has the transfer, but also another one that pays for the listing

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+
+	"dongne/internal/people"
+	"dongne/internal/serve"
+)
+
+// Auth has lost the seller with the ID junho, and u_1 now has that login.
+func TestLostSellerKeepsTheirID(t *testing.T) {
+	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var found []people.Person
+		if r.FormValue("login") == "junho" {
+			found = append(found, people.Person{ID: "u_1"})
+		}
+		serve.List(w, found, "")
+	}))
+	t.Cleanup(auth.Close)
+	p := start(t, t.TempDir(), newStubs(t).URL, nil)
+	p.market.people = people.NewClient(&url.URL{Scheme: "http", Host: auth.Listener.Addr().String()}, auth.Client())
+	create(p.As("junho"), bicycle)
+	create(p.As("u_1"), bicycle)
+	minji := p.As("minji")
+	_, path := create(minji, bicycle)
+
+	minji.Get("/listings?seller=junho").WantText(`"seller":"junho"`)
+	minji.Get("/listings?seller=@junho").WantText(`"seller":"u_1"`)
+	minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(404, "user-unknown").WantText("@junho")
+	minji.Put(path+"/reservation", `{"buyer":"@junho"}`).Want(200).WantText(`"buyer":"u_1"`)
+}
