@@ -267,5 +267,8 @@ func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantS
 	if actionErr != nil && t.Status != wantStatus {
 		return nil, conflict(rejectionCode(actionErr), "the payment has already ended as %q", t.Status)
 	}
+	if user == l.Seller && l.DeletedBy == bySeller {
+		return m.listing(l.ID), nil // findListing would hide a listing that they have deleted
+	}
 	return m.findListing(l.ID, user)
 }

@@ -308,6 +308,19 @@ func TestPayAgainAsLedgerReturns(t *testing.T) {
 	s.checkAgreement(id)
 }
 
+func TestRefundOfPurchaseThatReturnsToDeletedListing(t *testing.T) {
+	s := startSwapTest(t, t.TempDir())
+	id, path := create(s.As("minji"), bicycle)
+	older := s.backUp()
+	s.buy("junho", id).Want(200)
+	original := s.backUp()
+	s.swap(older)
+	s.As("minji").Delete(path).Want(200)
+	s.swap(original)
+	s.As("minji").Delete(path + "/purchase").Want(200).WantText(`"status":"deleted"`)
+	s.checkAgreement(id)
+}
+
 // A purchase returns to a disabled seller while another buyer is paying.
 func TestPurchaseReturnsDuringAnother(t *testing.T) {
 	s := startSwapTest(t, t.TempDir())
