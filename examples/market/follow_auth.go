@@ -40,14 +40,23 @@ func (m *market) followAuth(ctx context.Context, authURL *url.URL, httpClient *h
 	follower.Resync = m.reportBlocked("auth", func(ctx context.Context, guard feed.Step) error {
 		return m.resyncUsers(ctx, auth, guard)
 	})
-	// No event reports that auth has a user again, so check before each connection to the feed.
-	readPosition := follower.Position
+	// No event reports that auth has a user again, so check before each connection to the feed. The
+	// stored position can be too old to reveal a lost sign-up, so the first check has all sellers.
+	readPosition, isFirst := follower.Position, true
+	recheck := m.reportBlocked("auth", func(ctx context.Context, guard feed.Step) error {
+		return m.recheckUnknown(ctx, auth, isFirst, guard)
+	})
 	follower.Position = func(ctx context.Context) (string, error) {
 		position, err := readPosition(ctx)
 		if err != nil {
 			return "", err
 		}
-		return position, m.recheckUnknown(ctx, auth, feed.Step{From: position, To: position})
+		err = recheck(ctx, feed.Step{From: position, To: position})
+		isFirst = isFirst && err != nil
+		if errors.Is(err, errUnconfirmed) {
+			return position, nil // the feed need not wait
+		}
+		return position, err
 	}
 	follower.Run(ctx)
 }
@@ -71,6 +80,11 @@ func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard fee
 	for _, user := range users {
 		statuses[user.ID] = user.Status
 	}
+	return m.recordStatuses(ctx, statuses, guard)
+}
+
+// recordStatuses calls recordUserStatus for each user, and warns about those who become unknown.
+func (m *market) recordStatuses(ctx context.Context, statuses map[string]string, guard feed.Step) error {
 	var deferred error
 	for user, status := range statuses {
 		err := m.recordUserStatus(ctx, user, status, guard)
@@ -87,23 +101,33 @@ func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard fee
 	return deferred
 }
 
-// recheckUnknown records the status of each unknown user whom auth knows again.
-func (m *market) recheckUnknown(ctx context.Context, auth *people.Client, guard feed.Step) error {
-	var ids []string
+// recheckUnknown records the status of each unknown user whom auth knows again. With allSellers, it
+// also records the active sellers whom auth does not know. It leaves all other changes to the feed.
+func (m *market) recheckUnknown(
+	ctx context.Context, auth *people.Client, allSellers bool, guard feed.Step,
+) error {
+	var wereUnknown, sellers []string
 	m.db.ReadLocal(func(s *state) {
-		ids = slices.DeleteFunc(slices.Collect(maps.Keys(s.Gone)), s.isGone)
+		wereUnknown = slices.DeleteFunc(slices.Sorted(maps.Keys(s.Gone)), s.isGone)
+		if allSellers {
+			sellers = slices.DeleteFunc(slices.Collect(maps.Keys(s.People)), s.isGone)
+		}
 	})
-	users, err := auth.ByIDs(ctx, "", ids)
+	users, err := auth.ByIDs(ctx, "", slices.Concat(wereUnknown, sellers))
 	if err != nil {
 		return err
 	}
+	statuses := map[string]string{}
+	for _, seller := range sellers {
+		statuses[seller] = unknown
+	}
 	for _, user := range users {
-		err := m.recordUserStatus(ctx, user.ID, user.Status, guard)
-		if err != nil && !errors.Is(err, feed.ErrIgnored) {
-			return err
+		delete(statuses, user.ID)
+		if _, wasUnknown := slices.BinarySearch(wereUnknown, user.ID); wasUnknown {
+			statuses[user.ID] = user.Status
 		}
 	}
-	return nil
+	return m.recordStatuses(ctx, statuses, guard)
 }
 
 // recordUserStatus stores the status of a user's account. It returns feed.ErrIgnored if the status

@@ -93,6 +93,7 @@ func TestBuyerGone(t *testing.T) {
 	id, path := create(minji, bicycle)
 	minji.Put(path+"/reservation", `{"buyer":"junho"}`).Want(200)
 
+	m.awaitPosition(t, "2") // only an event cancels the reservation, and the first resync does not
 	m.auth.SetStatus("junho", people.Disabled)
 	awaitText(t, sora, path, `"status":"on_sale"`)
 	m.services.awaitNotices(t, "junho", id, "reserved-for-you(junho) buyer-gone(junho) on_sale")
@@ -244,4 +245,21 @@ func (m authMarket) awaitPosition(t *testing.T, want string) {
 		position, _ := m.market.newFollower("auth", "", nil).Position(t.Context())
 		return position == want
 	})
+}
+
+// The market stores its position only once a minute, so the feed may not reveal a lost sign-up.
+func TestSellerIsLostWithoutAReset(t *testing.T) {
+	m := startWithAuth(t, t.TempDir(), map[string]string{"junho": people.Active})
+	_, ofJunho := create(m.logIn("junho"), bicycle)
+	_, ofMinji := create(m.logIn("minji"), bicycle)
+	m.awaitPosition(t, "2")
+
+	older := servetest.NewAuth(t)
+	older.SetStatus("minji", people.Active)
+	older.SetStatus("sora", people.Active)
+	older.SetStatus("hana", people.Deleted)
+	go m.market.followAuth(t.Context(), urlOf(t, older), http.DefaultClient)
+	m.awaitPosition(t, "3")
+	m.logIn("sora").Get(ofJunho).Want(404)
+	m.logIn("sora").Get(ofMinji).Want(200)
 }
