@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"dongne/internal/history/header"
@@ -71,7 +72,7 @@ func (s *scan) checkComplete(dir string, histories []historyEnd, isShared bool) 
 	}
 	lastSlots := map[string]uint64{}
 	for _, log := range s.directories() {
-		if len(log.segments) == 0 && (isShared || !s.needsSegments(log)) {
+		if len(log.segments) == 0 && (isShared || !s.needsSegments(log) && !wasOpened(dir, log)) {
 			continue
 		}
 		report, err := filelog.Verify(log.contents)
@@ -98,6 +99,18 @@ func (s *scan) needsSegments(log *fileLog) bool {
 	isDiscarded := strings.HasPrefix(log.name, "journal.damaged-") || log.name == "queue/topics/gone"
 	hasFloor := log.floor != nil && filelog.IsFloor(log.floor.content())
 	return !isDiscarded && (hasFloor || len(log.snapshots) > 0 || log.contents[s.companion(log)] != nil)
+}
+
+// mainLogName matches the directories of the logs that a service creates at its first start.
+var mainLogName = regexp.MustCompile(`^(journal|log|realm|shard-\d+)$`)
+
+// wasOpened reports whether a service has locked a log, and is not just creating its first segment.
+func wasOpened(dir string, log *fileLog) bool {
+	if !mainLogName.MatchString(log.name) || log.contents[fmt.Sprintf("%020d.log.tmp", 1)] != nil {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(dir, log.name, lockName))
+	return err == nil
 }
 
 // companion returns the name of the file that the service stores next to the segments of a log, and

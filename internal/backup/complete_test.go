@@ -62,6 +62,12 @@ func TestBackupWithoutLaterSegment(t *testing.T) {
 	}
 }
 
+// A new installation has no snapshot or history yet, so only the lock shows that there was a log.
+func TestBackupOfLogWithOnlyItsLock(t *testing.T) {
+	useEnvironment(t, "file", tempDirWith(t, map[string]string{"pay/shard-0/LOCK": "", "pay/other": "x"}))
+	runCommand(t, testGateway("pay"), nil, "backup", "-").wantFailure(t, "*.log files are missing")
+}
+
 func TestBackupAcceptsFilesThatAreNotLogs(t *testing.T) {
 	const snapshot = "/00000000000000000007.snapshot"
 	dir := tempDirWith(t, map[string]string{
