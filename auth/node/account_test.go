@@ -64,7 +64,7 @@ func TestDeleteAccountReauthenticates(t *testing.T) {
 	s.logIn("root")
 	wantError(t, "a new user signs up with the login",
 		s.SignUp(t.Context(), SignUp{Login: ana, Password: testPassword}, fromIP(2)), nil)
-	if id := s.UserID(ana); id == ana || id == "" {
+	if id := s.UserID("@" + ana); id == ana || id == "" {
 		t.Errorf("the new user has the ID %q, want a generated one", id)
 	}
 	s.checkInvariants()
