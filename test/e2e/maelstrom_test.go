@@ -484,7 +484,7 @@ func TestMaelstromReports(t *testing.T) {
 	checkLogSearch(printed)
 	printed.checkReportLayout("report")
 
-	list.runJS(`history.back()`)
+	list.runJS(`setTimeout(() => history.back())`) // the evaluation must return before the page is gone
 	list.waitFor("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
 	list.runJS(
 		`document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click()`)
