@@ -72,8 +72,13 @@ func TestNames(t *testing.T) {
 		for _, form := range nameForms {
 			n++
 			t.Run(c.input+"/"+form.title, func(t *testing.T) {
-				s := scene{t: t, g: g, Client: servetest.NewClient(t, url), name: numbered(form.name, n),
-					operator: operator.numbered(n), target: form.target.numbered(n), bystander: form.bystander.numbered(n)}
+				s := scene{
+					t: t, g: g, Client: servetest.NewClient(t, url),
+					name:      numbered(form.name, n),
+					operator:  operator.numbered(n),
+					target:    form.target.numbered(n),
+					bystander: form.bystander.numbered(n),
+				}
 				s.run(c, form.deleteTarget)
 			})
 		}
