@@ -9,8 +9,7 @@
 //	node A has  a1 b1 a2 c1 a3
 //	node B has  b1 a1 b2         sends {a:1, b:2} to A, and gets a2 c1 a3
 //
-// The settings are HOST, PORT, DATA_DIR, USER_HEADER, NODE_ID, PEERS and PEER_SECRET (see
-// README.md). Start reading at publish, and continue with missing and follow.
+// Start reading at publish, and continue with missing and follow.
 package main
 
 import (
@@ -44,6 +43,14 @@ import (
 	"time"
 	"unicode/utf8"
 )
+
+const usage = `The settings are environment variables, with these defaults:
+  HOST, PORT   the address to listen on (127.0.0.1, ` + defaultPort + `)
+  DATA_DIR     the data directory (` + defaultDir + `)
+  USER_HEADER  the header in which your proxy names the user (X-User, only on localhost)
+  NODE_ID      this node's name (n1)
+  PEERS        the other nodes, such as n2=http://127.0.0.1:9082, separated by commas
+  PEER_SECRET  the secret that all nodes share, of at least 16 bytes`
 
 const (
 	defaultPort       = "8082"
@@ -529,8 +536,15 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 // Plumbing: files and HTTP. Nothing below this line is specific to this service.
 
 func main() {
+	if len(os.Args) > 1 && slices.Contains([]string{"-h", "-help", "--help"}, os.Args[1]) {
+		fmt.Println(usage)
+		return
+	}
+	if len(os.Args) > 1 {
+		fmt.Fprintf(os.Stderr, "ignoring %q: use environment variables (see -h)\n", os.Args[1:])
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
+	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
 	if err := run(ctx, os.Getenv, slog.New(slog.NewJSONHandler(os.Stdout, nil))); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -538,11 +552,16 @@ func main() {
 }
 
 // lockDir creates dir, and fails if another process uses it. Go has no portable file lock, so the
-// owner listens on a socket in dir. Two processes that start at the same instant can both succeed.
+// owner listens on a socket in dir.
 func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("DATA_DIR: %w", err)
 	}
+	turn := filepath.Join(dir, "locking") // Only one process at a time may replace the socket.
+	if err := os.Mkdir(turn, 0o700); errors.Is(err, os.ErrExist) {
+		return nil, fmt.Errorf("DATA_DIR: another process is starting; if none is, remove %s", turn)
+	}
+	defer os.Remove(turn)
 	path := filepath.Join(dir, "lock")
 	if len(path) > 100 { // too long for a socket
 		path = filepath.Join(os.TempDir(), fmt.Sprint("lock-", crc32.ChecksumIEEE([]byte(path))))
@@ -563,10 +582,7 @@ func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
 
 // A journal is a file with one record per line: the CRC-32 of its JSON in hex, a space, and that
 // JSON. It is not safe for concurrent use.
-type journal struct {
-	file *os.File
-	err  error // After a failed write, the file's content is unknown until it is read again.
-}
+type journal struct{ file *os.File }
 
 // openJournal calls apply for each record. It drops an incomplete last line, which was never
 // acknowledged, and fails for any other damage.
@@ -612,17 +628,20 @@ func journalLine(data []byte) []byte {
 	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(data), data)
 }
 
-// append returns when the record is on disk.
+// append returns when the record is on disk. If the disk fails, it ends the process, because the
+// file's content is unknown until the next start reads it.
 func (j *journal) append(record any) error {
 	data, err := json.Marshal(record)
-	if err != nil || j.err != nil {
-		return cmp.Or(err, j.err)
+	if err != nil {
+		return err
 	}
-	_, j.err = j.file.Write(journalLine(data))
-	if j.err == nil {
-		j.err = j.file.Sync()
+	_, err = j.file.Write(journalLine(data))
+	err = cmp.Or(err, j.file.Sync())
+	if err != nil && !errors.Is(err, os.ErrClosed) { // A shutdown closes the file.
+		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
+		os.Exit(1)
 	}
-	return j.err
+	return err
 }
 
 //go:embed openapi.yaml
@@ -656,13 +675,19 @@ func serve(ctx context.Context, getenv func(string) string, log *slog.Logger, ro
 		return err
 	case <-ctx.Done():
 	}
+	log.Info("stopping; open requests have 15 seconds to finish")
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
 	return server.Shutdown(ctx)
 }
 
-func newMux(log *slog.Logger, routes []route) *http.ServeMux {
+// newMux returns a handler that calls the routes, responds with their errors, and logs each request.
+func newMux(log *slog.Logger, routes []route) http.HandlerFunc {
 	mux := http.NewServeMux()
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", "openapi.yaml") // relative, because a proxy may add a prefix
+		w.WriteHeader(302)
+	})
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, 200, map[string]string{"status": "ok"})
 	})
@@ -671,30 +696,49 @@ func newMux(log *slog.Logger, routes []route) *http.ServeMux {
 	})
 	for _, route := range routes {
 		mux.HandleFunc(route.pattern, func(w http.ResponseWriter, r *http.Request) {
-			start := time.Now()
-			err := route.call(w, r)
-			p, isProblem := errors.AsType[problem](err)
-			if err != nil && !isProblem {
-				p = problemf(500, "internal", "see the server's log for the cause")
-			}
-			level := slog.LevelInfo
-			if p.Status >= 500 {
-				level = slog.LevelError
-			}
-			log.Log(r.Context(), level, "request", "method", r.Method, "path", r.URL.Path,
-				"seconds", time.Since(start).Seconds(), "error", err)
-			if err != nil && w.Header().Get("Content-Type") != "" {
-				panic(http.ErrAbortHandler) // The response has started, so disconnect.
-			}
-			if err != nil {
-				w.Header().Set("Content-Type", "application/problem+json")
-				w.WriteHeader(p.Status)
-				json.NewEncoder(w).Encode(p)
-			}
+			w.(*recorder).err = route.call(w, r)
 		})
 	}
-	return mux
+
+	return func(w http.ResponseWriter, r *http.Request) {
+		start := time.Now()
+		result := &recorder{ResponseWriter: w, status: 200}
+		mux.ServeHTTP(result, r)
+		p := problemf(500, "internal", "see the server's log for the cause")
+		if result.err != nil {
+			errors.As(result.err, &p)
+			result.status = p.Status
+		}
+		level := slog.LevelInfo
+		if result.status >= 500 {
+			level = slog.LevelError
+		}
+		log.Log(r.Context(), level, "request", "method", r.Method, "path", r.URL.Path,
+			"status", result.status, "seconds", time.Since(start).Seconds(), "error", result.err)
+		if result.err != nil && w.Header().Get("Content-Type") != "" {
+			panic(http.ErrAbortHandler) // The response has started, so disconnect.
+		}
+		if result.err != nil {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(p.Status)
+			json.NewEncoder(w).Encode(p)
+		}
+	}
 }
+
+// A recorder holds the status that a handler wrote, or the error that it returned.
+type recorder struct {
+	http.ResponseWriter
+	status int
+	err    error
+}
+
+func (r *recorder) WriteHeader(status int) {
+	r.status = status
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 // call checks the query, limits the body and runs the handler. It turns a panic into an error.
 func (route route) call(w http.ResponseWriter, r *http.Request) (err error) {

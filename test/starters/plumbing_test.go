@@ -3,10 +3,13 @@
 package starters
 
 import (
+	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -90,6 +93,33 @@ func TestPlumbing(t *testing.T) {
 		c.Get("/user", "X-Proxy-User", "minji").WantBody(`"minji"`)
 	})
 
+	t.Run("request log", func(t *testing.T) {
+		p, c := start(t)
+		for path, status := range map[string]int{
+			"/health": 200, "/list": 200, "/user": 401, "/unknown": 404, "/json": 405, "/error": 500,
+		} {
+			c.Get(path).Want(status)
+			p.AwaitLine(t, fmt.Sprintf(`"path":%q,"status":%d`, path, status))
+		}
+	})
+
+	t.Run("second signal", func(t *testing.T) {
+		p, c := start(t)
+		body, sender := io.Pipe()
+		defer sender.Close()
+		go c.Try("POST", "/json", body)
+		io.WriteString(sender, "{")
+		p.AwaitLog(t, "reading")
+		p.Signal(t, syscall.SIGTERM)
+		p.AwaitLine(t, "stopping")
+		testwait.Eventually(t, "the process has ended", func() bool {
+			return syscall.Kill(p.Pid(), syscall.SIGTERM) != nil
+		})
+		if code := p.Wait(t); code != -1 {
+			t.Errorf("the exit code is %d, want the end by a signal", code)
+		}
+	})
+
 	t.Run("shutdown", func(t *testing.T) {
 		p, c := start(t)
 		body, sender := io.Pipe()
@@ -128,5 +158,93 @@ func TestLockWithLongPath(t *testing.T) {
 	second := &servetest.Process{Binary: first.Binary, Env: first.Env}
 	if result := second.Run(t); !strings.Contains(result.Stderr, "another process") {
 		t.Errorf("the second process = %+v, want an error about the first", result)
+	}
+}
+
+// Each round after the first also finds the socket of a killed process.
+func TestOneOfSimultaneousStartsWins(t *testing.T) {
+	binary, dir := servetest.Program(t, "dongne/starters/minipay"), t.TempDir()
+	for round := range 50 {
+		var rivals [4]*servetest.Process
+		for i := range rivals {
+			rivals[i] = &servetest.Process{Binary: binary, Dir: dir}
+			rivals[i].Launch(t)
+		}
+		var winners []*servetest.Process
+		for _, p := range rivals {
+			if p.AwaitLine(t, "listening|another process")[0] == "listening" {
+				winners = append(winners, p)
+			}
+		}
+		if len(winners) != 1 {
+			t.Fatalf("round %d: %d processes run, want 1", round, len(winners))
+		}
+		winners[0].Kill()
+	}
+
+	// The race is rare, so this stands for a rival that is about to replace the socket.
+	testcheck.NoError(t, os.Mkdir(filepath.Join(dir, "data/minipay/locking"), 0o700))
+	late := &servetest.Process{Binary: binary, Dir: dir}
+	late.Launch(t)
+	late.AwaitLine(t, "another process is starting; if none is, remove data/minipay/locking")
+}
+
+// The limit on a file's size makes a write fail in the middle of a record, as a full disk does.
+func TestFailedWriteEndsTheProcess(t *testing.T) {
+	binary := servetest.Program(t, "dongne/starters/minipay")
+	p := &servetest.Process{
+		Binary: "sh", Args: []string{"-c", `ulimit -f 4; exec "$0"`, binary}, Dir: t.TempDir(),
+	}
+	p.Start(t)
+	open := func(n int) (*servetest.Reply, error) {
+		id := fmt.Sprint("a", n)
+		c := p.Client(t).As("admin").With("Idempotency-Key", id)
+		return c.Try("POST", "/accounts", map[string]string{"id": id, "currency": "KRW"})
+	}
+	stored := 0
+	for {
+		reply, err := open(stored)
+		if err != nil {
+			break
+		}
+		reply.Want(201)
+		stored++
+	}
+	if code := p.Wait(t); code != 1 || !strings.Contains(p.Stderr(), "journal: file too large") {
+		t.Fatalf("the process exited with %d and %q, want 1 and the cause", code, p.Stderr())
+	}
+
+	p.Binary, p.Args = binary, nil
+	p.Start(t)
+	p.Client(t).As("admin").Get(fmt.Sprint("/accounts/a", stored-1)).Want(200)
+	reply, err := open(stored)
+	testcheck.NoError(t, err)
+	reply.Want(201)
+}
+
+func TestArgumentsAndHomePage(t *testing.T) {
+	for service := range strings.FieldsSeq("auth chat geo logs pay search") {
+		p := &servetest.Process{
+			Binary: servetest.Program(t, "dongne/starters/mini"+service),
+			Args:   []string{"-port", "1"},
+			Dir:    t.TempDir(),
+		}
+		source, err := os.ReadFile("../../starters/mini" + service + "/main.go")
+		testcheck.NoError(t, err)
+		help := p.MustRun(t, "-h")
+		for _, name := range regexp.MustCompile(`getenv\("(\w+)"`).FindAllSubmatch(source, -1) {
+			if !regexp.MustCompile(` ` + string(name[1]) + `[ ,]`).MatchString(help) {
+				t.Errorf("mini%s -h lacks %s:\n%s", service, name[1], help)
+			}
+		}
+
+		p.Start(t)
+		p.AwaitLine(t, `ignoring \["-port" "1"\]`)
+		response, err := http.Get(p.URL())
+		testcheck.NoError(t, err)
+		response.Body.Close()
+		if got := response.Request.URL.Path; got != "/openapi.yaml" {
+			t.Errorf("mini%s: / leads to %s, want /openapi.yaml", service, got)
+		}
 	}
 }
