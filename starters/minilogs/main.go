@@ -81,6 +81,19 @@ func (f field) isTime() bool {
 	return slices.Contains([]string{"time", "timestamp", "@timestamp", "ts"}, f.name)
 }
 
+// parseTime reads RFC 3339, or Unix time in seconds (zap, Caddy) or milliseconds (pino). It rejects
+// a number from before September 2001, which is more likely a duration.
+func (f field) parseTime() (time.Time, error) {
+	number, _ := strconv.ParseFloat(f.value, 64)
+	switch {
+	case f.isNumber && 1e9 <= number && number < 1e11:
+		return time.UnixMicro(int64(number*1e6 + 0.5)), nil
+	case f.isNumber && 1e12 <= number && number < 1e14:
+		return time.UnixMicro(int64(number*1e3 + 0.5)), nil
+	}
+	return time.Parse(time.RFC3339, f.value)
+}
+
 // fieldsOf flattens valid JSON. It reads tokens, because a map would lose a repeated name.
 func fieldsOf(line []byte) (fields []field) {
 	decoder := json.NewDecoder(bytes.NewReader(line))
@@ -123,9 +136,10 @@ func checkLine(line []byte) (at time.Time, err error) {
 			return at, fmt.Errorf("the name %.40q exceeds %d bytes", f.name, maxNameBytes)
 		}
 		if f.isTime() && at.IsZero() {
-			at, err = time.Parse(time.RFC3339, f.value)
+			at, err = f.parseTime()
 			if err != nil || at.Unix() < 0 || time.Until(at) > 30*time.Minute {
-				return at, fmt.Errorf("want an RFC 3339 time from 1970 to now, got %.40q", f.value)
+				return at, fmt.Errorf("want a time up to now, in RFC 3339 from 1970, "+
+					"or in Unix seconds or milliseconds from 2002, got %.40q", f.value)
 			}
 		}
 	}

@@ -52,7 +52,8 @@ func TestRejections(t *testing.T) {
 	}
 	for _, line := range []string{
 		"text", "[{}]", "{}\r{}", "{\x00}\x00", "\x1f\x8b", "{\"a\":\"\xb0\xa1\"}",
-		`{"ts":1740819600}`, `{"ts":"2025-03-01T09:00:00"}`, `{"ts":"2999-01-01T00:00:00Z"}`,
+		`{"time":0.25}`, `{"ts":20250301}`, `{"ts":20250301090000}`, `{"ts":1740819600000000}`,
+		`{"ts":1e999}`, `{"ts":"2025-03-01T09:00:00"}`, `{"ts":"2999-01-01T00:00:00Z"}`,
 		`{"a":"` + strings.Repeat("a", maxLineBytes) + `"}`,
 		strings.Repeat(`{"a":`, 200) + "1" + strings.Repeat("}", 200),
 	} {
@@ -171,6 +172,20 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantFailedStart(t, "is damaged")
+}
+
+func TestUnixTimes(t *testing.T) {
+	for line, want := range map[string]string{
+		`{"ts":1740819600}`:         "2025-03-01T09:00:00Z",
+		`{"ts":1740819600.0263178}`: "2025-03-01T09:00:00.026318Z",
+		`{"ts":1.740819600123e+09}`: "2025-03-01T09:00:00.123Z",
+		`{"time":1740819600227}`:    "2025-03-01T09:00:00.227Z",
+	} {
+		at, err := checkLine([]byte(line))
+		if got := at.UTC().Format(time.RFC3339Nano); got != want || err != nil {
+			t.Errorf("checkLine(%s) = %s, %v, want %s", line, got, err, want)
+		}
+	}
 }
 
 func TestRoutesMatchSpec(t *testing.T) {

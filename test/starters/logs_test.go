@@ -35,6 +35,11 @@ func TestLogsMatchesFullService(t *testing.T) {
 			c.Get("/search?" + query)
 		}
 
+		c.Post("/ingest", `{"ts":1709283600.25,"by":"zap"}`).Want(200)
+		c.Post("/ingest", `{"time":1709283600250,"by":"pino"}`).Want(200)
+		unrecorded(c).Get("/search?from=2024-03-01T09:00:00.25Z&to=2024-03-01T09:00:00.251Z").
+			WantText("zap", "pino")
+
 		c.Post("/ingest", `{"msg":"no time"}`).WantText("without_time")
 		c.Post("/ingest", "\n").Want(400)
 		c.With("Content-Encoding", "br").Post("/ingest", "{}").Want(415)
