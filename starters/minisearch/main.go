@@ -165,10 +165,11 @@ func termsOf(text string, everySyllable bool) []string {
 }
 
 var (
-	// Spaces and list punctuation separate the parts of a query, except in a number such as 1,000.
-	queryPart = regexp.MustCompile(`(\d[,;/·、]\d|[^\s\pZ,;/·、])+`)
+	// Spaces, parentheses and list punctuation separate the parts of a query, except in a number
+	// such as 1,000, and in the operator "-(".
+	queryPart = regexp.MustCompile(`(\d[,;/·、]\d|-\(|[^\s\pZ(),;/·、])+`)
 	// A search for these operators, or for lone Hangul letters, as words would give wrong results.
-	unsupported = regexp.MustCompile(`["“”„()|*ㄱ-ㅣ\x{1100}-\x{11FF}]|^-[\pL\pN]|^(AND|OR|NOT)$`)
+	unsupported = regexp.MustCompile(`["“”„|*ㄱ-ㅣ\x{1100}-\x{11FF}]|^-[\pL\pN(]|^(AND|OR|NOT)$`)
 )
 
 // parseQuery returns the searchable phrases that a listing must all contain. Most phrases are one

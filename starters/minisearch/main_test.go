@@ -50,7 +50,8 @@ func TestRejections(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, _ := start(t)
 	for _, q := range []string{
-		"a OR b", "a|b", "a,-b", "－a", `"a b"`, "“a”", "(a)", "a*", "ㅈㅈㄱ", "자전ㄱ", "!", "a\xff",
+		"a OR b", "a|b", "a,-b", "－a", `"a b"`, "“a”", "a*", "ㅈㅈㄱ", "자전ㄱ", "!", "a\xff",
+		"a -(b c)", "(-a)", "NOT(a)", "(a)OR(b)", "()",
 		strings.Repeat("a ", maxQueryWords+1),
 	} {
 		c.want("GET /search?q="+url.QueryEscape(q), "", 400, "query-invalid")

@@ -23,7 +23,10 @@ func TestSearchMatchesFullService(t *testing.T) {
 			c.Put(fmt.Sprint("/documents/", i), body).Want(200)
 			c.Get(fmt.Sprint("/documents/", i)).Want(200)
 		}
-		for _, q := range []string{"자전거", "책", "\u110e\u1162\u11a8", "ＧＡＬＡＸＹ, cable", "usb-c"} {
+		for _, q := range []string{
+			"자전거", "책", "\u110e\u1162\u11a8", "ＧＡＬＡＸＹ, cable", "usb-c", "cable (galaxy)",
+			"자전거(삼천리)",
+		} {
 			c.As("kim").Get("/search?q=" + url.QueryEscape(q)).WantText(`"document"`)
 		}
 		for _, query := range []string{
