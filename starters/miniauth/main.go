@@ -67,6 +67,7 @@ const (
 	maxHashWait      = 5 * time.Second
 	maxGuesses       = 10 // wrong passwords per login in each guessWindow
 	guessWindow      = 10 * time.Minute
+	challenge        = `Bearer realm="auth"` // in every 401 (RFC 6750, section 3)
 )
 
 var (
@@ -91,7 +92,7 @@ type session struct {
 // A record is one change in the journal. Exactly one field is set.
 type record struct {
 	Key     ed25519.PrivateKey `json:",omitempty"`
-	User    *user              `json:",omitempty"`
+	User    *user              `json:",omitempty"` // created, or with a new password
 	Session *session           `json:",omitempty"` // opened or refreshed
 	Revoked *session           `json:",omitempty"`
 }
@@ -106,7 +107,7 @@ type service struct {
 	journal   *journal
 	users     map[string]*user
 	sessions  map[string][]*session // by user, least recently refreshed first
-	guesses   map[string]int        // by login, until windowEnd
+	guesses   map[string]int        // by login or session ID, until windowEnd
 	windowEnd time.Time
 }
 
@@ -204,18 +205,24 @@ func (s *service) verify(prefix, text string) (token claims, valid bool) {
 	return token, err == nil
 }
 
-// addUser creates a user. It does nothing if the login is taken.
-func (s *service) addUser(login, password string) error {
+// newUser validates a login and a password, and hashes the password.
+func (s *service) newUser(login, password string) (*user, error) {
 	switch length := utf8.RuneCountInString(password); {
 	case !loginPattern.MatchString(login):
-		return problemf(400, "login-invalid", "the login must match %s", loginPattern)
+		return nil, problemf(400, "login-invalid", "the login must match %s", loginPattern)
 	case length < minPasswordRunes:
-		return problemf(400, "password-short", "use at least %d characters", minPasswordRunes)
+		return nil, problemf(400, "password-short", "use at least %d characters", minPasswordRunes)
 	case length > maxPasswordRunes:
-		return problemf(400, "password-long", "use at most %d characters", maxPasswordRunes)
+		return nil, problemf(400, "password-long", "use at most %d characters", maxPasswordRunes)
 	}
 	salt := rand.Text()
 	hash, err := pbkdf2.Key(sha256.New, password, []byte(salt), s.rounds, sha256.Size)
+	return &user{login, salt, s.rounds, hash}, err
+}
+
+// addUser creates a user. It does nothing if the login is taken.
+func (s *service) addUser(login, password string) error {
+	created, err := s.newUser(login, password)
 	if err != nil {
 		return err
 	}
@@ -228,33 +235,33 @@ func (s *service) addUser(login, password string) error {
 	if len(s.users) >= maxUsers {
 		return problemf(507, "full", "there are already %d users", maxUsers)
 	}
-	return s.commit(record{User: &user{login, salt, s.rounds, hash}})
+	return s.commit(record{User: created})
 }
 
 // countGuess counts a guess before it is checked, so that concurrent ones cannot exceed the limit.
 // Each entry in guesses costs a hash, so maxHashing and guessWindow bound the map's size.
-func (s *service) countGuess(login string) (*user, error) {
+func (s *service) countGuess(counter, login string) (*user, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Now().After(s.windowEnd) {
 		s.guesses = map[string]int{}
 		s.windowEnd = time.Now().Add(guessWindow)
 	}
-	if s.guesses[login] >= maxGuesses {
+	if s.guesses[counter] >= maxGuesses {
 		wait := time.Until(s.windowEnd).Round(time.Second)
 		return nil, problemf(429, "throttled", "too many wrong passwords; try again in %v", wait)
 	}
-	s.guesses[login]++
+	s.guesses[counter]++
 	// An unknown login gets a user without a hash, so that it takes as long to reject.
 	return cmp.Or(s.users[login], &user{Salt: rand.Text(), Rounds: s.rounds}), nil
 }
 
-// openSession returns a new session if the password is correct.
-func (s *service) openSession(login, password string) (*session, error) {
+// checkPassword returns the user if the password is correct. A wrong one counts against counter.
+func (s *service) checkPassword(counter, login, password string) (*user, error) {
 	if !loginPattern.MatchString(login) {
 		return nil, errCredentials
 	}
-	account, err := s.countGuess(login)
+	account, err := s.countGuess(counter, login)
 	if err != nil {
 		return nil, err
 	}
@@ -265,9 +272,52 @@ func (s *service) openSession(login, password string) (*session, error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.guesses[login] = max(0, s.guesses[login]-1) // A correct password does not count.
+	s.guesses[counter] = max(0, s.guesses[counter]-1)
+	return account, nil
+}
+
+// openSession returns a new session if the password is correct.
+func (s *service) openSession(login, password string) (*session, error) {
+	account, err := s.checkPassword(login, login, password)
+	if err != nil {
+		return nil, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.users[login] != account { // The password was changed during the check.
+		return nil, errCredentials
+	}
 	opened := &session{login, rand.Text(), 1, time.Now().Add(idleLife)}
 	return opened, s.commit(record{Session: opened})
+}
+
+// replacePassword revokes the user's other sessions, and then stores the new password, so that
+// none outlives it after a crash. It counts guesses by session, so a stranger cannot block it.
+func (s *service) replacePassword(current *session, oldPassword, newPassword string) error {
+	account, err := s.checkPassword(current.ID, current.User, oldPassword)
+	if err != nil {
+		return err
+	}
+	changed, err := s.newUser(current.User, newPassword)
+	if err != nil {
+		return err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.users[current.User] != account {
+		return problemf(409, "stale", "another request has changed the password")
+	}
+	for _, other := range slices.Clone(s.sessions[current.User]) {
+		if other.ID == current.ID {
+			continue
+		}
+		if err := s.commit(record{Revoked: other}); err != nil {
+			return err
+		}
+	}
+	return s.commit(record{User: changed})
 }
 
 // limitHashing calls work when it is its turn, so that a flood of logins cannot use every CPU.
@@ -309,13 +359,14 @@ func (s *service) logIn(w http.ResponseWriter, r *http.Request) error {
 		return err
 	})
 	if err != nil {
-		w.Header().Set("WWW-Authenticate", "Bearer")
+		w.Header().Set("WWW-Authenticate", challenge)
 		return err
 	}
 	return s.writeTokens(w, opened)
 }
 
-// refresh reads a form and reports errors as OAuth does (RFC 6749, sections 6 and 5.2).
+// refresh reads a form, ignores its other parameters, and reports errors as OAuth does (RFC 6749,
+// sections 6, 3.2 and 5.2).
 func (s *service) refresh(w http.ResponseWriter, r *http.Request) error {
 	reject := func(code, detail string) error {
 		return writeJSON(w, 400, map[string]string{"error": code, "error_description": detail})
@@ -325,8 +376,8 @@ func (s *service) refresh(w http.ResponseWriter, r *http.Request) error {
 	if len(grants) == 1 && grants[0] != "refresh_token" {
 		return reject("unsupported_grant_type", "grant_type must be refresh_token")
 	}
-	if err != nil || len(grants) != 1 || len(tokens) != 1 || len(r.PostForm) != 2 {
-		return reject("invalid_request", "send a form with only grant_type and refresh_token")
+	if err != nil || len(grants) != 1 || len(tokens) != 1 {
+		return reject("invalid_request", "send a form with one grant_type and one refresh_token")
 	}
 
 	rotated, err := s.rotateSession(tokens[0])
@@ -355,7 +406,7 @@ func (s *service) writeTokens(w http.ResponseWriter, current *session) error {
 
 // authenticate returns the session of the request's access token, or a 401.
 func (s *service) authenticate(w http.ResponseWriter, r *http.Request) (*session, error) {
-	w.Header().Set("WWW-Authenticate", "Bearer")
+	w.Header().Set("WWW-Authenticate", challenge)
 	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		return nil, problemf(401, "unauthenticated", "send the header Authorization: Bearer TOKEN")
@@ -366,6 +417,7 @@ func (s *service) authenticate(w http.ResponseWriter, r *http.Request) (*session
 	defer s.mu.Unlock()
 	current := s.findSession(token)
 	if !valid || current == nil || time.Now().Unix() >= token.Expires {
+		w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
 		return nil, errToken
 	}
 	return current, nil
@@ -385,6 +437,25 @@ func (s *service) logOut(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+func (s *service) changePassword(w http.ResponseWriter, r *http.Request) error {
+	current, err := s.authenticate(w, r)
+	if err != nil {
+		return err
+	}
+	var body struct {
+		Old string `json:"password"`
+		New string `json:"new_password"`
+	}
+	if err := readJSON(r, &body); err != nil {
+		return err
+	}
+	err = s.limitHashing(func() error { return s.replacePassword(current, body.Old, body.New) })
+	if err == nil {
+		w.WriteHeader(204)
+	}
+	return err
+}
+
 func (s *service) userInfo(w http.ResponseWriter, r *http.Request) error {
 	current, err := s.authenticate(w, r)
 	if err != nil {
@@ -394,7 +465,8 @@ func (s *service) userInfo(w http.ResponseWriter, r *http.Request) error {
 }
 
 // authRequest names the user in a header, which the proxy copies to the request that it forwards.
-// See https://nginx.org/r/auth_request.
+// See https://nginx.org/r/auth_request. The route rejects a query, because ignoring a rule such as
+// ?group=staff would admit everyone. In Caddy's forward_auth, end the uri with "?" to send none.
 func (s *service) authRequest(w http.ResponseWriter, r *http.Request) error {
 	current, err := s.authenticate(w, r)
 	if err == nil {
@@ -416,6 +488,7 @@ func (s *service) routes() []route {
 		{pattern: "POST /login", handle: s.logIn},
 		{pattern: "POST /oauth2/token", handle: s.refresh},
 		{pattern: "POST /logout", handle: s.logOut},
+		{pattern: "POST /password", handle: s.changePassword},
 		{pattern: "GET /userinfo", handle: s.userInfo},
 		{pattern: "GET /authz/auth-request", handle: s.authRequest},
 		{pattern: "GET /.well-known/jwks.json", handle: s.publicKeys},

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	password = "sunny day in seoul"
-	grant    = "grant_type=refresh_token&refresh_token="
+	password    = "sunny day in seoul"
+	newPassword = "rainy night in busan"
+	grant       = "grant_type=refresh_token&refresh_token="
 )
 
 var discard = slog.New(slog.DiscardHandler)
@@ -51,11 +52,15 @@ func TestAPI(t *testing.T) {
 		{"POST /signup", "", credentials("cy", "short"), 400, "password-short"},
 		{"POST /signup", "", `{"email":"cy@example.com"}`, 400, "json-unknown-field"},
 		{"POST /oauth2/token", "", "grant_type=password", 400, "unsupported_grant_type"},
-		{"POST /oauth2/token", "", grant + anna.Refresh + "&scope=a", 400, "invalid_request"},
+		{"POST /oauth2/token", "", grant + anna.Refresh + "&refresh_token=a", 400, "invalid_request"},
+		{"POST /oauth2/token", "", grant + anna.Refresh + "&client_id=app", 200, "access_token"},
+		{"POST /oauth2/token", "", grant + "dead&client_id=app", 400, "invalid_grant"},
 		{"POST /oauth2/token", "", grant + anna.Access, 400, "invalid_grant"},
 		{"POST /oauth2/token", "", grant + forgedRefresh, 400, "invalid_grant"},
 		{"GET /.well-known/jwks.json", "", "", 200, "Ed25519"},
 		{"GET /userinfo", "", "", 401, "unauthenticated"},
+		{"GET /userinfo", "", "", 401, `[Bearer realm="auth"]`},
+		{"GET /userinfo", expired, "", 401, `[Bearer error="invalid_token"]`},
 		{"GET /userinfo", forgedAccess, "", 401, "token-invalid"},
 		{"GET /userinfo", expired, "", 401, "token-invalid"},
 		{"GET /userinfo", anna.Refresh, "", 401, "token-invalid"},
@@ -100,6 +105,47 @@ func TestRotation(t *testing.T) {
 		}
 		send(s, "POST /oauth2/token", "", grant+issued[len(issued)-1]).want(t, 400)
 		send(s, "GET /userinfo", first.Access, "").want(t, 401)
+	}
+}
+
+func TestChangePassword(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	first, second, anna, thief := logIn(t, s), logIn(t, s), logIn(t, s), logIn(t, s)
+	for range maxGuesses {
+		send(s, "POST /login", "", credentials("anna", "wrong")).want(t, 401)
+		send(s, "POST /password", thief.Access, passwords("wrong", newPassword)).want(t, 401)
+	}
+	send(s, "POST /password", thief.Access, passwords(password, newPassword)).want(t, 429)
+	send(s, "POST /password", "", passwords(password, newPassword)).want(t, 401)
+	send(s, "POST /password", anna.Access, passwords(password, "short")).want(t, 400)
+	send(s, "GET /userinfo", first.Access, "").want(t, 200)
+	send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 204)
+
+	s = open(t, dir)
+	for _, revoked := range []response{first, second, thief} {
+		send(s, "POST /oauth2/token", "", grant+revoked.Refresh).want(t, 400)
+	}
+	send(s, "POST /oauth2/token", "", grant+anna.Refresh).want(t, 200)
+	send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 200)
+}
+
+func TestLoginsDuringPasswordChange(t *testing.T) {
+	for range 20 {
+		s := open(t, t.TempDir())
+		anna := logIn(t, s)
+		var group sync.WaitGroup
+		group.Go(func() {
+			for range maxGuesses {
+				send(s, "POST /login", "", credentials("anna", password))
+			}
+		})
+		send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 204)
+		group.Wait()
+		if got := len(s.sessions["anna"]); got != 1 {
+			t.Fatalf("%d sessions remain, want only the one that changed the password", got)
+		}
 	}
 }
 
@@ -263,6 +309,10 @@ func logIn(t *testing.T, s *service) response {
 
 func credentials(login, password string) string {
 	return fmt.Sprintf(`{"login":%q,"password":%q}`, login, password)
+}
+
+func passwords(old, changed string) string {
+	return fmt.Sprintf(`{"password":%q,"new_password":%q}`, old, changed)
 }
 
 func must(t *testing.T, err error) {

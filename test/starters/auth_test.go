@@ -74,6 +74,20 @@ func TestAuthMatchesFullService(t *testing.T) {
 		first.refresh(c, 400)
 		third.refresh(c, 400)
 
+		phone, laptop := authLogIn(c, "anna"), authLogIn(c, "anna")
+		authForm(c).Post("/oauth2/token", phone.grant()+"&client_id=app&other=1").Want(200)
+		const changed = "rainy night in busan"
+		for _, pair := range [][2]string{
+			{"wrong", changed}, {authPassword, "short"}, {authPassword, changed},
+		} {
+			body := map[string]string{"password": pair[0], "new_password": pair[1]}
+			c.Bearer(laptop.Access).Post("/password", body)
+		}
+		c.Bearer(phone.Access).Get("/userinfo").Want(401).
+			WantHeader("WWW-Authenticate", `Bearer error="invalid_token"`)
+		laptop.refresh(c, 200)
+		c.Post("/login", authCredentials("anna", changed)).Want(200)
+
 		admin := authLogIn(c, "admin")
 		c.Bearer(admin.Access).Post("/logout", nil).Want(204)
 		admin.refresh(c, 400)
