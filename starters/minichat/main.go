@@ -89,6 +89,15 @@ type event struct {
 	Clock   int64    `json:"clock"` // Unix microseconds, raised to exceed every stored Clock
 	Room    *room    `json:"room,omitempty"`
 	Message *message `json:"message,omitempty"`
+	Key     string   `json:"key,omitempty"` // the request's Idempotency-Key
+}
+
+// request returns the user and key that identify e's request, and the content that a retry repeats.
+func (e event) request() (id, content string) {
+	if m := e.Message; m != nil {
+		return m.From + " " + e.Key, fmt.Sprintf("%q %q", m.Room, m.Text)
+	}
+	return e.Room.Owner + " " + e.Key, fmt.Sprintf("%q %q", e.Room.Name, e.Room.Members)
 }
 
 // A vector holds the number of events from each origin.
@@ -105,6 +114,7 @@ type node struct {
 	clock     int64 // the highest Clock in events
 	rooms     map[string]room
 	messages  map[string][]*message // by room, sorted by ID
+	requests  map[string]event      // by user and key: the first event that this node stored
 	streams   map[string]int        // by user: the number of open streams
 	changed   chan struct{}         // closed and replaced when events grows
 }
@@ -118,6 +128,7 @@ func openNode(name, dir string, log *slog.Logger) (n *node, err error) {
 		have:      vector{},
 		rooms:     map[string]room{},
 		messages:  map[string][]*message{},
+		requests:  map[string]event{},
 		streams:   map[string]int{},
 		changed:   make(chan struct{}),
 	}
@@ -126,10 +137,19 @@ func openNode(name, dir string, log *slog.Logger) (n *node, err error) {
 }
 
 // publish stores a new event from this node, and sets the ID of its room or message. IDs sort by
-// clock and then by origin, so all nodes show a room's messages in the same order.
-func (n *node) publish(e event) error {
+// clock and then by origin, so all nodes show a room's messages in the same order. For a retry, it
+// returns the earlier event instead.
+func (n *node) publish(e event) (stored event, replayed bool, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	requestID, content := e.request()
+	if earlier, found := n.requests[requestID]; found {
+		if _, want := earlier.request(); content != want {
+			return e, false, problemf(422, "idempotency-key-reused", "another request has this key")
+		}
+		return earlier, true, nil
+	}
+
 	e.Origin = n.origin
 	e.Number = n.have[n.origin] + 1
 	e.Clock = max(time.Now().UnixMicro(), n.clock+1)
@@ -140,7 +160,7 @@ func (n *node) publish(e event) error {
 	if e.Message != nil {
 		e.Message.ID = id
 	}
-	return n.store([]event{e})
+	return e, false, n.store([]event{e})
 }
 
 // store writes the events that are new to disk, and then applies them. The caller holds mu.
@@ -163,6 +183,10 @@ func (n *node) apply(events []event) {
 		n.events = append(n.events, e)
 		n.have[e.Origin] = e.Number
 		n.clock = max(n.clock, e.Clock)
+		if e.Key != "" {
+			id, _ := e.request()
+			n.requests[id] = cmp.Or(n.requests[id], e)
+		}
 		if e.Room != nil {
 			n.rooms[e.Room.ID] = *e.Room
 		}
@@ -271,11 +295,29 @@ func (a api) withUser(handle userHandler) func(http.ResponseWriter, *http.Reques
 		if err != nil {
 			return err
 		}
-		if r.Header.Get("Idempotency-Key") != "" {
-			return problemf(400, "request-invalid", "Idempotency-Key is not supported")
-		}
 		return handle(w, r, user)
 	}
+}
+
+var keyPattern = regexp.MustCompile(`^[!-~]{0,255}$`)
+
+// create publishes an event with the request's key, and responds with its room or message.
+func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
+	e.Key = strings.Join(r.Header.Values("Idempotency-Key"), " ")
+	if !keyPattern.MatchString(e.Key) {
+		return problemf(400, "idempotency-key-invalid", "send one key that matches %s", keyPattern)
+	}
+	stored, replayed, err := a.publish(e)
+	if err != nil {
+		return err
+	}
+	if replayed {
+		w.Header().Set("Idempotency-Replayed", "true")
+	}
+	if stored.Room != nil {
+		return writeJSON(w, 201, stored.Room)
+	}
+	return writeJSON(w, 201, stored.Message)
 }
 
 func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) error {
@@ -301,10 +343,7 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 	}
 
 	created := &room{Kind: body.Kind, Name: body.Name, Owner: user, Members: members}
-	if err := a.publish(event{Room: created}); err != nil {
-		return err
-	}
-	return writeJSON(w, 201, created)
+	return a.create(w, r, event{Room: created})
 }
 
 type page[T any] struct {
@@ -362,10 +401,7 @@ func (a api) postMessage(w http.ResponseWriter, r *http.Request, user string) er
 	}
 
 	posted := &message{Room: r.PathValue("room"), From: user, Text: body.Text, At: time.Now().UTC()}
-	if err := a.publish(event{Message: posted}); err != nil {
-		return err
-	}
-	return writeJSON(w, 201, posted)
+	return a.create(w, r, event{Message: posted})
 }
 
 // listMessages responds with a room's latest messages, the oldest of them first.
@@ -400,8 +436,9 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx would hold the events back.
-	// A browser returns this ID when it reconnects, and then learns that it must fetch again.
-	fmt.Fprint(w, "id: -\n\n")
+	// A client returns this ID when it reconnects, and then learns that it must fetch again. The
+	// event has data, because npm's eventsource 3 and 4 would otherwise discard its ID.
+	fmt.Fprint(w, "id: -\nevent: ready\ndata: {}\n\n")
 	if r.Header.Get("Last-Event-ID") != "" {
 		writeEvent(w, "reset", map[string]string{"code": "history-unknown", "reason": "no replay"})
 	}
