@@ -44,6 +44,7 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 		if err != nil {
 			return err
 		}
+		files.detachStarter(".", modulePath)
 	}
 	if err := files.write(dir, func() error { return nil }); err != nil {
 		return err

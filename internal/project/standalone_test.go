@@ -21,7 +21,7 @@ Read [the code](main.go).
 
 ## Check it under partitions
 
-Delete a line.
+Start go run ../../maelstrom test.
 
 ## The full service
 
@@ -58,7 +58,8 @@ func TestStandaloneFromStarter(t *testing.T) {
 	wantText(t, readFile(t, "Dockerfile"), "EXPOSE 8082\n", "VOLUME /data\n", "behind a proxy")
 	wantText(t, readFile(t, ".gitignore"), "/data/\n")
 	wantText(t, readFile(t, "README.md"), "127.0.0.1:8082:8082 -v talk-data:/data",
-		"# talk\n\nRead [the code](main.go).\n\n## The full service\n\nChat has more.\n\n## Deploy\n")
+		"-e USER_HEADER=X-Auth-Request-User app", "# talk\n\nRead [the code](main.go).\n",
+		"Start maelstrom test.\n\n## The full service\n\nChat has more.\n\n## Deploy\n")
 }
 
 func TestStandaloneRejectsBadInputAndWritesNothing(t *testing.T) {

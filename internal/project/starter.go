@@ -32,7 +32,8 @@ ENTRYPOINT ["/service"]
 
 const starterDeploySection = "\n## Deploy\n\n```" + `
 docker build -t app .
-docker run -p 127.0.0.1:%[1]s:%[1]s -v %[2]s-data:/data --stop-timeout 20 app
+docker run -p 127.0.0.1:%[1]s:%[1]s -v %[2]s-data:/data --stop-timeout 20 \
+  --restart unless-stopped %[4]sapp
 ` + "```" + `
 
 **Run the image only behind a proxy**, because it listens on all of the container's addresses.
@@ -64,15 +65,18 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 	}
 	port = string(match[1])
 
-	warning := "Any client that reaches it directly can act as any user, even with `USER_HEADER`."
+	setting := "-e USER_HEADER=X-Auth-Request-User "
+	warning := "Any client that reaches it directly can act as any user. The proxy must authenticate\n" +
+		"each request, overwrite `X-Auth-Request-User`, and remove `X-User`."
 	if service == "auth" {
+		setting = ""
 		warning = "The proxy must provide HTTPS, or passwords and tokens are sent unencrypted."
 	}
-	deploy := fmt.Sprintf(starterDeploySection, port, name, warning)
-	files.put("README.md", files.filterStarterREADME("README.md")+deploy)
+	deploy := fmt.Sprintf(starterDeploySection, port, name, warning, setting)
+	files.put("README.md", string(files["README.md"].data)+deploy)
 	files.put("Dockerfile", fmt.Sprintf(starterDockerfile, standaloneGo, port))
-	files.put(".gitignore", string(files[".gitignore"].data)+"/data/\n")
-	files.put(".dockerignore", "/data\n")
+	files.put(".gitignore", string(files[".gitignore"].data)+"/bin/\n/data/\n/store/\n")
+	files.put(".dockerignore", "/bin\n/data\n/store\n")
 	return port, nil
 }
 
@@ -80,14 +84,42 @@ func isStarterREADME(name string) bool {
 	return strings.HasPrefix(name, starterPrefix) && path.Base(name) == "README.md"
 }
 
-// filterStarterREADME returns a starter's README without the links to missing files, and without
-// the instructions that need the harness or the repository's tests.
-func (files fileSet) filterStarterREADME(page string) string {
+// The adapters' library has a module file of its own, so that the service needs no download.
+// See -modfile in https://go.dev/ref/mod#build-commands.
+const (
+	adapterLibrary = "github.com/jepsen-io/maelstrom/demo/go v0.0.0-20251128144731-cb7f07239012"
+	adapterMod     = "// This replaces go.mod for maelstrom.go. Add your own requirements here too.\n" +
+		"module %s\n\ngo " + standaloneGo + ".0\n\nrequire " + adapterLibrary + "\n"
+	adapterSum = adapterLibrary + " h1:j2FpC/930Px9SWIn8lgzxEiEZOvaQ9EUs37+e1QCNLA=\n" +
+		adapterLibrary + "/go.mod h1:i6aVIs5AIOOaQF1lAisBm7DDeWM1Iopf+26UxjagsCU=\n"
+)
+
+// adapterEdits changes an adapter and its README for a module that does not contain the harness.
+// The tag ignore is the only one whose imports "go mod tidy" leaves out.
+var adapterEdits = strings.NewReplacer(
+	"//go:build maelstrom", "//go:build ignore",
+	"go build -tags maelstrom -o bin/node .",
+	"go build -modfile maelstrom.mod -o bin/node main.go maelstrom.go",
+	"go run ../../maelstrom", "maelstrom",
+	"## Check it under partitions\n", "## Check your copy under partitions\n\n"+
+		"Run `go install ./maelstrom` in a clone of dongne, and add `~/go/bin` to your `PATH`.\n"+
+		"Only this check downloads a library.\n",
+)
+
+// detachStarter makes the starter in dir work outside this repository. It changes the commands for
+// the harness, and removes the README's links to missing files.
+func (files fileSet) detachStarter(dir, modulePath string) {
+	adapter, page := path.Join(dir, "maelstrom.go"), path.Join(dir, "README.md")
+	if f, ok := files[adapter]; ok {
+		files.put(adapter, adapterEdits.Replace(string(f.data)))
+		files.put(path.Join(dir, "maelstrom.mod"), fmt.Sprintf(adapterMod, modulePath))
+		files.put(path.Join(dir, "maelstrom.sum"), adapterSum)
+	}
 	filter := &docFilter{
 		files:    files,
 		present:  withParents(files.names()),
-		headings: regexp.MustCompile(`Check it under partitions`),
-		commands: regexp.MustCompile(`maelstrom|test/starters`),
+		headings: regexp.MustCompile(matchNothing),
+		commands: regexp.MustCompile(`test/starters`),
 	}
-	return filter.filterPage(page, string(files[page].data))
+	files.put(page, filter.filterPage(page, adapterEdits.Replace(string(files[page].data))))
 }

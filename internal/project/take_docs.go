@@ -60,9 +60,9 @@ func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 			}
 		}
 	}
-	for name := range files {
+	for _, name := range files.names() {
 		if isStarterREADME(name) {
-			files.put(name, files.filterStarterREADME(name))
+			files.detachStarter(path.Dir(name), p.Module)
 		}
 	}
 	filter := p.newDocFilter(files, source)

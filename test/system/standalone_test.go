@@ -72,15 +72,32 @@ func TestStandaloneStarters(t *testing.T) {
 			dir := filepath.Join(generator.Dir, service)
 			goTool := servetest.Process{Binary: "go", Dir: dir, Env: []string{"GOPROXY=off", "GOWORK=off"}}
 			goTool.MustRun(t, "test", "./...")
+			goTool.MustRun(t, "mod", "tidy", "-diff")
+			if service == "chat" || service == "pay" {
+				checkUnderPartitions(t, dir)
+			}
 
 			readme := readFile(t, filepath.Join(dir, "README.md"))
 			for _, match := range link.FindAllStringSubmatch(readme, -1) {
 				readFile(t, filepath.Join(dir, match[1]))
 			}
-			if line := regexp.MustCompile(`.*(maelstrom|\.\./).*`).FindString(readme); line != "" {
+			if line := regexp.MustCompile(`.*\.\./.*`).FindString(readme); line != "" {
 				t.Errorf("this line of the README needs the repository: %s", line)
 			}
 		})
+	}
+}
+
+// checkUnderPartitions runs the first commands for the harness in the README of a starter's copy.
+func checkUnderPartitions(t *testing.T, dir string) {
+	t.Helper()
+	readme := strings.ReplaceAll(readFile(t, filepath.Join(dir, "README.md")), "\\\n", "")
+	build := regexp.MustCompile(`(?m)^go build .*`).FindString(readme)
+	check := regexp.MustCompile(`(?m)^maelstrom test .*`).FindString(readme)
+	path := servetest.Programs(t, "dongne/maelstrom") + ":" + os.Getenv("PATH")
+	shell := servetest.Process{Binary: "sh", Dir: dir, Env: []string{"PATH=" + path, "GOWORK=off"}}
+	if output := shell.MustRun(t, "-c", build+" && "+check); !strings.Contains(output, " VALID") {
+		t.Errorf("%s printed no verdict:\n%s", check, output)
 	}
 }
 
