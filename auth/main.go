@@ -60,6 +60,8 @@ var vars = slices.Concat(serve.Common("auth", 8081), store.Vars, node.Vars, []se
 	{Name: "SEED", Secret: true,
 		Help: `users to create at startup, as JSON: [{"login","password","name","email","groups"}]; ` +
 			`the group admin makes a user an administrator, and "id" sets the user's ID`},
+	{Name: "MINIAUTH_JOURNAL",
+		Help: "miniauth's journal file, whose users are imported at startup; needs STORE=file"},
 	{Name: "LEGACY_COOKIE", Default: "session",
 		Help: "name of the cookie that holds the legacy system's token during a migration"},
 	{Name: "NAME_KEPT", Default: "720h",
@@ -138,6 +140,7 @@ func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
 	}
 	c.ReadLoginMethods(env)
 	c.Seeds = serve.Parse(env, "SEED", c.ReadSeeds)
+	c.MiniauthHashes = serve.Parse(env, "MINIAUTH_JOURNAL", node.ReadMiniauth)
 	return c
 }
 

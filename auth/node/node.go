@@ -70,6 +70,8 @@ type Config struct {
 	Providers  []*provider.Provider // for social login
 	LoginHosts []string             // hosts besides ISSUER's to which a social login can return
 
+	MiniauthHashes map[string]string // the users to import; see ReadMiniauth
+
 	// RSAKeyBits is the size of the keys for ID tokens. The default is 2048. Only tests use less.
 	RSAKeyBits int
 	// WriteTimeout limits each write to the log. The outcome of a write that times out is unknown.
@@ -260,6 +262,9 @@ func (n *Node) applyConfig(ctx context.Context) error {
 	}
 	if err := n.storeLogoutEndpoints(ctx); err != nil {
 		return err
+	}
+	if err := n.importMiniauth(ctx); err != nil {
+		return fmt.Errorf("MINIAUTH_JOURNAL: %w", err)
 	}
 	if err := n.createSeedUsers(ctx); err != nil {
 		return fmt.Errorf("SEED: %w", err)

@@ -12,7 +12,7 @@
 // The key is 32 bytes of PBKDF2-HMAC-SHA256 (RFC 8018), computed from the password and a random
 // salt of 16 bytes. The parameter i is the number of iterations, which the code calls rounds. The
 // salt and the key are in unpadded base64url (RFC 4648, section 5). Each hash has exactly one valid
-// encoding, and all other encodings are rejected.
+// encoding, and all other encodings are rejected. A hash from [FromMiniauth] has a longer salt.
 //
 // A pepper is a secret that is configured separately and is not stored with the hashes. With a
 // pepper, the input of PBKDF2 is HMAC-SHA256(pepper, password). The hash records the pepper's ID,
@@ -54,10 +54,11 @@ const (
 	MinPepperBytes = 16
 	MaxPeppers     = 16
 
-	saltBytes        = 16
-	keyBytes         = 32
-	maxPepperIDBytes = 32
-	prefix           = "$dongne1$pbkdf2-sha256$"
+	saltBytes         = 16
+	miniauthSaltBytes = 26
+	keyBytes          = 32
+	maxPepperIDBytes  = 32
+	prefix            = "$dongne1$pbkdf2-sha256$"
 )
 
 var (
@@ -170,12 +171,22 @@ func (h *Hasher) verifyExact(stored, password string) (bool, error) {
 	return false, nil
 }
 
-// NeedsRehash reports whether the stored hash has fewer rounds than a new hash, or a different
-// pepper. If so, hash the password again after Verify has accepted it. NeedsRehash returns false if
-// the stored hash is invalid. Verify returns an error for such a hash.
+// NeedsRehash reports whether the stored hash has fewer rounds than a new hash, a different pepper
+// or miniauth's salt. If so, hash the password again after Verify has accepted it. NeedsRehash
+// returns false if the stored hash is invalid. Verify returns an error for such a hash.
 func (h *Hasher) NeedsRehash(stored string) bool {
 	parsed, ok := parse(stored)
-	return ok && (parsed.rounds < h.rounds || parsed.pepperID != h.pepperID)
+	isImported := len(parsed.salt) == miniauthSaltBytes
+	return ok && (parsed.rounds < h.rounds || parsed.pepperID != h.pepperID || isImported)
+}
+
+// FromMiniauth encodes a hash that starters/miniauth has computed, or fails with ErrHash.
+func FromMiniauth(rounds int, salt string, key []byte) (string, error) {
+	stored := hash{rounds: rounds, salt: []byte(salt), key: key}.String()
+	if _, ok := parse(stored); !ok {
+		return "", ErrHash
+	}
+	return stored, nil
 }
 
 // applyPepper returns the input for PBKDF2: the password's HMAC under the pepper with the given ID,
@@ -231,8 +242,8 @@ func parse(stored string) (parsed hash, ok bool) {
 	parsed.rounds, _ = strconv.Atoi(rounds)
 	parsed.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])
 	parsed.key, _ = base64.RawURLEncoding.DecodeString(parts[2])
-	inRange := 1 <= parsed.rounds && parsed.rounds <= MaxRounds &&
-		len(parsed.salt) == saltBytes && len(parsed.key) == keyBytes
+	inRange := 1 <= parsed.rounds && parsed.rounds <= MaxRounds && len(parsed.key) == keyBytes &&
+		(len(parsed.salt) == saltBytes || len(parsed.salt) == miniauthSaltBytes)
 	// Only the canonical form is valid: no sign, leading zero, line break or stray bits.
 	return parsed, inRange && parsed.String() == stored
 }

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"dongne/auth/password"
+	"dongne/auth/realm"
+)
+
+// ReadMiniauth returns the latest password hash of each login in a journal of starters/miniauth, or
+// nil if path is empty. It fails if the journal is damaged or has no users.
+func ReadMiniauth(path string) (map[string]string, error) {
+	if path == "" {
+		return nil, nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	hashes := map[string]string{}
+	lines := bufio.NewScanner(file)
+	for number := 1; lines.Scan(); number++ {
+		if err := readMiniauthLine(lines.Text(), hashes); err != nil {
+			return nil, fmt.Errorf("line %d: %w", number, err)
+		}
+	}
+	if lines.Err() == nil && len(hashes) == 0 {
+		return nil, errors.New("has no users; use the file journal in miniauth's DATA_DIR")
+	}
+	return hashes, lines.Err()
+}
+
+func readMiniauthLine(line string, hashes map[string]string) error {
+	checksum, data, _ := strings.Cut(line, " ")
+	if checksum != fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(data))) {
+		return errors.New("wrong checksum; use an unedited journal, " +
+			"and if miniauth crashed, start and stop it first")
+	}
+	var record struct {
+		User *struct {
+			Login, Salt string
+			Rounds      int
+			Hash        []byte
+		}
+	}
+	err := json.Unmarshal([]byte(data), &record)
+	u := record.User
+	if err != nil || u == nil {
+		return err
+	}
+	login, _ := realm.NormalizeLogin(u.Login)
+	if login != u.Login || realm.ValidUser(login) != nil || strings.HasPrefix(login, "dongne-") {
+		return fmt.Errorf("%q cannot be a user ID; remove its lines from a copy of the file", u.Login)
+	}
+	hashes[login], err = password.FromMiniauth(u.Rounds, u.Salt, u.Hash)
+	return err
+}
+
+// importMiniauth creates miniauth's users, with their logins as IDs. It creates none if one of those
+// might belong to someone else.
+//
+// Release 0.5.0 cannot verify the hashes, so they must not appear in a store that it may be sharing.
+// A new storage format would ensure that too, but would prevent every installation's rollback.
+func (n *Node) importMiniauth(ctx context.Context) error {
+	hashes := n.config.MiniauthHashes
+	if hashes == nil {
+		return nil
+	}
+	if n.store.Shared() {
+		return errors.New("needs STORE=file; import into files, unset it, and use the command move")
+	}
+	// Hashes change once auth serves requests, so a setting records that this import is complete.
+	setting := settingFor("miniauth", fmt.Sprint(hashes)) // fmt sorts the keys
+	complete, err := n.store.ReadSetting(ctx, setting)
+	if err != nil || complete != "" {
+		return err
+	}
+	var users []realm.SeedUser
+	for _, id := range slices.Sorted(maps.Keys(hashes)) {
+		existing := n.User(id)
+		if existing.Password == hashes[id] {
+			continue // from an interrupted import
+		}
+		formerClient, err := n.store.ReadSetting(ctx, settingFor("client", id))
+		if err != nil {
+			return err
+		}
+		var taken bool
+		n.Read(func(s *realm.State) {
+			taken = !s.IsLoginAvailable(id) || s.Retired(id) || n.findClient(s, id).App.ID != ""
+		})
+		if taken || existing.ID != "" || formerClient != "" {
+			return fmt.Errorf("%q is or was a user or a client here; import into an empty DATA_DIR", id)
+		}
+		users = append(users, realm.SeedUser{User: id, Login: id, Password: hashes[id]})
+	}
+	for chunk := range slices.Chunk(users, realm.MaxRows) {
+		result, err := n.Do(ctx, &realm.Seed{Users: chunk, By: "start"})
+		if err != nil {
+			return err
+		}
+		if result.Refused > 0 {
+			return fmt.Errorf("auth cannot hold more than %d users", realm.MaxUsers)
+		}
+	}
+	n.config.Logger.Info("imported users from miniauth", "users", len(users))
+	return n.store.Record(ctx, setting, "complete")
+}
