@@ -2,12 +2,23 @@ openapi: 3.1.0
 info:
   title: miniauth
   version: 0.1.0
-  description: Password logins, short-lived access tokens and rotating refresh tokens.
+  description: |
+    Password logins, short-lived access tokens and rotating refresh tokens.
+
+    The error codes include login-invalid, password-short and password-long (400),
+    credentials-wrong, unauthenticated and token-invalid (401), throttled (429), busy (503)
+    and full (507).
+servers:
+  - url: .
+security:
+  - token: []
 paths:
   /signup:
     post:
+      operationId: signUp
       summary: Create a user
       description: A login that is taken or reserved gets the same response, so log in to find out.
+      security: []
       requestBody: {$ref: "#/components/requestBodies/Credentials"}
       responses:
         "202":
@@ -18,15 +29,19 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /login:
     post:
+      operationId: logIn
       summary: Open a session
+      security: []
       requestBody: {$ref: "#/components/requestBodies/Credentials"}
       responses:
         "200": {$ref: "#/components/responses/Tokens"}
         default: {$ref: "#/components/responses/Problem"}
   /oauth2/token:
     post:
+      operationId: token
       summary: Exchange a refresh token for new tokens
       description: You can retry until the new refresh token is used. After that, a retry revokes the session.
+      security: []
       requestBody:
         required: true
         content:
@@ -34,7 +49,7 @@ paths:
             schema:
               type: object
               required: [grant_type, refresh_token]
-              additionalProperties: false
+              description: Other parameters, such as client_id, are ignored.
               properties:
                 grant_type: {const: refresh_token}
                 refresh_token: {type: string, minLength: 1}
@@ -53,15 +68,34 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /logout:
     post:
+      operationId: logOut
       summary: Revoke the caller's session
-      security: [{bearer: []}]
       responses:
         "204": {description: The session was revoked.}
         default: {$ref: "#/components/responses/Problem"}
+  /password:
+    post:
+      operationId: changePassword
+      summary: Change the caller's password, and revoke their other sessions
+      description: If another request changes the password first, the error is stale (409).
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [password, new_password]
+              additionalProperties: false
+              properties:
+                password: {type: string}
+                new_password: {type: string, minLength: 15, maxLength: 256}
+      responses:
+        "204": {description: The password was changed.}
+        default: {$ref: "#/components/responses/Problem"}
   /userinfo:
     get:
+      operationId: userInfo
       summary: Get the caller's user ID
-      security: [{bearer: []}]
       responses:
         "200":
           description: The caller.
@@ -71,9 +105,9 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /authz/auth-request:
     get:
+      operationId: authRequest
       summary: Authenticate a request for a proxy
-      description: The headers describe the client's request. This service does not read them.
-      security: [{bearer: []}]
+      description: The headers describe the client's request. This service ignores them and any query.
       parameters:
         - {name: X-Original-Method, in: header, required: true, schema: {type: string}}
         - {name: X-Original-URL, in: header, required: true, schema: {type: string, format: uri}}
@@ -85,7 +119,9 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /.well-known/jwks.json:
     get:
+      operationId: keys
       summary: List the public keys that verify access tokens
+      security: []
       responses:
         "200":
           description: A JSON Web Key Set. Select a key by kid, and use its alg.
@@ -98,17 +134,21 @@ paths:
                   keys: {type: array, items: {type: object, required: [kty, kid, alg]}}
   /health:
     get:
+      operationId: getHealth
       summary: Check that the service is running
+      security: []
       responses:
         "200": {description: The service is running.}
   /openapi.yaml:
     get:
+      operationId: getOpenAPI
       summary: Get this spec
+      security: []
       responses:
         "200": {description: The OpenAPI spec.}
 components:
   securitySchemes:
-    bearer: {type: http, scheme: bearer, bearerFormat: JWT}
+    token: {type: http, scheme: bearer, bearerFormat: JWT}
   requestBodies:
     Credentials:
       required: true
@@ -139,10 +179,7 @@ components:
               expires_in: {type: integer, description: The access token's lifetime in seconds.}
               user: {type: string, description: The user's ID.}
     Problem:
-      description: |
-        An error. The codes include login-invalid, password-short and password-long (400),
-        credentials-wrong, unauthenticated and token-invalid (401), throttled (429), busy (503)
-        and full (507).
+      description: An error in the format of RFC 9457.
       content:
         application/problem+json:
           schema:

@@ -2,13 +2,21 @@ openapi: 3.1.0
 info:
   title: minichat
   version: 0.1.0
-  description: A group chat. Unknown fields, unknown parameters and Idempotency-Key are rejected.
+  description: |
+    A group chat. Unknown fields and parameters are rejected. The errors include 403 `not-a-member`,
+    404 `room-unknown` and 429 `too-many-streams`.
+servers:
+  - url: .
 security:
-  - user: []
+  - token: [] # behind a proxy, which checks it
+  - user: [] # without a proxy
 paths:
   /rooms:
     post:
+      operationId: createRoom
       summary: Create a room with you as a member
+      parameters:
+        - $ref: "#/components/parameters/OptionalKey"
       requestBody:
         required: true
         content:
@@ -29,6 +37,7 @@ paths:
               schema: {$ref: "#/components/schemas/Room"}
         default: {$ref: "#/components/responses/Problem"}
     get:
+      operationId: listRooms
       summary: List your rooms, most recently active first
       parameters:
         - $ref: "#/components/parameters/Limit"
@@ -49,7 +58,10 @@ paths:
     parameters:
       - {name: room, in: path, required: true, schema: {type: string}}
     post:
+      operationId: postMessage
       summary: Send a message
+      parameters:
+        - $ref: "#/components/parameters/OptionalKey"
       requestBody:
         required: true
         content:
@@ -68,6 +80,7 @@ paths:
               schema: {$ref: "#/components/schemas/Message"}
         default: {$ref: "#/components/responses/Problem"}
     get:
+      operationId: listMessages
       summary: List the latest messages, the oldest of them first
       parameters:
         - $ref: "#/components/parameters/Limit"
@@ -86,12 +99,14 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /stream:
     get:
+      operationId: stream
       summary: Receive your new rooms and messages
       description: |
-        Wait for the first `id`, and then fetch rooms and history. Sort messages by their `id` field.
+        Wait for the `ready` event, and then fetch rooms and history. Sort messages by their `id` field.
         An event without a name is a Message, and a `room` event is `{"room","kind"}`.
         After a `reset` event, which is `{"code","reason"}`, fetch rooms and history again.
-        Ignore events with other names.
+        Ignore events with other names. After an HTTP error, an EventSource stays closed, so refresh
+        the token and open a new one.
       parameters:
         - name: Last-Event-ID
           in: header
@@ -106,6 +121,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /gossip:
     post:
+      operationId: gossip
       summary: "Internal: replication between nodes"
       security:
         - peer: []
@@ -124,25 +140,37 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /health:
     get:
+      operationId: getHealth
       summary: Check that the process is running
       security: []
       responses:
         "200": {description: The process is running.}
   /openapi.yaml:
     get:
+      operationId: getOpenAPI
       summary: Get this spec
       security: []
       responses:
         "200": {description: The spec.}
 components:
   securitySchemes:
+    token: {type: http, scheme: bearer, bearerFormat: JWT}
     user: {type: apiKey, in: header, name: X-User}
     peer: {type: apiKey, in: header, name: X-Peer-Secret}
   parameters:
     Limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}}
+    OptionalKey:
+      name: Idempotency-Key
+      in: header
+      description: |
+        A retry with the same user and key gets the first result, and `Idempotency-Replayed: true`.
+        Keys never expire. Another body or room gets 422 `idempotency-key-reused`, and a malformed
+        key gets 400 `idempotency-key-invalid`. A node that has not yet received the first attempt
+        stores a second copy, and both stay.
+      schema: {type: string, pattern: "^[!-~]{1,255}$"}
   responses:
     Problem:
-      description: An error, such as 403 `not-a-member`, 404 `room-unknown` or 429 `too-many-streams`.
+      description: An error in the format of RFC 9457.
       content:
         application/problem+json:
           schema:

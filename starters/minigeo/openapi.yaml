@@ -4,15 +4,16 @@ info:
   version: 0.1.0
 servers:
   - url: .
-security: []
+security:
+  - token: [] # behind a proxy, which checks it
+  - user: [] # without a proxy
+  - {} # for reads without a proxy
 paths:
   /datasets:
     post:
       operationId: upload
       summary: Replace all regions
       description: Only the user in ADMIN may upload. Poll the run while its state is running.
-      security:
-        - user: []
       parameters:
         - name: id
           in: query
@@ -93,16 +94,19 @@ paths:
     get:
       operationId: getHealth
       summary: Check liveness
+      security: []
       responses:
         "200": { description: The service is running. }
   /openapi.yaml:
     get:
       operationId: getOpenAPI
       summary: Get the OpenAPI spec
+      security: []
       responses:
         "200": { description: This document. }
 components:
   securitySchemes:
+    token: { type: http, scheme: bearer, bearerFormat: JWT }
     user: { type: apiKey, in: header, name: X-User }
   schemas:
     Region:
@@ -129,7 +133,7 @@ components:
         application/problem+json:
           schema:
             type: object
-            required: [status, code, detail]
+            required: [status, code]
             properties:
               status: { type: integer }
               code: { type: string }

@@ -3,16 +3,22 @@ info:
   title: minilogs
   version: 0.1.0
   description: The user in ADMIN can store and search JSON log lines.
+servers:
+  - url: .
 security:
-  - user: []
+  - token: [] # behind a proxy, which checks it
+  - user: [] # without a proxy
 paths:
   /ingest:
     post:
+      operationId: ingest
       summary: Store log lines
       description: |
         The body is up to 1 MiB of uncompressed UTF-8. Each line is a JSON object of up to 64 KiB.
-        Its time is the first field named time, timestamp, @timestamp or ts, in RFC 3339, between
-        1970 and 30 minutes from now. An invalid line fails the request with `request-invalid`.
+        Its time is the first field named time, timestamp, @timestamp or ts, between 1970 and 30
+        minutes from now. A string must be in RFC 3339. A number is Unix time in seconds, which can
+        have a fraction, or in milliseconds if it is above 1e11.
+        An invalid line fails the request with `request-invalid`.
       requestBody:
         required: true
         content:
@@ -33,6 +39,7 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
   /search:
     get:
+      operationId: searchLogs
       summary: Search lines
       parameters:
         - name: q
@@ -83,18 +90,21 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
   /health:
     get:
+      operationId: getHealth
       summary: Check that the service is running
       security: []
       responses:
         "200": { description: The service is running. }
   /openapi.yaml:
     get:
+      operationId: getOpenAPI
       summary: Get this spec
       security: []
       responses:
         "200": { description: The spec. }
 components:
   securitySchemes:
+    token: { type: http, scheme: bearer, bearerFormat: JWT }
     user: { type: apiKey, in: header, name: X-User }
   responses:
     Problem:

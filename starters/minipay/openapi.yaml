@@ -2,9 +2,18 @@ openapi: 3.1.0
 info:
   title: minipay
   version: 0.1.0
-  description: A double-entry ledger. Users control their own accounts, and the admin controls all.
+  description: |
+    A double-entry ledger. Users control their own accounts, and the admin controls all.
+
+    The stored rejections are currency-mismatch (400), forbidden (403), account-unknown (404), and
+    account-exists, insufficient-funds and balance-overflow (409). A key that was used for another
+    body gets idempotency-key-reused (422). After outcome-unknown (503), or if you get no response,
+    retry with the same key.
+servers:
+  - url: .
 security:
-  - user: []
+  - token: [] # behind a proxy, which checks it
+  - user: [] # without a proxy
 paths:
   /accounts:
     post:
@@ -131,6 +140,7 @@ paths:
         "200": {description: The OpenAPI spec.}
 components:
   securitySchemes:
+    token: {type: http, scheme: bearer, bearerFormat: JWT}
     user: {type: apiKey, in: header, name: X-User}
   parameters:
     Key:
@@ -168,11 +178,7 @@ components:
               owner: {type: string}
               posted: {$ref: "#/components/schemas/Money"}
     Problem:
-      description: >-
-        An error. The stored rejections are currency-mismatch (400), forbidden (403),
-        account-unknown (404), and account-exists, insufficient-funds and balance-overflow (409).
-        A key that was used for another body gets idempotency-key-reused (422). After
-        outcome-unknown (503), retry with the same key.
+      description: An error in the format of RFC 9457.
       content:
         application/problem+json:
           schema:

@@ -3,8 +3,11 @@ info:
   title: minisearch
   version: 0.1.0
   description: Any user can search listings. Only the user in ADMIN can change them.
+servers:
+  - url: .
 security:
-  - user: []
+  - token: [] # behind a proxy, which checks it
+  - user: [] # without a proxy
 paths:
   /documents/{id}:
     parameters:
@@ -13,6 +16,7 @@ paths:
         required: true
         schema: { type: string, description: Up to 128 bytes. }
     put:
+      operationId: putDocument
       summary: Create or replace a listing
       requestBody:
         required: true
@@ -27,6 +31,7 @@ paths:
               schema: { type: object }
         default: { $ref: "#/components/responses/Problem" }
     get:
+      operationId: document
       summary: Get a listing
       responses:
         "200":
@@ -36,20 +41,22 @@ paths:
               schema: { $ref: "#/components/schemas/Document" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
+      operationId: deleteDocument
       summary: Delete a listing
       responses:
         "204": { description: The listing is deleted or did not exist. }
         default: { $ref: "#/components/responses/Problem" }
   /search:
     get:
+      operationId: search
       summary: Search titles and bodies
       parameters:
         - name: q
           in: query
           description: |
             Up to 32 words and 500 bytes. All words must match, and an empty query matches every
-            listing. Quotes, parentheses, `*`, `|`, `-word`, AND, OR, NOT and lone Hangul letters
-            are rejected with `query-invalid`.
+            listing. Parentheses only separate words. Quotes, `*`, `|`, `-word`, AND, OR, NOT and
+            lone Hangul letters are rejected with `query-invalid`.
           schema: { type: string }
         - name: region
           in: query
@@ -78,18 +85,21 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
   /health:
     get:
+      operationId: getHealth
       summary: Check that the service is running
       security: []
       responses:
         "200": { description: The service is running. }
   /openapi.yaml:
     get:
+      operationId: getOpenAPI
       summary: Get this spec
       security: []
       responses:
         "200": { description: The spec. }
 components:
   securitySchemes:
+    token: { type: http, scheme: bearer, bearerFormat: JWT }
     user: { type: apiKey, in: header, name: X-User }
   responses:
     Problem:
