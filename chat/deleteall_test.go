@@ -102,7 +102,7 @@ func TestDeletingManyMessagesResetsStreams(t *testing.T) {
 			minji.post(id, fmt.Sprint(i))
 		}
 		s := junho.stream(fromNow)
-		position := s.next("").ID // the first event has only the stream's position
+		position := s.next("ready").ID
 		minji.Delete("/users/minji/messages").Want(204)
 		for _, s := range []*eventStream{s, junho.stream(position)} {
 			if e := s.next("reset", "deleted"); e.Name != "reset" {

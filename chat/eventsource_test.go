@@ -70,14 +70,18 @@ func TestResumedStreamStartsWithPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("a")
 		minji, ana := c.as("minji", "a"), c.as("ana", "a")
-		emptyPosition := minji.stream(fromNow).next("").ID
+		emptyPosition := minji.stream(fromNow).next("ready").ID
 		id := minji.createRoom("direct", "ana")
 		s := ana.stream(fromNow)
 		minji.post(id, "hello")
 		s.awaitMessage("hello")
 		for _, position := range []string{emptyPosition, s.lastID} {
-			if e := ana.stream(position).nextEvent(); e != (sse.Event{ID: position}) {
+			resumed := ana.stream(position)
+			if e := resumed.nextEvent(); e != (sse.Event{ID: position}) {
 				t.Errorf("the stream resumed at %s starts with %+v, want only that ID", position, e)
+			}
+			if e := resumed.next("ready"); e.ID != s.lastID {
+				t.Errorf("the stream from %s is ready at %s, want %s", position, e.ID, s.lastID)
 			}
 		}
 	})

@@ -358,7 +358,7 @@ func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 		boStream.next("read")
 		ana.post(id, "end")
 		all := anaStream.readUntil(`"end"`)
-		if strings.Contains(all, "read") || strings.Contains(all, "typing") {
+		if strings.Contains(all, "read {") || strings.Contains(all, "typing") {
 			t.Errorf("another member got a read or typing event:\n%s", all)
 		}
 		resumed := bo.stream(boStream.lastID)

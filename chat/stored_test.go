@@ -130,8 +130,8 @@ func (want recording) check(t *testing.T, c *cluster) {
 		c.as("chae", "n1").post(room, "end")
 		got := []recordedEvent{}
 		for e := s.nextEvent(); !strings.Contains(e.Data, `"end"`); e = s.nextEvent() {
-			// Skip periodic position updates. The recorded versions had no event for a block.
-			if e.Data == "" || strings.Contains(e.Data, "blocks-changed") {
+			// Skip position updates. The recorded versions had no event for a block.
+			if e.Data == "" || e.Name == "ready" || strings.Contains(e.Data, "blocks-changed") {
 				continue
 			}
 			event := recordedEvent{Name: e.Name, ID: checksumPrefix.ReplaceAllString(e.ID, "")}

@@ -47,12 +47,11 @@ func (n *Node) checkCursor(at cursor) *room.ResetUpdate {
 }
 
 // buildPreamble returns the first data of a stream: the reconnection delay, the missed updates or a
-// reset event, the users who are online, and the stream's position. It fails if the history
-// cannot be read.
+// reset event, the users who are online, and a ready event with the stream's position. It fails if
+// the history cannot be read.
 func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
-	resuming := !from.fresh && from.reset == nil
 	head := sse.AppendRetry(nil, minRetryDelay+rand.N(retryJitter))
-	if resuming {
+	if !from.fresh && from.reset == nil {
 		// Repeat the client's position. According to the HTML standard, an EventSource forgets its
 		// last event ID if the first event on a new connection has no ID, and presence events have
 		// none. See
@@ -75,9 +74,7 @@ func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
 		}
 	}
 	// A resumed stream also moves past other users' records, even if it stays open only briefly.
-	if !resuming || from.nodePosition != cmp.Or(from.String(), emptyCursor) {
-		tail = sse.AppendID(tail, from.nodePosition)
-	}
+	tail = sse.AppendReady(tail, from.nodePosition)
 	return [][]byte{head, missed, tail}, nil
 }
 

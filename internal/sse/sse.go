@@ -42,6 +42,12 @@ func AppendID(dst []byte, id string) []byte {
 	return append(appendField(dst, "id: ", id), '\n')
 }
 
+// AppendReady appends the event "ready", which gives a client its first position. AppendID is not
+// enough for that, because versions 3 and 4 of npm's eventsource ignore an id without data.
+func AppendReady(dst []byte, id string) []byte {
+	return Append(dst, id, "ready", []byte("{}"))
+}
+
 // AppendRetry appends a retry field, which sets how long the client waits before it reconnects, in
 // whole milliseconds. It dispatches no event.
 func AppendRetry(dst []byte, wait time.Duration) []byte {
