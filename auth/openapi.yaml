@@ -1074,6 +1074,7 @@ paths:
         | --- | --- |
         | an event without a name | The data is `{"user":"ID","status":"disabled"}`, or has the status `active` or `deleted`. |
         | only an ID | The current position. It starts a stream that has no `Last-Event-ID`, and is sent every five seconds. |
+        | `ready` | An EventSource gets its first position as this event, instead of only an ID. |
         | `reset` | Events may have been missed. Store this event's ID, then check your users with `GET /people`. |
         | `bye` | The server is shutting down, or the token has expired. Reconnect. |
 

@@ -214,6 +214,10 @@ func TestPeopleEvents(t *testing.T) {
 	if first.ID == "" || first != (sse.Event{ID: first.ID}) {
 		t.Fatalf("the stream starts with %+v, want only a position", first)
 	}
+	ready := shop.Stream("/people/events", "Cache-Control", "no-cache").Next()
+	if want := (sse.Event{ID: first.ID, Name: "ready", Data: "{}"}); ready != want {
+		t.Errorf("an EventSource's stream starts with %+v, want %+v", ready, want)
+	}
 	root.Delete("/users/bo/disabled").Want(204)
 	enabled := wantStatus(t, stream, "bo", people.Active)
 	a.logIn("ana")

@@ -229,7 +229,8 @@ paths:
         same item IDs.
 
         A `reset` event means that lines were skipped because the position is too old. A `bye` event means that the
-        service is shutting down, or that the token has expired or was revoked.
+        service is shutting down, or that the token has expired or was revoked. An EventSource gets its first position
+        as a `ready` event, and other clients as an ID without data.
       parameters:
         - $ref: "#/components/parameters/Query"
         - name: Last-Event-ID

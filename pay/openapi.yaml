@@ -1002,6 +1002,7 @@ paths:
 
         - Unnamed events. The data is a CloudEvent, and the ID is the cursor to resume from.
         - Messages with only an ID, which update the cursor.
+        - `ready`, which gives an EventSource its first cursor. Other clients get only the ID.
         - A keep-alive comment or cursor after 15 seconds without an event.
         - `reset`, if your cursor is not valid for this ledger. Its data has a `reason`, and the stream continues with
           new events.

@@ -97,7 +97,9 @@ func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
 	if err := startStream(w, r); err != nil {
 		return err
 	}
-	if last == "" {
+	if last == "" && serve.IsEventSource(r) { // other clients may take any data for a change
+		w.Write(sse.AppendReady(nil, formatPosition(position)))
+	} else if last == "" {
 		w.Write(sse.AppendID(nil, formatPosition(position)))
 	} else if ok {
 		position = resumed

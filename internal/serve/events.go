@@ -21,10 +21,10 @@ func SetEventStream(h http.Header) {
 	h.Set("X-Accel-Buffering", "no")
 }
 
-// isEventSource reports whether r looks like a request from a browser's EventSource. An EventSource
+// IsEventSource reports whether r looks like a request from a browser's EventSource. An EventSource
 // always sends the two header values below. The HTML standard requires the first, and the Fetch
 // standard requires the second.
-func isEventSource(r *http.Request) bool {
+func IsEventSource(r *http.Request) bool {
 	return r.Method == http.MethodGet &&
 		slices.Equal(r.Header["Accept"], []string{"text/event-stream"}) &&
 		slices.Equal(r.Header["Cache-Control"], []string{"no-cache"})

@@ -230,7 +230,7 @@ func (x *exchange) fail(r *http.Request, err error) {
 		x.writeGRPCStatus()
 	case x.status != 0:
 		x.aborted = true
-	case x.problem.retryAfter > 0 && isEventSource(r):
+	case x.problem.retryAfter > 0 && IsEventSource(r):
 		x.writeRetryEvent(x.problem.retryAfter)
 	default:
 		x.problem.write(x, r, x.traceID)

@@ -39,6 +39,7 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	lastPosition := cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("last_event_id"))
 	s := eventStream{w: w, rc: http.NewResponseController(w), position: lastPosition}
+	s.sendsReady = serve.IsEventSource(r) // other clients may take any data for a line
 	s.write(sse.AppendRetry(nil, minReconnectDelay+rand.N(reconnectJitter)))
 	var keepAlive sync.WaitGroup
 	keepAlive.Go(func() {
@@ -59,6 +60,8 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 
 // eventStream writes the response of /tail. After a write fails, it writes nothing more.
 type eventStream struct {
+	sendsReady bool // whether a new client gets its first position as an event
+
 	mu        sync.Mutex // guards the following fields
 	w         http.ResponseWriter
 	rc        *http.ResponseController
@@ -128,7 +131,11 @@ func (s *eventStream) emit(hits []store.Hit, position string, reset bool) error 
 		}
 	}
 	if len(hits) == 0 && position != s.position {
-		b = sse.AppendID(b, position)
+		if s.sendsReady && (s.position == "" || reset) {
+			b = sse.AppendReady(b, position)
+		} else {
+			b = sse.AppendID(b, position)
+		}
 	}
 	s.position, s.buf = position, b
 	return s.writeLocked(b)

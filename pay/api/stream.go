@@ -51,6 +51,8 @@ func serveStream(
 		if err != nil {
 			const data = `{"reason":"the cursor is not valid for this ledger"}`
 			s.buf = sse.Append(s.buf, after, "reset", []byte(data))
+		} else if serve.IsEventSource(r) { // other clients may take any data for a CloudEvent
+			s.buf = sse.AppendReady(s.buf, after)
 		} else {
 			s.buf = sse.AppendID(s.buf, after) // the client can resume here even if it gets no event
 		}

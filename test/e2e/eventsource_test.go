@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 
@@ -86,5 +88,41 @@ func TestEventSource(t *testing.T) {
 	// Discard the errors that the outage caused.
 	for _, p := range []*tab{minji, other} {
 		p.takeProblems()
+	}
+}
+
+// TestNodeEventSource disconnects npm's eventsource before a stream has delivered any update. The
+// client must then receive the update that it missed, or a reset.
+func TestNodeEventSource(t *testing.T) {
+	t.Parallel()
+	dir := installNode(t, "eventsource")
+	node := cmp.Or(os.Getenv("DONGNE_NODE_CURRENT"), "node")
+	for _, c := range []struct{ service, stream, path, body, want string }{
+		{"starters/minichat", "/stream", "/rooms", `{"kind":"group"}`, "^reset "},
+		{"chat", "/stream", "/rooms", `{"kind":"group","name":"missed"}`, "^room .*missed"},
+		{"pay", "/events", "/accounts", `{"id":"missed","currency":"KRW"}`, "^message .*missed"},
+		{"logs", "/tail", "/ingest", `{"msg":"missed"}`, "^message .*missed"},
+	} {
+		t.Run(c.service, func(t *testing.T) {
+			service, front := start(t, c.service), newRelay(t)
+			admin := service.Client(t).As("admin")
+			front.forwardTo(service.Addr)
+			var followers []*servetest.Process
+			for _, version := range []string{"3", "4", "5"} {
+				p := &servetest.Process{Binary: node, Dir: dir}
+				p.Args = []string{"follow.mjs", version, front.url() + c.stream}
+				p.Launch(t)
+				p.AwaitLine(t, "^ready ")
+				followers = append(followers, p)
+			}
+			front.forwardTo("")
+			if reply := admin.Post(c.path, c.body, "Idempotency-Key", "1"); reply.Status >= 300 {
+				t.Fatal(reply)
+			}
+			front.forwardTo(service.Addr)
+			for _, p := range followers {
+				p.AwaitLine(t, c.want)
+			}
+		})
 	}
 }

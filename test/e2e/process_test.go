@@ -6,6 +6,8 @@
 // DONGNE_EXCHANGES names a directory of recorded requests and responses, in files named
 // SERVICE.jsonl. If it is unset, the tests first run the root module's tests to record them.
 //
+// DONGNE_NODE_CURRENT names a Node.js of version 22.12 or later, if the one on the PATH is older.
+//
 // DONGNE_SCREENSHOTS names a directory for screenshots. If it is unset, none are taken.
 package e2e
 
