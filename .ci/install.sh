@@ -21,11 +21,11 @@ install_for() {
 		install_with_apt etcd-server postgresql-15
 		;;
 	system | seeds)
-		install_with_apt etcd-server postgresql-15 pgbouncer
+		install_with_apt etcd-server postgresql-15 pgbouncer nginx caddy curl jq
 		install_dynalite
 		fetch_history
 		if $long || [ "$1" = seeds ]; then
-			install_with_apt nginx haproxy prometheus gdal-bin libvips-tools
+			install_with_apt haproxy prometheus gdal-bin libvips-tools
 			install_versitygw
 			install_current_postgres
 			install_opensearch
@@ -55,6 +55,8 @@ install_for() {
 				rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
 			install_with_conda traefik=3.7.1
 			install_with_conda oauth2-proxy=7.15.1
+			create_conda_prefix nodejs=22 # for eventsource 5
+			export DONGNE_NODE_CURRENT=$scratch/nodejs/bin/node
 		fi
 		;;
 	opensearch)
