@@ -2,6 +2,9 @@ package e2e
 
 import (
 	"cmp"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -44,6 +47,16 @@ func TestProxiesMatchGateway(t *testing.T) {
 		if got.Status != 421 {
 			t.Errorf("got %+v, want the status 421", got)
 		}
+	})
+	t.Run("nginx with a large upload", func(t *testing.T) {
+		app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+		}))
+		defer app.Close()
+		address := startNginx(t, site{auth: d.auth, app: app.Listener.Addr().String()})
+		c := servetest.NewClient(t, "http://"+address).Bearer(d.logIn(t, "minji").Access)
+		c.Prepare = func(r *http.Request) { r.Host = "shop.example.com" }
+		c.Post("/", make([]byte, 2<<20)).Want(200)
 	})
 	for _, m := range mutants {
 		t.Run(m.proxy+" with "+m.old+" changed", func(t *testing.T) {
