@@ -107,7 +107,7 @@ paths:
     get:
       operationId: authRequest
       summary: Authenticate a request for a proxy
-      description: The headers describe the client's request. This service ignores them and any query.
+      description: The headers describe the client's request. This service does not read them.
       parameters:
         - {name: X-Original-Method, in: header, required: true, schema: {type: string}}
         - {name: X-Original-URL, in: header, required: true, schema: {type: string, format: uri}}
