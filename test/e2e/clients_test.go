@@ -12,6 +12,8 @@ import (
 	_ "go.yaml.in/yaml/v3"
 )
 
+var redoclyOffline = []string{"REDOCLY_TELEMETRY=off", "REDOCLY_SUPPRESS_UPDATE_NOTICE=true"}
+
 // TestSpecsLintAndGenerateClients lints the OpenAPI specs, and compiles the clients that generators
 // produce from them with default options. It does not run in parallel, because it uses every CPU
 // and would make the browser tests time out.
@@ -19,7 +21,7 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	tools := installNode(t, "contracts")
 	run := func(dir, program string, args ...string) {
 		t.Helper()
-		runIn(t, dir, []string{"REDOCLY_TELEMETRY=off"}, program, args...)
+		runIn(t, dir, redoclyOffline, program, args...)
 	}
 	tool := func(name string) string { return filepath.Join(tools, "node_modules", ".bin", name) }
 	write := func(name string, data []byte) string {

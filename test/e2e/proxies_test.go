@@ -74,7 +74,7 @@ func (s site) config(t *testing.T, heading, language string) string {
 }
 
 func startNginx(t *testing.T, s site) (address string) {
-	dir, address := t.TempDir(), reserveAddress(t)
+	address = reserveAddress(t)
 	config := mustReplace(t, s.config(t, "nginx", "nginx"),
 		"listen 443 ssl;", "listen "+address+" reuseport;", "127.0.0.1:8082", s.app,
 		`shop\.example\.com`, `(shop|staff)\.example\.(com|net)`)
@@ -82,6 +82,14 @@ func startNginx(t *testing.T, s site) (address string) {
 		const location = "location / {\n"
 		config = mustReplace(t, config, location, location+documentedBlocks(t, corsHeading, "nginx")[0])
 	}
+	launchNginx(t, config)
+	return awaitProxy(t, address)
+}
+
+// launchNginx runs nginx with config in its http block.
+func launchNginx(t *testing.T, config string) {
+	t.Helper()
+	dir := t.TempDir()
 	writeConfig(t, dir, "nginx.conf", `
 		daemon off;
 		master_process off;
@@ -97,7 +105,6 @@ func startNginx(t *testing.T, s site) (address string) {
 			scgi_temp_path scgi;
 			`+config+"}")
 	launchProxy(t, dir, "nginx", "-p", dir, "-c", "nginx.conf")
-	return awaitProxy(t, address)
 }
 
 func startCaddy(t *testing.T, s site) (address string) {

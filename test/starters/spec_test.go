@@ -1,0 +1,55 @@
+//go:build system
+
+package starters
+
+import (
+	"cmp"
+	"os"
+	"testing"
+
+	"dongne/internal/openapi"
+	"dongne/internal/testutil/testcheck"
+)
+
+// A generated client's methods are named after the IDs, and must survive a move to the full service.
+func TestOperationIDsMatchFullServices(t *testing.T) {
+	exceptions := map[string]string{
+		"pay POST /transfers":                 "createTransfer", // as released
+		"pay GET /accounts/{account}/entries": "listEntries",    // as released
+		"logs GET /search":                    "searchLogs",     // minisearch has "search"
+	}
+	usedBy := map[string]string{}
+	for _, service := range []string{"auth", "chat", "geo", "logs", "pay", "search"} {
+		full := readOperationIDs(t, service)
+		for route, id := range readOperationIDs(t, "starters/mini"+service) {
+			name := service + " " + route
+			if id == "" {
+				t.Errorf("%s has no ID", name)
+			}
+			if route == "GET /health" || route == "GET /openapi.yaml" {
+				continue
+			}
+			if want := cmp.Or(exceptions[name], full[route]); id != want {
+				t.Errorf("%s has the ID %q, want %q", name, id, want)
+			}
+			if usedBy[id] != "" {
+				t.Errorf("%s and %s both have the ID %q", usedBy[id], name, id)
+			}
+			usedBy[id] = name
+		}
+	}
+}
+
+// readOperationIDs returns the IDs in a directory's spec, by method and path.
+func readOperationIDs(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	text, err := os.ReadFile("../../" + dir + "/openapi.yaml")
+	testcheck.NoError(t, err)
+	spec, err := openapi.Parse(text)
+	testcheck.NoError(t, err)
+	ids := map[string]string{}
+	for _, op := range spec.Operations() {
+		ids[op.Method+" "+op.Path] = op.Node.Get("operationId").Text()
+	}
+	return ids
+}
