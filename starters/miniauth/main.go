@@ -67,7 +67,7 @@ const (
 	maxHashWait      = 5 * time.Second
 	maxGuesses       = 10 // wrong passwords per login in each guessWindow
 	guessWindow      = 10 * time.Minute
-	challenge        = `Bearer realm="auth"` // in every 401 (RFC 6750, section 3)
+	challenge        = `Bearer realm="auth"` // for a 401 (RFC 6750, section 3)
 )
 
 var (
@@ -358,8 +358,10 @@ func (s *service) logIn(w http.ResponseWriter, r *http.Request) error {
 		opened, err = s.openSession(login, password)
 		return err
 	})
-	if err != nil {
+	if errors.Is(err, errCredentials) {
 		w.Header().Set("WWW-Authenticate", challenge)
+	}
+	if err != nil {
 		return err
 	}
 	return s.writeTokens(w, opened)
@@ -406,9 +408,9 @@ func (s *service) writeTokens(w http.ResponseWriter, current *session) error {
 
 // authenticate returns the session of the request's access token, or a 401.
 func (s *service) authenticate(w http.ResponseWriter, r *http.Request) (*session, error) {
-	w.Header().Set("WWW-Authenticate", challenge)
 	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
+		w.Header().Set("WWW-Authenticate", challenge)
 		return nil, problemf(401, "unauthenticated", "send the header Authorization: Bearer TOKEN")
 	}
 	token, valid := s.verify(accessPrefix, text)
@@ -450,6 +452,9 @@ func (s *service) changePassword(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	err = s.limitHashing(func() error { return s.replacePassword(current, body.Old, body.New) })
+	if errors.Is(err, errCredentials) {
+		w.Header().Set("WWW-Authenticate", challenge)
+	}
 	if err == nil {
 		w.WriteHeader(204)
 	}

@@ -67,6 +67,7 @@ func TestAPI(t *testing.T) {
 		{"GET /userinfo", anna.Access, "", 200, `"sub":"anna"`},
 		{"GET /authz/auth-request", anna.Access, "", 200, "X-Auth-Request-User:[anna]"},
 		{"GET /authz/auth-request?group=staff", anna.Access, "", 400, "query-invalid"},
+		{"POST /password", anna.Access, passwords("wrong", newPassword), 401, "credentials-wrong"},
 		{"POST /logout", anna.Access, "", 204, ""},
 		{"GET /authz/auth-request", anna.Access, "", 401, "token-invalid"},
 		{"POST /oauth2/token", "", grant + anna.Refresh, 400, "invalid_grant"},
@@ -74,6 +75,9 @@ func TestAPI(t *testing.T) {
 		got := send(s, test.route, test.token, test.body)
 		if got.status != test.status || !strings.Contains(got.text, test.text) {
 			t.Errorf("%+v: got %d %s", test, got.status, got.text)
+		}
+		if strings.Contains(got.text, "Www-Authenticate") != (got.status == 401) {
+			t.Errorf("%+v: got %s, want a challenge exactly in a 401", test, got.text)
 		}
 	}
 }
