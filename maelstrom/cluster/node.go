@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"dongne/internal/sim"
 	"dongne/internal/subprocess"
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
@@ -284,10 +285,7 @@ func (c *cluster) applyFault(f *interpreter.Fault) {
 	defer c.setFaultActive(f.Kind, f.Begin)
 	switch f.F {
 	case "start-partition", "stop-partition", "start-store-partition", "stop-store-partition":
-		c.mu.Lock()
-		c.cuts[f.Kind] = f.Cut
-		c.Network.Block(c.cuts["partition"], c.cuts["store-partition"])
-		c.mu.Unlock()
+		c.swapCut(f.Kind, f.Cut)
 	case "kill":
 		for _, p := range c.detachProcesses(f.Nodes) {
 			if err := p.kill(); err != nil {
@@ -295,25 +293,45 @@ func (c *cluster) applyFault(f *interpreter.Fault) {
 			}
 		}
 	case "start":
-		var down []string
-		c.mu.Lock()
-		for _, name := range c.Nodes {
-			if c.nodes[name].proc == nil {
-				down = append(down, name)
-			}
-		}
-		c.mu.Unlock()
-		if err := c.startAll(down); err != nil {
-			c.addFinding(history.Finding{
-				Kind: history.NotAnswering,
-				Node: strings.Join(down, ","),
-				Text: "after a kill: " + err.Error(),
-			})
-		}
+		c.restartNodes()
 	case "pause":
 		c.signalNodes(f.Nodes, subprocess.Stop)
 	case "resume":
 		c.signalNodes(c.Nodes, subprocess.Continue)
+	}
+}
+
+// swapCut replaces the cut of one kind of partition, and returns the previous cut.
+func (c *cluster) swapCut(kind string, cut sim.Cut) sim.Cut {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	previous := c.cuts[kind]
+	c.cuts[kind] = cut
+	c.Network.Block(c.cuts["partition"], c.cuts["store-partition"])
+	return previous
+}
+
+// restartNodes starts the nodes that are down, and records a finding if one fails to start.
+func (c *cluster) restartNodes() {
+	var down []string
+	c.mu.Lock()
+	for _, name := range c.Nodes {
+		if c.nodes[name].proc == nil {
+			down = append(down, name)
+		}
+	}
+	c.mu.Unlock()
+
+	// A node may need a store to reply to init. The interpreter applies one fault at a time, so it
+	// cannot end a store partition before that reply.
+	suspended := c.swapCut("store-partition", nil)
+	defer c.swapCut("store-partition", suspended)
+	if err := c.startAll(down); err != nil {
+		c.addFinding(history.Finding{
+			Kind: history.NotAnswering,
+			Node: strings.Join(down, ","),
+			Text: "after a kill: " + err.Error(),
+		})
 	}
 }
 

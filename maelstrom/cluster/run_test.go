@@ -17,8 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/sim"
 	testnode "dongne/maelstrom/cluster/testdata/node"
 	"dongne/maelstrom/history"
+	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/workload"
 )
@@ -123,6 +125,35 @@ func TestNodeMaySendRequestsBeforeInitOK(t *testing.T) {
 	if err != nil || len(r.Findings) > 0 || countOps(r.Ops, history.OK) == 0 {
 		t.Errorf("Run() = %v with findings %+v and %d ok operations, want a clean run",
 			err, r.Findings, countOps(r.Ops, history.OK))
+	}
+}
+
+func TestRestartSuspendsStorePartition(t *testing.T) {
+	c, _ := echoConfig(t, nodeProgram(t), "requests-during-init")
+	cut := sim.Cut{"seq-kv": {"n0"}}
+	c.Interpreter.TimeLimit = time.Hour
+	c.Interpreter.Script = &interpreter.Script{Faults: []interpreter.ScriptedFault{
+		{Fault: interpreter.Fault{F: "start-store-partition", Kind: "store-partition", Begin: true, Cut: cut}},
+		{Fault: interpreter.Fault{F: "kill", Kind: "kill", Begin: true, Nodes: []string{"n0"}}, For: 1},
+	}}
+	interrupt := make(chan struct{})
+	c.Interrupt = interrupt
+	c.Fault = func(_ time.Duration, f *interpreter.Fault) {
+		if f.F == "start" {
+			close(interrupt) // The run still waits for the restart.
+		}
+	}
+	r, err := Run(t.Context(), c)
+	if err != nil || len(r.Findings) > 0 {
+		t.Fatalf("Run() = %v with findings %+v, want a clean run", err, r.Findings)
+	}
+
+	request := network.Message{Src: "n0", Dest: "seq-kv", Body: json.RawMessage(`{}`)}
+	if _, err := c.Network.Send(time.Hour, request); err != nil {
+		t.Fatal(err)
+	}
+	if _, delivered := c.Network.Take(time.Hour, "seq-kv"); delivered {
+		t.Error("n0 reaches seq-kv after the restart, want the partition to continue")
 	}
 }
 
