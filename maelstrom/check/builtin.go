@@ -12,7 +12,7 @@ import (
 
 // This file has rules that are stricter than the workloads require. The chat and pay services
 // depend on these guarantees, so the command "maelstrom check" applies the rules to the built-in
-// nodes. No other command applies them.
+// nodes. The option --causal applies the first rule to any node.
 
 // checkCausalOrder verifies that a read never returns a broadcast value without that value's
 // causes. If a value was broadcast on some node, its causes are the values that earlier reads on

@@ -60,7 +60,7 @@ type Options struct {
 	Models     []string // the consistency models for transactions; the default is strict-serializable
 	PlannedOps int      `json:"Wanted"` // operations planned before the final phase; 0 for any number
 
-	// Causal and LoggedOnce add rules that only our own nodes have to follow. See builtin.go.
+	// Causal and LoggedOnce add rules that the workloads do not require. See builtin.go.
 	Causal     bool `json:",omitempty"`
 	LoggedOnce bool `json:",omitempty"`
 	// Progress requires the nodes to accept writes while no fault is active. See progress.go.

@@ -89,6 +89,7 @@ func TestInvalidArgumentsAreExplained(t *testing.T) {
 		"test -w echo --recovery -1":            "--recovery -1",
 		"test -w g-counter --staleness -1":      "--staleness -1s: must not be negative",
 		"sim -w pn-counter --staleness soon":    `--staleness "soon": must be a number of seconds, or a duration`,
+		"test -w echo --causal":                 "--causal needs the workload broadcast, not echo",
 		"test -w echo --bin nowhere":            "--bin: ",
 		"sim -w broadcast --seeds 5-1":          `--seeds "5-1"`,
 		"sim -w broadcast --nemesis fire":       `--nemesis "fire": must be one of partition, one-way`,
@@ -111,6 +112,15 @@ func TestInvalidArgumentsAreExplained(t *testing.T) {
 	runCommand(t, exitValid, "help", "usage: maelstrom COMMAND")
 	runCommand(t, exitValid, "node", "broadcast-quitter")
 	runWithStore(t, exitValid, "sim -w echo --no-ssh --time-limit 1", "--no-ssh has no effect here")
+}
+
+// Without faults, this mutant delivers every value, but one message can overtake another.
+func TestCausalAddsARule(t *testing.T) {
+	const line = "sim --mutant broadcast-once --nemesis= --seed 1 --time-limit 3 --rate 100 " +
+		"--latency 100 --latency-dist exponential"
+	runWithStore(t, exitValid, line)
+	store := runWithStore(t, exitInvalid, line+" --causal", "causal order was violated", " --causal ")
+	runCommand(t, exitInvalid, "analyze --store "+store, "causal order was violated")
 }
 
 func TestSimReportsFailedSeeds(t *testing.T) {

@@ -105,6 +105,8 @@ func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Du
 		"`SECONDS` to wait between the end of all faults and the final reads")
 	durationVar(set, &o.Rules.Staleness, time.Second, "staleness",
 		"require every counter read to include the adds acknowledged `SECONDS` earlier (default: only final reads)")
+	set.BoolVar(&o.Rules.Causal, "causal", false,
+		"require broadcast reads to respect causal order")
 	set.StringVar(&f.models, "consistency-models", elle.DefaultModel,
 		"comma-separated consistency `MODELS` for transactions: read-committed, snapshot-isolation, serializable, …")
 	set.IntVar(&o.Options.Keys, "key-count", 0,
@@ -292,6 +294,9 @@ func (f *rawFlags) parseNames(o *options) error {
 	if !slices.Contains(workload.Names(), o.Workload) {
 		return unknownValueError("--workload", o.Workload, workload.Names())
 	}
+	if o.Rules.Causal && o.Workload != "broadcast" {
+		return badArgument("--causal needs the workload broadcast, not %s", o.Workload)
+	}
 	sizes := workload.Options{Nodes: len(o.Nodes), Concurrency: o.Concurrency}
 	if _, err := workload.New(o.Workload, sizes); err != nil {
 		return badArgument("--concurrency: %w", err)
@@ -338,6 +343,9 @@ func (o *options) settings(program string, args []string) (all []history.Setting
 	case "broadcast":
 		add("topology", o.topology)
 		add("recovery", o.Recovery)
+		if o.Rules.Causal {
+			add("consistency", "causal")
+		}
 	case "txn-list-append", "txn-rw-register":
 		add("consistency", strings.Join(o.Rules.Models, ", "))
 	case "g-counter", "pn-counter":
