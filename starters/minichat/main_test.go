@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"math/rand/v2"
@@ -15,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 var discard = slog.New(slog.DiscardHandler)
@@ -54,6 +57,49 @@ func TestAPI(t *testing.T) {
 			t.Errorf("%s = %d %s, want %d with %s",
 				test.route, got.Code, got.Body, test.wantStatus, test.wantPattern)
 		}
+	}
+}
+
+// TestIdempotencyKey restarts the node before each request, so the keys must be in the journal.
+func TestIdempotencyKey(t *testing.T) {
+	dir := t.TempDir()
+	a := open(t, dir)
+	messages := "/rooms/" + addRoom(t, a, "minji", "junho") + "/messages"
+	otherRoom := "/rooms/" + addRoom(t, a, "minji") + "/messages"
+	previous := ""
+	for _, test := range []struct {
+		path, user, key, body string
+		wantStatus            int
+		wantReplay            bool // of the previous response
+	}{
+		{messages, "minji", "a", `{"text":"one"}`, 201, false},
+		{messages, "minji", "a", `{"text":"one"}`, 201, true},
+		{messages, "junho", "a", `{"text":"one"}`, 201, false},
+		{messages, "minji", "a", `{"text":"two"}`, 422, false},
+		{otherRoom, "minji", "a", `{"text":"one"}`, 422, false},
+		{messages, "minji", "a b", `{"text":"one"}`, 400, false},
+		{"/rooms", "minji", "b", `{"kind":"group"}`, 201, false},
+		{"/rooms", "minji", "b", `{"kind":"group"}`, 201, true},
+		{"/rooms", "junho", "b", `{"kind":"group"}`, 201, false},
+		{"/rooms", "minji", "b", `{"kind":"group","members":["junho"]}`, 422, false},
+	} {
+		got := httptest.NewRecorder()
+		send(open(t, dir), got, "POST "+test.path, test.user, test.body, test.key)
+		replayed := got.Header().Get("Idempotency-Replayed") == "true"
+		if got.Code != test.wantStatus || replayed != test.wantReplay {
+			t.Errorf("got %d %v %s, want %+v", got.Code, got.Header(), got.Body, test)
+		}
+		if replayed && got.Body.String() != previous {
+			t.Errorf("the retry returned %s, want %s", got.Body, previous)
+		}
+		previous = got.Body.String()
+	}
+
+	// An event without a key must lack the field, so that older nodes can read it.
+	data, err := os.ReadFile(filepath.Join(dir, "journal"))
+	must(t, err)
+	if strings.Count(string(data), "\n") != 6 || strings.Count(string(data), `"key"`) != 4 {
+		t.Errorf("the journal is\n%swant 6 events, of which 4 have a key", data)
 	}
 }
 
@@ -97,10 +143,10 @@ func TestSlowStreamBlocksNoOne(t *testing.T) {
 	lines.Scan() // The stream is open.
 
 	for _, id := range []string{shared, private, shared} {
-		must(t, a.publish(event{Message: &message{Room: id}}))
+		publish(t, a, event{Message: &message{Room: id}})
 	}
 	for _, want := range a.messages[shared] {
-		for lines.Scan() && !strings.HasPrefix(lines.Text(), "data:") {
+		for lines.Scan() && !strings.HasPrefix(lines.Text(), `data: {"id"`) {
 		}
 		if !strings.Contains(lines.Text(), want.ID) {
 			t.Errorf("got %s, want message %s", lines.Text(), want.ID)
@@ -113,12 +159,12 @@ func TestGossip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	nodes := []api{open(t, t.TempDir()), open(t, t.TempDir()), open(t, t.TempDir())}
 	nodes[0].clock = 1 << 54 // This clock is centuries ahead.
-	responses := map[*node][][]event{}
+	responses := map[api][][]event{}
 	const total = 100
 	for range total {
-		from, to := nodes[random.IntN(3)].node, nodes[random.IntN(3)].node
+		from, to := nodes[random.IntN(3)], nodes[random.IntN(3)]
 		posted := &message{Room: "r"}
-		must(t, from.publish(event{Message: posted}))
+		publish(t, from, event{Message: posted})
 		if all := from.messages["r"]; all[len(all)-1] != posted {
 			t.Fatalf("the new message %s sorts before an earlier one", posted.ID)
 		}
@@ -146,11 +192,55 @@ func TestGossip(t *testing.T) {
 	}
 }
 
+// TestFollow runs in virtual time. synctest.Wait returns when all other goroutines are blocked.
+func TestFollow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		local, peer := open(t, t.TempDir()), open(t, t.TempDir())
+		healed := time.Now().Add(time.Minute)
+		pull := func(ctx context.Context, have vector) ([]event, error) {
+			if time.Now().Before(healed) {
+				return nil, errors.New("the peer is unreachable")
+			}
+			return peer.missing(ctx, have, 1), nil
+		}
+		go local.follow(t.Context(), pull, discard)
+		synctest.Wait()
+		if !local.mu.TryLock() {
+			t.Fatal("the node is locked while its peer is unreachable")
+		}
+		local.mu.Unlock()
+
+		stream := httptest.NewRecorder()
+		go send(local, stream, "GET /stream", "minji", "")
+		roomID := addRoom(t, peer, "minji")
+		time.Sleep(2 * time.Minute)
+		synctest.Wait()
+		publish(t, peer, event{Message: &message{Room: roomID, Text: "hello"}})
+		synctest.Wait()
+		if strings.Count(stream.Body.String(), "hello") != 1 {
+			t.Errorf("the stream delivered %q, want the peer's message once", stream.Body)
+		}
+	})
+}
+
+func TestClockExceedsStoredEvents(t *testing.T) {
+	a := open(t, t.TempDir())
+	future := time.Now().Add(time.Hour).UnixMicro()
+	must(t, a.store([]event{
+		{Origin: "fast", Number: 1, Clock: future, Message: &message{}},
+		{Origin: "slow", Number: 1, Clock: 1, Message: &message{}},
+	}))
+	reply := publish(t, a, event{Message: &message{}})
+	if reply.Clock <= future {
+		t.Errorf("the new event has the clock %d, want more than %d", reply.Clock, future)
+	}
+}
+
 func TestRestart(t *testing.T) {
 	dir := t.TempDir()
 	before := open(t, dir)
 	for range 2 {
-		must(t, before.publish(event{Message: &message{Room: addRoom(t, before, "minji")}}))
+		publish(t, before, event{Message: &message{Room: addRoom(t, before, "minji")}})
 		_, err := before.journal.file.WriteString(`12345678 [{"torn`)
 		must(t, err)
 		after := open(t, dir)
@@ -191,17 +281,23 @@ func open(t *testing.T, dir string) api {
 	return api{node: n, running: t.Context()}
 }
 
-func addRoom(t *testing.T, a api, members ...string) (id string) {
-	created := &room{Kind: "group", Members: members}
-	must(t, a.publish(event{Room: created}))
-	return created.ID
+func publish(t *testing.T, a api, e event) event {
+	t.Helper()
+	stored, _, err := a.publish(e)
+	must(t, err)
+	return stored
 }
 
-func send(a api, w http.ResponseWriter, route, user, body string) {
+func addRoom(t *testing.T, a api, members ...string) (id string) {
+	return publish(t, a, event{Room: &room{Kind: "group", Members: members}}).Room.ID
+}
+
+func send(a api, w http.ResponseWriter, route, user, body string, keys ...string) {
 	method, path, _ := strings.Cut(route, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", user)
+	r.Header["Idempotency-Key"] = keys
 	newMux(discard, a.routes()).ServeHTTP(w, r)
 }
 

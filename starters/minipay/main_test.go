@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -110,13 +111,61 @@ func TestDataDirectory(t *testing.T) {
 	s.check(t, setup)
 }
 
-// flakyLog has stale reads, and loses writes and their replies.
+// memoryLog never fails. Like a disk, it lets other goroutines run during a write.
+type memoryLog struct{ slots sync.Map }
+
+func (m *memoryLog) read(slot int) (*record, error) {
+	value, _ := m.slots.Load(slot)
+	rec, _ := value.(*record)
+	return rec, nil
+}
+
+func (m *memoryLog) create(slot int, rec *record) (bool, error) {
+	_, taken := m.slots.LoadOrStore(slot, rec)
+	runtime.Gosched()
+	return !taken, nil
+}
+
+func TestConcurrentSpending(t *testing.T) {
+	log := &memoryLog{}
+	writer, reader := newLedger(log, "admin"), newLedger(log, "admin")
+	commit := func(key string, cmd command) {
+		if _, _, err := writer.commit(requestID{"admin", key}, cmd); err != nil {
+			t.Error(err)
+		}
+	}
+	commit("a", &openAccount{ID: "cash", Currency: "KRW", Kind: "asset"})
+	commit("b", &openAccount{ID: "buyer", Currency: "KRW", Kind: "liability"})
+	commit("c", &openAccount{ID: "shop", Currency: "KRW", Kind: "liability"})
+	commit("d", &moveMoney{From: "cash", To: "buyer", Amount: money{1000, "KRW"}})
+
+	purchase := &moveMoney{From: "buyer", To: "shop", Amount: money{3, "KRW"}}
+	var clients sync.WaitGroup
+	for i := range 500 {
+		clients.Go(func() { commit(fmt.Sprint(i), purchase) })
+	}
+	clients.Wait()
+
+	for name, l := range map[string]*ledger{"writer": writer, "reader": reader} {
+		for id, want := range map[string]int64{"buyer": 1, "shop": 999} {
+			got, err := l.account("admin", id)
+			if err != nil || got.Posted.Amount != want {
+				t.Errorf("%s.account(%q) = %v, %v, want %d", name, id, got.Posted, err, want)
+			}
+		}
+	}
+}
+
+// flakyLog has stale reads, and loses requests and their replies.
 type flakyLog struct {
 	random *rand.Rand
 	slots  map[int]*record
 }
 
 func (f flakyLog) read(slot int) (*record, error) {
+	if f.random.IntN(4) == 0 {
+		return nil, errors.New("request lost")
+	}
 	if f.random.IntN(3) == 0 {
 		return nil, nil
 	}
