@@ -1,91 +1,189 @@
 //go:build maelstrom
 
 // This file turns the program into a node for Maelstrom's broadcast workload. A broadcast becomes
-// a chat message, and the harness's network replaces HTTP. README.md has the command.
+// a chat message, a read returns the messages that one user has received from GET /stream, and
+// gossip uses the harness's network. README.md has the commands.
 
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
+	"io"
 	"log"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"strings"
+	"sync"
 	"time"
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
-// pullEvents is small, so that even a short partition takes several pulls to repair.
-const pullEvents = 10
+const (
+	streamUser  = "reader"
+	pullEvents  = 10 // few, so that even a short partition takes several pulls to repair
+	pullWait    = 250 * time.Millisecond
+	pullTimeout = pullWait + time.Second
+)
 
-// init exits before main starts.
+// An adapter connects a chat node to the harness.
+type adapter struct {
+	harness   *maelstrom.Node
+	following sync.Once
+
+	started chan struct{} // closed when chat and roomID are set
+	chat    *node
+	roomID  string // the room for this node's broadcasts
+
+	mu       sync.Mutex
+	received []json.RawMessage // the texts of streamUser's messages
+}
+
+// init runs the node and exits, so main never starts.
 func init() {
-	if err := runMaelstrom(maelstrom.NewNode()); err != nil {
+	harness := maelstrom.NewNode()
+	a := &adapter{harness: harness, started: make(chan struct{}), received: []json.RawMessage{}}
+	harness.Handle("init", a.start)
+	harness.Handle("topology", a.topology)
+	harness.Handle("broadcast", a.broadcast)
+	harness.Handle("read", a.read)
+	harness.Handle("pull", a.pull)
+	if err := harness.Run(); err != nil {
 		log.Fatal(err)
 	}
 	os.Exit(0)
 }
 
-func runMaelstrom(m *maelstrom.Node) error {
-	dir, err := os.MkdirTemp("", "minichat")
+// start loads the journal, creates a room and connects the user.
+func (a *adapter) start(maelstrom.Message) error {
+	temp, err := os.MkdirTemp("", "node")
 	if err != nil {
 		return err
 	}
-	n, err := openNode("node", dir, slog.Default())
-	os.RemoveAll(dir) // The open journal stays usable, and a killed node leaves nothing behind.
-	if err != nil {
-		return err
-	}
+	defer os.RemoveAll(temp) // An open journal stays usable.
 
-	// Like the chat, a node follows all others, so it ignores the suggested topology.
-	m.Handle("topology", func(msg maelstrom.Message) error {
-		for _, peer := range m.NodeIDs() {
-			if peer != m.ID() {
-				go n.follow(context.Background(), pullByRPC(m, peer), slog.With("peer", peer))
-			}
-		}
-		return m.Reply(msg, map[string]any{"type": "topology_ok"})
-	})
-	m.Handle("broadcast", func(msg maelstrom.Message) error {
-		var body struct{ Message json.RawMessage }
-		if err := json.Unmarshal(msg.Body, &body); err != nil {
-			return err
-		}
-		posted := &message{Room: "all", Text: string(body.Message)}
-		if err := n.publish(event{Message: posted}); err != nil {
-			return err
-		}
-		return m.Reply(msg, map[string]any{"type": "broadcast_ok"})
-	})
-	m.Handle("read", func(msg maelstrom.Message) error {
-		values := []json.RawMessage{}
-		n.mu.Lock()
-		for _, posted := range n.messages["all"] {
-			values = append(values, json.RawMessage(posted.Text))
-		}
-		n.mu.Unlock()
-		return m.Reply(msg, map[string]any{"type": "read_ok", "messages": values})
-	})
-	m.Handle("pull", func(msg maelstrom.Message) error {
-		var body struct{ Have vector }
-		if err := json.Unmarshal(msg.Body, &body); err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second/2)
-		defer cancel()
-		events := n.missing(ctx, body.Have, pullEvents)
-		return m.Reply(msg, map[string]any{"type": "pull_ok", "events": events})
-	})
-	return m.Run()
+	dir := cmp.Or(os.Getenv("MAELSTROM_NODE_DIR"), temp) // The harness sets it if it kills nodes.
+	a.chat, err = openNode(a.harness.ID(), dir, slog.Default())
+	if err != nil {
+		return err
+	}
+	restarted := len(a.chat.events) > 0
+	created, _, err := a.chat.publish(event{Room: &room{Members: []string{streamUser}}})
+	if err != nil {
+		return err
+	}
+	a.roomID = created.Room.ID
+	if err := a.connectUser(); err != nil {
+		return err
+	}
+	close(a.started)
+	if restarted { // A restarted node gets no topology.
+		a.following.Do(a.followPeers)
+	}
+	return nil
 }
 
-func pullByRPC(m *maelstrom.Node, peer string) pullFunc {
+// connectUser gives the user the stored messages, and opens a stream for all later ones.
+func (a *adapter) connectUser() error {
+	for _, history := range a.chat.messages {
+		for _, m := range history {
+			a.receive(m)
+		}
+	}
+	routes := api{node: a.chat, running: context.Background()}.routes()
+	server := httptest.NewServer(newMux(slog.Default(), routes))
+	request, err := http.NewRequest("GET", server.URL+"/stream", nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("X-User", streamUser)
+	response, err := server.Client().Do(request)
+	if err != nil {
+		return err
+	}
+	go a.readStream(response.Body)
+	return nil
+}
+
+func (a *adapter) readStream(stream io.Reader) {
+	lines := bufio.NewScanner(stream)
+	for lines.Scan() {
+		data, isData := strings.CutPrefix(lines.Text(), "data: ")
+		if !isData {
+			continue
+		}
+		var m message
+		if err := json.Unmarshal([]byte(data), &m); err != nil {
+			log.Fatalf("cannot decode %q from the stream: %v", data, err)
+		}
+		if m.Text != "" { // Other events have no text.
+			a.receive(&m)
+		}
+	}
+	log.Fatalf("the stream was closed: %v", cmp.Or(lines.Err(), io.EOF))
+}
+
+func (a *adapter) receive(m *message) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.received = append(a.received, json.RawMessage(m.Text))
+}
+
+// topology arrives once all nodes are running. A node follows all others, whatever it suggests.
+func (a *adapter) topology(msg maelstrom.Message) error {
+	a.following.Do(a.followPeers)
+	return a.harness.Reply(msg, map[string]any{"type": "topology_ok"})
+}
+
+func (a *adapter) followPeers() {
+	for _, peer := range a.harness.NodeIDs() {
+		if peer != a.harness.ID() {
+			go a.chat.follow(context.Background(), a.pullFrom(peer), slog.With("peer", peer))
+		}
+	}
+}
+
+func (a *adapter) broadcast(msg maelstrom.Message) error {
+	var body struct{ Message json.RawMessage }
+	if err := json.Unmarshal(msg.Body, &body); err != nil {
+		return err
+	}
+	posted := &message{Room: a.roomID, Text: string(body.Message)}
+	if _, _, err := a.chat.publish(event{Message: posted}); err != nil {
+		return err
+	}
+	return a.harness.Reply(msg, map[string]any{"type": "broadcast_ok"})
+}
+
+func (a *adapter) read(msg maelstrom.Message) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.harness.Reply(msg, map[string]any{"type": "read_ok", "messages": a.received})
+}
+
+// pull replaces POST /gossip.
+func (a *adapter) pull(msg maelstrom.Message) error {
+	<-a.started // Unlike a client, a peer does not wait for the reply to init.
+	var body struct{ Have vector }
+	if err := json.Unmarshal(msg.Body, &body); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), pullWait)
+	defer cancel()
+	events := a.chat.missing(ctx, body.Have, pullEvents)
+	return a.harness.Reply(msg, map[string]any{"type": "pull_ok", "events": events})
+}
+
+func (a *adapter) pullFrom(peer string) pullFunc {
 	return func(ctx context.Context, have vector) ([]event, error) {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 		defer cancel()
-		reply, err := m.SyncRPC(ctx, peer, map[string]any{"type": "pull", "have": have})
+		reply, err := a.harness.SyncRPC(ctx, peer, map[string]any{"type": "pull", "have": have})
 		var body struct{ Events []event }
 		err = cmp.Or(err, json.Unmarshal(reply.Body, &body))
 		return body.Events, err

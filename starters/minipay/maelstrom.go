@@ -1,7 +1,8 @@
 //go:build maelstrom
 
-// This file runs the ledger as a node of Maelstrom's g-counter workload. The counter is an
-// account's balance, an add is a deposit, and all nodes share one log in seq-kv.
+// This file runs the ledger as a node of Maelstrom's g-counter and bank workloads. All nodes share
+// one log in seq-kv. The counter is an account's balance, and an add is a deposit. README.md has
+// the commands.
 
 package main
 
@@ -10,6 +11,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"log"
+	"maps"
 	"os"
 	"strconv"
 	"time"
@@ -17,7 +19,8 @@ import (
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
-const storeTimeout = 200 * time.Millisecond
+// storeTimeout is long, so that a busy machine does not look like a partition.
+const storeTimeout = time.Second
 
 // kvLog is a slotLog with one key per slot.
 type kvLog struct{ kv *maelstrom.KV }
@@ -44,55 +47,106 @@ func (k kvLog) create(slot int, rec *record) (bool, error) {
 	return err == nil, err
 }
 
-// commitWithRetries repeats a request until its outcome is known, as an HTTP client should.
-func commitWithRetries(l *ledger, key string, cmd command) {
+// An adapter turns the harness's requests into commands for the ledger.
+type adapter struct {
+	harness *maelstrom.Node
+	ledger  *ledger
+}
+
+// init runs the node and exits, so main never starts.
+func init() {
+	harness := maelstrom.NewNode()
+	a := adapter{harness, newLedger(kvLog{maelstrom.NewSeqKV(harness)}, "admin")}
+	harness.Handle("init", a.start)
+	harness.Handle("add", a.add)
+	harness.Handle("open", a.open)
+	harness.Handle("transfer", a.transfer)
+	harness.Handle("read", a.read)
+	for _, name := range []string{"hold", "capture", "void", "refund"} {
+		harness.Handle(name, func(maelstrom.Message) error {
+			return maelstrom.NewRPCError(maelstrom.NotSupported, "this ledger has no holds")
+		})
+	}
+	if err := harness.Run(); err != nil {
+		log.Fatal(err)
+	}
+	os.Exit(0)
+}
+
+// commit repeats a request until its outcome is known, as an HTTP client should.
+func (a adapter) commit(key string, cmd command) *record {
 	for {
-		_, _, err := l.commit(requestID{l.admin, key}, cmd)
+		rec, _, err := a.ledger.commit(requestID{a.ledger.admin, key}, cmd)
 		if err == nil {
-			return
+			return rec
 		}
 		log.Printf("retrying %s: %v", key, err)
 	}
 }
 
-// init runs the node and exits, so main never starts.
-func init() {
-	node := maelstrom.NewNode()
-	l := newLedger(kvLog{maelstrom.NewSeqKV(node)}, "admin")
-	openCash := &openAccount{ID: "cash", Currency: "KRW", Kind: "asset"}
-	openCounter := &openAccount{ID: "counter", Currency: "KRW", Kind: "liability"}
+func (a adapter) start(maelstrom.Message) error {
+	a.commit("open-cash", &openAccount{ID: "cash", Currency: "KRW", Kind: "asset"})
+	a.commit("open-counter", &openAccount{ID: "counter", Currency: "KRW", Kind: "liability"})
+	return nil
+}
 
-	node.Handle("init", func(maelstrom.Message) error {
-		commitWithRetries(l, "cash", openCash)
-		commitWithRetries(l, "counter", openCounter)
-		return nil
-	})
-
-	node.Handle("add", func(msg maelstrom.Message) error {
-		var body struct{ Delta int64 }
-		if err := json.Unmarshal(msg.Body, &body); err != nil {
-			return err
-		}
-		key := rand.Text()
-		deposit := &moveMoney{From: "cash", To: "counter", Amount: money{body.Delta, "KRW"}}
-		commitWithRetries(l, key, deposit)
-		// The harness never loses a response to a client, so act as a client that lost one.
-		commitWithRetries(l, key, deposit)
-		return node.Reply(msg, map[string]any{"type": "add_ok"})
-	})
-
-	node.Handle("read", func(msg maelstrom.Message) error {
-		// Reads of seq-kv may be stale, but a node that creates a slot has seen all earlier ones.
-		// This request is rejected, so it takes a slot without changing an account.
-		commitWithRetries(l, rand.Text(), openCounter)
-		l.mu.Lock()
-		balance := l.accounts["counter"].Posted.Amount
-		l.mu.Unlock()
-		return node.Reply(msg, map[string]any{"type": "read_ok", "value": balance})
-	})
-
-	if err := node.Run(); err != nil {
-		log.Fatal(err)
+func (a adapter) add(msg maelstrom.Message) error {
+	var body struct{ Delta int64 }
+	if err := json.Unmarshal(msg.Body, &body); err != nil {
+		return err
 	}
-	os.Exit(0)
+	a.commit(rand.Text(), &moveMoney{From: "cash", To: "counter", Amount: money{body.Delta, "KRW"}})
+	return a.harness.Reply(msg, map[string]any{"type": "add_ok"})
+}
+
+// open creates the bank's accounts. All nodes use the same keys, so each is funded only once.
+func (a adapter) open(msg maelstrom.Message) error {
+	var body struct{ Accounts map[string]int64 }
+	if err := json.Unmarshal(msg.Body, &body); err != nil {
+		return err
+	}
+	for id, amount := range body.Accounts {
+		a.commit("open-"+id, &openAccount{ID: id, Currency: "KRW", Kind: "liability"})
+		a.commit("fund-"+id, &moveMoney{From: "cash", To: id, Amount: money{amount, "KRW"}})
+	}
+	return a.harness.Reply(msg, map[string]any{"type": "open_ok"})
+}
+
+// transfer uses the request's ID as the idempotency key, because the bank repeats some requests.
+func (a adapter) transfer(msg maelstrom.Message) error {
+	var body struct {
+		ID, From, To string
+		Amount       int64
+	}
+	if err := json.Unmarshal(msg.Body, &body); err != nil {
+		return err
+	}
+	cmd := &moveMoney{From: body.From, To: body.To, Amount: money{body.Amount, "KRW"}}
+	rec := a.commit(body.ID, cmd)
+	if rec.Rejection != nil {
+		return maelstrom.NewRPCError(maelstrom.PreconditionFailed, rec.Rejection.Detail)
+	}
+	return a.harness.Reply(msg, map[string]any{"type": "transfer_ok"})
+}
+
+// read replies with the bank's balances, or with the counter if no bank was opened.
+func (a adapter) read(msg maelstrom.Message) error {
+	// Reads of seq-kv may be stale, but a node that creates a slot has seen all earlier ones.
+	// This request is rejected, so it takes a slot without changing an account.
+	a.commit(rand.Text(), &openAccount{ID: "cash", Currency: "KRW", Kind: "asset"})
+	a.ledger.mu.Lock()
+	accounts := maps.Clone(a.ledger.accounts)
+	a.ledger.mu.Unlock()
+
+	balances := map[string]any{}
+	for id, account := range accounts {
+		if id != "cash" && id != "counter" {
+			balances[id] = map[string]int64{"posted": account.Posted.Amount, "held": 0}
+		}
+	}
+	if len(balances) > 0 {
+		return a.harness.Reply(msg, map[string]any{"type": "read_ok", "balances": balances})
+	}
+	sum := accounts["counter"].Posted.Amount
+	return a.harness.Reply(msg, map[string]any{"type": "read_ok", "value": sum})
 }

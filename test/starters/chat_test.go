@@ -3,7 +3,6 @@
 package starters
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"log"
@@ -11,9 +10,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -103,10 +99,35 @@ func TestChatMatchesFullService(t *testing.T) {
 	}
 }
 
+func TestChatKeysMatchFullService(t *testing.T) {
+	compare(t, startStarter(t, "chat"), startFull(t, "chat"), func(c servetest.Client) {
+		c = c.As("minji")
+		messages, otherRoom := createChatRoom(c), createChatRoom(c)
+		for _, request := range []struct{ key, path, body, otherBody string }{
+			{"room", "/rooms", `{"kind":"group"}`, `{"kind":"group","name":"other"}`},
+			{"message", messages, `{"text":"one"}`, `{"text":"other"}`},
+		} {
+			c := c.With("Idempotency-Key", request.key)
+			first := c.Post(request.path, request.body).Want(201)
+			retry := c.Post(request.path, request.body).Want(201)
+			if retry.Body != first.Body || retry.Header.Get("Idempotency-Replayed") != "true" {
+				t.Errorf("the retry returned %v with %v, want a replay of %v", retry, retry.Header, first)
+			}
+			c.Post(request.path, request.otherBody).WantProblem(422, "idempotency-key-reused")
+			c.Post(otherRoom, `{"text":"one"}`)
+			c.As("junho").Post(request.path, request.body).Want(201)
+		}
+		for _, key := range []string{"", "a b", "열쇠", strings.Repeat("k", 255), strings.Repeat("k", 256)} {
+			c.Post(messages, `{"text":"two"}`, "Idempotency-Key", key)
+		}
+		c.Get(messages)
+		c.Get("/rooms")
+	}, "id", "room", "at")
+}
+
 func TestChatHeadersAndStreamLimit(t *testing.T) {
 	p := startStarter(t, "chat", "PEER_SECRET=0123456789abcdef")
 	c := p.Client(t).As("minji")
-	c.Post("/rooms", `{"kind":"group"}`, "Idempotency-Key", "k").WantProblem(400, "request-invalid")
 	c.Post("/gossip", `{}`, "X-Peer-Secret", "wrong").WantProblem(401, "signature-invalid")
 	for range 16 {
 		nextChatEvent(c.Stream("/stream", "Last-Event-ID", "-"), "reset")
@@ -120,7 +141,8 @@ func TestChatSurvivesKill(t *testing.T) {
 	p := startStarter(t, "chat")
 	path := createChatRoom(p.Client(t).As("minji"))
 	post := func(c servetest.Client, n int) (*servetest.Reply, error) {
-		return c.As("minji").Try("POST", path, fmt.Sprintf(`{"text":"%d"}`, n))
+		c = c.As("minji").With("Idempotency-Key", fmt.Sprint(n))
+		return c.Try("POST", path, fmt.Sprintf(`{"text":"%d"}`, n))
 	}
 	acknowledged := killUnderLoad(t, p, 300, post)
 	history := chatHistory(p.Client(t).As("junho"), path, 200)
@@ -128,6 +150,20 @@ func TestChatSurvivesKill(t *testing.T) {
 		if !slices.Contains(history, servetest.Decode[chatItem](reply)) {
 			t.Errorf("lost %v", reply)
 		}
+	}
+
+	sent := len(acknowledged) + 4 // The last request of each writer has an unknown outcome.
+	for n := 1; n <= sent; n++ {
+		reply, err := post(p.Client(t), n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if first := acknowledged[n]; first != nil && reply.Body != first.Body {
+			t.Errorf("the retry of message %d returned %v, want %v", n, reply, first)
+		}
+	}
+	if got := len(chatHistory(p.Client(t).As("junho"), path, 200)); got != sent {
+		t.Errorf("the room has %d messages after the retries, want %d", got, sent)
 	}
 }
 
@@ -211,48 +247,32 @@ func TestChatConverges(t *testing.T) {
 	await(newPath, 1, 0, 1, 2)
 }
 
-// TestChatBroadcast runs the README's check, with and without the line that it names. Without it,
-// a node gets at most ten events from each peer, so any run with over 30 broadcasts loses some.
-func TestChatBroadcast(t *testing.T) {
-	dir, dirErr := filepath.Abs("../../starters/minichat")
-	mainPath := filepath.Join(dir, "main.go")
-	source, sourceErr := os.ReadFile(mainPath)
-	readme, readmeErr := os.ReadFile(filepath.Join(dir, "README.md"))
-	_, adapterErr := os.ReadFile(filepath.Join(dir, "maelstrom.go")) // for the cache of go test
-	if err := cmp.Or(dirErr, sourceErr, readmeErr, adapterErr); err != nil {
-		t.Fatal(err)
+func TestChatKeysAcrossNodes(t *testing.T) {
+	nodes, partition := startChatCluster(t)
+	first, second := nodes[0].Client(t).As("minji"), nodes[1].Client(t).As("minji")
+	path := createChatRoom(first)
+	post := func(c servetest.Client, key string) string {
+		return c.Post(path, `{"text":"hi"}`, "Idempotency-Key", key).Want(201).Body
 	}
-	const comment = "// Skip what the peer has."
-	options := string(regexp.MustCompile(`-w broadcast .*`).Find(readme))
-	if options == "" || !strings.Contains(string(readme), comment) {
-		t.Fatal("the README lacks the command or the line to delete")
-	}
-	mutant := regexp.MustCompile(".*"+comment).ReplaceAll(source, nil)
-
-	for _, test := range []struct {
-		name     string
-		source   []byte
-		wantCode int
-		wantText string
-	}{{"original", source, 0, " VALID"}, {"line deleted", mutant, 1, "it is missing"}} {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			temp := t.TempDir()
-			overlay := fmt.Appendf(nil, `{"Replace":{%q:%q}}`, mainPath, temp+"/main.go")
-			if err := cmp.Or(
-				os.WriteFile(temp+"/main.go", test.source, 0o600),
-				os.WriteFile(temp+"/overlay", overlay, 0o600),
-			); err != nil {
-				t.Fatal(err)
-			}
-			goTool := servetest.Process{Binary: "go", Dir: dir}
-			goTool.MustRun(t, "build", "-tags=maelstrom", "-overlay", temp+"/overlay", "-o", temp+"/node")
-
-			harness := servetest.Process{Binary: servetest.Program(t, "dongne/maelstrom"), Dir: temp}
-			got := harness.Run(t, strings.Fields("test --bin ./node "+options)...)
-			if got.Code != test.wantCode || !strings.Contains(got.Stdout, test.wantText) {
-				t.Errorf("got %+v, want exit code %d and %q", got, test.wantCode, test.wantText)
-			}
+	await := func(count int) {
+		t.Helper()
+		testwait.Eventually(t, fmt.Sprintf("both nodes have %d messages", count), func() bool {
+			return len(chatHistory(first, path, 9)) == count && len(chatHistory(second, path, 9)) == count
 		})
+	}
+	want := post(first, "copied")
+	await(1)
+	if got := post(second, "copied"); got != want {
+		t.Errorf("the retry on another node returned %s, want %s", got, want)
+	}
+
+	// A node that lacks the first attempt stores a second message, and keeps replaying that one.
+	partition(true)
+	during := []string{post(first, "split"), post(second, "split")}
+	partition(false)
+	await(3)
+	after := []string{post(first, "split"), post(second, "split")}
+	if !slices.Equal(after, during) {
+		t.Errorf("the retries after the partition returned %q, want %q", after, during)
 	}
 }

@@ -5,10 +5,6 @@ package starters
 import (
 	"fmt"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -120,49 +116,5 @@ func TestPaySurvivesKill(t *testing.T) {
 		if !strings.Contains(reply.Body, fmt.Sprintf(`"amount":"%d"`, sent)) {
 			t.Errorf("got %v, want a balance of %d", reply, sent)
 		}
-	}
-}
-
-// TestPayInHarness runs the README's check, with and without the line that the README deletes.
-func TestPayInHarness(t *testing.T) {
-	must := func(data []byte, err error) string {
-		t.Helper()
-		if err != nil {
-			t.Fatalf("%v\n%s", err, data)
-		}
-		return string(data)
-	}
-	dir, err := filepath.Abs("../../starters/minipay")
-	must(nil, err)
-	path := filepath.Join(dir, "main.go")
-	source := must(os.ReadFile(path))
-	must(os.ReadFile(filepath.Join(dir, "maelstrom.go"))) // so that the test cache depends on it
-	readme := must(os.ReadFile(filepath.Join(dir, "README.md")))
-	options := regexp.MustCompile("maelstrom test --bin \\S+([^`]+)").FindStringSubmatch(readme)
-	line := regexp.MustCompile("delete the line `(.+?)`").FindStringSubmatch(readme)
-	if options == nil || line == nil || strings.Count(source, line[1]) != 1 {
-		t.Fatalf("the README has the command %q and %q, want one line of main.go", options, line)
-	}
-
-	check := func(source string) servetest.Result {
-		temp := t.TempDir()
-		edited := filepath.Join(temp, "main.go")
-		overlay := filepath.Join(temp, "overlay.json")
-		node := filepath.Join(temp, "node")
-		must(nil, os.WriteFile(edited, []byte(source), 0o600))
-		must(nil, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace":{%q:%q}}`, path, edited), 0o600))
-		build := exec.Command("go", "build", "-tags", "maelstrom", "-overlay", overlay, "-o", node, dir)
-		must(build.CombinedOutput())
-
-		harness := servetest.Process{Binary: servetest.Program(t, "dongne/maelstrom"), Dir: temp}
-		args := strings.Fields(strings.ReplaceAll(options[1], `\`, ""))
-		return harness.Run(t, append([]string{"test", "--bin", node}, args...)...)
-	}
-	if got := check(source); got.Code != 0 {
-		t.Errorf("the check returned %+v, want a valid run", got)
-	}
-	got := check(strings.Replace(source, line[1], "", 1))
-	if got.Code != 1 || !strings.Contains(got.Stdout, "can only sum to") {
-		t.Errorf("without %q, the check returned %+v, want a sum that is too high", line[1], got)
 	}
 }

@@ -140,18 +140,17 @@ func TestTutorialHasTheStartersChecks(t *testing.T) {
 		}
 		return regexp.MustCompile(` \\\n *`).ReplaceAllString(string(text), " ") // joins continued lines
 	}
-	pattern := regexp.MustCompile(`\./(starters/\w+)\n.* (-w .*\n)(?s:.*?)diff\n-(.*\n)`)
+	pattern := regexp.MustCompile(`\./(starters/\w+)\n.* (-w .*\n)(?s:.*?)(diff\n(?:[-+ ].*\n)+)`)
 	checks := pattern.FindAllStringSubmatch(read("maelstrom/README.md"), -1)
 	if len(checks) != 2 {
 		t.Fatalf("the tutorial checks %d starters, want 2", len(checks))
 	}
 	for _, check := range checks {
-		dir, options, deleted := check[1], check[2], check[3]
-		if !strings.Contains(read(dir+"/README.md"), options) {
-			t.Errorf("%s/README.md lacks the tutorial's options %q", dir, options)
-		}
-		if strings.Count(read(dir+"/main.go"), deleted) != 1 {
-			t.Errorf("%s/main.go must have the tutorial's line %q exactly once", dir, deleted)
+		readme := check[1] + "/README.md"
+		for _, want := range check[2:] { // the options and the diff
+			if !strings.Contains(read(readme), want) {
+				t.Errorf("%s lacks the tutorial's %q", readme, want)
+			}
 		}
 	}
 }
