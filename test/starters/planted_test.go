@@ -1,0 +1,177 @@
+//go:build system
+
+package starters
+
+import (
+	"strings"
+	"testing"
+)
+
+// A plantedBug is a change to a starter's main.go that the starter's own tests must catch.
+type plantedBug struct {
+	name     string
+	old, new string
+	test     string // the test in main_test.go that fails
+	check    int    // if 1 or 2, that check of the README must fail too
+}
+
+var chatBugs = []plantedBug{{
+	name: "no retry after an error",
+	old:  "time.Sleep(time.Second)",
+	new:  "return",
+	test: "TestFollow",
+}, {
+	name: "error path keeps the lock",
+	old:  "if err == nil {\n\t\t\tn.mu.Lock()",
+	new:  "n.mu.Lock()\nif err == nil {",
+	test: "TestFollow",
+}, {
+	name:  "no duplicate filter",
+	old:   "return e.Number <= n.have[e.Origin]",
+	new:   "return false",
+	test:  "TestGossip",
+	check: 1,
+}, {
+	name: "position off by one",
+	old:  "max(peerHas[origin], 0)",
+	new:  "max(peerHas[origin]+1, 0)",
+	test: "TestGossip",
+}, {
+	name: "newest batch sent first",
+	old:  "unseen[:min(limit, len(unseen))]",
+	new:  "unseen[max(len(unseen)-limit, 0):]",
+	test: "TestGossip",
+}, {
+	name: "origin reused",
+	old:  "rand.Text()[:12]",
+	new:  "rand.Text()[:0]",
+	test: "TestRestart",
+}, {
+	name:  "no causal order",
+	old:   "slices.Sort(found)",
+	test:  "TestGossip",
+	check: 1,
+}, {
+	name: "only own events served",
+	old:  "for origin := range n.positions {",
+	new:  "for _, origin := range []string{n.origin} {",
+	test: "TestGossip",
+}, {
+	name:  "journal not written",
+	old:   "n.journal.append(events)",
+	new:   "error(nil)",
+	test:  "TestRestart",
+	check: 2,
+}, {
+	name: "remote events wake no stream",
+	old:  "close(n.changed)",
+	new:  "if events[0].Origin != n.origin { return }\nclose(n.changed)",
+	test: "TestFollow",
+}, {
+	name: "history in arrival order",
+	old:  "i, _ := slices.BinarySearchFunc(n.messages[m.Room], m.ID, compareID)",
+	new:  "i := len(n.messages[m.Room])",
+	test: "TestGossip",
+}, {
+	name: "clock not raised",
+	old:  "max(time.Now().UnixMicro(), n.clock+1)",
+	new:  "time.Now().UnixMicro()",
+	test: "TestClockExceedsStoredEvents",
+}, {
+	name:  "stream drops remote messages",
+	old:   "if e.Message != nil && a.checkMember",
+	new:   "if e.Message != nil && e.Origin == a.origin && a.checkMember",
+	test:  "TestFollow",
+	check: 1,
+}}
+
+var payBugs = []plantedBug{{
+	name: "compare-and-swap result ignored",
+	old:  "if created {",
+	new:  "if _ = created; true {",
+	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name: "store error reported as success",
+	old:  "l.log.create(rec.Slot, rec)",
+	new:  "l.log.create(rec.Slot, rec)\nif err != nil { return rec, false, nil }",
+	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name: "record applied after a store error",
+	old:  "l.log.create(rec.Slot, rec)",
+	new:  "l.log.create(rec.Slot, rec)\nif err != nil { l.apply(rec) }",
+	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name:  "keys of other writers forgotten",
+	old:   "l.apply(rec)\n\t}",
+	new:   "l.apply(rec)\ndelete(l.outcomes, rec.ID)\n}",
+	test:  "TestTwoLedgersActLikeOneMap",
+	check: 2,
+}, {
+	name: "key not checked again after catchUp",
+	old:  "for {\n\t\tearlier := l.outcomes[id]",
+	new:  "earlier := l.outcomes[id]\nfor {",
+	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name:  "overdraft allowed",
+	old:   "case balance < 0:",
+	new:   "case false:",
+	test:  "TestAPI",
+	check: 2,
+}, {
+	name:  "payer's leg dropped",
+	old:   "range t.Legs {",
+	new:   "range t.Legs[1:] {",
+	test:  "TestAPI",
+	check: 2,
+}, {
+	name: "slot skipped after a read error",
+	old:  "l.log.read(l.nextSlot)",
+	new:  "l.log.read(l.nextSlot)\nif err != nil { l.nextSlot++ }",
+	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name: "no lock in commit",
+	old:  "l.mu.Lock()\n\tdefer l.mu.Unlock()\n\tfor {",
+	new:  "for {",
+	test: "TestConcurrentSpending",
+}, {
+	name: "stale decision reused",
+	old:  "rec = cmd.decide(l, id.User)",
+	new:  "rec = cmp.Or(rec, cmd.decide(l, id.User))",
+	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name: "fingerprint not compared",
+	old:  "earlier.Fingerprint != fingerprint",
+	new:  "false",
+	test: "TestAPI",
+}, {
+	name: "account skips catchUp",
+	old:  "l.catchUp(); err != nil {\n\t\treturn account{}",
+	new:  "error(nil); err != nil {\nreturn account{}",
+	test: "TestConcurrentSpending",
+}}
+
+func TestPlantedBugsAreCaught(t *testing.T) {
+	for service, bugs := range map[string][]plantedBug{"chat": chatBugs, "pay": payBugs} {
+		copyWithEdits(t, service).MustRun(t, "test", "-trimpath") // A copy without a bug passes.
+		for _, bug := range bugs {
+			t.Run(service+"/"+bug.name, func(t *testing.T) {
+				t.Parallel()
+				edit := sourceEdit{bug.old, bug.new}
+				goTool := copyWithEdits(t, service, edit)
+				got := goTool.Run(t, "test", "-trimpath", "-vet=off", "-timeout=1m", "-v", "-run", bug.test)
+				ran := strings.Contains(got.Stdout, "=== RUN")
+				if got.Code == 0 || !ran || strings.Contains(got.Stdout, "test timed out") {
+					t.Errorf("got %+v, want %s to run and fail", got, bug.test)
+				}
+				if bug.check == 0 {
+					return
+				}
+				options := documentedChecks(t, service)[bug.check-1]
+				got = runHarness(t, buildNode(t, service, edit), options)
+				if got.Code != 1 {
+					t.Errorf("got %+v, want check %d to be INVALID", got, bug.check)
+				}
+			})
+		}
+	}
+}
