@@ -47,6 +47,7 @@ func TestAPI(t *testing.T) {
 		{"GET " + messages + "?limit=1", "junho", "", 200, `"two".*"next"`},
 		{"GET " + messages + "?after=x", "junho", "", 400, "query-invalid"},
 		{"GET " + messages, "sujin", "", 403, "not-a-member"},
+		{"GET " + messages, "Minji", "", 403, "not-a-member"},
 		{"GET /rooms/x/messages", "minji", "", 404, "room-unknown"},
 		{"POST /gossip", "minji", `{}`, 401, "signature-invalid"},
 	} {
@@ -221,6 +222,35 @@ func TestFollow(t *testing.T) {
 			t.Errorf("the stream delivered %q, want the peer's message once", stream.Body)
 		}
 	})
+}
+
+func TestStreamLimit(t *testing.T) {
+	a := open(t, t.TempDir())
+	a.running = canceled() // Each stream ends immediately.
+	a.countStreams("minji", maxStreamsPerUser)
+	for _, want := range []int{429, 200} {
+		got := httptest.NewRecorder()
+		send(a, got, "GET /stream", "minji", "")
+		if got.Code != want {
+			t.Errorf("GET /stream = %d, want %d", got.Code, want)
+		}
+		a.countStreams("minji", -1)
+	}
+}
+
+func TestPullsTheLargestBatch(t *testing.T) {
+	a := open(t, t.TempDir())
+	a.peerSecret = "0123456789abcdef"
+	longest := &message{Text: strings.Repeat("a", maxTextBytes)}
+	for i := range maxGossipEvents {
+		a.apply([]event{{Origin: "n2", Number: i + 1, Message: longest}})
+	}
+	server := httptest.NewServer(newMux(discard, a.routes()))
+	defer server.Close()
+	got, err := a.pullFrom(server.URL+"/gossip")(t.Context(), vector{})
+	if len(got) != maxGossipEvents {
+		t.Errorf("the pull returned %d events and %v, want %d", len(got), err, maxGossipEvents)
+	}
 }
 
 func TestClockExceedsStoredEvents(t *testing.T) {

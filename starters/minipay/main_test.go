@@ -66,6 +66,26 @@ func TestAPI(t *testing.T) {
 	})
 }
 
+func TestAccountRules(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	long := strings.Repeat("a", 64)
+	s.check(t, []step{
+		{"minji", "c", "/accounts", `{"id":"shop","currency":"KRW"}`, 409, "account-exists"},
+		{"minji", "d", "/accounts", `{"id":"acct_bo:KRW","currency":"KRW"}`, 400, "request-invalid"},
+		{"minji", "e", "/accounts", `{"id":"dollars","currency":"USD"}`, 201, ""},
+		{"minji", "f", "/transfers", pay(wallet, "dollars", 1), 400, "currency-mismatch"},
+		{"admin", "c", "/accounts", `{"id":"bank","currency":"KRW","kind":"asset"}`, 201, ""},
+		{"admin", "d", "/transfers", pay(wallet, "bank", 1), 409, "insufficient-funds"},
+		{"minji", "g", "/accounts", `{"id":"` + long + `","currency":"KRW"}`, 201, ""},
+		{"minji", "h", "/transfers", pay(wallet, long, 1), 201, ""},
+		{"minji", "h", "/transfers", pay(wallet, long, 2), 422, "idempotency-key-reused"},
+		{"minji", "H", "/transfers", pay(wallet, long, 2), 201, ""},
+		{"minji", "", "/accounts/" + wallet + "/entries?limit=1&cursor=1", "", 200, `"next":"2"`},
+	})
+}
+
 func TestRestartWithAnotherAdmin(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t, "admin")
@@ -104,6 +124,9 @@ func TestDataDirectory(t *testing.T) {
 	_, withoutFirst, _ := strings.Cut(string(data), "\n")
 	write(withoutFirst)
 	checkStartFails(t, "slot 0 holds record 1")
+
+	write(string(data) + withoutFirst)
+	checkStartFails(t, "slot 5 holds record 1")
 
 	write(string(data[:len(data)-5])) // The deposit is torn, so it never happened.
 	s = start(t, "admin")
