@@ -58,7 +58,7 @@ func TestStandaloneFromStarter(t *testing.T) {
 	wantText(t, readFile(t, "Dockerfile"), "EXPOSE 8082\n", "VOLUME /data\n", "behind a proxy")
 	wantText(t, readFile(t, ".gitignore"), "/data/\n")
 	wantText(t, readFile(t, "README.md"), "127.0.0.1:8082:8082 -v talk-data:/data",
-		"-e USER_HEADER=X-Auth-Request-User app", "# talk\n\nRead [the code](main.go).\n",
+		"-e USER_HEADER=X-Auth-Request-User talk", "# talk\n\nRead [the code](main.go).\n",
 		"Start maelstrom test.\n\n## The full service\n\nChat has more.\n\n## Deploy\n")
 }
 

@@ -31,9 +31,9 @@ ENTRYPOINT ["/service"]
 `
 
 const starterDeploySection = "\n## Deploy\n\n```" + `
-docker build -t app .
+docker build -t %[5]s .
 docker run -p 127.0.0.1:%[1]s:%[1]s -v %[2]s-data:/data --stop-timeout 20 \
-  --restart unless-stopped %[4]sapp
+  --restart unless-stopped -e %[4]s %[5]s
 ` + "```" + `
 
 **Run the image only behind a proxy**, because it listens on all of the container's addresses.
@@ -65,14 +65,14 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 	}
 	port = string(match[1])
 
-	setting := "-e USER_HEADER=X-Auth-Request-User "
+	setting := "USER_HEADER=X-Auth-Request-User"
 	warning := "Any client that reaches it directly can act as any user. The proxy must authenticate\n" +
 		"each request, overwrite `X-Auth-Request-User`, and remove `X-User`."
 	if service == "auth" {
-		setting = ""
+		setting = "ADMIN_PASSWORD"
 		warning = "The proxy must provide HTTPS, or passwords and tokens are sent unencrypted."
 	}
-	deploy := fmt.Sprintf(starterDeploySection, port, name, warning, setting)
+	deploy := fmt.Sprintf(starterDeploySection, port, name, warning, setting, imageName(name))
 	files.put("README.md", string(files["README.md"].data)+deploy)
 	files.put("Dockerfile", fmt.Sprintf(starterDockerfile, standaloneGo, port))
 	files.put(".gitignore", string(files[".gitignore"].data)+"/bin/\n/data/\n/store/\n")

@@ -46,6 +46,11 @@ var (
 	nonNameChars = regexp.MustCompile(`[^a-z0-9]+`)
 )
 
+// imageName returns a form of name that Docker accepts for an image.
+func imageName(name string) string {
+	return strings.Trim(nonNameChars.ReplaceAllString(strings.ToLower(name), "-"), "-")
+}
+
 // addGeneratedFiles adds the files in generatedFiles to the copy, and adapts the files that refer
 // to the checkout's contents or version.
 func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
@@ -55,10 +60,10 @@ func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 	if err != nil {
 		return err
 	}
-	name := strings.ToLower(path.Base(validVersionSuffix.ReplaceAllString(p.Module, "")))
+	name := path.Base(validVersionSuffix.ReplaceAllString(p.Module, ""))
 	data := templateData{
 		plan:         p,
-		Name:         strings.Trim(nonNameChars.ReplaceAllString(name, "-"), "-"),
+		Name:         imageName(name),
 		First:        p.Services[0],
 		GoVersion:    "1",
 		HasStore:     files.hasStore(),
