@@ -21,7 +21,7 @@ install_for() {
 		install_with_apt etcd-server postgresql-15
 		;;
 	system | seeds)
-		install_with_apt etcd-server postgresql-15 pgbouncer nginx caddy curl jq zsh
+		install_with_apt etcd-server postgresql-15 pgbouncer nginx caddy curl jq perl zsh
 		install_dynalite
 		fetch_history
 		if $long || [ "$1" = seeds ]; then

@@ -60,7 +60,8 @@ func readMiniauthLine(line string, hashes map[string]string) error {
 	}
 	login, _ := realm.NormalizeLogin(u.Login)
 	if login != u.Login || realm.ValidUser(login) != nil || strings.HasPrefix(login, "dongne-") {
-		return fmt.Errorf("%q cannot be a user ID; remove its lines from a copy of the file", u.Login)
+		return fmt.Errorf("%q cannot be a user ID, because it is invalid or starts with dongne-; "+
+			"remove its lines from a copy of the file", u.Login)
 	}
 	hashes[login], err = password.FromMiniauth(u.Rounds, u.Salt, u.Hash)
 	return err

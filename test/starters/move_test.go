@@ -87,6 +87,23 @@ func TestMove(t *testing.T) {
 			t.Errorf("the script succeeded without %s's journal", service)
 		}
 	}
+
+	wantFailure := func(reason string) {
+		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "data/full")))
+		got := (&servetest.Process{Binary: "bash", Dir: dir}).Run(t, "-c", script)
+		if got.Code == 0 || !strings.Contains(got.Stderr, reason) {
+			t.Errorf("the script = %+v, want a failure with %q", got, reason)
+		}
+	}
+	journal := filepath.Join(dir, "data/minipay/journal")
+	data, err := os.ReadFile(journal)
+	testcheck.NoError(t, err)
+	damaged := strings.ReplaceAll(string(data), `"amount":"2"`, `"amount":"3"`)
+	testcheck.NoError(t, os.WriteFile(journal, []byte(damaged), 0o600))
+	wantFailure("wrong checksum in record 8")
+	running := &servetest.Process{Binary: servetest.Program(t, "dongne/starters/miniauth"), Dir: dir}
+	running.Start(t)
+	wantFailure("Stop the auth starter")
 }
 
 // readMovePage returns the page's last code block as startCommand, and the others as script.
