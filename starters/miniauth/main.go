@@ -551,6 +551,12 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
+	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
+		go func() {
+			io.Copy(io.Discard, os.Stdin) // This returns when the gateway stops or is killed.
+			stop()
+		}()
+	}
 	if err := run(ctx, os.Getenv, slog.New(slog.NewJSONHandler(os.Stdout, nil))); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
