@@ -41,7 +41,7 @@ var specs embed.FS
 //go:embed examples/minimal/README.md examples/minimal/Dockerfile examples/minimal/.gitignore
 //go:embed examples/minimal/.github/workflows/ci.yml
 //go:embed starters/*/main.go starters/*/main_test.go starters/*/openapi.yaml starters/*/README.md
-//go:embed starters/*/maelstrom.go
+//go:embed starters/*/maelstrom.go starters/minigateway/demo.go starters/minigateway/index.html
 var standalone embed.FS
 
 var vars = []serve.Var{

@@ -91,12 +91,11 @@ func gatewayOperations(t *testing.T) (ids []string) {
 // TestSpecsAreValid also checks that the examples in each spec match their schemas.
 func TestSpecsAreValid(t *testing.T) {
 	files, _ := fs.Glob(os.DirFS(root), "examples/*/openapi.yaml") // the pattern is valid
-	starters, _ := fs.Glob(os.DirFS(root), "starters/*/openapi.yaml")
-	files = append(files, starters...)
 	files = append(files, "openapi.yaml", "internal/project/testdata/example/openapi.yaml")
 	for _, name := range serviceNames(t) {
 		files = append(files, name+"/openapi.yaml")
 	}
+	files = append(files, starterSpecs()...)
 	for _, file := range files {
 		data, err := os.ReadFile("../../" + file)
 		if err != nil {

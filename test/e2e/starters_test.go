@@ -18,9 +18,30 @@ const starterPassword = "sunny day in seoul"
 
 func TestStarterSpecsLint(t *testing.T) {
 	redocly := filepath.Join(installNode(t, "contracts"), "node_modules/.bin/redocly")
-	specs, err := filepath.Glob(root + "/starters/*/openapi.yaml")
-	testcheck.NoError(t, err)
-	runIn(t, ".", redoclyOffline, redocly, append([]string{"lint", "--format=summary"}, specs...)...)
+	arguments := append([]string{"lint", "--format=summary"}, starterSpecs()...)
+	runIn(t, root, redoclyOffline, redocly, arguments...)
+}
+
+// starterSpecs omits the gateway's spec, whose references resolve only at its URL or in a copy.
+func starterSpecs() (files []string) {
+	for name := range strings.FieldsSeq("auth chat geo logs pay search") {
+		files = append(files, "starters/mini"+name+"/openapi.yaml")
+	}
+	return files
+}
+
+func TestMinigatewaySpecGivesAWorkingClient(t *testing.T) {
+	tools, url := installNode(t, "contracts"), startMinigateway(t).URL()
+	run := func(tool string, args ...string) {
+		runIn(t, tools, redoclyOffline, filepath.Join(tools, "node_modules/.bin", tool), args...)
+	}
+	run("redocly", "lint", "--format=summary", url+"/openapi.yaml")
+	run("openapi-typescript", url+"/openapi.yaml", "-o", "starters/api.d.ts")
+	run("tsc", "--strict", "--module", "nodenext", "--skipLibCheck", "starters/client.mts")
+	got := runIn(t, tools, nil, "node", "starters/client.mjs", url)
+	if want := "hello 0 0 no-dataset scope-missing\n"; got != want {
+		t.Errorf("the client printed %q, want %q", got, want)
+	}
 }
 
 // starterPage is a small app. Its placeholder is for the README's lines that open a stream.

@@ -1,0 +1,462 @@
+// Command minigateway starts the services, and serves them at one URL, each under /NAME/.
+//
+// A service trusts the header X-User, and listens only on loopback. The invariant is that the
+// gateway never forwards a client's X-User. It asks the auth service about every token instead:
+//
+//	client   to gateway  GET /chat/rooms          Authorization: Bearer T, X-User: admin
+//	gateway  to auth     GET /authz/auth-request  Authorization: Bearer T (auth names anna)
+//	gateway  to chat     GET /rooms               X-User: anna
+//
+// The services are child processes. If one exits, everything stops. Each one exits when its
+// standard input is closed, which the operating system does even if the gateway is killed.
+//
+// Start reading at routes, and continue with withUser and forward.
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"debug/buildinfo"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/netip"
+	"net/url"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// services lists each service with its public routes. Its spec is public too, and all its other
+// routes need a login.
+var services = map[string][]string{
+	"auth":   {"POST /signup", "POST /login", "POST /oauth2/token", "GET /.well-known/jwks.json"},
+	"chat":   {},
+	"geo":    {},
+	"logs":   {},
+	"pay":    {},
+	"search": {},
+}
+
+// throttled lists the paths that hash a password, which is slow on purpose.
+var throttled = []string{"/auth/signup", "/auth/login", "/auth/password"}
+
+// ambiguousPath matches an encoded slash, backslash, escape or dot segment. A service might decode
+// one into a path other than the one that the gateway has checked.
+var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2}(/|;|$)`)
+
+const usage = `The flag -demo adds a page with play money, for this machine only.
+The settings are environment variables, with these defaults:
+  HOST, PORT      the address to listen on (127.0.0.1, ` + defaultPort + `)
+  DATA_DIR        the parent of the services' data directories (` + defaultDir + `)
+  ADMIN           the administrator's login, which no one can sign up with (admin)
+  ADMIN_PASSWORD  creates the administrator with this password, unless they exist`
+
+const (
+	defaultPort     = "8080"
+	defaultDir      = "data/minigateway"
+	maxAttempts     = 30 // throttled requests per address in each attemptWindow
+	attemptWindow   = time.Minute
+	recheckInterval = 3 * time.Second // for the token of an open stream
+)
+
+// sourcePrefix, followed by a service's name, is that service's directory in the module.
+const sourcePrefix = "./starters/mini"
+
+//go:embed openapi.yaml
+var openapi []byte
+
+type gateway struct {
+	dataDir string
+	admin   string
+	isDemo  bool
+	out     io.Writer // receives the logs of the gateway and the services
+	log     *slog.Logger
+	client  *http.Client
+
+	addrs   map[string]string // by service; complete before the first request
+	running context.Context   // canceled by a signal, or by stop
+	stop    context.CancelCauseFunc
+
+	mu        sync.Mutex           // guards the fields below
+	attempts  map[netip.Prefix]int // by client, until windowEnd
+	windowEnd time.Time
+}
+
+func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) *gateway {
+	transport := &http.Transport{
+		MaxIdleConnsPerHost:   100,
+		IdleConnTimeout:       30 * time.Second, // less than a service's, or a request could be lost
+		ExpectContinueTimeout: time.Minute,      // lets a service reject an upload before it is sent
+	}
+	g := &gateway{
+		dataDir: cmp.Or(getenv("DATA_DIR"), defaultDir),
+		admin:   cmp.Or(getenv("ADMIN"), "admin"),
+		out:     out,
+		log:     slog.New(slog.NewJSONHandler(out, nil)),
+		client:  &http.Client{Transport: transport, Timeout: 10 * time.Second},
+		addrs:   map[string]string{},
+	}
+	g.running, g.stop = context.WithCancelCause(ctx)
+	return g
+}
+
+func (g *gateway) routes() *http.ServeMux {
+	mux := http.NewServeMux()
+	for name, public := range services {
+		proxy := func(w http.ResponseWriter, r *http.Request, user string) {
+			g.forward(w, r, name, user)
+		}
+		anonymous := func(w http.ResponseWriter, r *http.Request) { proxy(w, r, "") }
+		prefix := "/" + name
+		mux.HandleFunc(prefix+"/", g.withUser(proxy))
+		mux.HandleFunc("GET "+prefix+"/openapi.yaml", anonymous)
+		for _, route := range public {
+			method, path, _ := strings.Cut(route, " ")
+			mux.HandleFunc(method+" "+prefix+path, anonymous)
+		}
+	}
+	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintln(w, `{"status":"ok"}`)
+	})
+	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
+		w.Write(openapi)
+	})
+	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", 302)) // "GET /{$}" overrides this.
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		g.reject(w, r, problem{404, "not-found", "no route matches; see /openapi.yaml"})
+	})
+	return mux
+}
+
+type userHandler func(w http.ResponseWriter, r *http.Request, user string)
+
+// withUser calls handle only if the request has a valid access token.
+func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		header, err := g.authenticate(r)
+		if err != nil {
+			w.Header()["Www-Authenticate"] = header["Www-Authenticate"]
+			g.reject(w, r, err)
+			return
+		}
+		handle(w, r, header.Get("X-Auth-Request-User"))
+	}
+}
+
+// authenticate sends only the request's token to auth, and returns the header of auth's response.
+// It caches nothing, so a logout takes effect immediately.
+func (g *gateway) authenticate(r *http.Request) (http.Header, error) {
+	token := http.Header{"Authorization": r.Header["Authorization"]}
+	return g.call(r.Context(), "auth", "GET /authz/auth-request", token, nil)
+}
+
+// call sends the gateway's own request to a service, and returns the response's header. If the
+// service rejects the request, the error is its problem.
+func (g *gateway) call(
+	ctx context.Context, service, route string, header http.Header, body io.Reader,
+) (http.Header, error) {
+	method, path, _ := strings.Cut(route, " ")
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+g.addrs[service]+path, body)
+	if err != nil {
+		return nil, err
+	}
+	request.Header = header
+	response, err := g.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode >= 300 {
+		p := problem{response.StatusCode, "internal", service + " rejected " + route}
+		json.NewDecoder(response.Body).Decode(&p) // Any other body leaves p as it is.
+		return response.Header, p
+	}
+	return response.Header, nil
+}
+
+// forward passes a request to a service, as the given user. The user is empty on a public route.
+func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user string) {
+	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
+		g.reject(w, r, problem{400, "path-invalid", "the path has an ambiguous escape, such as %2F"})
+		return
+	}
+	if slices.Contains(throttled, r.URL.Path) {
+		if wait := g.countAttempt(r.RemoteAddr); wait > 0 {
+			w.Header().Set("Retry-After", fmt.Sprint(int(wait.Seconds())+1))
+			g.reject(w, r, problem{429, "throttled", "too many attempts; try again in a minute"})
+			return
+		}
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	proxy := &httputil.ReverseProxy{
+		// Rewrite runs after the headers that Connection names are removed, so a client cannot
+		// remove X-User either. See the warning at httputil.ReverseProxy.Director.
+		Rewrite: func(request *httputil.ProxyRequest) {
+			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
+			request.Out.Header.Set("X-User", user)
+		},
+		ModifyResponse: func(response *http.Response) error {
+			if strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream") {
+				go g.watchStream(r, user, cancel)
+			}
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { g.reject(w, r, err) },
+		ErrorLog:     slog.NewLogLogger(g.log.Handler(), slog.LevelWarn),
+		Transport:    g.client.Transport,
+	}
+	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
+}
+
+// watchStream closes a stream when its token is no longer valid, or when the gateway stops.
+func (g *gateway) watchStream(r *http.Request, user string, closeStream func()) {
+	defer closeStream()
+	for {
+		select {
+		case <-time.After(recheckInterval):
+		case <-r.Context().Done():
+			return
+		case <-g.running.Done():
+			return
+		}
+		if _, err := g.authenticate(r); err != nil && user != "" {
+			return
+		}
+	}
+}
+
+// countAttempt returns how long a client must wait, or 0. It counts an IPv6 client by its /64,
+// because one machine can use all of those addresses.
+func (g *gateway) countAttempt(remoteAddr string) time.Duration {
+	remote, _ := netip.ParseAddrPort(remoteAddr) // The server sets it, so it is valid.
+	client, _ := remote.Addr().Prefix(min(remote.Addr().BitLen(), 64))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Now().After(g.windowEnd) {
+		g.attempts = map[netip.Prefix]int{}
+		g.windowEnd = time.Now().Add(attemptWindow)
+	}
+	g.attempts[client]++
+	if g.attempts[client] > maxAttempts {
+		return time.Until(g.windowEnd)
+	}
+	return 0
+}
+
+// A problem is an error for the client, in the format of RFC 9457.
+type problem struct {
+	Status int    `json:"status"`
+	Code   string `json:"code"`
+	Detail string `json:"detail"`
+}
+
+func (p problem) Error() string { return fmt.Sprintf("%d %s: %s", p.Status, p.Code, p.Detail) }
+
+// reject responds with an error, and logs it. The services log the requests that reach them.
+func (g *gateway) reject(w http.ResponseWriter, r *http.Request, err error) {
+	p := problem{502, "service-down", "a service did not respond; the outcome is unknown"}
+	errors.As(err, &p)
+	g.log.Info("request", "method", r.Method, "path", r.URL.Path, "status", p.Status, "error", err)
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(p.Status)
+	json.NewEncoder(w).Encode(p)
+}
+
+// Processes: building, starting and stopping.
+
+func main() {
+	isDemo := flag.Bool("demo", false, "")
+	flag.Usage = func() { fmt.Println(usage) }
+	flag.Parse()
+	if flag.NArg() > 0 {
+		fmt.Fprintf(os.Stderr, "unknown arguments %q (see -h)\n", flag.Args())
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
+	err := run(ctx, os.Getenv, *isDemo, os.Stdout)
+	if ctx.Err() == nil { // Ctrl-C also reaches the services, so their exit is then no failure.
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// run checks the settings, and runs the system until ctx is canceled. It returns why it stopped.
+func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Writer) error {
+	host := cmp.Or(getenv("HOST"), "127.0.0.1")
+	if isDemo && !isLocal(host) {
+		return fmt.Errorf("-demo gives money to anyone, so HOST must be loopback, not %q", host)
+	}
+	listener, err := net.Listen("tcp", net.JoinHostPort(host, cmp.Or(getenv("PORT"), defaultPort)))
+	if err != nil {
+		return fmt.Errorf("cannot use HOST and PORT: %w; stop any process on that port, or set PORT", err)
+	}
+	defer listener.Close()
+	g := newGateway(ctx, getenv, out)
+	g.isDemo = isDemo
+	if err := os.MkdirAll(g.dataDir, 0o700); err != nil {
+		return fmt.Errorf("DATA_DIR: %w", err)
+	}
+
+	binDir, notBuilt := findServices()
+	if notBuilt != nil {
+		g.log.Info("building the services")
+		binDir = filepath.Join(moduleRoot(), "bin", "services")
+		if err := buildServices(ctx, binDir); err != nil {
+			return fmt.Errorf("%w, and %w", notBuilt, err)
+		}
+	}
+	return g.serve(listener, binDir)
+}
+
+func isLocal(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// serve starts the services, and handles requests until the gateway stops. It lets open requests
+// finish before it stops the services.
+func (g *gateway) serve(listener net.Listener, binDir string) error {
+	var children sync.WaitGroup
+	defer children.Wait()
+	lifetime, stopServices := context.WithCancel(context.Background())
+	defer stopServices()
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		listening := make(chan string, 1)
+		children.Go(func() {
+			err := g.runService(lifetime, binDir, name, listening)
+			g.stop(fmt.Errorf("the service %s stopped: %w", name, err))
+		})
+		select {
+		case g.addrs[name] = <-listening:
+		case <-g.running.Done():
+			return context.Cause(g.running)
+		}
+	}
+
+	mux := g.routes()
+	if g.isDemo {
+		if err := g.addDemo(mux); err != nil {
+			return fmt.Errorf("cannot set up the demo: %w", err)
+		}
+	}
+	// WriteTimeout also applies to streams, so it is longer than the life of a token.
+	server := &http.Server{Handler: mux, ReadTimeout: time.Minute, WriteTimeout: time.Hour}
+	go func() { g.stop(server.Serve(listener)) }()
+	g.log.Info("listening", "addr", listener.Addr().String())
+	fmt.Fprintf(os.Stderr, "Open http://%s/\n", listener.Addr())
+
+	<-g.running.Done()
+	g.log.Info("stopping; open requests have 15 seconds to finish")
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	defer cancel()
+	server.Shutdown(ctx)
+	server.Close()
+	return context.Cause(g.running)
+}
+
+// runService runs a service until it exits or ctx is canceled, and always returns an error. It
+// copies the service's output, and sends the address from its log to listening.
+func (g *gateway) runService(ctx context.Context, binDir, name string, listening chan string) error {
+	cmd := exec.CommandContext(ctx, executable(binDir, name))
+	// Without USER_HEADER, a service accepts only a local Host, which stops DNS rebinding.
+	cmd.Env = append(os.Environ(), "HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
+		"ADMIN="+g.admin, "DATA_DIR="+filepath.Join(g.dataDir, name), "DONGNE_WATCH_STDIN=1")
+	input, inputErr := cmd.StdinPipe()
+	output, outputErr := cmd.StdoutPipe()
+	if err := cmp.Or(inputErr, outputErr); err != nil {
+		return err
+	}
+	cmd.Stderr = cmd.Stdout
+	cmd.Cancel = input.Close
+	cmd.WaitDelay = 20 * time.Second // after Cancel, until the service is killed
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	g.log.Info("waiting for its address", "service", name, "pid", cmd.Process.Pid)
+
+	lastError := "it printed no error"
+	reader := bufio.NewReader(output)
+	for {
+		line, _ := reader.ReadString('\n')
+		if line == "" {
+			cmd.Wait()
+			return fmt.Errorf("%v: %s", cmd.ProcessState, lastError)
+		}
+		var entry struct{ Msg, Addr string }
+		json.Unmarshal([]byte(line), &entry)
+		switch {
+		case entry.Msg == "": // not a log line
+			lastError = strings.TrimSpace(line)
+			g.log.Error("output", "service", name, "text", lastError)
+		case entry.Msg == "listening" && listening != nil:
+			listening <- entry.Addr
+			listening = nil
+		default:
+			fmt.Fprintf(g.out, `{"service":%q,%s`, name, line[1:])
+		}
+	}
+}
+
+func executable(binDir, service string) string {
+	return filepath.Join(binDir, filepath.Base(sourcePrefix+service))
+}
+
+// findServices returns the directory of the gateway's executable, if all services are there too.
+func findServices() (binDir string, err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	own, _ := debug.ReadBuildInfo()
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		file, err := exec.LookPath(executable(filepath.Dir(self), name))
+		if err != nil {
+			return "", fmt.Errorf("the service %s is not next to the gateway's executable", name)
+		}
+		if info, err := buildinfo.ReadFile(file); err == nil && info.Main.Path != own.Main.Path {
+			return "", fmt.Errorf("%s is from another module", file)
+		}
+	}
+	return filepath.Dir(self), nil
+}
+
+// buildServices builds the services into binDir. Go skips those that are up to date.
+func buildServices(ctx context.Context, binDir string) error {
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binDir+"/")
+	cmd.Dir = moduleRoot()
+	for name := range services {
+		cmd.Args = append(cmd.Args, sourcePrefix+name)
+	}
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("go build failed: %w\n%s", err, output)
+	}
+	return nil
+}
+
+// moduleRoot returns the directory of go.mod. If there is none, the build reports that.
+func moduleRoot() string {
+	output, _ := exec.Command("go", "env", "GOMOD").Output()
+	file := strings.TrimSpace(string(output))
+	if file == os.DevNull {
+		return "."
+	}
+	return filepath.Dir(file)
+}

@@ -1,0 +1,131 @@
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"dongne/internal/serve/servetest"
+)
+
+func startMinigateway(t *testing.T, words ...string) *servetest.Process {
+	var paths []string
+	for name := range strings.FieldsSeq("gateway auth chat geo logs pay search") {
+		paths = append(paths, "dongne/starters/mini"+name)
+	}
+	return startIn(t, t.TempDir(), filepath.Join(servetest.Programs(t, paths...), "minigateway"), words...)
+}
+
+// A demoTab shows the starter gateway's page.
+type demoTab struct{ *tab }
+
+// submit types the values into a form's inputs, and presses Enter.
+func (p demoTab) submit(form string, namesAndValues ...string) {
+	p.t.Helper()
+	p.waitFor(form, fmt.Sprintf(`document.querySelector('%s:not([aria-busy])').checkVisibility()`, form))
+	p.runJS(fmt.Sprintf(`document.querySelector('%s').reset()`, form))
+	for i := 0; i < len(namesAndValues); i += 2 {
+		input := fmt.Sprintf("%s [name=%s]", form, namesAndValues[i])
+		p.do(chromedp.SendKeys(chromedp.CSS(input), namesAndValues[i+1]))
+	}
+	p.do(enter)
+}
+
+func (p demoTab) shows(selector, text string) {
+	p.t.Helper()
+	p.waitFor(text, fmt.Sprintf(`document.querySelector('%s').innerText.includes(%s)`, selector, quoted(text)))
+}
+
+// press clicks a button, and waits until its work is done.
+func (p demoTab) press(selector string) {
+	p.t.Helper()
+	p.runJS(fmt.Sprintf(`document.querySelector('%s').click()`, selector))
+	p.waitFor("the end of the action", `!document.querySelector('[aria-busy]')`)
+}
+
+func (p demoTab) moveTo(place int, region string) {
+	p.t.Helper()
+	p.runJS(fmt.Sprintf(`place.selectedIndex = %d, place.dispatchEvent(new Event('change'))`, place))
+	p.shows("#region", region)
+}
+
+// loseResponsesJS lets every second POST reach the server, and then fail like a broken connection.
+const loseResponsesJS = `(() => {
+	const realFetch = fetch;
+	let posts = 0;
+	window.fetch = async (path, options) => {
+		const response = await realFetch(path, options);
+		if (options.method === 'POST' && posts++ % 2 === 0) throw new TypeError('Failed to fetch');
+		return response;
+	};
+})()`
+
+const expireTokenJS = `sessionStorage.tokens =
+	JSON.stringify({ ...JSON.parse(sessionStorage.tokens), access_token: 'expired' })`
+
+func TestMinigatewayPage(t *testing.T) {
+	t.Parallel()
+	browser, axe := newBrowser(t), loadAxe(t)
+	gateway := startMinigateway(t, "-demo")
+	seller := demoTab{newTab(t, browser, "anna", gateway.URL())}
+	buyer := demoTab{newTab(t, browser, "bo", gateway.URL())}
+	seller.submit("#login", "login", "anna", "password", "short")
+	seller.shows("#status", "at least 15")
+	seller.checkAccessibility(axe, "entrance")
+	for _, p := range []demoTab{seller, buyer} {
+		p.submit("#login", "login", p.name, "password", "sunny day in seoul")
+		p.shows("#balance", "₩100,000")
+	}
+
+	const title, question = "<b>전기자전거</b> & helmet", "<img src=x> Still there?"
+	const chat, pay = "#listings button:first-of-type", "#listings button:last-of-type"
+	seller.submit("#sell", "item", title, "price", "30000")
+	seller.submit("#sell", "item", "Piano", "price", "900000")
+	seller.shows("#listings", "Piano")
+	buyer.moveTo(2, "Old Town")
+	buyer.waitFor("no listings", `listings.children.length === 0`)
+	buyer.moveTo(1, "Riverside")
+	buyer.submit("#search", "q", "piano")
+	buyer.waitFor("one listing", `listings.children.length === 1`)
+	buyer.press(pay)
+	buyer.shows("#status", "insufficient funds")
+	buyer.submit("#search", "q", "자전거")
+	buyer.shows("#listings", title)
+
+	buyer.runJS(loseResponsesJS)
+	buyer.runJS(expireTokenJS)
+	buyer.press(chat)
+	buyer.submit("#send", "text", question)
+	seller.shows("#messages", question)
+
+	// The seller replies while the system is down, and must refresh their token afterward.
+	gateway.End(t)
+	seller.runJS(expireTokenJS)
+	seller.submit("#send", "text", "Yes, come by at six.")
+	seller.shows("#status", "Reconnecting")
+	_, port, _ := net.SplitHostPort(gateway.Addr)
+	gateway.Env = append(gateway.Env, "PORT="+port)
+	gateway.Start(t)
+	buyer.shows("#messages", "at six")
+
+	buyer.press(pay)
+	buyer.press(pay)
+	buyer.shows("#balance", "₩70,000")
+	seller.shows("#balance", "₩130,000")
+	for _, p := range []demoTab{seller, buyer} {
+		p.shows("#messages", "I paid ₩30,000.")
+		p.waitFor("one room with three messages", `rooms.length === 1 && messages.children.length === 3`)
+	}
+	buyer.checkAccessibility(axe, "market")
+
+	seller.runJS(`logout.click()`)
+	gateway.Client(t).Bearer(eval[string](buyer.tab, `JSON.parse(sessionStorage.tokens).access_token`)).
+		Post("/auth/logout", nil).Want(204)
+	for _, p := range []demoTab{seller, buyer} {
+		p.waitFor("the login form", `entrance.checkVisibility()`)
+	}
+}
