@@ -38,6 +38,7 @@ letters, digits and hyphens, and starts with a letter: reviews, user-profile, oa
 
 The second form writes a one-file service as a separate module that needs only the standard library.
 With -from, that file is the starter of auth, chat, geo, logs, pay or search.
+With -from all, the module has all six, and a gateway that serves them at one URL.
 This form needs no checkout: dongne new -standalone hello -module example.com/you/hello
 
 See docs/your-service.md.
@@ -57,7 +58,7 @@ func runNew(args []string, embedded fs.FS, stdout io.Writer) error {
 	flags := flag.NewFlagSet("new", flag.ContinueOnError)
 	dir := flags.String("standalone", "", "write a separate module into the `directory`")
 	modulePath := flags.String("module", "", "module `path` for -standalone, such as example.com/you/notes")
-	from := flags.String("from", "", "with -standalone, copy the starter of this `service`, such as chat")
+	from := flags.String("from", "", "with -standalone, copy the starter of this `service`, such as chat, or all")
 	names, err := parseArgs(flags, newUsage, args, stdout)
 	switch {
 	case err != nil:

@@ -23,7 +23,7 @@ import (
 const Help = `These commands write code (add -h for details). Only the first works without a checkout:
 
   new -standalone DIR -module PATH       create a one-file service as a separate module;
-                                         add -from chat to start from a small chat service
+                                         add -from chat for a small chat, or -from all for a system
   new NAME                               create a service from a template, in the directory NAME
   take DIR -module PATH -services A,B    copy services and their dependencies into a separate module`
 

@@ -23,8 +23,9 @@ const standaloneSummary = `Created the module %s in %s. It needs only the standa
 Next, read main.go and README.md.
 `
 
-// writeStandalone writes a separate module into dir. It has the starter of the service from, or the
-// standalone example if from is empty. The service is named after the last element of modulePath.
+// writeStandalone writes a separate module into dir. It has the starter of the service from, all
+// starters if from is "all", or the standalone example if from is empty. The program is named after
+// the last element of modulePath.
 func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Writer) error {
 	if err := errors.Join(checkModulePath(modulePath), checkTarget(dir)); err != nil {
 		return err
@@ -34,7 +35,7 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 	// Without the patch number, an older Go tries to download a toolchain that does not exist
 	// (https://go.dev/issue/62278).
 	files.put("go.mod", fmt.Sprintf("module %s\n\ngo %s.0\n", modulePath, standaloneGo))
-	err := files.addRenamed(embedded, gateway.StandaloneExample, name)
+	err := files.addRenamed(embedded, gateway.StandaloneExample, ".", name)
 	if err != nil {
 		return fmt.Errorf("this program was built without the standalone example: %w", err)
 	}
@@ -44,7 +45,11 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 		if err != nil {
 			return err
 		}
-		files.detachStarter(".", modulePath)
+		for _, file := range files.names() {
+			if path.Base(file) == "README.md" {
+				files.detachStarter(path.Dir(file), modulePath)
+			}
+		}
 	}
 	if err := files.write(dir, func() error { return nil }); err != nil {
 		return err
@@ -53,9 +58,9 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 	return nil
 }
 
-// addRenamed adds the contents of an embedded directory to the root of the set. In their text, it
-// replaces the directory's name with newName.
-func (files fileSet) addRenamed(embedded fs.FS, dir, newName string) error {
+// addRenamed adds the contents of an embedded directory to the set, under target. In their text,
+// it replaces the directory's name with newName.
+func (files fileSet) addRenamed(embedded fs.FS, dir, target, newName string) error {
 	return fs.WalkDir(embedded, dir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -65,7 +70,7 @@ func (files fileSet) addRenamed(embedded fs.FS, dir, newName string) error {
 		if err == nil && isGo(name) {
 			text, err = format.Source(text) // the name's length affects the alignment of comments
 		}
-		files.put(strings.TrimPrefix(name, dir+"/"), string(text))
+		files.put(path.Join(target, strings.TrimPrefix(name, dir)), string(text))
 		return err
 	})
 }

@@ -14,7 +14,8 @@ import (
 var fakeStarter = fstest.MapFS{
 	gateway.StandaloneExample + "/.github/workflows/ci.yml": {Data: []byte("# minimal\n")},
 
-	"starters/minichat/main.go": {Data: []byte(`package main; const defaultPort = "8082"`)},
+	"starters/minigateway/main.go": {},
+	"starters/minichat/main.go":    {Data: []byte(`package main; const defaultPort = "8082"`)},
 	"starters/minichat/README.md": {Data: []byte(`# minichat
 
 Read [the code](main.go).
@@ -73,6 +74,10 @@ func TestStandaloneRejectsBadInputAndWritesNothing(t *testing.T) {
 	wantError(t, "no files", err, "built without the standalone example")
 	err = writeStandalone(fakeStarter, dir, "hello", "chat/..", io.Discard)
 	wantError(t, "an unknown starter", err, "available: chat")
+	err = writeStandalone(fakeStarter, dir, "hello", "gateway", io.Discard)
+	wantError(t, "only the gateway", err, "available: chat, or all")
+	err = writeStandalone(fakeStarter, dir, "example.com/chat", "all", io.Discard)
+	wantError(t, "a system with a service's name", err, "use another name")
 	err = runNew([]string{"talk", "-from", "chat"}, fakeStarter, io.Discard)
 	wantError(t, "-from without -standalone", err, "want either")
 	if _, err := os.Stat(dir); err == nil {

@@ -15,19 +15,19 @@ const starterPrefix = "starters/mini"
 const starterDockerfile = `FROM golang:%s AS build
 WORKDIR /src
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /service .
+RUN CGO_ENABLED=0 go build -trimpath -o /app/ ./...
 RUN mkdir /data
 
 # Run this image only behind a proxy. See "Deploy" in README.md.
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build /service /service
+COPY --from=build /app /app
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
 ENV HOST=0.0.0.0 DATA_DIR=/data
 VOLUME /data
 EXPOSE %s
-ENTRYPOINT ["/service"]
+ENTRYPOINT ["/app/%s"]
 `
 
 const starterDeploySection = "\n## Deploy\n\n```" + `
@@ -44,27 +44,49 @@ docker run -p 127.0.0.1:%[1]s:%[1]s -v %[2]s-data:/data --stop-timeout 20 \
 
 var starterPort = regexp.MustCompile(`defaultPort\s*= "(\d+)"`)
 
-// addStarter replaces the standalone example in files with a service's starter, which it renames to
-// name. It returns the starter's default port.
+// addStarter replaces the standalone example in files with a service's starter, or with "all" of
+// them. It names the program name, and returns its default port.
 func addStarter(files fileSet, embedded fs.FS, service, name string) (port string, err error) {
-	dir := starterPrefix + service
 	dirs, _ := fs.Glob(embedded, starterPrefix+"*") // the pattern is valid
-	if len(dirs) == 0 {
-		return "", fmt.Errorf("-from %s: this program was built without the starters", service)
+	var services []string
+	for _, dir := range dirs {
+		if dir != starterPrefix+"gateway" { // It cannot run without the others.
+			services = append(services, strings.TrimPrefix(dir, starterPrefix))
+		}
 	}
-	if !slices.Contains(dirs, dir) {
-		available := strings.ReplaceAll(strings.Join(dirs, ", "), starterPrefix, "")
-		return "", fmt.Errorf("-from: unknown starter %q; available: %s", service, available)
+	switch {
+	case len(services) == 0:
+		err = fmt.Errorf("-from %s: this program was built without the starters", service)
+	case service == "all":
+		err = addSystem(files, embedded, services, name)
+	case slices.Contains(services, service):
+		err = files.addRenamed(embedded, starterPrefix+service, ".", name)
+	default:
+		err = fmt.Errorf("-from: unknown starter %q; available: %s, or all, which adds the gateway",
+			service, strings.Join(services, ", "))
 	}
-	if err := files.addRenamed(embedded, dir, name); err != nil {
+	if err != nil {
 		return "", err
 	}
 	match := starterPort.FindSubmatch(files["main.go"].data)
 	if match == nil {
-		return "", fmt.Errorf("%s/main.go does not declare the constant defaultPort", dir)
+		return "", fmt.Errorf("-from %s: main.go does not declare the constant defaultPort", service)
 	}
 	port = string(match[1])
 
+	files.put("Dockerfile", fmt.Sprintf(starterDockerfile, standaloneGo, port, name))
+	ignored := "/bin/\n/data/\n/store/\n"
+	if service == "all" { // A service or its check can also run in its own directory.
+		ignored += "/*/bin/\n/*/data/\n/chat/store/\n/pay/store/\n"
+	} else {
+		files.put("README.md", string(files["README.md"].data)+deploySection(service, name, port))
+	}
+	files.put(".gitignore", string(files[".gitignore"].data)+ignored)
+	files.put(".dockerignore", ignored)
+	return port, nil
+}
+
+func deploySection(service, name, port string) string {
 	setting := "USER_HEADER=X-Auth-Request-User"
 	warning := "Any client that reaches it directly can act as any user. The proxy must authenticate\n" +
 		"each request, overwrite `X-Auth-Request-User`, and remove `X-User`."
@@ -72,12 +94,7 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 		setting = "ADMIN_PASSWORD"
 		warning = "The proxy must provide HTTPS, or passwords and tokens are sent unencrypted."
 	}
-	deploy := fmt.Sprintf(starterDeploySection, port, name, warning, setting, imageName(name))
-	files.put("README.md", string(files["README.md"].data)+deploy)
-	files.put("Dockerfile", fmt.Sprintf(starterDockerfile, standaloneGo, port))
-	files.put(".gitignore", string(files[".gitignore"].data)+"/bin/\n/data/\n/store/\n")
-	files.put(".dockerignore", "/bin\n/data\n/store\n")
-	return port, nil
+	return fmt.Sprintf(starterDeploySection, port, name, warning, setting, imageName(name))
 }
 
 func isStarterREADME(name string) bool {

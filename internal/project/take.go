@@ -195,7 +195,7 @@ func (p *plan) chooseServices(names []string) error {
 		}
 		if all[name].Dir == "" && strings.HasPrefix(name, "mini") && !isMissing("starters/"+name) {
 			return fmt.Errorf("%s is a starter; copy it with go run . new -standalone DIR -module PATH "+
-				"-from %s", name, strings.TrimPrefix(name, "mini"))
+				"-from %s", name, strings.Replace(strings.TrimPrefix(name, "mini"), "gateway", "all", 1))
 		}
 		if all[name].Dir == "" {
 			return fmt.Errorf("unknown service %q; available: %s",
