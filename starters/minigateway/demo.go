@@ -49,18 +49,27 @@ func (g *gateway) addDemo(mux *http.ServeMux) error {
 		return err
 	}
 	const account = `{"id": "play-money", "currency": "KRW", "kind": "asset"}`
-	return g.callAsAdmin(g.running, "pay", "POST /accounts", "play-money", account)
+	return g.openAccount(g.running, "play-money", account)
 }
 
-// fillWallet opens the user's wallet, and deposits play money. Its keys depend only on the user, so
-// a repeated request pays nothing.
+// openAccount also succeeds if the account's user or an earlier administrator has opened it.
+func (g *gateway) openAccount(ctx context.Context, key, account string) error {
+	err := g.callAsAdmin(ctx, "pay", "POST /accounts", key, account)
+	if hasCode(err, "account-exists") {
+		return nil
+	}
+	return err
+}
+
+// fillWallet opens the user's wallet, and deposits play money. The idempotency key depends only on
+// the user, so a repeated request pays nothing, unless you change ADMIN.
 func (g *gateway) fillWallet(w http.ResponseWriter, r *http.Request, user string) {
 	// A user's ID has no character that JSON escapes.
 	wallet := fmt.Sprintf(`{"user": "%s", "currency": "KRW"}`, user)
 	deposit := fmt.Sprintf(`{"from": "play-money", "to": "acct_%s:KRW",
 		"amount": {"amount": "100000", "currency": "KRW"}}`, user)
-	err := g.callAsAdmin(r.Context(), "pay", "POST /accounts", "demo-wallet:"+user, wallet)
-	if err == nil || hasCode(err, "account-exists") {
+	err := g.openAccount(r.Context(), "demo-wallet:"+user, wallet)
+	if err == nil {
 		err = g.callAsAdmin(r.Context(), "pay", "POST /transfers", "demo-deposit:"+user, deposit)
 	}
 	if err != nil {

@@ -44,8 +44,8 @@ import (
 	"time"
 )
 
-// services lists each service with its public routes. Its spec is public too, and all its other
-// routes need a login.
+// services lists each service with its public routes, as "METHOD /path". Its spec is public too, and
+// all its other routes need a login.
 var services = map[string][]string{
 	"auth":   {"POST /signup", "POST /login", "POST /oauth2/token", "GET /.well-known/jwks.json"},
 	"chat":   {},
@@ -140,7 +140,7 @@ func (g *gateway) routes() *http.ServeMux {
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(openapi)
 	})
-	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", 302)) // "GET /{$}" overrides this.
+	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", 302)) // demo.go overrides GET.
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		g.reject(w, r, problem{404, "not-found", "no route matches; see /openapi.yaml"})
 	})
@@ -200,7 +200,8 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user 
 		return
 	}
 	if slices.Contains(throttled, r.URL.Path) {
-		if wait := g.countAttempt(r.RemoteAddr); wait > 0 {
+		wait := g.countAttempt(r.RemoteAddr)
+		if wait > 0 {
 			w.Header().Set("Retry-After", fmt.Sprint(int(wait.Seconds())+1))
 			g.reject(w, r, problem{429, "throttled", "too many attempts; try again in a minute"})
 			return
@@ -209,11 +210,12 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user 
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	proxy := &httputil.ReverseProxy{
-		// Rewrite runs after the headers that Connection names are removed, so a client cannot
-		// remove X-User either. See the warning at httputil.ReverseProxy.Director.
+		// With Director instead of Rewrite, a client could remove the user by sending
+		// "Connection: X-User". See the documentation of httputil.ReverseProxy.
 		Rewrite: func(request *httputil.ProxyRequest) {
 			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
 			request.Out.Header.Set("X-User", user)
+			request.Out.Header.Del("X-Auth-Request-User") // A service for nginx might trust it.
 		},
 		ModifyResponse: func(response *http.Response) error {
 			if strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream") {
@@ -239,7 +241,10 @@ func (g *gateway) watchStream(r *http.Request, user string, closeStream func()) 
 		case <-g.running.Done():
 			return
 		}
-		if _, err := g.authenticate(r); err != nil && user != "" {
+		if user == "" { // a public stream
+			continue
+		}
+		if _, err := g.authenticate(r); err != nil {
 			return
 		}
 	}
@@ -318,12 +323,12 @@ func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Wr
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
 
-	binDir, notBuilt := findServices()
-	if notBuilt != nil {
-		g.log.Info("building the services")
+	binDir, err := findServices()
+	if err != nil {
+		g.log.Info("building the services", "reason", err)
 		binDir = filepath.Join(moduleRoot(), "bin", "services")
 		if err := buildServices(ctx, binDir); err != nil {
-			return fmt.Errorf("%w, and %w", notBuilt, err)
+			return fmt.Errorf("the services are not all next to the gateway, and %w", err)
 		}
 	}
 	return g.serve(listener, binDir)
@@ -345,7 +350,8 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 			g.stop(fmt.Errorf("the service %s stopped: %w", name, err))
 		})
 		select {
-		case g.addrs[name] = <-listening:
+		case addr := <-listening:
+			g.addrs[name] = addr
 		case <-g.running.Done():
 			return context.Cause(g.running)
 		}
@@ -373,12 +379,14 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 }
 
 // runService runs a service until it exits or ctx is canceled, and always returns an error. It
-// copies the service's output, and sends the address from its log to listening.
+// sends the service's address to listening.
 func (g *gateway) runService(ctx context.Context, binDir, name string, listening chan string) error {
+	dir := filepath.Join(g.dataDir, name)
+	awaitUnlock(dir)
 	cmd := exec.CommandContext(ctx, executable(binDir, name))
 	// Without USER_HEADER, a service accepts only a local Host, which stops DNS rebinding.
 	cmd.Env = append(os.Environ(), "HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
-		"ADMIN="+g.admin, "DATA_DIR="+filepath.Join(g.dataDir, name), "DONGNE_WATCH_STDIN=1")
+		"ADMIN="+g.admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1")
 	input, inputErr := cmd.StdinPipe()
 	output, outputErr := cmd.StdoutPipe()
 	if err := cmp.Or(inputErr, outputErr); err != nil {
@@ -391,30 +399,50 @@ func (g *gateway) runService(ctx context.Context, binDir, name string, listening
 		return err
 	}
 	g.log.Info("waiting for its address", "service", name, "pid", cmd.Process.Pid)
+	lastError := g.copyLog(output, name, listening)
+	cmd.Wait()
+	return fmt.Errorf("%v: %s", cmd.ProcessState, cmp.Or(lastError, "see its log"))
+}
 
-	lastError := "it printed no error"
+// copyLog adds the service's name to each line of its output. If the output ends with plain text,
+// such as an error or a panic, it returns the first line of that text.
+func (g *gateway) copyLog(output io.Reader, name string, listening chan string) (lastError string) {
 	reader := bufio.NewReader(output)
 	for {
 		line, _ := reader.ReadString('\n')
 		if line == "" {
-			cmd.Wait()
-			return fmt.Errorf("%v: %s", cmd.ProcessState, lastError)
+			return lastError
 		}
+		line = strings.TrimSpace(line)
 		var entry struct{ Msg, Addr string }
 		json.Unmarshal([]byte(line), &entry)
 		switch {
-		case entry.Msg == "": // not a log line
-			lastError = strings.TrimSpace(line)
-			g.log.Error("output", "service", name, "text", lastError)
+		case entry.Msg == "":
+			lastError = cmp.Or(lastError, line)
+			g.log.Error("output", "service", name, "text", line)
 		case entry.Msg == "listening" && listening != nil:
 			listening <- entry.Addr
 			listening = nil
 		default:
-			fmt.Fprintf(g.out, `{"service":%q,%s`, name, line[1:])
+			lastError = ""
+			fmt.Fprintf(g.out, "{\"service\":%q,%s\n", name, line[1:])
 		}
 	}
 }
 
+// awaitUnlock gives the service of a killed gateway two seconds to exit. See lockDir in a service.
+func awaitUnlock(dir string) {
+	for range 20 {
+		conn, err := net.Dial("unix", filepath.Join(dir, "lock"))
+		if err != nil {
+			return
+		}
+		conn.Close()
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// executable returns the path of a service's program, which Go names after its directory.
 func executable(binDir, service string) string {
 	return filepath.Join(binDir, filepath.Base(sourcePrefix+service))
 }

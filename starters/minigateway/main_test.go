@@ -103,8 +103,8 @@ func testDemo(c client) {
 
 func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	auth := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if user := r.Header.Get("X-User"); user != "" {
-			t.Errorf("auth received X-User: %s", user)
+		if user := r.Header.Get("X-User") + r.Header.Get("X-Auth-Request-User"); user != "" {
+			t.Errorf("auth received the user %s", user)
 		}
 	}))
 	defer auth.Close()
@@ -115,6 +115,7 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 		r, w := httptest.NewRequest("POST", path, nil), httptest.NewRecorder()
 		r.RemoteAddr = from
 		r.Header.Set("X-User", "admin")
+		r.Header.Set("X-Auth-Request-User", "admin")
 		g.routes().ServeHTTP(w, r)
 		if w.Code != want {
 			t.Errorf("POST %s from %s = %d, want %d", path, from, w.Code, want)
@@ -149,6 +150,15 @@ func TestBadSettingsStartNothing(t *testing.T) {
 		if !strings.Contains(err.Error(), setting[0]) || log.Len() > 0 {
 			t.Errorf("run(%v) = %v, and logged %q, want only an error", env, err, &log)
 		}
+	}
+}
+
+func TestCopyLogFindsTheCause(t *testing.T) {
+	long := `{"msg":"` + strings.Repeat("a", 1<<20) + `"}`
+	output := "a warning\n" + long + "\npanic: boom\n\nmain.go:66"
+	g := newGateway(t.Context(), noSettings, io.Discard)
+	if got := g.copyLog(strings.NewReader(output), "pay", nil); got != "panic: boom" {
+		t.Errorf("copyLog() = %q, want the panic's first line", got)
 	}
 }
 
@@ -213,7 +223,7 @@ func (c client) want(route, body string, status int, part string) string {
 	got, err := io.ReadAll(response.Body)
 	must(c.T, err)
 	if response.StatusCode != status || !strings.Contains(string(got), part) {
-		c.Errorf("%s = %d %s, want %d and %q", route, response.StatusCode, got, status, part)
+		c.Errorf("%s = %d %.200s, want %d and %q", route, response.StatusCode, got, status, part)
 	}
 	return string(got)
 }

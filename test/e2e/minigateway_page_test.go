@@ -23,7 +23,7 @@ func startMinigateway(t *testing.T, words ...string) *servetest.Process {
 // A demoTab shows the starter gateway's page.
 type demoTab struct{ *tab }
 
-// submit types the values into a form's inputs, and presses Enter.
+// submit types the values into a form's inputs, and clicks its last button.
 func (p demoTab) submit(form string, namesAndValues ...string) {
 	p.t.Helper()
 	p.waitFor(form, fmt.Sprintf(`document.querySelector('%s:not([aria-busy])').checkVisibility()`, form))
@@ -32,7 +32,7 @@ func (p demoTab) submit(form string, namesAndValues ...string) {
 		input := fmt.Sprintf("%s [name=%s]", form, namesAndValues[i])
 		p.do(chromedp.SendKeys(chromedp.CSS(input), namesAndValues[i+1]))
 	}
-	p.do(enter)
+	p.runJS(fmt.Sprintf(`document.querySelector('%s button:last-of-type').click()`, form))
 }
 
 func (p demoTab) shows(selector, text string) {
@@ -84,7 +84,7 @@ func TestMinigatewayPage(t *testing.T) {
 	const title, question = "<b>전기자전거</b> & helmet", "<img src=x> Still there?"
 	const chat, pay = "#listings button:first-of-type", "#listings button:last-of-type"
 	seller.submit("#sell", "item", title, "price", "30000")
-	seller.submit("#sell", "item", "Piano", "price", "900000")
+	seller.submit("#sell", "item", "Piano", "price", "120000")
 	seller.shows("#listings", "Piano")
 	buyer.moveTo(2, "Old Town")
 	buyer.waitFor("no listings", `listings.children.length === 0`)
@@ -121,6 +121,17 @@ func TestMinigatewayPage(t *testing.T) {
 		p.waitFor("one room with three messages", `rooms.length === 1 && messages.children.length === 3`)
 	}
 	buyer.checkAccessibility(axe, "market")
+
+	// A rejected purchase succeeds once the buyer has the money.
+	buyer.submit("#sell", "item", "Lamp", "price", "51000")
+	buyer.shows("#listings", "Lamp")
+	for p, query := range map[demoTab]string{seller: "lamp", buyer: "piano"} {
+		p.submit("#search", "q", query)
+		p.waitFor("one listing", `listings.children.length === 1`)
+	}
+	seller.press(pay)
+	buyer.press(pay)
+	buyer.shows("#balance", "₩1,000")
 
 	seller.runJS(`logout.click()`)
 	gateway.Client(t).Bearer(eval[string](buyer.tab, `JSON.parse(sessionStorage.tokens).access_token`)).

@@ -178,6 +178,16 @@ func TestKilledGatewayLeavesNoService(t *testing.T) {
 	pids := childPids(t, p)
 	p.Signal(t, syscall.SIGKILL)
 	awaitExits(t, pids)
+
+	// This stands for a service that is still exiting when the next gateway first checks.
+	t.Chdir(p.Dir) // A socket's path must be short.
+	os.Remove("data/minigateway/auth/lock")
+	lock, err := net.Listen("unix", "data/minigateway/auth/lock")
+	testcheck.NoError(t, err)
+	go func() {
+		lock.Accept()
+		lock.Close()
+	}()
 	p.Start(t)
 }
 
