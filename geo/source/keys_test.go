@@ -101,3 +101,20 @@ func TestGuessedKeyOfStoredReports(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnAddressLosesItsParents(t *testing.T) {
+	for _, test := range []struct{ parent, name, want string }{
+		{"Brandenburg", "Brandenburg an der Havel", "Brandenburg an der Havel"},
+		{"Москва", "Москва Сити", "Москва Сити"},
+		{"종로구", "종로구 사직동", "사직동"},
+		{"종로", "종로1가", "종로1가"},
+		{"横浜市", "横浜市 中区", "中区"},
+	} {
+		file := features(fmt.Sprintf(`"name":%q,"parent":%q`, test.name, test.parent))
+		data, _ := read(t, file, source.Options{Layers: "town=name,state=parent"})
+		want := source.Place{ID: test.name, Name: test.want}
+		if got := data.Regions[0].Places[0]; got != want {
+			t.Errorf("%s in %s = %+v, want %+v", test.name, test.parent, got, want)
+		}
+	}
+}

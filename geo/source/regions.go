@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"dongne/geo/plane"
 )
@@ -78,8 +80,10 @@ func (r *reader) readPlaces(s *regionFeature, keys []layerKey) []Place {
 		p.ID = cmp.Or(p.ID, p.Name)
 		p.Name = cmp.Or(p.Name, p.ID)
 		// Strip the parents from a full name such as 서울특별시 종로구 사직동 (city, district, neighborhood).
+		// Names in other scripts are not addresses, as Brandenburg an der Havel shows.
 		for _, parent := range slices.Backward(places[level+1:]) {
-			if parent.Name != "" {
+			first, _ := utf8.DecodeRuneInString(parent.Name)
+			if unicode.In(first, unicode.Hangul, unicode.Han) {
 				p.Name = strings.TrimPrefix(p.Name, parent.Name+" ")
 			}
 		}
