@@ -153,8 +153,26 @@ func (s *splitter) cutContainerName(text []byte, start int) (name, rest []byte, 
 			return nil, nil, false
 		}
 	}
-	// Compose pads even the longest name (computeWidth in its cmd/formatter/logs.go).
-	return name, rest, bytes.HasSuffix(padded, []byte(" ")) || bytes.ContainsAny(name, "-_")
+	// Compose pads even the longest name (computeWidth in its cmd/formatter/logs.go). Version 1 does
+	// not pad a long container_name (max_name_width in compose/cli/log_printer.py). A logger's name
+	// differs from that by a dot or by further columns, and Ansible's host by an arrow.
+	isOwnFormat := bytes.Contains(name, []byte(".")) ||
+		bytes.Contains(message, []byte(" | ")) || bytes.HasSuffix(message, []byte("=> {"))
+	return name, rest, bytes.HasSuffix(padded, []byte(" ")) || bytes.ContainsAny(name, "-_") && !isOwnFormat
+}
+
+// continuesNamed reports whether a line without an envelope is a stack trace of the named line
+// before it. A container's name is on every line, so that name was a logger's.
+func (s *splitter) continuesNamed(previous *stream, text []byte) bool {
+	e := previous.event
+	if previous.name == "" || e == nil || e.lastLineTime != 0 || !s.isOpen(e) {
+		return false
+	}
+	if line.StartsCrash(text) {
+		return s.ownsTraceback(e, text)
+	}
+	found, _ := s.reader.findStamp(text, s.now)
+	return len(text) == 0 || found == noStamp && s.continuesTrace(e, text)
 }
 
 const (

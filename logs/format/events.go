@@ -159,13 +159,17 @@ type pendingEvent struct {
 
 func (s *splitter) split() {
 	afterJSON := false
+	source := s.findStream("")
 	for s.offset < len(s.file) && !s.stopped {
 		start := s.offset
 		text, _, _ := bytes.Cut(s.file[start:], []byte("\n"))
 		s.offset = min(start+len(text)+1, len(s.file))
 		text = bytes.TrimSuffix(bytes.TrimPrefix(text, byteOrderMark), []byte("\r"))
 		out := s.unwrap(text, start)
-		source := s.findStream(out.stream)
+		if out.stream == "" && s.continuesNamed(source, text) {
+			out.stream = source.name
+		}
+		source = s.findStream(out.stream)
 		trimmed := bytes.TrimSpace(text)
 		switch {
 		case out.stream != "":

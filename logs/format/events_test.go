@@ -204,7 +204,7 @@ func TestCutKeepsEvents(t *testing.T) {
 		firstLine + "\n", javaTrace + "\n", goPanic + "\n", pythonChain + "\n", "\n", "text\n", "{}\n",
 		cri(1, "stdout F "+firstLine), cri(1, "stdout F a"), cri(1, "stdout P b"), cri(1, "stdout F"),
 		cri(1, "stderr F \tc"), cri(1, "stderr P d"), cri(9, "stderr F e"), docker("f\n"), "db-1 | g\n",
-		"db  | h\n", "db  | {}\n", "db  | " + firstLine + "\n",
+		"db  | h\n", "db  | {}\n", "a-b | " + firstLine + " | ERROR\n", "db  | " + firstLine + "\n",
 	}
 	texts := func(file string) (all []string) {
 		for e := range new(Reader).Events([]byte(file), now) {

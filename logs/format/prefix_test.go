@@ -93,3 +93,30 @@ func TestNamedContainers(t *testing.T) {
 		}
 	}
 }
+
+func TestLoggerNameKeepsItsTrace(t *testing.T) {
+	const (
+		message = "2026-12-21 10:00:01,123 | ERROR | order A1 failed"
+		java    = "java.lang.IllegalStateException: bad\n\tat a.B.c(B.java:1)"
+		ansible = "db-main | UNREACHABLE! => {\n    \"changed\": false"
+	)
+	cases := map[string][]string{
+		ansible: {ansible},
+		"db-1  | " + message + "\ndb-1 exited with code 1": {"db-1 " + message, "db-1 exited with code 1"},
+	}
+	// A padded or numbered name still becomes the label container.
+	for prefix, kept := range map[string]string{
+		"shop.order_service | ": "shop.order_service | ", "order-service | ": "order-service | ",
+		"shop.orders      | ": "shop.orders ", "worker-1 | ": "worker-1 ",
+	} {
+		for _, trace := range []string{pythonChain, java} {
+			event := message + "\n" + trace
+			cases[prefix+event+"\n"+prefix+event] = []string{kept + event, kept + event}
+		}
+	}
+	for file, want := range cases {
+		if diff := cmp.Diff(want, describeEvents(file)); diff != "" {
+			t.Errorf("events of %q (-want +got):\n%s", file, diff)
+		}
+	}
+}
