@@ -100,6 +100,28 @@ func testHyphensAndApostrophes(s *subject) {
 	}...)
 }
 
+func testAttachedUnits(s *subject) {
+	s.load(
+		titled("unit", "아이패드 프로 12.9인치"), titled("bare", "아이패드 12.9 케이스"),
+		titled("both", "패드프로12.9인치"), titled("longer", "112.9인치 12.95인치 129인치"),
+		titled("apart", "12개 9인치 접시"), titled("cable", "USB-C타입 케이블"), titled("cord", "usb-cord"),
+		titled("weight", "사과 1.5kg내외"), titled("coupon", "10,000원권 1+1행사"),
+	)
+	s.check([]searchCase{
+		{q: "12.9", want: "unit bare both"},
+		{q: "12.9*", want: "unit bare both"},
+		{q: "12.9", params: "sort=cheapest", want: "unit bare both"},
+		{q: "12.9인치", want: "unit both"},
+		{q: "12.9 인치 -접시", want: "unit both"},
+		{q: "인치 -12.9", want: "longer apart"},
+		{q: `"12.9"`, want: "bare"},
+		{q: "12.9", params: "match=words", want: "bare"},
+		{q: "usb-c", want: "cable"},
+		{q: "1.5kg", want: "weight"},
+		{q: "10,000 1+1", want: "coupon"},
+	}...)
+}
+
 func testLongPlaceNames(s *subject) {
 	s.Put("/regions", `{"items":[
 		{"id":"r1","name":"la Sagrada Família","parent":"l'Eixample","lon":2.1,"lat":41},

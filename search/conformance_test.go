@@ -37,6 +37,7 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"Guesses":          testGuesses,
 		"Accents":          testAccents,
 		"Punctuation":      testHyphensAndApostrophes,
+		"AttachedUnits":    testAttachedUnits,
 		"LongPlaceNames":   testLongPlaceNames,
 		"Spellings":        testSpellings,
 		"Plurals":          testPluralsAndCompounds,

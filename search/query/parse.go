@@ -259,9 +259,9 @@ func nextToken(s string) string {
 	return s
 }
 
-// joinedWords matches words that are joined by hyphens or apostrophes. A period, an exclamation
-// mark or a question mark may follow them.
-var joinedWords = regexp.MustCompile(`^([\pL\pN\pM]+(?:[-'’][\pL\pN\pM]+)+)[.!?]*$`)
+// joinedWords matches words that are joined by punctuation, as in t-shirt, 12.9 and 10,000. The end
+// of a sentence or an asterisk may follow them.
+var joinedWords = regexp.MustCompile(`^([\pL\pN\pM]+(?:[-'’.,/:+&~][\pL\pN\pM]+)+)[.!?*]*$`)
 
 // leaf returns the node for the typed text, which starts at the given byte offset of the query. The
 // node is a word, or a phrase if the text has several words. It is nil if the text has no words.
@@ -279,7 +279,8 @@ func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 	case first+len(words) > p.maxPatterns:
 		return nil, p.fail(offset, "the query exceeds the limit of %d words", p.maxPatterns)
 	case len(words) > 1:
-		if m := joinedWords.FindStringSubmatch(folded); m != nil && mode == text.Parts {
+		m := joinedWords.FindStringSubmatch(folded)
+		if m != nil && p.mode == text.Parts && mode != text.Whole && nextToken(m[1]) == m[1] {
 			joined = m[1]
 		}
 		mode = text.Whole

@@ -71,7 +71,7 @@ type Leaf struct {
 	Patterns []*text.Pattern // one for each word
 	First    int             // the index of the first pattern in Query.Patterns
 
-	// Joined is the folded text of a phrase such as t-shirts or women's. It is set only if the
+	// Joined is the folded text of a phrase such as t-shirts or 12.9. It is set only if the
 	// phrase was typed without quotes, and the match mode is text.Parts. Package interpret uses it
 	// to add the phrase's other spellings.
 	Joined string
