@@ -21,7 +21,8 @@ import (
 func listPublicPackages(t *testing.T) (dirs []string) {
 	const importPath = `"dongne/(internal|maelstrom|examples/photos)/[a-z0-9/]+"`
 	found := queryGit("grep", "--no-index", "-ohE", importPath, "--",
-		"internal/project/testdata", "examples", "maelstrom/examples", "*.md")
+		"internal/project/testdata", "examples", "maelstrom/examples", "*.md",
+		":!examples/sql/system_test.go") // users do not copy its fault injection
 	if found == "" {
 		t.Fatal("git grep found no imports in the examples; is git installed?")
 	}

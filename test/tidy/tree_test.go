@@ -71,7 +71,8 @@ var allFiles = sync.OnceValue(func() (files []file) {
 
 // nestedModules are the directories that have their own go.mod.
 var nestedModules = []string{
-	"bench", "deploy/operator", "examples/graphql", "test/collector", "test/e2e", "test/kubernetes",
+	"bench", "deploy/operator", "examples/graphql", "examples/sql",
+	"test/collector", "test/e2e", "test/kubernetes",
 }
 
 // goFiles returns the main module's test files if tests is true, and otherwise its other Go files.

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/pressly/goose/v3"
+	"github.com/pressly/goose/v3/lock"
+
+	"dongne/internal/serve"
+)
+
+//go:embed migrations/*.sql
+var migrationFiles embed.FS
+
+var databaseVars = []serve.Var{{
+	Name:   "DATABASE_URL",
+	Help:   "URL of the service's own database: postgres://USER:PASSWORD@HOST/DATABASE",
+	Secret: true,
+}}
+
+// databaseTimeout limits a transaction, including the wait for a connection.
+const databaseTimeout = 5 * time.Second
+
+// beginQuery starts a transaction. READ COMMITTED lets a statement that follows a lock see the
+// writes of the lock's previous holder. The timeout releases the locks of a process that freezes or
+// loses its network.
+const beginQuery = `BEGIN ISOLATION LEVEL READ COMMITTED;
+	SET LOCAL idle_in_transaction_session_timeout = '5s'`
+
+// A database holds all the state of the service, so any number of processes can share it.
+type database struct {
+	pool *pgxpool.Pool
+}
+
+// openDatabase connects and applies the migrations. It fails if the server is unavailable.
+func openDatabase(ctx context.Context, url string) (*database, error) {
+	if url == "" {
+		return nil, errors.New("DATABASE_URL is not set; want postgres://USER:PASSWORD@HOST/DATABASE")
+	}
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil {
+		return nil, fmt.Errorf("DATABASE_URL: %w", err)
+	}
+	config.ConnConfig.ConnectTimeout = databaseTimeout
+	if err := migrate(ctx, config.ConnConfig); err != nil {
+		return nil, fmt.Errorf("migrate the database in DATABASE_URL: %w", err)
+	}
+	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	return &database{pool: pool}, nil
+}
+
+// migrate applies each new file in migrations, in its own transaction. If another process is
+// already doing that, migrate waits for up to five minutes.
+func migrate(ctx context.Context, config *pgx.ConnConfig) error {
+	files, err := fs.Sub(migrationFiles, "migrations")
+	if err != nil {
+		return err
+	}
+	const retrySeconds, retries = 1, 300
+	locker, err := lock.NewPostgresSessionLocker(lock.WithLockTimeout(retrySeconds, retries))
+	if err != nil {
+		return err
+	}
+	db := stdlib.OpenDB(*config)
+	defer db.Close()
+	provider, err := goose.NewProvider(goose.DialectPostgres, db, files,
+		goose.WithSessionLocker(locker))
+	if err != nil {
+		return err
+	}
+	_, err = provider.Up(ctx)
+	return err
+}
+
+// ready fails if the server does not respond. The error is public, so it omits the cause.
+func (db *database) ready(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, databaseTimeout)
+	defer cancel()
+	if err := db.pool.Ping(ctx); err != nil {
+		return errors.New("the database is unavailable")
+	}
+	return nil
+}
+
+// transact runs f in a transaction, and commits unless f fails. It returns a 400 problem for text
+// that PostgreSQL cannot store, and a 503 problem if the server is unavailable.
+func (db *database) transact(ctx context.Context, f func(context.Context, pgx.Tx) error) error {
+	ctx, cancel := context.WithTimeout(ctx, databaseTimeout)
+	defer cancel()
+	err := pgx.BeginTxFunc(ctx, db.pool, pgx.TxOptions{BeginQuery: beginQuery}, func(tx pgx.Tx) error {
+		return f(ctx, tx)
+	})
+	switch {
+	case hasCode(err, invalidTextCodes):
+		return serve.Problem(http.StatusBadRequest, "text-invalid",
+			"text must be valid UTF-8 without the character U+0000").Because(err)
+	case hasCode(err, unavailableCodes), isConnectionError(err):
+		// The server may have committed before the connection failed.
+		return serve.Problem(http.StatusServiceUnavailable, "store-unavailable",
+			"the database is unavailable").Outcome("unknown").RetryAfter(time.Second).Because(err)
+	}
+	return err
+}
+
+// These are codes and classes from https://www.postgresql.org/docs/current/errcodes-appendix.html.
+var (
+	invalidTextCodes = []string{
+		"22021", // character_not_in_repertoire
+		"22P05", // untranslatable_character
+	}
+	unavailableCodes = []string{
+		"08",    // connection exception
+		"25006", // read_only_sql_transaction, as on a standby
+		"25P03", // idle_in_transaction_session_timeout
+		"40",    // transaction rollback, as after a deadlock
+		"53",    // insufficient resources
+		"57",    // operator intervention, such as a shutdown
+	}
+)
+
+// hasCode reports whether err is from the server, and its code starts with one of the prefixes.
+func hasCode(err error, prefixes []string) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.ContainsFunc(prefixes, func(prefix string) bool {
+		return strings.HasPrefix(pgErr.Code, prefix)
+	})
+}
+
+// isConnectionError reports whether a connection could not be opened, broke or timed out.
+func isConnectionError(err error) bool {
+	_, isConnect := errors.AsType[*pgconn.ConnectError](err)
+	_, isNetwork := errors.AsType[net.Error](err) // includes context.DeadlineExceeded
+	isClosed := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed)
+	return isConnect || isNetwork || isClosed
+}
