@@ -31,6 +31,9 @@ install_for() {
 			install_opensearch
 		fi
 		;;
+	sql)
+		install_with_apt postgresql-15
+		;;
 	race)
 		install_with_apt gcc etcd-server
 		if $long; then # for maelstrom/services
