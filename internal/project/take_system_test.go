@@ -120,7 +120,7 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 		}
 	}
 	checkDocs(t, dir, `postgres://|etcds?://|dynamodb://|go run \.[ \n`+"`]")
-	wantText(t, readFile(t, dir+"/docs/your-service.md"), "## Add a route", "1. Add a `database/sql` driver",
+	wantText(t, readFile(t, dir+"/docs/your-service.md"), "## Add a route", "in its SQL example",
 		`"example.test/notes/internal/serve"`)
 	wantText(t, readFile(t, dir+"/docs/operate-backups.md"), "$ go run ./notes restore ")
 
