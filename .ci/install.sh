@@ -32,7 +32,7 @@ install_for() {
 		fi
 		;;
 	sql)
-		install_with_apt postgresql-15
+		install_with_apt postgresql-15 curl jq
 		;;
 	race)
 		install_with_apt gcc etcd-server

@@ -56,7 +56,7 @@ func openDatabase(ctx context.Context, url string) (*database, error) {
 		return nil, fmt.Errorf("DATABASE_URL: %w", err)
 	}
 	config.ConnConfig.ConnectTimeout = databaseTimeout
-	if err := migrate(ctx, config.ConnConfig); err != nil {
+	if err := migrate(ctx, config.ConnConfig.Copy(), migrationFiles); err != nil {
 		return nil, fmt.Errorf("migrate the database in DATABASE_URL: %w", err)
 	}
 	pool, err := pgxpool.NewWithConfig(ctx, config)
@@ -68,8 +68,10 @@ func openDatabase(ctx context.Context, url string) (*database, error) {
 
 // migrate applies each new file in migrations, in its own transaction. If another process is
 // already doing that, migrate waits for up to five minutes.
-func migrate(ctx context.Context, config *pgx.ConnConfig) error {
-	files, err := fs.Sub(migrationFiles, "migrations")
+func migrate(ctx context.Context, config *pgx.ConnConfig, embedded fs.FS) error {
+	// While a migration waits for a table, all later requests for that table wait too.
+	config.RuntimeParams["lock_timeout"] = "2s"
+	files, err := fs.Sub(embedded, "migrations")
 	if err != nil {
 		return err
 	}
@@ -84,6 +86,10 @@ func migrate(ctx context.Context, config *pgx.ConnConfig) error {
 		goose.WithSessionLocker(locker))
 	if err != nil {
 		return err
+	}
+	names, _ := fs.Glob(files, "*.sql")            // the pattern is valid
+	if len(names) != len(provider.ListSources()) { // goose skips other names
+		return fmt.Errorf("each of %v must be named like 002_stars.sql", names)
 	}
 	_, err = provider.Up(ctx)
 	return err
