@@ -44,15 +44,14 @@ func (l *Log[Q, R]) submitReads() {
 	l.reads = l.submitTickets(l.reads, l.options.QueueMax-l.replica.WaitingReads())
 }
 
-// serveReadsDuring calls blockingCall, which must not use the replica. If the call is slow, or if
-// the outcome of an earlier create is unknown, another goroutine takes over the replica and serves
-// fresh reads until the call returns.
-func (l *Log[Q, R]) serveReadsDuring(blockingCall func()) {
+// serveReadsDuring calls blockingCall, which must not change the replica. After the delay, or
+// immediately if the outcome of an earlier create is unknown, another goroutine takes over the
+// replica and serves fresh reads until the call returns.
+func (l *Log[Q, R]) serveReadsDuring(delay time.Duration, blockingCall func()) {
 	if !l.linearizable || l.getFailed {
 		blockingCall()
 		return
 	}
-	delay := slowCreateThreshold
 	if l.inDoubt {
 		delay = 0
 	}

@@ -170,6 +170,7 @@ type Log[Q, R any] struct {
 	calls   []func()        // functions for run to call between two operations
 	pollDue bool            // Poll was called
 	closing bool
+	frozen  chan struct{} // closed while fresh reads need no ticket; see encodeSnapshot
 }
 
 // A ticket carries a request to the log's goroutine, and the result back to the caller.
@@ -271,6 +272,7 @@ func newLog[Q, R any](engine Engine, machine sharedlog.StateMachine[Q, R],
 		turns:        newTurns(engine, options.Writer),
 		wake:         make(chan struct{}, 1),
 		done:         make(chan struct{}),
+		frozen:       make(chan struct{}),
 		replica:      sharedlog.NewReplica(locked, config),
 	}
 	l.tickets.New = func() any { return &ticket[Q, R]{done: make(chan struct{}, 1)} }
@@ -330,7 +332,7 @@ func (l *Log[Q, R]) Propose(ctx context.Context, request Q) (R, error) {
 		var zero R
 		return zero, err
 	}
-	return l.awaitResult(ctx, t)
+	return l.awaitResult(ctx, t, nil)
 }
 
 // Enqueue is Propose in two steps. It queues the request and returns a function that waits for the
@@ -341,19 +343,27 @@ func (l *Log[Q, R]) Enqueue(request Q) (wait func(ctx context.Context) (R, error
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) (R, error) { return l.awaitResult(ctx, t) }, nil
+	return func(ctx context.Context) (R, error) { return l.awaitResult(ctx, t, nil) }, nil
 }
 
 // Fresh returns once the state includes every slot that was in the log when Fresh was called. It
 // fails in the same cases as Propose, so it also reveals whether the log has stopped. With a
 // Linearizable engine, it does not wait for requests that are still being written.
 func (l *Log[Q, R]) Fresh(ctx context.Context) error {
+	l.mu.Lock()
+	frozen := l.frozen
+	l.mu.Unlock()
+	select {
+	case <-frozen:
+		return nil
+	default:
+	}
 	var noRequest Q
 	t, err := l.enqueue(noRequest, true)
 	if err != nil {
 		return err
 	}
-	_, err = l.awaitResult(ctx, t)
+	_, err = l.awaitResult(ctx, t, frozen)
 	return err
 }
 
@@ -370,7 +380,7 @@ func (l *Log[Q, R]) Poll() {
 }
 
 // Snapshot stores the current state in the engine. It returns the snapshot's slot, or 0 if the log
-// is empty. Requests wait while the machine encodes the state, but not while the engine stores it.
+// is empty. Writes wait while the machine encodes the state, but not while the engine stores it.
 // Snapshot fails if the engine is not a SnapshotStore, or if the machine provides no snapshot.
 func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	store, ok := l.engine.(SnapshotStore)
@@ -380,7 +390,7 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	var snapshot *sharedlog.Snapshot
 	encoded := make(chan bool, 1)
 	err := l.scheduleCall(func() {
-		s, ok := l.replica.Snapshot()
+		s, ok := l.encodeSnapshot()
 		snapshot = s
 		encoded <- ok
 	})
@@ -462,12 +472,15 @@ func (l *Log[Q, R]) enqueue(request Q, fresh bool) (*ticket[Q, R], error) {
 	return t, nil
 }
 
-// awaitResult waits until a ticket is complete or ctx is done. It puts the ticket back into the
-// pool only if it is complete, because otherwise the log's goroutine may still use it.
-func (l *Log[Q, R]) awaitResult(ctx context.Context, t *ticket[Q, R]) (R, error) {
+// awaitResult waits until a ticket is complete, frozen is closed or ctx is done. It puts the ticket
+// back into the pool only if it is complete, because otherwise the log's goroutine may still use it.
+func (l *Log[Q, R]) awaitResult(ctx context.Context, t *ticket[Q, R],
+	frozen <-chan struct{}) (R, error) {
 	var zero ticket[Q, R]
 	select {
 	case <-t.done:
+	case <-frozen:
+		return zero.result, nil
 	case <-ctx.Done():
 		canceled := t.state.CompareAndSwap(ticketQueued, ticketCanceled)
 		outcome := sharedlog.Unknown

@@ -54,7 +54,7 @@ func (l *Log[Q, R]) run() {
 			l.replica.Stop(sharedlog.ErrClosed)
 		default:
 			attempt++
-			l.serveReadsDuring(func() { l.options.Pause(l.ctx, attempt) })
+			l.serveReadsDuring(slowCreateThreshold, func() { l.options.Pause(l.ctx, attempt) })
 		}
 	}
 }

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/wait"
 )
+
+// slowSnapshotThreshold is how long fresh reads wait for the encoding of a snapshot.
+const slowSnapshotThreshold = 10 * time.Millisecond
 
 // A SnapshotStore is an engine that also stores snapshots, in the encoding of sharedlog.Snapshot.
 //
@@ -113,6 +117,31 @@ func (l *Log[Q, R]) replaceSnapshot(ctx context.Context) {
 	if err := l.saveSnapshot(ctx, l.engine.(SnapshotStore), snapshot); err != nil {
 		l.options.Logger.Warn("the damaged snapshot could not be replaced", "error", err)
 	}
+}
+
+// encodeSnapshot returns the replica's snapshot. No slot is applied meanwhile, so fresh reads
+// continue until another process writes one. On an exclusive engine, none can.
+func (l *Log[Q, R]) encodeSnapshot() (s *sharedlog.Snapshot, ok bool) {
+	l.deliverResponses()
+	if l.exclusive && !l.inDoubt && l.replica.Stopped() == nil {
+		frozen := l.frozen
+		timer := time.AfterFunc(slowSnapshotThreshold, func() { close(frozen) })
+		defer func() {
+			if !timer.Stop() {
+				l.mu.Lock()
+				l.frozen = make(chan struct{})
+				l.mu.Unlock()
+			}
+		}()
+	}
+	start := time.Now()
+	l.serveReadsDuring(slowSnapshotThreshold, func() { s, ok = l.replica.Snapshot() })
+	wait.Wake(l.wake) // serveReadsDuring may have consumed the signal for a write
+	if pause := time.Since(start); pause > time.Second {
+		l.options.Logger.Warn("a snapshot blocked writes for over a second",
+			"log", l.options.Name, "duration", pause.String())
+	}
+	return s, ok
 }
 
 // saveSnapshot stores s, and records its slot for KeepSnapshots.

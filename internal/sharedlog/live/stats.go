@@ -104,7 +104,9 @@ func (l *Log[Q, R]) createSlot(ctx context.Context, slot uint64,
 	var outcome sharedlog.Outcome
 	var err error
 	l.watchEnd(ctx, func(ctx context.Context) {
-		l.serveReadsDuring(func() { outcome, err = l.engine.Create(ctx, slot, data) })
+		l.serveReadsDuring(slowCreateThreshold, func() {
+			outcome, err = l.engine.Create(ctx, slot, data)
+		})
 	})
 	l.recordOutage(err)
 	c := &l.counters
