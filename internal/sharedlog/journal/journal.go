@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	openTimeout = 30 * time.Second // for reaching the store and reading the log
+	connectTimeout = 30 * time.Second // for reaching the store
+	openTimeout    = 10 * time.Minute // also includes decoding the state
 
 	// skipTimeout is how long requests wait after a panic in apply. The process that wrote the
 	// entry is expected to write a skip record for it within this time.
@@ -72,7 +73,9 @@ func open[C, R any](ctx context.Context, getenv func(string) string, service str
 	}
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	if err := st.Await(ctx, m.logger); err != nil {
+	connectCtx, cancelConnect := context.WithTimeout(ctx, connectTimeout)
+	defer cancelConnect()
+	if err := st.Await(connectCtx, m.logger); err != nil {
 		return nil, err
 	}
 	name, err := st.JournalName(ctx)
