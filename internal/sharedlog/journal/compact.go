@@ -75,7 +75,9 @@ func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	if c.journal.awaitsUpgrade() || !c.keepsAllFields() {
 		if isLarge {
 			// No snapshot is saved, but this call frees the applied entries in memory.
-			c.journal.Update(func() { m.Snapshot() }) // fails only if the journal is closed
+			m.withholdsSnapshot.Store(true)
+			c.journal.Snapshot(context.Background())
+			m.withholdsSnapshot.Store(false)
 		}
 		return false
 	}

@@ -82,6 +82,8 @@ type machine[C, R any] struct {
 	bytesSinceBase   atomic.Int64 // total size of the commands since base
 	firstCommandTime atomic.Int64 // time of the first command since base, in Unix nanoseconds
 	baseBytes        atomic.Int64
+
+	withholdsSnapshot atomic.Bool // the compactor wants Snapshot to return false
 }
 
 // beginReplay prepares the machine for reading the log. skip is the value of JOURNAL_SKIP.
@@ -457,7 +459,7 @@ func (m *machine[C, R]) Snapshot() ([]byte, bool) {
 		panic(fmt.Sprint("journal: the encoding of the state is not deterministic: ", err))
 	}
 	m.setBase(append(snapshot, outcomes...))
-	return m.base, !m.codec.release.isOutdated()
+	return m.base, !m.codec.release.isOutdated() && !m.withholdsSnapshot.Load()
 }
 
 // Restore implements sharedlog.StateMachine.
