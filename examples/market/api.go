@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -73,22 +75,15 @@ func (m *market) listing(id string) *Listing {
 	return l
 }
 
-// selectListings returns the stored listings for which matches returns true, in any order. It does
-// not hide any fields, so call viewFor before sending one to a user.
-func (m *market) selectListings(matches func(*Listing) bool) []*Listing {
-	var found []*Listing
-	m.db.ReadLocal(func(s *state) {
-		for _, l := range s.Listings {
-			if matches(l) {
-				found = append(found, l)
-			}
-		}
-	})
+// selectInProgress returns the matching listings among those whose purchase is in progress.
+func (m *market) selectInProgress(matches func(*Listing) bool) (found []*Listing) {
+	m.db.ReadLocal(func(s *state) { found = s.filter(s.index.inProgress, matches) })
 	return found
 }
 
-func (m *market) allListings() []*Listing {
-	return m.selectListings(func(*Listing) bool { return true })
+func (m *market) listingIDs() (ids []string) {
+	m.db.ReadLocal(func(s *state) { ids = slices.Collect(maps.Keys(s.Listings)) })
+	return ids
 }
 
 // findListing returns the given user's view of a listing. It returns errListingUnknown if the

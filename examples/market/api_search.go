@@ -90,15 +90,21 @@ func (m *market) listByUser(r *http.Request, user string, query url.Values) (any
 		return nil, err
 	}
 	mine, bought := query.Has("mine"), query.Has("bought")
-	found := m.selectListings(func(l *Listing) bool {
+	isWanted := func(l *Listing) bool {
 		isPublic := l.Status != deleted && !l.SellerGone
 		matches := (mine && l.Seller == user) ||
 			(bought && l.hasBuyer(user)) ||
 			(l.Seller == seller && isPublic)
 		followsCursor := after == nil || after.compare(cursorOf(l)) < 0
 		return matches && followsCursor && l.visibleTo(user)
+	}
+	var found []*Listing
+	m.db.ReadLocal(func(s *state) {
+		found = append(s.filter(s.index.byUser[user], isWanted),
+			s.filter(s.index.byUser[seller], isWanted)...)
 	})
 	slices.SortFunc(found, func(a, b *Listing) int { return cursorOf(a).compare(cursorOf(b)) })
+	found = slices.Compact(found) // a listing can involve both users
 
 	response := listResponse{Items: []any{}}
 	if len(found) > limit {
@@ -113,7 +119,10 @@ func (m *market) listByUser(r *http.Request, user string, query url.Values) (any
 
 // hasActed reports whether someone has listed or bought an item under an ID.
 func (m *market) hasActed(id string) bool {
-	return len(m.selectListings(func(l *Listing) bool { return l.Seller == id || l.hasBuyer(id) })) > 0
+	isTheirs := func(l *Listing) bool { return l.Seller == id || l.hasBuyer(id) }
+	var found []*Listing
+	m.db.ReadLocal(func(s *state) { found = s.filter(s.index.byUser[id], isTheirs) })
+	return len(found) > 0
 }
 
 // A cursor is a listing's position in a list. Lists are sorted with the most recently bumped

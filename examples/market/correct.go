@@ -15,16 +15,12 @@ import (
 
 var errEmptyLedger = errors.New("pay has no transfers at all; check its DATA_DIR and STORE")
 
-// knownTransfers returns the IDs of all transfers that have ever paid for each of the listings.
-func (m *market) knownTransfers(listings ...*Listing) map[string][]string {
-	known := map[string][]string{}
-	for _, l := range listings {
-		known[l.ID] = nil
-	}
+// knownTransfers returns the IDs of all transfers that have ever paid for a listing.
+func (m *market) knownTransfers(id string) (known []string) {
 	m.db.ReadLocal(func(s *state) {
-		for transfer, listing := range s.ByTransfer {
-			if ids, wanted := known[listing]; wanted {
-				known[listing] = append(ids, transfer)
+		for transfer := range s.index.transfers[id] {
+			if s.ByTransfer[transfer] == id {
+				known = append(known, transfer)
 			}
 		}
 	})
@@ -33,7 +29,7 @@ func (m *market) knownTransfers(listings ...*Listing) map[string][]string {
 
 // correctListing calls correctPurchases with all of the listing's transfers.
 func (m *market) correctListing(ctx context.Context, pay client, l *Listing) error {
-	return m.correctPurchases(ctx, pay, l, m.knownTransfers(l)[l.ID])
+	return m.correctPurchases(ctx, pay, l, m.knownTransfers(l.ID))
 }
 
 // correctPurchases makes a listing agree with the given transfers. Pay's responses are at least as

@@ -112,9 +112,9 @@ func (m *market) listingPaidBy(t transfer) *Listing {
 // position in pay's feed in the meantime.
 func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 	var deferred error
-	for id, transfers := range m.knownTransfers(m.allListings()...) {
+	for _, id := range m.listingIDs() {
 		// Correct first, so that a payment from another ledger cannot block a payment in this one.
-		err := m.correctPurchases(ctx, m.pay, m.listing(id), transfers)
+		err := m.correctListing(ctx, m.pay, m.listing(id))
 		if err == nil {
 			err = m.findPayments(ctx, m.listing(id), guard)
 		}
@@ -156,7 +156,7 @@ func (m *market) watchPurchases(ctx context.Context) {
 
 // sendReminders reminds the buyer and the seller of each purchase whose hold expires soon.
 func (m *market) sendReminders(ctx context.Context, now time.Time) {
-	for _, l := range m.selectListings(func(l *Listing) bool { return l.needsReminder(now) }) {
+	for _, l := range m.selectInProgress(func(l *Listing) bool { return l.needsReminder(now) }) {
 		// If this write fails, the next sweep tries again.
 		_, _ = m.propose(ctx, change{Do: opRemind, ID: l.ID, Transfer: l.Purchase.Transfer})
 	}
@@ -169,7 +169,7 @@ func (m *market) releaseUnpaid(ctx context.Context, now time.Time) error {
 	if err := m.db.Fresh(ctx); err != nil {
 		return err
 	}
-	for _, l := range m.selectListings(func(l *Listing) bool { return l.Purchase.overdue(now) }) {
+	for _, l := range m.selectInProgress(func(l *Listing) bool { return l.Purchase.overdue(now) }) {
 		if err := m.reconcilePurchase(ctx, m.pay, l, now); err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"dongne/internal/wait"
@@ -45,8 +44,12 @@ func (s *state) enqueue(service, method, path string, body any) {
 // acknowledge removes a service's messages from the outbox, up to and including the one with the
 // sequence number seq.
 func (s *state) acknowledge(service string, seq uint64) {
-	delivered := func(m message) bool { return m.Seq <= seq }
-	s.Outbox[service] = slices.DeleteFunc(s.Outbox[service], delivered)
+	waiting := s.Outbox[service]
+	for len(waiting) > 0 && waiting[0].Seq <= seq {
+		waiting[0] = message{} // frees the body
+		waiting = waiting[1:]
+	}
+	s.Outbox[service] = waiting
 }
 
 // deliverOutbox sends the messages for the given service, one at a time, until ctx is done.

@@ -47,8 +47,8 @@ func (l *Listing) showsPhoto(photo string) bool {
 
 // usesPhoto reports whether any of the seller's listings, other than deleted ones, shows the photo.
 func (s *state) usesPhoto(seller, photo string) bool {
-	for _, l := range s.Listings {
-		if l.Seller == seller && l.showsPhoto(photo) {
+	for id := range s.index.byUser[seller] {
+		if l := s.Listings[id]; l.Seller == seller && l.showsPhoto(photo) {
 			return true
 		}
 	}

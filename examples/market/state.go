@@ -83,6 +83,8 @@ type state struct {
 	// HiddenPhotos is the set of uploads that the market has hidden. A key is the path of the
 	// request that hides one seller's upload.
 	HiddenPhotos map[string]bool
+
+	index index `journal:"derived"`
 }
 
 // conflict returns a serve.Problem with status 409.
@@ -193,8 +195,10 @@ func (s *state) store(before, after *Listing, c *change) {
 		after.Version++
 	}
 	s.Listings[after.ID] = after
+	s.index.update(after)
 	if transfer := after.Purchase.Transfer; transfer != "" {
 		s.ByTransfer[transfer] = after.ID
+		s.index.transfers.add(after.ID, transfer)
 	}
 
 	document := after.searchDocument()

@@ -33,10 +33,12 @@ var (
 )
 
 func newState() *state {
-	return &state{
+	s := &state{
 		Listings: map[string]*Listing{}, ByTransfer: map[string]string{}, Gone: map[string]string{},
 		Positions: map[string]string{}, Outbox: map[string][]message{},
 	}
+	s.buildIndex()
+	return s
 }
 
 func noticeIn(m message) (n notice) {

@@ -85,13 +85,10 @@ func (l *Listing) setSellerStatus(status string) {
 // paying for. They are sorted by ID, because the messages about them must be queued in the same
 // order at every replay.
 func (s *state) listingsInvolving(user string) []*Listing {
-	var found []*Listing
-	for _, l := range s.Listings {
+	found := s.filter(s.index.byUser[user], func(l *Listing) bool {
 		isPaying := l.Purchase.Buyer == user && l.Purchase.inProgress()
-		if l.Seller == user || l.Reservation.Buyer == user || isPaying {
-			found = append(found, l)
-		}
-	}
+		return l.Seller == user || l.Reservation.Buyer == user || isPaying
+	})
 	slices.SortFunc(found, func(a, b *Listing) int { return cmp.Compare(a.ID, b.ID) })
 	return found
 }

@@ -201,7 +201,8 @@ func (m *market) recoverPurchases(ctx context.Context) {
 
 // correctForgotten corrects the listings that have had more transfers than they have purchases.
 func (m *market) correctForgotten(ctx context.Context) error {
-	for id, transfers := range m.knownTransfers(m.allListings()...) {
+	for _, id := range m.listingIDs() {
+		transfers := m.knownTransfers(id)
 		l := m.listing(id)
 		purchases := len(l.Refunds)
 		if l.Purchase.Transfer != "" {

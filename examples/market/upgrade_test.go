@@ -12,6 +12,7 @@ import (
 	"dongne/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 // storedChair is the ID of minji's listing in the journals of releases 0.2.0 and 0.3.0.
@@ -115,7 +116,7 @@ func TestStoredReverts(t *testing.T) {
 				"tr_06hciccprs000000003g": "7c982e3f9ad08b47",
 			},
 		}
-		if diff := cmp.Diff(want, got); diff != "" {
+		if diff := cmp.Diff(want, got, cmpopts.IgnoreUnexported(state{})); diff != "" {
 			t.Errorf("the state differs (-want +got):\n%s", diff)
 		}
 	})
@@ -160,7 +161,7 @@ func TestStoredSurvivesSnapshot(t *testing.T) {
 			p.As("minji").Get("/listings?mine").WantText(`"seller":"minji"`)
 			p.stop()
 		}
-		if diff := cmp.Diff(states[0], states[1]); diff != "" {
+		if diff := cmp.Diff(states[0], states[1], cmpopts.IgnoreUnexported(state{})); diff != "" {
 			t.Errorf("%s: the state differs (-replayed +loaded):\n%s", archive, diff)
 		}
 	}
