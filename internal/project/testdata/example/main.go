@@ -37,7 +37,7 @@ const (
 	maxTextChars    = 1000
 	maxItems        = 20_000 // the entire state is in memory; this fits into 1 GiB
 	maxItemsPerUser = 1000   // so that one user cannot fill the service
-	maxKeys         = 10_000 // older idempotency keys are forgotten
+	maxKeys         = 10_000 // older idempotency keys are forgotten; create scans them all
 	maxKeysPerUser  = 1000   // so that one user cannot push out all other keys
 	defaultPageSize = 20
 	maxPageSize     = 100
