@@ -48,13 +48,17 @@ func (d *desk) caseRoute(handle caseHandler) serve.Handler {
 		if err != nil {
 			return nil, err
 		}
-		cases, _ := d.readState()
 		id, _ := strconv.Atoi(r.PathValue("case")) // 0 if it is not a number
-		if id < 1 || id > len(cases) || !kinds[cases[id-1].Kind].Operator {
+		var c *Case
+		d.db.ReadLocal(func(s *state) {
+			if 1 <= id && id <= len(s.Cases) {
+				c = s.Cases[id-1]
+			}
+		})
+		if c == nil || !kinds[c.Kind].Operator {
 			return nil, serve.Problem(http.StatusNotFound, "case-unknown",
 				"case %q does not exist, or you are not an operator for it", r.PathValue("case"))
 		}
-		c := cases[id-1]
 		return handle(r, user, c, kinds[c.Kind])
 	})
 }
@@ -218,23 +222,32 @@ func (d *desk) listCases(r *http.Request) (any, error) {
 	items := []Report{}
 	for _, c := range cases {
 		k, row := kinds[c.Kind], c.Report
-		for _, column := range k.Columns {
-			row.Columns = append(row.Columns, c.value(column))
-		}
 		var matches bool
 		switch {
 		case query.Has("mine"):
 			matches = c.By == user
 		case query.Has("about"):
-			values := append(slices.Collect(maps.Values(c.Values)), row.Columns...)
-			matches = k.Operator && (slices.Contains(values, about) || slices.Contains(values, aboutID))
+			matches = k.Operator
 		case query.Has("decided"):
 			matches = k.Operator && c.State == stateDecided
 		default:
 			matches = k.Operator && c.State != stateDecided
 		}
-		if matches && len(items) < maxListItems {
-			items = append(items, row)
+		if !matches {
+			continue
+		}
+		for _, column := range k.Columns { // slow, because it parses the copies
+			row.Columns = append(row.Columns, c.value(column))
+		}
+		if query.Has("about") && !query.Has("mine") {
+			values := append(slices.Collect(maps.Values(c.Values)), row.Columns...)
+			if !slices.Contains(values, about) && !slices.Contains(values, aboutID) {
+				continue
+			}
+		}
+		items = append(items, row)
+		if len(items) == maxListItems {
+			break
 		}
 	}
 	if lookupErr != nil && len(items) == 0 {
