@@ -18,8 +18,9 @@ const (
 	presenceInterval = 15 * time.Second
 	// presenceTTL is how long a user on another node stays online without a new report.
 	presenceTTL = 3 * presenceInterval
-	// maxPresenceUsers limits the online users that are tracked per node.
-	maxPresenceUsers = 20_000
+	// maxPresenceUsers limits the online users that are tracked for another node. It leaves space
+	// for users who are gone, because a node's new list is added before its old one is removed.
+	maxPresenceUsers = 2 * maxStreams
 	// maxPresencePeers limits the users whose presence one user receives.
 	maxPresencePeers = 500
 	// presenceUsersPerLock is how many users are processed each time Node.mu is held.
@@ -97,12 +98,26 @@ func (n *Node) markOnline(user string) {
 	}
 	wait.Wake(n.upkeepDue)
 	delete(n.presence.disconnected, user)
-	_, announced := n.presence.local[user]
-	if announced || len(n.presence.local) >= maxPresenceUsers {
+	if _, announced := n.presence.local[user]; announced {
 		return
 	}
+	// The complete list must fit into one message, so a full node cuts an offlineDelay short.
+	var offline []string
+	for other := range n.presence.disconnected {
+		if len(n.presence.local) < maxStreams {
+			break
+		}
+		n.markOffline(other)
+		offline = append(offline, other)
+	}
 	n.changePresence(user, func() { n.presence.local[user] = struct{}{} })
-	n.broadcast(ephemeral{Online: []string{user}})
+	n.broadcast(ephemeral{Online: []string{user}, Offline: offline})
+}
+
+// markOffline removes a disconnected user from this node's list. The caller must hold n.mu.
+func (n *Node) markOffline(user string) {
+	delete(n.presence.disconnected, user)
+	n.changePresence(user, func() { delete(n.presence.local, user) })
 }
 
 // changePresence calls the change function, which modifies n.presence. If the user goes online or
@@ -296,8 +311,7 @@ func (n *Node) expirePresence() {
 	var offline []string
 	n.forEachUser(expiredLocal, func(user string) {
 		if since, ok := n.presence.disconnected[user]; ok && now.Sub(since) >= offlineDelay {
-			delete(n.presence.disconnected, user)
-			n.changePresence(user, func() { delete(n.presence.local, user) })
+			n.markOffline(user)
 			offline = append(offline, user)
 		}
 	})
