@@ -38,12 +38,20 @@ func (n *Node) findBacklog(
 ) (*backlog, error) {
 	b := &backlog{user: user, userJSON: encodeJSON(user), onlyRoom: onlyRoom, scanned: gossip.Vector{}}
 	maps.Copy(b.scanned, at.seen)
-	var done bool
+	var done, indexed bool
+	var start uint32 // estimates the first unseen record; a wrong value only prolongs the scan
 	err := n.view(func() error {
 		b.reset = n.checkCursor(at)
-		done = n.extendBacklog(b, backlogScanStep)
+		start = uint32(n.journal.len()) - uint32(n.journal.countAfter(at.seen))
+		indexed = b.reset != nil || n.activity.start <= start
+		if indexed {
+			done = n.extendBacklog(b, backlogScanStep)
+		}
 		return nil
 	})
+	if err == nil && !indexed {
+		err = n.extendActivity(ctx, start)
+	}
 	for err == nil && !done {
 		// Long scans take turns with each other and with searches, one step at a time.
 		if err := n.scans.acquire(ctx); err != nil {
@@ -61,12 +69,19 @@ func (n *Node) findBacklog(
 // extendBacklog examines up to limit more records. It reports whether the scan is done, because it
 // has reached the end of the journal or b.reset is set. Call it inside n.guard.
 func (n *Node) extendBacklog(b *backlog, limit int) (done bool) {
+	quietFrom := n.quietFrom(b)
 	for _, log := range n.journal.origins {
 		seq := b.scanned[log.origin]
 		for seq < log.lastSeq() && limit > 0 && b.reset == nil {
 			seq++
 			limit--
-			if r := n.journal.record(log.recordNumber(seq)); n.belongsInBacklog(b, r) {
+			r := n.journal.record(log.recordNumber(seq))
+			if r.number >= quietFrom {
+				for _, number := range n.activity.deleteAllsFrom(r) {
+					b.add(n.journal.record(number))
+				}
+				seq = log.lastSeq()
+			} else if n.belongsInBacklog(b, r) {
 				b.add(r)
 			}
 		}
@@ -104,10 +119,14 @@ func (b *backlog) add(r record) {
 // These parts of an encoded event let a scan skip it without decoding it, which is much slower.
 // They belong to the stored format, so they do not change.
 var (
+	postedKindJSON     = fmt.Appendf(nil, `{"k":%d,`, room.Posted)
 	readKindJSON       = fmt.Appendf(nil, `"k":%d,`, room.Read)
 	deletedAllKindJSON = fmt.Appendf(nil, `"k":%d,`, room.DeletedAll)
 	readRoomJSON       = []byte(`"r":"`)
 )
+
+// eventJSONOffset is where the JSON starts in an encoded event, after the checksum.
+const eventJSONOffset = 4
 
 // belongsInBacklog reports whether a record may concern the backlog's user. It only selects
 // candidates, and room.State.Replay decides which updates the user receives.

@@ -99,6 +99,7 @@ func removeOldSnapshot(dir string) error {
 // loadState implements checkpoint.Config.Load.
 func (n *Node) loadState(h *history.Store, state []byte) error {
 	n.journal = newJournal(h)
+	n.activity = newActivity(n.journal.len())
 	if state == nil {
 		n.state = room.New(h)
 		n.corruptEntries = 0

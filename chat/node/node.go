@@ -97,6 +97,7 @@ type Node struct {
 	mu                sync.RWMutex
 	state             *room.State
 	journal           *journal
+	activity          *activity
 	position          position                            // valid once serving is set
 	streams           map[string]map[*subscriber]struct{} // by user
 	presence          presence

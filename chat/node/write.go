@@ -268,6 +268,7 @@ func (n *Node) applyBatch(p *progress, b *sharedlog.Batch, unwrap unwrapFunc) []
 			p.ids.Observe(e.ID)
 			p.latest = max(p.latest, e.ID)
 			r := n.journal.add(id, e.Room, c.Data, data)
+			n.activity.add(r, e)
 			n.applyEvent(id, r, e)
 			results[i].Result = e.Result()
 		}

@@ -176,8 +176,8 @@ func (s *State) DeletedAllIn(roomID ID, records []uint32) bool {
 		_, found := slices.BinarySearch(records, d.record)
 		return found
 	}
-	for _, u := range s.usersWithDeleteAll {
-		if slices.ContainsFunc(u.deleteAlls, inRecords) && s.rooms[roomID].posts.has(u.number) {
+	for author := range s.rooms[roomID].posts.all() {
+		if slices.ContainsFunc(s.usersByNumber[author].deleteAlls, inRecords) {
 			return true
 		}
 	}
