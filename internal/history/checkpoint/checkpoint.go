@@ -131,6 +131,10 @@ type Dir struct {
 	stop      context.CancelFunc
 	running   sync.WaitGroup
 	closeOnce func() error
+
+	// These describe the last checkpoint since Open, and are guarded by saveMu.
+	savedPosition sharedlog.Position // in the first log
+	savedBytes    int64
 }
 
 // Open loads the checkpoint from the directory, or from the shared store if the directory has no

@@ -442,7 +442,7 @@ type remoteLog struct {
 	stored  []byte
 }
 
-func (r *remoteLog) WantsCheckpoint(context.Context, sharedlog.Position) (bool, error) {
+func (r *remoteLog) WantsCheckpoint(context.Context, sharedlog.Position, int64) (bool, error) {
 	return r.uploads != nil, nil
 }
 
@@ -493,7 +493,7 @@ func TestSharedCheckpoint(t *testing.T) {
 // fullRemote is a Remote that has no space for a checkpoint.
 type fullRemote struct{ remoteLog }
 
-func (*fullRemote) WantsCheckpoint(context.Context, sharedlog.Position) (bool, error) {
+func (*fullRemote) WantsCheckpoint(context.Context, sharedlog.Position, int64) (bool, error) {
 	return true, nil
 }
 

@@ -206,6 +206,8 @@ func (d *Dir) save() error {
 	d.replacedRuns = d.replacedRuns[len(replacedRuns):]
 	d.config.Lock.Unlock()
 	d.unsavedSlots.Add(-slots)
+	d.savedPosition = m.logs[0].Position
+	d.savedBytes = int64(len(m.state) + m.fileBytes())
 	d.stateBytes.Store(int64(len(m.state)))
 	d.config.Logger.Debug("checkpoint saved", "dir", d.path, "slot", m.logs[0].Slot,
 		"history_bytes", m.fileBytes(), "state_bytes", len(m.state), "took", time.Since(start).String())
@@ -240,6 +242,7 @@ func (d *Dir) mergeAll(ctx context.Context) error {
 			if err := d.Save(); err != nil {
 				return err
 			}
+			wait.Wake(d.shareDue)
 		}
 	}
 }

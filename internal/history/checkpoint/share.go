@@ -20,8 +20,9 @@ import (
 // A shared checkpoint is one byte stream. It consists of the size of the manifest (8 bytes, little
 // endian), the manifest, and the history files in the manifest's order.
 type Remote interface {
-	// WantsCheckpoint reports whether a checkpoint at this position should replace the shared one.
-	WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error)
+	// WantsCheckpoint reports whether a checkpoint at this position, with about this size in
+	// bytes, should replace the shared one.
+	WantsCheckpoint(ctx context.Context, at sharedlog.Position, size int64) (bool, error)
 	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log. It must not
 	// use another goroutine to call the content function or to read from the returned reader.
 	// Reading a damaged file causes a panic, which the Dir can recover only on the calling
@@ -40,11 +41,13 @@ func (d *Dir) share(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	position := d.Position(0).Position
+	d.saveMu.Lock()
+	position, savedBytes := d.savedPosition, d.savedBytes
+	d.saveMu.Unlock()
 	if position.Slot == 0 {
 		return nil
 	}
-	wanted, err := remote.WantsCheckpoint(ctx, position)
+	wanted, err := remote.WantsCheckpoint(ctx, position, savedBytes)
 	if err != nil || !wanted {
 		return err
 	}

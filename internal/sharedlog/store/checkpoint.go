@@ -15,25 +15,41 @@ import (
 // snapshots, but under another name, so that older versions, which do not support checkpoints,
 // ignore them.
 
+// maxCheckpointBytes stays below the 64 GiB that package snapshots reads in all releases, even if
+// compression enlarges the data.
+const maxCheckpointBytes int64 = 63 << 30
+
 func (l *sharedLog) checkpoints() *snapshots.Set {
 	set := l.store.snapshotSet(l.name, "checkpoints")
 	return &set
 }
 
-// WantsCheckpoint implements checkpoint.Remote. Checkpoints are shared on the same schedule as
-// snapshots (see isSnapshotDue).
-func (l *sharedLog) WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error) {
+// WantsCheckpoint implements checkpoint.Remote. A checkpoint is due when it is a quarter larger
+// than the shared one, so those uploads add up to at most five times the last one. It is also due on
+// the schedule of snapshots, because a slot need not add to the history.
+func (l *sharedLog) WantsCheckpoint(ctx context.Context, at sharedlog.Position,
+	size int64) (bool, error) {
 	stored, err := l.checkpoints().List(ctx)
 	if err != nil {
 		return false, err
 	}
+	if len(stored) == 0 {
+		return true, nil
+	}
+	newest := stored[0]
+	// Checkpoints are ordered by slot, so one at the same slot could not replace the shared one.
+	hasGrown := at.Slot > newest.Slot && size >= newest.StateBytes+newest.StateBytes/4
 	head := &sharedlog.Head{Snapshot: sharedlog.Snapshot{Position: at}}
-	return len(stored) == 0 || l.store.snapshotDue(head, stored[0]), nil
+	return hasGrown || l.store.snapshotDue(head, newest), nil
 }
 
 // ShareCheckpoint implements checkpoint.Remote. It deletes the older checkpoints afterwards.
 func (l *sharedLog) ShareCheckpoint(ctx context.Context, logger *slog.Logger, slot uint64, size int64,
 	content func() io.Reader) error {
+	if size > maxCheckpointBytes {
+		return fmt.Errorf("store: the checkpoint has %d bytes, but the maximum is %d, "+
+			"so a new process starts more slowly", size, maxCheckpointBytes)
+	}
 	set := l.checkpoints()
 	stored, err := set.List(ctx)
 	if err != nil {
