@@ -33,6 +33,14 @@ type machine struct {
 // Snapshot implements sharedlog.StateMachine.
 func (m machine) Snapshot() ([]byte, bool) { return m.State.SnapshotInFormat(m.store.Format()), true }
 
+// StartSnapshot implements live.Copier.
+func (m machine) StartSnapshot(read func(func())) (capture func(), encode func() []byte) {
+	var users, sessions, legacyTokens int
+	read(func() { users, sessions, legacyTokens = m.State.RowCounts() })
+	c := realm.NewCopy(users, sessions, legacyTokens)
+	return func() { c.Capture(m.State) }, func() []byte { return c.Encode(m.store.Format()) }
+}
+
 // checkFormat fails with ErrUnconfirmed if the store does not allow this kind of request yet.
 func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {
 	allowed, err := n.store.AllowsFormat(ctx, realm.FormatOf(req))

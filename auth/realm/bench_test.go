@@ -167,3 +167,16 @@ func BenchmarkSnapshot(b *testing.B) {
 		}
 	})
 }
+
+const largeUsers = 1_000_000
+
+// BenchmarkLargeSnapshot encodes a million users with one session each.
+func BenchmarkLargeSnapshot(b *testing.B) {
+	s := benchState(b, largeUsers, 1)
+	heap := heapBytes()
+	b.ReportAllocs()
+	for b.Loop() {
+		s.Snapshot()
+	}
+	b.ReportMetric(float64(heap)/largeUsers, "heap-B/user")
+}

@@ -144,6 +144,10 @@ func (req *LeaveClient) apply(s *State) Result {
 }
 
 func (s *State) deleteConsent(user, client string) {
+	if _, known := s.consents[user][client]; !known {
+		return
+	}
+	s.consents[user] = maps.Clone(s.consents[user]) // a Copy may share the old map
 	delete(s.consents[user], client)
 	if len(s.consents[user]) == 0 {
 		delete(s.consents, user)
@@ -162,10 +166,10 @@ func (s *State) addConsent(user, client, scope string) {
 	if tooMany || len(merged) > MaxScopeBytes {
 		return
 	}
-	if s.consents[user] == nil {
-		s.consents[user] = consents{}
-	}
-	s.consents[user][client] = merged
+	changed := consents{} // a Copy may share the old map
+	maps.Copy(changed, s.consents[user])
+	changed[client] = merged
+	s.consents[user] = changed
 }
 
 // Client returns a registered client, or false if the ID is unknown.

@@ -124,7 +124,9 @@ func (h *history) run(requests int) error {
 			return err
 		}
 	}
-	for range requests {
+	var copies []func() error
+	for i := range requests {
+		copies = append(copies, captureCopy(h.state, 1+i%2))
 		h.advanceTime()
 		if err := h.step(h.randomRequest()); err != nil {
 			return err
@@ -133,6 +135,11 @@ func (h *history) run(requests int) error {
 			if err := h.snapshot(); err != nil {
 				return err
 			}
+		}
+	}
+	for _, check := range copies {
+		if err := check(); err != nil {
+			return err
 		}
 	}
 	return h.checkReplay()

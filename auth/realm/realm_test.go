@@ -26,6 +26,12 @@ type scenario struct {
 // state's invariants.
 func (sc scenario) mustApply(ms int64, req Request, want Code) Result {
 	sc.t.Helper()
+	checkCopy := captureCopy(sc.state, 2)
+	sc.t.Cleanup(func() {
+		if err := checkCopy(); err != nil {
+			sc.t.Errorf("at %d ms: before %T: %v", ms, req, err)
+		}
+	})
 	result := sc.state.Apply(positionAt(ms), req)
 	if result.Code != want {
 		sc.t.Errorf("at %d ms: Apply(%T%+v) = %v, want %v", ms, req, req, result.Code, want)

@@ -125,7 +125,8 @@ func (sec section) hasRows() bool { return sec.rowCount > 0 }
 const format1Sections = 8
 
 // sections returns the optional sections of a snapshot. A section's number is its position in this
-// list, starting at 1, so sections must never be removed or reordered.
+// list, starting at 1, so sections must never be removed or reordered. Add the data of a new
+// section to Copy.Capture too.
 func (s *State) sections() []section {
 	return []section{
 		{len(s.clients), s.clientRows},
