@@ -2,10 +2,7 @@ package node
 
 import (
 	"fmt"
-	"log/slog"
-	"regexp"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -78,25 +75,6 @@ func BenchmarkQuietUser(b *testing.B) {
 			testcheck.NoError(b, err)
 		}
 	})
-}
-
-// BenchmarkNewProcess reports the part of a shared store's events that a new process replays.
-func BenchmarkNewProcess(b *testing.B) {
-	config := shardedConfig(b, 4)
-	first := openWith(b, config)
-	defer first.Close()
-	writeMany(b, first, 256, 2**startMessages, busyRooms(b, first))
-	var loaded int
-	for b.Loop() {
-		logged := &logBuffer{}
-		next := testConfig(b.TempDir())
-		next.Name, next.Store, next.Shards = "n2", config.Store, config.Shards
-		next.Logger = slog.New(slog.NewTextHandler(logged, nil))
-		testcheck.NoError(b, openWith(b, next).Close())
-		match := regexp.MustCompile(`history opened.*entries=(\d+)`).FindStringSubmatch(logged.String())
-		loaded, _ = strconv.Atoi(match[1])
-	}
-	b.ReportMetric(100-100*float64(loaded)/float64(first.entryCount()), "%replayed")
 }
 
 // BenchmarkRoomMemory reports the heap for a direct room about a listing, in which both users have

@@ -3,6 +3,7 @@ package ledger
 import (
 	"flag"
 	"fmt"
+	"runtime"
 	"strconv"
 	"testing"
 
@@ -141,4 +142,32 @@ func BenchmarkFind(b *testing.B) {
 			})
 		}
 	}
+}
+
+func heapBytes() float64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc)
+}
+
+// BenchmarkWallets measures the trial balance of 200,000 wallets. It also reports the heap for each,
+// without the history that a checkpoint moves to files.
+func BenchmarkWallets(b *testing.B) {
+	const wallets = 200_000
+	before := heapBytes()
+	s := NewState(0, 1)
+	for i := range wallets {
+		user := fmt.Sprintf("u_%020d", i)
+		open := &OpenAccount{Account: UserAccount(user, testKRW), User: user, Currency: testKRW}
+		result := s.Apply(sharedlog.Position{Slot: 1, Time: startTime}, []Request{{By: user, Action: open}})
+		if result[0].Rejection != 0 {
+			b.Fatalf("Apply(%+v) = %v, want no rejection", open, result[0].Rejection)
+		}
+	}
+	heap := heapBytes() - before - float64(s.store.UnsavedBytes())
+	for b.Loop() {
+		s.TrialBalance(startTime)
+	}
+	b.ReportMetric(heap/wallets, "heap-B/wallet")
 }
