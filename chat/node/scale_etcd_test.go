@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+	"time"
 
 	"dongne/internal/testutil/testcheck"
 )
@@ -14,9 +15,11 @@ import (
 // BenchmarkNewProcess reports the part of a shared store's events that a new process replays.
 func BenchmarkNewProcess(b *testing.B) {
 	config := shardedConfig(b, 4)
+	config.saveBytes = 84 * *startMessages // 16 MiB by default, and to scale for a shorter run
 	first := openWith(b, config)
 	defer first.Close()
 	writeMany(b, first, 256, 2**startMessages, busyRooms(b, first))
+	time.Sleep(20 * time.Second) // uploads fall behind while the node writes at full speed
 	var loaded int
 	for b.Loop() {
 		logged := &logBuffer{}
