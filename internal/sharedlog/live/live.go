@@ -387,9 +387,15 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	if !ok {
 		return 0, fmt.Errorf("sharedlog: engine %T does not support snapshots", l.engine)
 	}
+	var capture func()
+	var encode func() []byte
+	if copier, ok := l.machine.StateMachine.(Copier); ok {
+		capture, encode = copier.StartSnapshot(l.Read)
+	}
 	var snapshot *sharedlog.Snapshot
 	encoded := make(chan bool, 1)
 	err := l.scheduleCall(func() {
+		l.machine.capture = capture
 		s, ok := l.encodeSnapshot()
 		snapshot = s
 		encoded <- ok
@@ -407,6 +413,9 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	}
 	if snapshot.Slot == 0 {
 		return 0, nil
+	}
+	if encode != nil {
+		snapshot.State = encode()
 	}
 	return snapshot.Slot, l.saveSnapshot(ctx, store, snapshot)
 }

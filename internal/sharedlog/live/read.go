@@ -55,6 +55,7 @@ type lockedMachine[Q, R any] struct {
 	options Options
 	mu      sync.RWMutex
 	slot    atomic.Uint64 // the last applied slot
+	capture func()        // from a Copier, for the next Snapshot; only the log's goroutine sets it
 
 	changedMu sync.Mutex
 	changed   chan struct{} // nil while no goroutine waits; guarded by changedMu

@@ -1,0 +1,6 @@
+package node
+
+import "dongne/internal/sharedlog/live"
+
+// Without this interface, the log would block writes for the entire encoding of a snapshot.
+var _ live.Copier = machine{}
