@@ -519,3 +519,23 @@ func TestShareReadsFilesOnlyToUpload(t *testing.T) {
 		t.Errorf("share: %v, want ErrDamaged", err)
 	}
 }
+
+func TestSlowCaptureIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := open(t, newConfig(t))
+		for _, pause := range []time.Duration{time.Second / 2, 2 * time.Second} {
+			n.write(t, 1)
+			synctest.Wait()
+			var logged strings.Builder
+			n.dir.config.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+			n.dir.config.Capture = func() func() []byte {
+				time.Sleep(pause)
+				return n.capture()
+			}
+			testcheck.NoError(t, n.dir.Save())
+			if strings.Contains(logged.String(), "blocked writes") != (pause > time.Second) {
+				t.Errorf("a pause of %v logged %q, want a warning only over a second", pause, &logged)
+			}
+		}
+	})
+}

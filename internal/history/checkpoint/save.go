@@ -170,12 +170,17 @@ func (d *Dir) save() error {
 		d.config.Lock.Unlock()
 		return err
 	}
+	locked := time.Now()
 	flush := d.history.Freeze()
 	encodeState := d.config.Capture()
 	logs := slices.Clone(d.logs)
 	slots := d.unsavedSlots.Load()
 	replacedRuns := slices.Clone(d.replacedRuns)
 	d.config.Lock.Unlock()
+	if pause := time.Since(locked); pause > time.Second {
+		d.config.Logger.Warn("a snapshot blocked writes for over a second",
+			"dir", d.path, "duration", pause.String())
+	}
 
 	m := &manifest{format: d.config.Format, salt: d.salt, state: encodeState()}
 	for _, log := range logs {
