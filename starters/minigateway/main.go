@@ -140,7 +140,7 @@ func (g *gateway) routes() *http.ServeMux {
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(openapi)
 	})
-	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", 302)) // demo.go overrides GET.
+	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", http.StatusFound)) // see also addDemo
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		g.reject(w, r, problem{404, "not-found", "no route matches; see /openapi.yaml"})
 	})
