@@ -24,6 +24,8 @@ func TestSystem(t *testing.T) {
 	for name := range services { // Go's test cache then notices a change to a service.
 		os.ReadDir(filepath.Join(moduleRoot(), sourcePrefix+name))
 	}
+	t.Setenv("NODE_ID", "")
+	t.Setenv("ADMIN_PASSWORD", "")
 	t.Setenv("USER_HEADER", "X-Forged") // The services must not inherit this.
 	t.Chdir(t.TempDir())
 
