@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -91,9 +92,10 @@ func createService(name string, stdout io.Writer) error {
 func nextDefaultPort() int {
 	declaration := regexp.MustCompile(`serve\.Common\([^,()]+, (\d+)\)`)
 	files, _ := filepath.Glob("*/*.go") // the patterns are valid
+	builtIn, _ := filepath.Glob("*/service/*.go")
 	examples, _ := filepath.Glob("examples/*/*.go")
 	taken := map[string]bool{}
-	for _, file := range append(files, examples...) {
+	for _, file := range slices.Concat(files, builtIn, examples) {
 		text, _ := os.ReadFile(file) // an unreadable service cannot run either
 		for _, m := range declaration.FindAllSubmatch(text, -1) {
 			taken[string(m[1])] = true

@@ -13,9 +13,9 @@ import (
 
 func TestNewFillsInNameAndFreePort(t *testing.T) {
 	chdirToCheckout(t, map[string]string{
-		"chat/main.go":          `serve.Common("chat", 8081)`,
-		"examples/desk/main.go": `serve.Common(name, 8082)`,
-		"pay/main.go":           `serve.Common("pay", 8084)`,
+		"chat/service/service.go": `serve.Common("chat", 8081)`,
+		"examples/desk/main.go":   `serve.Common(name, 8082)`,
+		"pay/main.go":             `serve.Common("pay", 8084)`,
 	})
 	// Each new service gets the lowest port that is still free.
 	for _, tt := range []struct{ name, title, port string }{

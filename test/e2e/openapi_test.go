@@ -253,6 +253,9 @@ func exchangesDir(t *testing.T) string {
 	}
 	for _, name := range append(serviceNames(t), exampleDirs...) {
 		args = append(args, "./"+name)
+		if _, err := os.Stat(filepath.Join(root, name, "service")); err == nil {
+			args = append(args, "./"+name+"/service")
+		}
 	}
 	runIn(t, root, []string{"DONGNE_EXCHANGES=" + dir}, "go", args...)
 	return dir

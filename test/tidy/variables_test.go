@@ -81,20 +81,27 @@ var sharedVariables = strings.Fields(`CLIENT_ID CLIENT_SECRET CURRENCY GATEWAY_U
 // If two services read the same variable, the gateway needs a way to give each service its own
 // value.
 func TestVariablesDoNotClash(t *testing.T) {
-	readers := map[string][]string{}
-	var serviceFiles []file
-	for _, f := range goFiles(false) {
-		if f.dir() != "." && slices.Contains(serviceDirs(), f.dir()) {
-			serviceFiles = append(serviceFiles, f)
-			for _, v := range declaredVariables(f) {
-				readers[v.Name] = append(readers[v.Name], f.dir())
+	dirs := serviceDirs()
+	// serviceOf returns the service whose directory contains a file at any depth, or "".
+	serviceOf := func(f file) string {
+		for _, dir := range dirs {
+			if strings.HasPrefix(f.name, dir+"/") {
+				return path.Base(dir)
 			}
+		}
+		return ""
+	}
+	serviceFiles := slices.DeleteFunc(goFiles(false), func(f file) bool { return serviceOf(f) == "" })
+	readers := map[string][]string{}
+	for _, f := range serviceFiles {
+		for _, v := range declaredVariables(f) {
+			readers[v.Name] = append(readers[v.Name], serviceOf(f))
 		}
 	}
 	separate := rule(func(f file) (problems []string) {
-		service := path.Base(f.dir())
+		service := serviceOf(f)
 		for _, v := range declaredVariables(f) {
-			shared := slices.ContainsFunc(readers[v.Name], func(dir string) bool { return dir != f.dir() })
+			shared := slices.ContainsFunc(readers[v.Name], func(name string) bool { return name != service })
 			override := serve.VariablePrefix(service) + v.Name
 			isOverride := func(v serve.Var) bool { return v.Name == override }
 			canOverride := slices.ContainsFunc(gateway.OverrideVars(service), isOverride)
@@ -105,5 +112,7 @@ func TestVariablesDoNotClash(t *testing.T) {
 		return problems
 	})
 	separate.check(t, serviceFiles)
-	separate.wantProblems(t, file{"geo/main.go", `package main; var v = serve.Var{Name: "ENGINE"}`}, "GEO_ENGINE")
+	// Only search reads REPLICAS, so this also fails if the test misses search's variables.
+	clash := file{"geo/service/service.go", `package service; var v = serve.Var{Name: "REPLICAS"}`}
+	separate.wantProblems(t, clash, "GEO_REPLICAS")
 }
