@@ -232,7 +232,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 			needs[pattern] = needed
 		}
 	}
-	for pattern := range service(&node.Node{}, node.Config{}, api.Proxies{}).Routes {
+	for pattern := range Describe(openapi, &node.Node{}, node.Config{}, api.Proxies{}).Routes {
 		if _, listed := needs[pattern]; !listed {
 			t.Errorf("%s: add the route to routePrivileges, and to the table in api/access.go", pattern)
 		}
