@@ -37,7 +37,7 @@ type cluster struct {
 
 	// A test sets the following fields before it opens a node.
 	env          map[string]string        // environment variables of all nodes
-	adjustConfig func(*config)            // modifies a node's configuration before it is opened
+	adjustConfig func(*Config)            // modifies a node's configuration before it is opened
 	clockOffsets map[string]time.Duration // by node name
 	sharedLogs   []*enginetest.Memory     // empty if the nodes use gossip
 	auth         *servetest.Auth          // nil in development mode
@@ -64,7 +64,7 @@ func newCluster(t *testing.T) *cluster {
 	return &cluster{
 		t:            t,
 		nodes:        map[string]*testNode{},
-		adjustConfig: func(*config) {},
+		adjustConfig: func(*Config) {},
 		env: map[string]string{
 			"PEER_SECRET":      secret,
 			"SENDS_PER_SECOND": "100000",
@@ -157,7 +157,7 @@ func (c *cluster) getenv(name string) func(string) string {
 
 func (c *cluster) open(name string) {
 	t, n := c.t, c.nodes[name]
-	config, err := readConfig(c.getenv(name), io.Discard)
+	config, err := ReadConfig(c.getenv(name), io.Discard)
 	testcheck.NoError(t, err)
 	offset := c.clockOffsets[name]
 	config.node.Now = func() time.Time { return time.Now().Add(offset) }
@@ -174,9 +174,9 @@ func (c *cluster) open(name string) {
 	c.adjustConfig(&config)
 
 	ctx, cancel := context.WithCancel(t.Context())
-	running, err := open(ctx, config)
+	running, err := Open(ctx, config)
 	testcheck.NoError(t, err)
-	handler, err := serve.New(ctx, c.getenv(name), io.Discard, running.service())
+	handler, err := serve.New(ctx, c.getenv(name), io.Discard, running.Describe(openapi))
 	testcheck.NoError(t, err)
 	// Record the responses, so that they can be checked against the OpenAPI spec.
 	recorded := servetest.Record(t, "chat", handler)
@@ -192,7 +192,7 @@ func (c *cluster) open(name string) {
 	n.stop = sync.OnceFunc(func() {
 		n.handler.Store(nil)
 		cancel()
-		testcheck.NoError(t, running.close())
+		testcheck.NoError(t, running.Close())
 	})
 	t.Cleanup(n.stop)
 }

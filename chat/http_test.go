@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -332,10 +331,9 @@ func testTypingAndPresence(t *testing.T, c *cluster) {
 func TestSecondProcessCannotUseDirectory(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
-		getenv := c.getenv("n1")
-		err := run(t.Context(), getenv, io.Discard)
+		err := tryOpen(t, c.getenv("n1"))
 		if err == nil || !strings.Contains(err.Error(), "another process") {
-			t.Errorf("run on a directory that is in use = %v, want an error about another process", err)
+			t.Errorf("Open on a directory that is in use = %v, want an error about another process", err)
 		}
 	})
 }

@@ -70,9 +70,9 @@ func TestIncompleteImport(t *testing.T) {
 	stored := readStoredImport(t)
 	delete(stored.Logs, "imported")
 	env := map[string]string{"STORE": stored.write(t), "SHARDS": "2", "DATA_DIR": t.TempDir()}
-	config, err := readConfig(environment(env), io.Discard)
+	config, err := ReadConfig(environment(env), io.Discard)
 	testcheck.NoError(t, err)
-	if _, err := open(t.Context(), config); !errors.Is(err, sharedlog.ErrDamaged) {
+	if _, err := Open(t.Context(), config); !errors.Is(err, sharedlog.ErrDamaged) {
 		t.Errorf("open returned the error %v, want ErrDamaged", err)
 	}
 }

@@ -52,7 +52,7 @@ func withPeople(t *testing.T, c *cluster) (ana userClient, directory *fakePeople
 	directory = new(fakePeople)
 	directory.set(200, sujin)
 	auth := testhttp.ServeOn(t, &c.network, directory)
-	c.adjustConfig = func(config *config) {
+	c.adjustConfig = func(config *Config) {
 		address, _ := url.Parse(auth.URL)
 		config.directory = people.NewClient(address, auth.HTTP)
 	}

@@ -14,7 +14,7 @@ import (
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, new(chat).service().Routes)
+	servetest.Routes(t, openapi, new(Chat).Describe(openapi).Routes)
 }
 
 // If a setting is invalid, the error names its variable, and no files are created.
@@ -35,7 +35,8 @@ func TestInvalidSettings(t *testing.T) {
 		{"WEBHOOKS_PRIVATE", "x"},
 	} {
 		dir := t.TempDir()
-		getenv := environment(map[string]string{test.name: test.value, "DATA_DIR": dir})
+		values := map[string]string{test.name: test.value, "DATA_DIR": dir}
+		getenv := serve.Env(Vars, func(name string) string { return values[name] })
 		err := run(t.Context(), getenv, io.Discard)
 		files, _ := os.ReadDir(dir)
 		if err == nil || !strings.Contains(err.Error(), test.name) || len(files) > 0 {
@@ -43,16 +44,4 @@ func TestInvalidSettings(t *testing.T) {
 				test.name, test.value, err, files)
 		}
 	}
-}
-
-func TestGossipRejectsItselfAsAPeer(t *testing.T) {
-	values := map[string]string{"PEERS": "n1=http://a,n2=http://b", "PEER_SECRET": secret}
-	_, err := readConfig(environment(values), io.Discard)
-	if err == nil || !strings.Contains(err.Error(), "own NODE_ID") {
-		t.Errorf("readConfig = %v, want an error about the node's own NODE_ID", err)
-	}
-}
-
-func environment(values map[string]string) func(string) string {
-	return serve.Env(vars, func(name string) string { return values[name] })
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -240,7 +239,7 @@ func TestEtcd(t *testing.T) {
 	n3Relay := startRelay(t, func() string { return strings.Replace(store, "etcd", "http", 1) })
 	c := newCluster(t)
 	c.clockOffsets = skewedClocks
-	c.adjustConfig = func(config *config) {
+	c.adjustConfig = func(config *Config) {
 		config.node.Store, config.node.StoreTimeout = store, testwait.Timeout
 		if config.node.Name == "n3" {
 			config.node.Store = strings.Replace(n3Relay.url, "http", "etcd", 1)
@@ -259,9 +258,9 @@ func TestEtcd(t *testing.T) {
 		t.Error("n3 counted no failures of the shared log, want some while it was cut off")
 	}
 	other := environment(map[string]string{"STORE": store, "SHARDS": "5", "DATA_DIR": t.TempDir()})
-	err := run(t.Context(), other, io.Discard)
+	err := tryOpen(t, other)
 	if err == nil || !strings.Contains(err.Error(), "SHARDS: 5, but this store was created with 4") {
-		t.Errorf("run with SHARDS=5 = %v, want an error that the store has 4 shards", err)
+		t.Errorf("Open with SHARDS=5 = %v, want an error that the store has 4 shards", err)
 	}
 	c.restart("n2", nil)
 	c.as("p1", "n2").Get("/rooms").WantBody(c.as("p1", "n1").Get("/rooms").Body)

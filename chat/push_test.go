@@ -44,7 +44,7 @@ func TestPushIsCurrent(t *testing.T) {
 		texts <- content.Text
 	}))
 
-	c.adjustConfig = func(config *config) {
+	c.adjustConfig = func(config *Config) {
 		address, _ := url.Parse(sessions.URL)
 		config.notify.Sessions = verify.NewSessions(address, sessions.HTTP.Transport)
 	}
