@@ -21,10 +21,7 @@ import (
 	"context"
 	"embed"
 	"errors"
-	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"dongne/geo/api"
 	"dongne/geo/archive"
@@ -44,33 +41,17 @@ var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
 
-var vars = slices.Concat(serve.Common("geo", 8083), []serve.Var{
-	{Name: "SCHEDULE",
-		Help: "when to build and activate the newest file in SOURCE, such as daily@04:00; " +
-			"if unset, nothing is scheduled"},
-	{Name: "SOURCE",
-		Help: "directory of border files for scheduled builds; required with SCHEDULE"},
-	{Name: "CHANGE_MAX", Default: "20",
-		Help: "percentage of the land that a new dataset may reassign to other regions; " +
-			"above this, activation must be forced"},
-	{Name: "REPAIR_MAX", Default: "10",
-		Help: "percentage of the land that geometry repairs may affect; " +
-			"above this, activation must be forced"},
-	{Name: "DEMO", Default: "false",
-		Help: "build a synthetic country at startup if there are no datasets or runs yet"},
-})
-
 func main() {
 	serve.Program{
 		About: "geo: finds the neighborhood of a point, and serves map tiles\n\n" +
 			"The commands generate, build, narrow, lookup and diff work with border files and " +
 			"datasets. Each has -h.\n" + backup.Help,
-		Vars: vars,
+		Vars: Vars,
 		Run:  run,
 		Commands: []serve.Command{
 			cli.Commands.Dispatch,
 			worker.Command,
-			backup.Command("geo", vars, &datasetCounter{}),
+			backup.Command("geo", Vars, &DatasetCounter{}),
 		},
 	}.Main()
 }
@@ -78,7 +59,7 @@ func main() {
 // run opens the archive and serves requests until ctx is done.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	env := serve.NewSettings(getenv)
-	config := readConfig(env, stdout)
+	config := ReadConfig(env, stdout)
 	demo := env.OneOf("DEMO", "true", "false") == "true"
 	if err := env.Err(); err != nil {
 		return err
@@ -98,55 +79,6 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		}
 	}
 
-	err = serve.Run(ctx, getenv, stdout, service(a))
+	err = serve.Run(ctx, getenv, stdout, Describe(openapi, a))
 	return errors.Join(err, a.Close())
-}
-
-// readConfig reads the archive's settings. It records invalid values in env, so the caller must
-// check env.Err before it uses the result.
-func readConfig(env *serve.Settings, stdout io.Writer) archive.Config {
-	schedule, err := archive.ParseSchedule(env.String("SCHEDULE"))
-	if err != nil {
-		env.Check("SCHEDULE", fmt.Errorf("SCHEDULE=%w", err))
-	} else if env.String("SCHEDULE") != "" && env.String("SOURCE") == "" {
-		env.Check("SOURCE", errors.New("a directory is required when SCHEDULE is set"))
-	}
-	workers := worker.Pool{TempDir: env.String("DATA_DIR"), Logger: env.Logger(stdout)}
-	return archive.Config{
-		Dir:         env.String("DATA_DIR"),
-		Schedule:    schedule,
-		Source:      env.String("SOURCE"),
-		MaxChanged:  float64(env.Int("CHANGE_MAX", 0, 100)) / 100,
-		MaxRepaired: float64(env.Int("REPAIR_MAX", 0, 100)) / 100,
-		Logger:      workers.Logger,
-		Build:       workers.Build,
-		Compare:     workers.Compare,
-	}
-}
-
-// service describes geo to the server framework.
-func service(a *archive.Archive) serve.Service {
-	return serve.Service{
-		Name:          "geo",
-		OpenAPI:       openapi,
-		Routes:        api.Routes(a, serve.Page(page)),
-		Streams:       api.Streams,
-		ErrorMappings: api.ErrorMappings,
-	}
-}
-
-// A datasetCounter counts the datasets in a backup. It implements backup.Counter.
-type datasetCounter struct{ datasets int }
-
-// Add counts item if it is a dataset file.
-func (c *datasetCounter) Add(item backup.Item) error {
-	if strings.HasPrefix(item.Name, "versions/") && strings.HasSuffix(item.Name, ".geo") {
-		c.datasets++
-	}
-	return nil
-}
-
-// Summary returns the count as text, such as "2 datasets".
-func (c *datasetCounter) Summary() (string, error) {
-	return backup.Count(c.datasets, "dataset"), nil
 }
