@@ -101,7 +101,7 @@ func TestDeletedLinesAreRejected(t *testing.T) {
 }
 
 func TestDeletedSyslogIsRejected(t *testing.T) {
-	lines, err := openStore(t.Context(), store.Options{Dir: t.TempDir()})
+	lines, err := OpenStore(t.Context(), store.Options{Dir: t.TempDir()})
 	testcheck.NoError(t, err)
 	defer lines.Close()
 	q, err := query.Parse("kim")

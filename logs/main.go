@@ -16,27 +16,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"math"
-	"net"
-	"net/http"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
-	"dongne/internal/aws"
 	"dongne/internal/backup"
-	"dongne/internal/bucket"
 	"dongne/internal/serve"
-	sharedstore "dongne/internal/sharedlog/store"
 	"dongne/internal/web"
 	"dongne/logs/alert"
-	"dongne/logs/api"
 	"dongne/logs/cli"
-	"dongne/logs/elastic"
 	"dongne/logs/line"
-	"dongne/logs/loki"
 	"dongne/logs/ship"
 	"dongne/logs/store"
 	"dongne/logs/topic"
@@ -54,29 +42,6 @@ var pageFiles embed.FS
 var page = bytes.Replace(web.Page(pageFiles),
 	[]byte("MESSAGE_FIELDS"), []byte(strings.Join(line.MessageFields, " ")), 1)
 
-var vars = slices.Concat(serve.Common("logs", 8086), aws.Vars, []serve.Var{
-	{Name: "STORAGE", Default: "dir",
-		Help: "where published lines are stored: dir for a directory in DATA_DIR, " +
-			"or s3://bucket[/prefix]?endpoint=http://host:port&region=…"},
-	{Name: "PUBLISH_AFTER", Default: "5m",
-		Help: "maximum time before received lines are published to STORAGE, " +
-			"where other processes can search them"},
-	{Name: "RETENTION", Default: "0s",
-		Help: "how long lines are retained, or 0s for forever; add QUERY=DURATION rules as in " +
-			`"30d, level:debug=24h, service:chat=90d", where the first matching rule applies`},
-	{Name: "RETENTION_BYTES", Default: "0",
-		Help: "bytes of the newest published files to retain; " +
-			"files that are entirely beyond this size are deleted; 0 means no limit"},
-	{Name: "INGEST_KEYS", Secret: true,
-		Help: "comma-separated keys, each at least 16 bytes long, " +
-			"that shippers can use instead of a token to send lines"},
-	{Name: "SYSLOG_ADDR",
-		Help: "host:port on which to receive unauthenticated syslog over UDP and TCP, " +
-			"such as 127.0.0.1:5514; if unset, syslog is disabled"},
-	{Name: "WEBHOOKS_PRIVATE", Default: "false",
-		Help: "allow alert webhooks to use private addresses and plain HTTP"},
-})
-
 const about = `logs: stores and searches log lines
 
 The commands ingest FILE…, search 'QUERY' and delete 'QUERY' call a running logs service.
@@ -85,145 +50,50 @@ The commands ingest FILE…, search 'QUERY' and delete 'QUERY' call a running lo
 func main() {
 	serve.Program{
 		About: about + backup.Help,
-		Vars:  vars,
+		Vars:  Vars,
 		Run:   run,
 		Commands: []serve.Command{
 			cli.Commands.Dispatch,
-			backup.Command("logs", vars, &store.Counter{}),
+			backup.Command("logs", Vars, &store.Counter{}),
 		},
 	}.Main()
-}
-
-// settings holds the validated configuration of the service.
-type settings struct {
-	store      store.Options // Bucket is nil if STORAGE is dir; openStore then sets it
-	alerts     alert.Options
-	ingestKeys ship.Keys
-	syslogAddr string // empty if syslog is disabled
-}
-
-// readSettings reads and validates the environment variables, and returns an error if any is
-// invalid. It opens no files or connections.
-func readSettings(getenv func(string) string, stdout io.Writer) (settings, error) {
-	env := serve.NewSettings(getenv)
-	logger := env.Logger(stdout)
-	s := settings{
-		store: store.Options{
-			Dir:            env.String("DATA_DIR"),
-			Remote:         env.String("STORAGE") != "dir",
-			PublishAfter:   env.Duration("PUBLISH_AFTER", time.Millisecond, math.MaxInt64),
-			Retention:      serve.Parse(env, "RETENTION", store.ParseRetention),
-			RetentionBytes: int64(env.Int("RETENTION_BYTES", 0, 1<<60)),
-			Logger:         logger,
-		},
-		alerts:     alert.Options{AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"), Logger: logger},
-		ingestKeys: serve.Parse(env, "INGEST_KEYS", ship.ParseKeys),
-		syslogAddr: env.String("SYSLOG_ADDR"),
-	}
-	if s.store.Remote {
-		var err error
-		s.store.Bucket, err = bucket.Open(env.String("STORAGE"), "", getenv)
-		env.Check("STORAGE", err)
-	}
-	if s.syslogAddr != "" {
-		if _, _, err := net.SplitHostPort(s.syslogAddr); err != nil {
-			env.Reject("SYSLOG_ADDR", "%w", err)
-		}
-	}
-	return s, env.Err()
 }
 
 // run opens the store, the queue and the alerts, and serves requests until ctx is canceled. Its
 // error includes any failure to close the store or the queue.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err error) {
-	s, err := readSettings(getenv, stdout)
+	config, err := ReadConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
-	logger := s.store.Logger
+	logger := config.Store.Logger
 
-	lineStore, err := openStore(ctx, s.store)
+	lineStore, err := OpenStore(ctx, config.Store)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lineStore.Close()) }()
 
-	queue, err := topic.Open(ctx, filepath.Join(s.store.Dir, "queue"), topic.Options{Logger: logger})
+	queue, err := topic.Open(ctx, filepath.Join(config.Store.Dir, "queue"), topic.Options{Logger: logger})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, queue.Close()) }()
 
-	alerts, err := alert.Open(s.store.Dir, lineStore, s.alerts)
+	alerts, err := alert.Open(config.Store.Dir, lineStore, config.Alerts)
 	if err != nil {
 		return err
 	}
 	defer alerts.Close()
 
-	if s.syslogAddr != "" {
-		receiver, err := ship.ListenSyslog(s.syslogAddr, ship.Syslog(lineStore, logger), logger)
+	if config.SyslogAddr != "" {
+		receiver, err := ship.ListenSyslog(config.SyslogAddr, ship.Syslog(lineStore, logger), logger)
 		if err != nil {
-			return fmt.Errorf("SYSLOG_ADDR=%q: %w", s.syslogAddr, err)
+			return fmt.Errorf("SYSLOG_ADDR=%q: %w", config.SyslogAddr, err)
 		}
 		defer receiver.Close()
 	}
 
-	return serve.Run(ctx, getenv, stdout, service(lineStore, queue, alerts, s.ingestKeys))
-}
-
-// openStore opens the store of log lines. It fails if the data directory belongs to another
-// service. Unless the bucket is remote, the published files are in the data directory's
-// subdirectory "lines".
-func openStore(ctx context.Context, options store.Options) (*store.Store, error) {
-	err := sharedstore.ClaimDirectory(ctx, options.Dir, "logs")
-	if err != nil {
-		return nil, err
-	}
-	if !options.Remote {
-		options.Bucket, err = bucket.Open("dir", filepath.Join(options.Dir, "lines"), nil)
-		if err != nil {
-			return nil, fmt.Errorf("DATA_DIR=%q: %w", options.Dir, err)
-		}
-	}
-	return store.Open(ctx, options)
-}
-
-// service describes the service's routes and metrics, in the form that serve.Run accepts.
-func service(
-	lineStore *store.Store, queue *topic.Queue, alerts *alert.Alerts, ingestKeys ship.Keys,
-) serve.Service {
-	routes := map[string]serve.Handler{"GET /{$}": rootHandler(serve.Page(page))}
-	maps.Copy(routes, api.Routes(lineStore))
-	elasticRoutes := elastic.Routes(lineStore)
-	maps.Copy(routes, elasticRoutes)
-	maps.Copy(routes, ship.Routes(lineStore, ingestKeys, elasticRoutes))
-	maps.Copy(routes, loki.Routes(lineStore))
-	maps.Copy(routes, queue.Routes())
-	maps.Copy(routes, alerts.Routes())
-	return serve.Service{
-		Name:                    "logs",
-		OpenAPI:                 openapi,
-		Routes:                  routes,
-		Streams:                 slices.Concat(api.Streams, loki.Streams),
-		RevocationCheckedRoutes: alert.RevocationCheckedRoutes,
-		// All services, including this one, send their logs to this route. If these requests were
-		// logged at the info level, each would produce a log line that causes another request.
-		DebugLogRoutes: []string{"POST /ingest"},
-		Metrics: func(w io.Writer) {
-			lineStore.Metrics(w)
-			queue.Metrics(w)
-			alerts.Metrics(w)
-		},
-	}
-}
-
-// rootHandler returns the handler for GET /. It serves Elasticsearch's version information to
-// Elasticsearch clients, and the search page to browsers.
-func rootHandler(page serve.Handler) serve.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if ship.MayBeElasticClient(r) {
-			return ship.WriteElasticVersion(w, r)
-		}
-		return page(w, r)
-	}
+	s := Describe(openapi, lineStore, queue, alerts, config.IngestKeys)
+	return serve.Run(ctx, getenv, stdout, s)
 }
