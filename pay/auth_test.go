@@ -54,7 +54,7 @@ func (p *serviceWithAuth) fund(owner userClient, id string, amount int) {
 // TestAllWritesCheckRevocations checks that every write route is in RevocationCheckedRoutes. The
 // server rejects requests to those routes while the list of revoked tokens is unavailable.
 func TestAllWritesCheckRevocations(t *testing.T) {
-	s := service(nil, api.Options{})
+	s := Describe(openapi, nil, api.Options{})
 	var writes []string
 	for pattern := range maps.Keys(s.Routes) {
 		if !strings.HasPrefix(pattern, "GET ") {

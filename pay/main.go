@@ -21,23 +21,12 @@ import (
 	"context"
 	"embed"
 	"errors"
-	"fmt"
 	"io"
-	"math/rand/v2"
-	"net/http"
-	"os"
-	"os/signal"
-	"slices"
-	"syscall"
 
 	"dongne/internal/backup"
 	"dongne/internal/history/checkpoint"
-	"dongne/internal/people"
 	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
-	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
-	"dongne/pay/api"
 	"dongne/pay/node"
 )
 
@@ -49,22 +38,6 @@ var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
 
-var vars = slices.Concat(serve.Common("pay", 8085), store.Vars, servicetoken.Vars, []serve.Var{
-	{Name: "SHARDS", Default: "1",
-		Help: "number of logs that accounts are distributed across, from 1 to 64; " +
-			"cannot be changed after the first start"},
-	{Name: "WRITES_PER_HOUR", Default: "1000",
-		Help: "per-user rate limit for writes and batch items without the scope pay:write; " +
-			"the burst is twice this; 0 turns it off"},
-	{Name: "WEBHOOKS_PRIVATE", Default: "false",
-		Help: "allow webhooks to use private addresses and plain HTTP"},
-	{Name: "WEBHOOKS_PLAIN_IDS", Default: "false",
-		Help: "send only the event's id as webhook-id, as releases up to 0.4.0 did; " +
-			"such IDs are reused after a restore"},
-	{Name: "PLAY_MONEY", Default: "false",
-		Help: "let every user add money to their own account; for development only"},
-})
-
 const about = `pay: accounts, transfers, holds and refunds on a double-entry ledger
 
 Without arguments, pay starts the server. While the server is stopped, "pay verify" checks the
@@ -74,9 +47,9 @@ ledger for consistency, and "pay export" writes all events to standard output as
 func main() {
 	serve.Program{
 		About:    about + backup.Help,
-		Vars:     vars,
+		Vars:     Vars,
 		Run:      run,
-		Commands: []serve.Command{backup.Command("pay", vars, &node.Counter{}), runOfflineCommand},
+		Commands: []serve.Command{backup.Command("pay", Vars, &node.Counter{}), RunOfflineCommand},
 	}.Main()
 }
 
@@ -84,8 +57,8 @@ func main() {
 // damaged, it rebuilds them from the log and starts serving again.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	env := serve.NewSettings(getenv)
-	options := apiOptions(env)
-	config, err := configure(env, stdout)
+	options := ReadOptions(env)
+	config, err := ReadConfig(env, stdout)
 	if err != nil {
 		return err
 	}
@@ -94,79 +67,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		if err != nil {
 			return err
 		}
-		err = serve.Run(ctx, getenv, stdout, service(n, options))
+		err = serve.Run(ctx, getenv, stdout, Describe(openapi, n, options))
 		return errors.Join(err, n.Close())
 	})
-}
-
-// configure builds the node's configuration from the settings. It fails if a setting is invalid.
-func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
-	config := node.Config{
-		Name:            fmt.Sprintf("pay/%d", os.Getpid()),
-		Store:           store.Read(env),
-		Dir:             env.String("DATA_DIR"),
-		Shards:          env.Int("SHARDS", 1, node.MaxShards),
-		WebhooksPrivate: env.Bool("WEBHOOKS_PRIVATE"),
-		PlainWebhookIDs: env.Bool("WEBHOOKS_PLAIN_IDS"),
-		Credentials:     servicetoken.Read(env, "pay"),
-		Now:             serve.Now,
-		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		Logger:          env.Logger(stdout),
-	}
-	return config, env.Err()
-}
-
-// apiOptions reads the settings of the API. If a setting is invalid, env.Err reports it.
-func apiOptions(env *serve.Settings) api.Options {
-	options := api.Options{
-		PlayMoney:     env.Bool("PLAY_MONEY"),
-		WritesPerHour: env.Int("WRITES_PER_HOUR", 0, 100_000_000),
-	}
-	if authURL := people.AuthURL(env); authURL != nil {
-		options.People = people.NewClient(authURL, &http.Client{Transport: serve.Transport(nil)})
-	}
-	return options
-}
-
-// service describes pay to the server framework.
-func service(n *node.Node, options api.Options) serve.Service {
-	routes := api.Routes(n, serve.Page(page), options)
-	return serve.Service{
-		Name:                    "pay",
-		OpenAPI:                 openapi,
-		Routes:                  routes,
-		RevocationCheckedRoutes: api.WritePatterns(routes),
-		Metrics:                 n.Metrics,
-		Ready:                   n.Ready,
-		WriteFailure:            n.WriteFailure,
-	}
-}
-
-// runOfflineCommand runs the verify or export command. Both read the logs directly, so the server
-// must be stopped. For any other arguments, handled is false.
-func runOfflineCommand(args []string) (exitCode int, handled bool) {
-	commands := map[string]func(context.Context, node.Config, io.Writer) error{
-		"verify": node.Verify,
-		"export": node.Export,
-	}
-	if len(args) != 1 || commands[args[0]] == nil {
-		return 0, false
-	}
-	env := serve.NewSettings(serve.Env(vars, os.Getenv))
-	env.AnyHost = true // these commands do not listen, so HOST does not matter
-	config, err := configure(env, os.Stderr)
-	if err == nil {
-		// Handle SIGPIPE, SIGINT and SIGTERM, which would otherwise kill the process before it has
-		// deleted its temporary files.
-		signal.Ignore(syscall.SIGPIPE)
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		defer stop()
-		context.AfterFunc(ctx, stop) // a second signal kills the process immediately
-		err = commands[args[0]](ctx, config, os.Stdout)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1, true
-	}
-	return 0, true
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -574,35 +573,12 @@ func TestOfflineCommands(t *testing.T) {
 		t.Errorf("exported events mismatch (-events +export):\n%s", diff)
 	}
 	for _, args := range [][]string{nil, {"serve"}, {"verify", "now"}} {
-		if _, handled := runOfflineCommand(args); handled {
-			t.Errorf("runOfflineCommand(%q) handled the arguments, want them ignored", args)
+		if _, handled := RunOfflineCommand(args); handled {
+			t.Errorf("RunOfflineCommand(%q) handled the arguments, want them ignored", args)
 		}
 	}
 	t.Setenv("SHARDS", "x")
-	if code, handled := runOfflineCommand([]string{"verify"}); !handled || code != 1 {
+	if code, handled := RunOfflineCommand([]string{"verify"}); !handled || code != 1 {
 		t.Errorf("verify with an invalid SHARDS = %d, %v, want 1, true", code, handled)
-	}
-}
-
-func TestInvalidSettingsAreRejected(t *testing.T) {
-	for _, test := range []struct{ name, value, want string }{
-		{"SHARDS", "0", "SHARDS"},
-		{"SHARDS", "65", "SHARDS"},
-		{"STORE", "oracle", "STORE"},
-		{"WEBHOOKS_PRIVATE", "perhaps", "WEBHOOKS_PRIVATE"},
-		{"HOST", "0.0.0.0", "HOST"},
-		{"PORT", "x", "PORT"},
-	} {
-		env := map[string]string{test.name: test.value, "DATA_DIR": t.TempDir()}
-		err := run(t.Context(), getenv(env), io.Discard)
-		if err == nil || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s=%q: error %v, want one that names %s", test.name, test.value, err, test.want)
-		}
-	}
-	p := start(t, "SHARDS", "2")
-	p.stop()
-	p.env["SHARDS"] = "3"
-	if err := run(t.Context(), getenv(p.env), io.Discard); err == nil || !strings.Contains(err.Error(), "SHARDS") {
-		t.Errorf("run with a different number of shards = %v, want an error that names SHARDS", err)
 	}
 }

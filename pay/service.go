@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"slices"
+
+	"dongne/internal/people"
+	"dongne/internal/serve"
+	"dongne/internal/servicetoken"
+	"dongne/internal/sharedlog/store"
+	"dongne/pay/api"
+	"dongne/pay/node"
+)
+
+// Vars lists the settings, which are environment variables.
+var Vars = slices.Concat(serve.Common("pay", 8085), store.Vars, servicetoken.Vars, []serve.Var{
+	{Name: "SHARDS", Default: "1",
+		Help: "number of logs that accounts are distributed across, from 1 to 64; " +
+			"cannot be changed after the first start"},
+	{Name: "WRITES_PER_HOUR", Default: "1000",
+		Help: "per-user rate limit for writes and batch items without the scope pay:write; " +
+			"the burst is twice this; 0 turns it off"},
+	{Name: "WEBHOOKS_PRIVATE", Default: "false",
+		Help: "allow webhooks to use private addresses and plain HTTP"},
+	{Name: "WEBHOOKS_PLAIN_IDS", Default: "false",
+		Help: "send only the event's id as webhook-id, as releases up to 0.4.0 did; " +
+			"such IDs are reused after a restore"},
+	{Name: "PLAY_MONEY", Default: "false",
+		Help: "let every user add money to their own account; for development only"},
+})
+
+// ReadConfig builds the node's configuration from the settings. It fails if a setting is invalid.
+func ReadConfig(env *serve.Settings, stdout io.Writer) (node.Config, error) {
+	config := node.Config{
+		Name:            fmt.Sprintf("pay/%d", os.Getpid()),
+		Store:           store.Read(env),
+		Dir:             env.String("DATA_DIR"),
+		Shards:          env.Int("SHARDS", 1, node.MaxShards),
+		WebhooksPrivate: env.Bool("WEBHOOKS_PRIVATE"),
+		PlainWebhookIDs: env.Bool("WEBHOOKS_PLAIN_IDS"),
+		Credentials:     servicetoken.Read(env, "pay"),
+		Now:             serve.Now,
+		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		Logger:          env.Logger(stdout),
+	}
+	return config, env.Err()
+}
+
+// ReadOptions reads the settings of the API. If a setting is invalid, env.Err reports it.
+func ReadOptions(env *serve.Settings) api.Options {
+	options := api.Options{
+		PlayMoney:     env.Bool("PLAY_MONEY"),
+		WritesPerHour: env.Int("WRITES_PER_HOUR", 0, 100_000_000),
+	}
+	if authURL := people.AuthURL(env); authURL != nil {
+		options.People = people.NewClient(authURL, &http.Client{Transport: serve.Transport(nil)})
+	}
+	return options
+}
+
+// Describe returns pay's routes and its options for the server framework.
+func Describe(openapi []byte, n *node.Node, options api.Options) serve.Service {
+	routes := api.Routes(n, serve.Page(page), options)
+	return serve.Service{
+		Name:                    "pay",
+		OpenAPI:                 openapi,
+		Routes:                  routes,
+		RevocationCheckedRoutes: api.WritePatterns(routes),
+		Metrics:                 n.Metrics,
+		Ready:                   n.Ready,
+		WriteFailure:            n.WriteFailure,
+	}
+}
