@@ -38,8 +38,8 @@ func TestCurrencyCannotChangeSilently(t *testing.T) {
 
 func TestShopInEuros(t *testing.T) {
 	n, _ := start(t, t.TempDir(), nil)
-	getenv := serve.Env(vars, func(string) string { return "" })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, nil, "EUR"))
+	getenv := serve.Env(Vars, func(string) string { return "" })
+	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(openapi, n, nil, "EUR"))
 	testcheck.NoError(t, err)
 	server := httptest.NewServer(servetest.Record(t, "search", handler))
 	defer server.Close()

@@ -20,13 +20,13 @@ import (
 func startVirtual(t *testing.T, etcd *etcdtest.Virtual) servetest.Client {
 	t.Helper()
 	settings := map[string]string{"DATA_DIR": t.TempDir(), "STORE": etcd.Store}
-	getenv := serve.Env(vars, func(name string) string { return settings[name] })
-	config, _, err := readSettings(getenv, io.Discard)
+	getenv := serve.Env(Vars, func(name string) string { return settings[name] })
+	config, _, err := ReadConfig(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	n, err := node.Open(t.Context(), config)
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { testcheck.NoError(t, n.Close()) })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, nil, ""))
+	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(openapi, n, nil, ""))
 	testcheck.NoError(t, err)
 	return testhttp.ServeOn(t, &testnet.Network{}, handler).As("admin")
 }

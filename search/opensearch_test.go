@@ -91,8 +91,8 @@ func (index *testIndex) start() *subject {
 
 func serveEngine(t *testing.T, engine *elastic.Engine) *subject {
 	t.Cleanup(func() { engine.Close() })
-	getenv := serve.Env(vars, func(string) string { return "" })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, service(engine, nil, ""))
+	getenv := serve.Env(Vars, func(string) string { return "" })
+	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(openapi, engine, nil, ""))
 	testcheck.NoError(t, err)
 	return &subject{Client: servetest.Serve(t, servetest.Record(t, "search", handler)), t: t}
 }
