@@ -9,31 +9,26 @@ package main
 
 import (
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"io"
 	"runtime"
 
 	"dongne/auth/node"
+	"dongne/auth/service"
 	"dongne/internal/backup"
 	"dongne/internal/serve"
-	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html page.css page.js page
-var pageFiles embed.FS
-
-var page = web.Page(pageFiles)
-
 func main() {
 	serve.Program{
 		About:    "auth: logins, tokens and access control\n\n" + backup.Help,
-		Vars:     Vars,
+		Vars:     service.Vars,
 		Run:      run,
-		Commands: []serve.Command{backup.Command("auth", Vars, node.NewCounter())},
+		Commands: []serve.Command{backup.Command("auth", service.Vars, node.NewCounter())},
 		// Auth has no AUTH_URL. The gateway and every production setup give it an ISSUER.
 		IsDevelopment: func(getenv func(string) string) bool { return getenv("ISSUER") == "" },
 	}.Main()
@@ -46,7 +41,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		// password.Workers.
 		runtime.GOMAXPROCS(2)
 	}
-	config, proxies, err := ReadConfig(getenv, stdout)
+	config, proxies, err := service.ReadConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
@@ -58,6 +53,6 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	if err != nil {
 		return err
 	}
-	err = serve.Run(ctx, getenv, stdout, Describe(openapi, n, config, proxies))
+	err = serve.Run(ctx, getenv, stdout, service.Describe(openapi, n, config, proxies))
 	return errors.Join(err, n.Close())
 }

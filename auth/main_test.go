@@ -6,16 +6,15 @@ import (
 
 	"dongne/auth/api"
 	"dongne/auth/node"
+	"dongne/auth/service"
 	"dongne/internal/serve/servetest"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
-func TestMain(m *testing.M) { servetest.Main(m, main) }
-
 // The forward auth routes accept any method, which OpenAPI cannot express. openapi.yaml lists the
 // methods that the proxies use instead.
 func TestContract(t *testing.T) {
-	routes := maps.Clone(Describe(openapi, &node.Node{}, node.Config{}, api.Proxies{}).Routes)
+	routes := maps.Clone(service.Describe(openapi, &node.Node{}, node.Config{}, api.Proxies{}).Routes)
 	for pattern, methods := range map[string][]string{
 		"/authz/ext-authz/{path...}":           {"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"},
 		"/authz/auth-request":                  {"GET"},
