@@ -21,44 +21,31 @@ package main
 
 import (
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"io"
 	"os"
 
 	"dongne/chat/node"
+	"dongne/chat/service"
 	"dongne/internal/backup"
 	"dongne/internal/chatlayout"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/serve"
-	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html page.css page
-var pageFiles embed.FS
-
-// page serves chat's web page. Its Content Security Policy allows images from any HTTPS origin,
-// because a room can be about an item whose picture is on a CDN.
-var page = serve.PageWith(web.Page(pageFiles), "form-action 'none'; img-src 'self' data: https:")
-
-//go:embed client.js
-var client []byte
-
-//go:embed worker.js
-var worker []byte
-
 func main() {
 	serve.Program{
 		About: "chat: rooms, message history, and one resumable event stream per user\n\n" +
 			node.CommandHelp + "\n" + backup.Help,
-		Vars: Vars,
+		Vars: service.Vars,
 		Run:  run,
 		Commands: []serve.Command{
-			node.Command(serve.Env(Vars, os.Getenv)),
-			backup.Command("chat", Vars, node.NewCounter(),
+			node.Command(serve.Env(service.Vars, os.Getenv)),
+			backup.Command("chat", service.Vars, node.NewCounter(),
 				backup.Layout{Service: "chat", Convert: chatlayout.Convert}),
 		},
 	}.Main()
@@ -67,12 +54,12 @@ func main() {
 // run opens the node and serves requests until ctx is done. If the node's history files turn out to
 // be damaged, run opens the node again, which rebuilds them.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	config, err := ReadConfig(getenv, stdout)
+	config, err := service.ReadConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
 	return checkpoint.RunWithRebuild(ctx, config.Logger(), func(ctx context.Context) error {
-		c, err := Open(ctx, config)
+		c, err := service.Open(ctx, config)
 		if err != nil {
 			return err
 		}

@@ -6,15 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/chat/service"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
-func TestMain(m *testing.M) { servetest.Main(m, main) }
-
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, new(Chat).Describe(openapi).Routes)
+	servetest.Routes(t, openapi, new(service.Chat).Describe(openapi).Routes)
 }
 
 // If a setting is invalid, the error names its variable, and no files are created.
@@ -36,7 +35,7 @@ func TestInvalidSettings(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		values := map[string]string{test.name: test.value, "DATA_DIR": dir}
-		getenv := serve.Env(Vars, func(name string) string { return values[name] })
+		getenv := serve.Env(service.Vars, func(name string) string { return values[name] })
 		err := run(t.Context(), getenv, io.Discard)
 		files, _ := os.ReadDir(dir)
 		if err == nil || !strings.Contains(err.Error(), test.name) || len(files) > 0 {
