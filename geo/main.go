@@ -19,39 +19,34 @@ package main
 
 import (
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"io"
 
 	"dongne/geo/api"
 	"dongne/geo/archive"
 	"dongne/geo/cli"
+	"dongne/geo/service"
 	"dongne/geo/worker"
 	"dongne/internal/backup"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
-	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
-
-//go:embed page.html page.css page
-var pageFiles embed.FS
-
-var page = web.Page(pageFiles)
 
 func main() {
 	serve.Program{
 		About: "geo: finds the neighborhood of a point, and serves map tiles\n\n" +
 			"The commands generate, build, narrow, lookup and diff work with border files and " +
 			"datasets. Each has -h.\n" + backup.Help,
-		Vars: Vars,
+		Vars: service.Vars,
 		Run:  run,
 		Commands: []serve.Command{
 			cli.Commands.Dispatch,
 			worker.Command,
-			backup.Command("geo", Vars, &DatasetCounter{}),
+			backup.Command("geo", service.Vars, &service.DatasetCounter{}),
 		},
 	}.Main()
 }
@@ -59,7 +54,7 @@ func main() {
 // run opens the archive and serves requests until ctx is done.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	env := serve.NewSettings(getenv)
-	config := ReadConfig(env, stdout)
+	config := service.ReadConfig(env, stdout)
 	demo := env.OneOf("DEMO", "true", "false") == "true"
 	if err := env.Err(); err != nil {
 		return err
@@ -79,6 +74,6 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		}
 	}
 
-	err = serve.Run(ctx, getenv, stdout, Describe(openapi, a))
+	err = serve.Run(ctx, getenv, stdout, service.Describe(openapi, a))
 	return errors.Join(err, a.Close())
 }

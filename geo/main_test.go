@@ -8,22 +8,21 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/geo/service"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
 )
 
-func TestMain(m *testing.M) { servetest.Main(m, main) }
-
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, Describe(openapi, nil).Routes)
+	servetest.Routes(t, openapi, service.Describe(openapi, nil).Routes)
 }
 
 // All settings are validated before the data directory is created.
 func TestInvalidSettings(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	settings := map[string]string{"DATA_DIR": dir, "DEMO": "1", "SCHEDULE": "daily@04:00", "REPAIR_MAX": "101"}
-	err := run(t.Context(), serve.Env(Vars, func(name string) string { return settings[name] }), io.Discard)
+	err := run(t.Context(), serve.Env(service.Vars, func(name string) string { return settings[name] }), io.Discard)
 	for _, name := range []string{"DEMO", "SOURCE", "REPAIR_MAX"} {
 		if _, statErr := os.Stat(dir); statErr == nil || !strings.Contains(fmt.Sprint(err), name) {
 			t.Errorf("run = %v, Stat(DATA_DIR) = %v; want an error about %s and no directory",

@@ -1,4 +1,6 @@
-package main
+// Package service wires geo together for main.go: it reads the settings, and describes the routes
+// to the server framework. Its tests use the entire service through HTTP.
+package service
 
 import (
 	"errors"
@@ -9,6 +11,7 @@ import (
 
 	"dongne/geo/api"
 	"dongne/geo/archive"
+	"dongne/geo/page"
 	"dongne/geo/worker"
 	"dongne/internal/backup"
 	"dongne/internal/serve"
@@ -58,7 +61,7 @@ func Describe(openapi []byte, a *archive.Archive) serve.Service {
 	return serve.Service{
 		Name:          "geo",
 		OpenAPI:       openapi,
-		Routes:        api.Routes(a, serve.Page(page)),
+		Routes:        api.Routes(a, serve.Page(page.HTML)),
 		Streams:       api.Streams,
 		ErrorMappings: api.ErrorMappings,
 	}

@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package service
 
 import (
 	"bytes"
@@ -31,7 +31,7 @@ func startLimited(t *testing.T) (p *servetest.Process, version string) {
 	script := fmt.Sprintf(`ulimit -s 1024 && ulimit -d %d && exec "$0"`, memoryLimitMiB<<10)
 	p = &servetest.Process{
 		Binary: "/bin/sh",
-		Args:   []string{"-c", script, servetest.Build(t)},
+		Args:   []string{"-c", script, servetest.Program(t, "..")},
 		Env:    []string{"DATA_DIR=" + t.TempDir(), "GOMAXPROCS=2"},
 	}
 	p.Start(t)

@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"crypto/sha256"
@@ -34,7 +34,7 @@ func newHandler(t testing.TB, dir string, extra map[string]serve.Handler) http.H
 	a, err := archive.Open(config)
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { a.Close() })
-	s := Describe(openapi, a)
+	s := Describe(nil, a)
 	maps.Copy(s.Routes, extra)
 	handler, err := serve.New(t.Context(), getenv, io.Discard, s)
 	testcheck.NoError(t, err)
@@ -309,7 +309,7 @@ var querySteps = []step{
 // responses as it did in that release. The timeline has two datasets of a small country, built from
 // files with defects. The first dataset has blocks. A third dataset is not in the timeline.
 func TestStoredDataOfEarlierRelease(t *testing.T) {
-	g := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
+	g := start(t, servetest.Stored(t, "../testdata/aa7bca6.tar.gz"))
 	g.check("", []step{
 		{"/lookup?lon=127.7276502&lat=36.3807449", 200, `{"lon":127.7276502,"lat":36.3807449,"regions":[` +
 			`{"layer":"neighbourhood","id":"r0001","name":"새빛1동","valid_from":"2026-02-01","valid_to":null},` +
@@ -338,7 +338,7 @@ func TestStoredDataOfEarlierRelease(t *testing.T) {
 // The data directory that release 0.2.0 wrote has one dataset, whose report also lists the
 // repaired land.
 func TestStoredRepairs(t *testing.T) {
-	g := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"))
+	g := start(t, servetest.Stored(t, "../testdata/69627d4.tar.gz"))
 	g.check("46cdba80a0e5", []step{
 		{"/lookup?lon=127.7276502&lat=36.3807449&layers=neighbourhood", 200,
 			`"id":"r0003","name":"돌실동","valid_from":"2026-01-01","valid_to":null}],"border_m":489.6,`},
@@ -350,7 +350,7 @@ func TestStoredRepairs(t *testing.T) {
 
 // Release 0.4.0 stored the findings of a report as codes with values, instead of as sentences.
 func TestStoredFindingCodes(t *testing.T) {
-	g := start(t, servetest.Stored(t, "testdata/52a2603a.tar.gz"))
+	g := start(t, servetest.Stored(t, "../testdata/52a2603a.tar.gz"))
 	g.check("5078f8e3debf", []step{
 		{"/lookup?lon=127.05&lat=37.05", 200, `"border_m":4437.3,"on_border":false,"version":"VERSION"`},
 		{"/datasets/VERSION/report", 200, `"the layers are neighbourhood=adm_cd:name,district=district,`},

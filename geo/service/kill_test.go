@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package service
 
 import (
 	"encoding/json"
@@ -133,7 +133,7 @@ func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 3), maxKills), testsize.Seed(t)
 	rng, timing := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
 	p := &publisher{
-		Process: &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}},
+		Process: &servetest.Process{Binary: servetest.Program(t, ".."), Env: []string{"DATA_DIR=" + t.TempDir()}},
 		file:    demoFile(t, demo.Options{Seed: seed, Regions: 60}),
 	}
 	p.Start(t)
