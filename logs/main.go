@@ -10,21 +10,18 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
-	"strings"
 
 	"dongne/internal/backup"
 	"dongne/internal/serve"
-	"dongne/internal/web"
 	"dongne/logs/alert"
 	"dongne/logs/cli"
-	"dongne/logs/line"
+	"dongne/logs/service"
 	"dongne/logs/ship"
 	"dongne/logs/store"
 	"dongne/logs/topic"
@@ -32,15 +29,6 @@ import (
 
 //go:embed openapi.yaml
 var openapi []byte
-
-//go:embed page.html page.css page
-var pageFiles embed.FS
-
-// page is the search page. Its source has the placeholder MESSAGE_FIELDS, which is replaced here
-// with line.MessageFields. The page and the service thus agree on which fields hold a line's
-// message.
-var page = bytes.Replace(web.Page(pageFiles),
-	[]byte("MESSAGE_FIELDS"), []byte(strings.Join(line.MessageFields, " ")), 1)
 
 const about = `logs: stores and searches log lines
 
@@ -50,11 +38,11 @@ The commands ingest FILE…, search 'QUERY' and delete 'QUERY' call a running lo
 func main() {
 	serve.Program{
 		About: about + backup.Help,
-		Vars:  Vars,
+		Vars:  service.Vars,
 		Run:   run,
 		Commands: []serve.Command{
 			cli.Commands.Dispatch,
-			backup.Command("logs", Vars, &store.Counter{}),
+			backup.Command("logs", service.Vars, &store.Counter{}),
 		},
 	}.Main()
 }
@@ -62,19 +50,20 @@ func main() {
 // run opens the store, the queue and the alerts, and serves requests until ctx is canceled. Its
 // error includes any failure to close the store or the queue.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err error) {
-	config, err := ReadConfig(getenv, stdout)
+	config, err := service.ReadConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
 	logger := config.Store.Logger
 
-	lineStore, err := OpenStore(ctx, config.Store)
+	lineStore, err := service.OpenStore(ctx, config.Store)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lineStore.Close()) }()
 
-	queue, err := topic.Open(ctx, filepath.Join(config.Store.Dir, "queue"), topic.Options{Logger: logger})
+	queueDir := filepath.Join(config.Store.Dir, "queue")
+	queue, err := topic.Open(ctx, queueDir, topic.Options{Logger: logger})
 	if err != nil {
 		return err
 	}
@@ -94,6 +83,6 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 		defer receiver.Close()
 	}
 
-	s := Describe(openapi, lineStore, queue, alerts, config.IngestKeys)
+	s := service.Describe(openapi, lineStore, queue, alerts, config.IngestKeys)
 	return serve.Run(ctx, getenv, stdout, s)
 }

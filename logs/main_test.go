@@ -8,13 +8,12 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/logs/service"
 	"dongne/logs/ship"
 )
 
-func TestMain(process *testing.M) { servetest.Main(process, main) }
-
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, Describe(openapi, nil, nil, nil, ship.Keys{}).Routes)
+	servetest.Routes(t, openapi, service.Describe(openapi, nil, nil, nil, ship.Keys{}).Routes)
 }
 
 // An invalid setting must prevent startup, with an error that names the setting.
@@ -29,7 +28,7 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 		"SYSLOG_ADDR":      "5514",
 		"WEBHOOKS_PRIVATE": "x",
 	} {
-		getenv := serve.Env(Vars, func(n string) string {
+		getenv := serve.Env(service.Vars, func(n string) string {
 			return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n]
 		})
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {

@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"encoding/base64"
@@ -39,7 +39,7 @@ func start(t *testing.T, env ...string) servetest.Client {
 		alerts.Close()
 		testcheck.NoError(t, errors.Join(lines.Close(), queue.Close()))
 	})
-	s := Describe(openapi, lines, queue, alerts, config.IngestKeys)
+	s := Describe(nil, lines, queue, alerts, config.IngestKeys)
 	handler, err := serve.New(t.Context(), getenv, io.Discard, s)
 	testcheck.NoError(t, err)
 	server := httptest.NewServer(servetest.Record(t, "logs", handler)) // the commands need a socket
@@ -186,7 +186,7 @@ func TestLokiQueryByPost(t *testing.T) {
 // dated 2099. The retention pass gives that line a new time, so that it no longer sorts as the
 // newest.
 func TestStored(t *testing.T) {
-	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
+	c := start(t, "DATA_DIR", servetest.Stored(t, "../testdata/aa7bca6.tar.gz"))
 	c.Post("/admin/retention", nil).Want(200)
 	for range 2 { // first from the split and the journal, and then from one merged split
 		// Each query maps to the values of the field n in the lines that it must find.
@@ -219,7 +219,7 @@ func TestStored(t *testing.T) {
 // TestStored69627d4 opens a data directory that the release 0.2.0 wrote. It has a split, a
 // journal, a queue and an alert.
 func TestStored69627d4(t *testing.T) {
-	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/69627d4.tar.gz"))
+	c := start(t, "DATA_DIR", servetest.Stored(t, "../testdata/69627d4.tar.gz"))
 	if got := searchNumbers(c, ""); !slices.Equal(got, []int{3, 2, 1}) {
 		t.Errorf("GET /search = lines %d, want 3, 2 and 1", got)
 	}

@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package service
 
 import (
 	"cmp"
@@ -102,7 +102,7 @@ func TestSoak(t *testing.T) {
 	for i := range processes {
 		env := append(server.Environ(),
 			"STORAGE="+server.Spec("&timeout=1s"), "PUBLISH_AFTER=500ms", "DATA_DIR="+t.TempDir())
-		processes[i] = &servetest.Process{Binary: servetest.Build(t), Env: env}
+		processes[i] = &servetest.Process{Binary: servetest.Program(t, ".."), Env: env}
 		processes[i].Start(t)
 		clients = append(clients, &client{sender: newSender(t, i), process: processes[i%2]})
 	}

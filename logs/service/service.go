@@ -1,4 +1,6 @@
-package main
+// Package service wires logs together for main.go: it reads the settings, and describes the routes
+// to the server framework. Its tests use the entire service through HTTP.
+package service
 
 import (
 	"context"
@@ -20,6 +22,7 @@ import (
 	"dongne/logs/api"
 	"dongne/logs/elastic"
 	"dongne/logs/loki"
+	"dongne/logs/page"
 	"dongne/logs/ship"
 	"dongne/logs/store"
 	"dongne/logs/topic"
@@ -110,7 +113,7 @@ func Describe(
 	openapi []byte,
 	lineStore *store.Store, queue *topic.Queue, alerts *alert.Alerts, ingestKeys ship.Keys,
 ) serve.Service {
-	routes := map[string]serve.Handler{"GET /{$}": rootHandler(serve.Page(page))}
+	routes := map[string]serve.Handler{"GET /{$}": rootHandler(serve.Page(page.HTML))}
 	maps.Copy(routes, api.Routes(lineStore))
 	elasticRoutes := elastic.Routes(lineStore)
 	maps.Copy(routes, elasticRoutes)
