@@ -19,24 +19,19 @@ package main
 
 import (
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"io"
 
 	"dongne/internal/backup"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/serve"
-	"dongne/internal/web"
 	"dongne/pay/node"
+	"dongne/pay/service"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
-
-//go:embed page.html page.css page
-var pageFiles embed.FS
-
-var page = web.Page(pageFiles)
 
 const about = `pay: accounts, transfers, holds and refunds on a double-entry ledger
 
@@ -47,9 +42,9 @@ ledger for consistency, and "pay export" writes all events to standard output as
 func main() {
 	serve.Program{
 		About:    about + backup.Help,
-		Vars:     Vars,
+		Vars:     service.Vars,
 		Run:      run,
-		Commands: []serve.Command{backup.Command("pay", Vars, &node.Counter{}), RunOfflineCommand},
+		Commands: []serve.Command{backup.Command("pay", service.Vars, &node.Counter{}), service.RunOfflineCommand},
 	}.Main()
 }
 
@@ -57,8 +52,8 @@ func main() {
 // damaged, it rebuilds them from the log and starts serving again.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	env := serve.NewSettings(getenv)
-	options := ReadOptions(env)
-	config, err := ReadConfig(env, stdout)
+	options := service.ReadOptions(env)
+	config, err := service.ReadConfig(env, stdout)
 	if err != nil {
 		return err
 	}
@@ -67,7 +62,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		if err != nil {
 			return err
 		}
-		err = serve.Run(ctx, getenv, stdout, Describe(openapi, n, options))
+		err = serve.Run(ctx, getenv, stdout, service.Describe(openapi, n, options))
 		return errors.Join(err, n.Close())
 	})
 }

@@ -11,12 +11,11 @@ import (
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/pay/api"
 	"dongne/pay/node"
+	"dongne/pay/service"
 )
 
-func TestMain(m *testing.M) { servetest.Main(m, main) }
-
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, Describe(openapi, nil, api.Options{}).Routes)
+	servetest.Routes(t, openapi, service.Describe(openapi, nil, api.Options{}).Routes)
 }
 
 func TestInvalidSettingsAreRejected(t *testing.T) {
@@ -36,7 +35,7 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 	}
 
 	env := map[string]string{"SHARDS": "2", "DATA_DIR": t.TempDir()}
-	config, err := ReadConfig(serve.NewSettings(environment(env)), io.Discard)
+	config, err := service.ReadConfig(serve.NewSettings(environment(env)), io.Discard)
 	testcheck.NoError(t, err)
 	n, err := node.Open(t.Context(), config)
 	testcheck.NoError(t, err)
@@ -49,5 +48,5 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 }
 
 func environment(values map[string]string) func(string) string {
-	return serve.Env(Vars, func(name string) string { return values[name] })
+	return serve.Env(service.Vars, func(name string) string { return values[name] })
 }

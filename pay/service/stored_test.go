@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"encoding/json"
@@ -58,7 +58,7 @@ func withoutChildReferences(events string) string {
 // requests, including writes that would be rejected today, and expects the same responses. It
 // ignores the wording of errors, and the changes that are listed in the switch statement below.
 func TestLedgerOfEarlierVersion(t *testing.T) {
-	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
+	dir := servetest.Stored(t, "../testdata/aa7bca6.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
 	if diff := cmp.Diff(wantVerifyReport, withoutHashes(commandOutput(t, node.Verify, env))); diff != "" {
 		t.Errorf("verify mismatch (-want +got):\n%s", diff)
@@ -122,7 +122,7 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 func TestStoredSnapshot(t *testing.T) {
 	// Each case truncates the snapshot to the given size, unless the size is -1.
 	for name, size := range map[string]int64{"intact": -1, "truncated state": 5000, "truncated head": 50} {
-		dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
+		dir := servetest.Stored(t, "../testdata/aa7bca6.tar.gz")
 		snapshot := filepath.Join(dir, "shard-1", "00000000000000000029.snapshot")
 		if size >= 0 {
 			must(t, os.Truncate(snapshot, size))
@@ -147,7 +147,7 @@ func TestStoredSnapshot(t *testing.T) {
 func TestStoredCommands(t *testing.T) {
 	for _, commit := range []string{"69627d4", "99e0cae3", "c12b911c"} {
 		t.Run(commit, func(t *testing.T) {
-			checkStoredCommands(t, servetest.Stored(t, "testdata/"+commit+".tar.gz"))
+			checkStoredCommands(t, servetest.Stored(t, "../testdata/"+commit+".tar.gz"))
 		})
 	}
 }
@@ -173,7 +173,7 @@ func TestStoredHistoryFiles(t *testing.T) {
 		"c12b911c": "tr_06hcibvae40000000030",
 	} {
 		t.Run(commit, func(t *testing.T) {
-			dir := servetest.Stored(t, "testdata/"+commit+".tar.gz")
+			dir := servetest.Stored(t, "../testdata/"+commit+".tar.gz")
 			admin := start(t, "DATA_DIR", dir, "SHARDS", "2").as("admin")
 			for _, account := range []string{"shop", "cafe"} {
 				retry := `{"from":"bank","to":"` + account + `","amount":{"amount":"5000","currency":"KRW"}}`

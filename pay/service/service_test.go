@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"cmp"
@@ -96,7 +96,7 @@ func (p *testService) open() {
 	config.Logger = slog.New(slog.NewTextHandler(p.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	n, err := node.Open(ctx, config)
 	must(p.t, err)
-	handler, err := serve.New(ctx, getenv(p.env), io.Discard, Describe(openapi, n, options))
+	handler, err := serve.New(ctx, getenv(p.env), io.Discard, Describe(nil, n, options))
 	must(p.t, err)
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package service
 
 import (
 	"encoding/json"
@@ -45,7 +45,7 @@ func startProcess(t *testing.T, shards int) *payProcess {
 func startProcessWithEnv(t *testing.T, env []string) *payProcess {
 	t.Helper()
 	proc := &payProcess{t: t}
-	proc.Binary = servetest.Build(t)
+	proc.Binary = servetest.Program(t, "..")
 	proc.Env = env
 	proc.start()
 	for _, id := range loadAccounts {

@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package service
 
 import (
 	"strings"
@@ -19,7 +19,7 @@ func TestEtcdWithUsers(t *testing.T) {
 	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{
 		Name: "pay", Password: "hush/hush", Prefix: "dongne/pay/",
 	})
-	p := servetest.Process{Binary: servetest.Build(t), Env: []string{
+	p := servetest.Process{Binary: servetest.Program(t, ".."), Env: []string{
 		"DATA_DIR=" + t.TempDir(), "STORE=etcds://pay:hush%2Fhush@" + cluster.Endpoints()[0],
 		"STORE_CA=" + files.CA, "STORE_CERT=" + files.ClientCert, "STORE_KEY=" + files.ClientKey,
 	}}

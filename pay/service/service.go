@@ -1,4 +1,6 @@
-package main
+// Package service wires pay together for main.go: it reads the settings, and describes the routes
+// to the server framework. Its tests use the entire service through HTTP.
+package service
 
 import (
 	"fmt"
@@ -14,6 +16,7 @@ import (
 	"dongne/internal/sharedlog/store"
 	"dongne/pay/api"
 	"dongne/pay/node"
+	"dongne/pay/page"
 )
 
 // Vars lists the settings, which are environment variables.
@@ -64,7 +67,7 @@ func ReadOptions(env *serve.Settings) api.Options {
 
 // Describe returns pay's routes and its options for the server framework.
 func Describe(openapi []byte, n *node.Node, options api.Options) serve.Service {
-	routes := api.Routes(n, serve.Page(page), options)
+	routes := api.Routes(n, serve.Page(page.HTML), options)
 	return serve.Service{
 		Name:                    "pay",
 		OpenAPI:                 openapi,

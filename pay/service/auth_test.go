@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"encoding/json"
@@ -54,7 +54,7 @@ func (p *serviceWithAuth) fund(owner userClient, id string, amount int) {
 // TestAllWritesCheckRevocations checks that every write route is in RevocationCheckedRoutes. The
 // server rejects requests to those routes while the list of revoked tokens is unavailable.
 func TestAllWritesCheckRevocations(t *testing.T) {
-	s := Describe(openapi, nil, api.Options{})
+	s := Describe(nil, nil, api.Options{})
 	var writes []string
 	for pattern := range maps.Keys(s.Routes) {
 		if !strings.HasPrefix(pattern, "GET ") {
