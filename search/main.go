@@ -16,7 +16,7 @@ package main
 
 import (
 	"context"
-	"embed"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -24,19 +24,14 @@ import (
 
 	"dongne/internal/backup"
 	"dongne/internal/serve"
-	"dongne/internal/web"
 	"dongne/search/cli"
 	"dongne/search/elastic"
 	"dongne/search/node"
+	"dongne/search/service"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
-
-//go:embed page.html page.css page
-var pageFiles embed.FS
-
-var page = web.Page(pageFiles)
 
 const about = `search: full-text and location search for marketplace listings
 
@@ -46,10 +41,10 @@ Without arguments, search starts the server. "search generate" writes sample lis
 `
 
 func main() {
-	backupCommand := backup.Command("search", Vars, node.NewCounter())
+	backupCommand := backup.Command("search", service.Vars, node.NewCounter())
 	serve.Program{
 		About:    about + backup.Help,
-		Vars:     Vars,
+		Vars:     service.Vars,
 		Commands: []serve.Command{cli.Commands.Dispatch, cli.RebuildCommand, backupCommand},
 		Run:      run,
 	}.Main()
@@ -57,16 +52,16 @@ func main() {
 
 // run opens the engine that ENGINE selects and serves the API until ctx is done.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	config, geoClient, err := ReadConfig(getenv, stdout)
+	config, geoClient, err := service.ReadConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
 
-	currencyCode, _ := ParseCurrency(getenv("CURRENCY")) // ReadConfig has validated it
+	currencyCode, _ := service.ParseCurrency(getenv("CURRENCY")) // ReadConfig has validated it
 
 	// serveEngine serves the API. If GEO_URL is set, it also keeps the engine's regions in sync
 	// with the geo service.
-	serveEngine := func(e Engine) error {
+	serveEngine := func(e service.Engine) error {
 		if geoClient != nil {
 			var follower sync.WaitGroup
 			defer follower.Wait()
@@ -74,7 +69,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 			defer cancel()
 			follower.Go(func() { geoClient.Follow(followCtx, e, config.Logger) })
 		}
-		return serve.Run(ctx, getenv, stdout, Describe(openapi, e, geoClient, currencyCode))
+		return serve.Run(ctx, getenv, stdout, service.Describe(openapi, e, geoClient, currencyCode))
 	}
 
 	if address := elastic.ReadAddress(getenv); address != "" {

@@ -9,12 +9,11 @@ import (
 	"dongne/internal/serve/servetest"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
 	"dongne/search/node"
+	"dongne/search/service"
 )
 
-func TestMain(m *testing.M) { servetest.Main(m, main) }
-
 func TestContract(t *testing.T) {
-	servetest.Routes(t, openapi, Describe(openapi, &node.Node{}, nil, "").Routes)
+	servetest.Routes(t, openapi, service.Describe(openapi, &node.Node{}, nil, "").Routes)
 }
 
 // TestInvalidSettingsStopTheStart checks that run fails for each invalid setting, with an error
@@ -24,7 +23,7 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 		"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape",
 		"ENGINE": "http://host/index", "GEO_URL": "geo:8083",
 	} {
-		getenv := serve.Env(Vars, func(n string) string {
+		getenv := serve.Env(service.Vars, func(n string) string {
 			return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n]
 		})
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
@@ -34,7 +33,7 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 	peersWithoutStore := map[string]string{
 		"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef",
 	}
-	getenv := serve.Env(Vars, func(n string) string { return peersWithoutStore[n] })
+	getenv := serve.Env(service.Vars, func(n string) string { return peersWithoutStore[n] })
 	err := run(t.Context(), getenv, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "multiple nodes require a shared store") {
 		t.Errorf("run with PEERS but no shared store = %v, want an error that says so", err)

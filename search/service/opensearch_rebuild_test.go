@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package service
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func (index *testIndex) name() string { return strings.TrimPrefix(index.path, "/
 // newer one.
 func (index *testIndex) createReleased() {
 	read := func(name string) string {
-		data, err := os.ReadFile("testdata/opensearch-69627d4/" + name)
+		data, err := os.ReadFile("../testdata/opensearch-69627d4/" + name)
 		testcheck.NoError(index.t, err)
 		return string(data)
 	}

@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"io"
@@ -26,7 +26,7 @@ func start(t *testing.T, dir string, geoClient *geo.Service) (*node.Node, servet
 	n, err := node.Open(t.Context(), config)
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { testcheck.NoError(t, n.Close()) })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(openapi, n, geoClient, ""))
+	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(nil, n, geoClient, ""))
 	testcheck.NoError(t, err)
 	return n, servetest.Serve(t, servetest.Record(t, "search", handler))
 }
@@ -121,7 +121,7 @@ func TestStory(t *testing.T) {
 // killed. It continues searches with cursors that the same release issued. Listing d0 was changed
 // from a bicycle to a chair after that, so those searches must still show the bicycle.
 func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
-	_, client := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"), nil)
+	_, client := start(t, servetest.Stored(t, "../testdata/aa7bca6.tar.gz"), nil)
 	const (
 		d0 = `{"document":{"id":"d0","title":"삼천리 자전거 팝니다","category":"자전거","price":0,"region":"a","lon":127,"lat":37.5,"created_at":"2026-03-01T12:00:00Z"},"score":`
 		d1 = `{"document":{"id":"d1","title":"전기자전거 배터리 새것","price":5000,"region":"c","lon":128,"lat":36.5,"created_at":"2026-03-02T12:00:00Z"},"score":`
@@ -154,7 +154,7 @@ func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 // TestOpensDataAndCursorsOf69627d4 opens a data directory of release 0.2.0, which has a snapshot,
 // segments, and one later write in the log.
 func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
-	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
+	dir := servetest.Stored(t, "../testdata/69627d4.tar.gz")
 	_, c := start(t, dir, nil)
 	c.Post("/search", `{"q":"두바퀴","count":true}`).WantText(`"total":3,`, `"fields":{"brand":"삼천리"}`)
 	c.Get("/documents/3").Want(404)

@@ -1,4 +1,6 @@
-package main
+// Package service wires search together for main.go: it reads the settings, and describes the routes
+// to the server framework. Its tests use the entire service through HTTP.
+package service
 
 import (
 	"context"
@@ -15,6 +17,7 @@ import (
 	"dongne/search/elastic"
 	"dongne/search/geo"
 	"dongne/search/node"
+	"dongne/search/page"
 	"dongne/search/shard"
 )
 
@@ -110,7 +113,7 @@ func Describe(openapi []byte, e Engine, geoClient *geo.Service, code currency.Co
 		Ready:         e.Ready,
 		WriteFailure:  e.WriteFailure,
 	}
-	s.Routes["GET /{$}"] = serve.Page(page)
+	s.Routes["GET /{$}"] = serve.Page(page.HTML)
 
 	// Only the built-in engine has peers and metrics.
 	if n, ok := e.(*node.Node); ok {

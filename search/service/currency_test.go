@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"fmt"
@@ -39,7 +39,7 @@ func TestCurrencyCannotChangeSilently(t *testing.T) {
 func TestShopInEuros(t *testing.T) {
 	n, _ := start(t, t.TempDir(), nil)
 	getenv := serve.Env(Vars, func(string) string { return "" })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(openapi, n, nil, "EUR"))
+	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(nil, n, nil, "EUR"))
 	testcheck.NoError(t, err)
 	server := httptest.NewServer(servetest.Record(t, "search", handler))
 	defer server.Close()

@@ -1,4 +1,4 @@
-package main
+package service
 
 // The conformance suite checks that every engine gives a request the same meaning. It uses only the
 // HTTP API. TestConformance runs it on the built-in engine, and TestOpenSearch on a real cluster.

@@ -1,4 +1,4 @@
-package main
+package service
 
 import (
 	"io"
@@ -26,7 +26,7 @@ func startVirtual(t *testing.T, etcd *etcdtest.Virtual) servetest.Client {
 	n, err := node.Open(t.Context(), config)
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { testcheck.NoError(t, n.Close()) })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(openapi, n, nil, ""))
+	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(nil, n, nil, ""))
 	testcheck.NoError(t, err)
 	return testhttp.ServeOn(t, &testnet.Network{}, handler).As("admin")
 }

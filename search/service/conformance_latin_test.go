@@ -1,4 +1,4 @@
-package main
+package service
 
 // Each want field lists the IDs of the expected hits. "a > b" means that a ranks before b.
 

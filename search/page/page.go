@@ -1,0 +1,14 @@
+// Package page holds the page that searches the listings. Start reading at main.js.
+package page
+
+import (
+	"embed"
+
+	"dongne/internal/web"
+)
+
+//go:embed page.html page.css *.js
+var files embed.FS
+
+// HTML is the page as one document, with its styles and scripts.
+var HTML = web.Page(files)
