@@ -18,11 +18,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dongne/chat/webpush/webpushtest"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/testutil/testcheck"
 	"dongne/internal/verify"
-	"dongne/internal/webpush/webpushtest"
 )
 
 // fakeChat is an in-memory Chat with one room. Its messages are numbered from 1, and a position is

@@ -51,6 +51,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/chat/webpush"
 	"dongne/internal/metrics"
 	"dongne/internal/outbox"
 	"dongne/internal/servicetoken"
@@ -58,7 +59,6 @@ import (
 	"dongne/internal/token"
 	"dongne/internal/verify"
 	"dongne/internal/webhook"
-	"dongne/internal/webpush"
 )
 
 // Chat gives a Notifier access to chat's messages. A position is a non-empty string that identifies

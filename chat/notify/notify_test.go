@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"dongne/chat/webpush"
 	"dongne/internal/testsize"
 	"dongne/internal/testutil/testcheck"
-	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"dongne/chat/webpush"
 	"dongne/internal/verify"
 	"dongne/internal/wait"
-	"dongne/internal/webpush"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 
+	"dongne/chat/webpush"
 	"dongne/internal/feed"
 	"dongne/internal/sharedlog"
-	"dongne/internal/webpush"
 )
 
 // Limits on the registry's size.

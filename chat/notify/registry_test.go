@@ -7,12 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dongne/chat/webpush"
 	"dongne/internal/outbox"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/testutil/testcheck"
-	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/chat/webpush/webpushtest"
 	"dongne/internal/chatlayout"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/store"
@@ -23,7 +24,6 @@ import (
 	"dongne/internal/testutil/testcheck"
 	"dongne/internal/testutil/testhttp"
 	"dongne/internal/testutil/testwait"
-	"dongne/internal/webpush/webpushtest"
 
 	"github.com/google/go-cmp/cmp"
 )

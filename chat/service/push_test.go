@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"dongne/chat/webpush/webpushtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testhttp"
 	"dongne/internal/testutil/testwait"
 	"dongne/internal/verify"
-	"dongne/internal/webpush/webpushtest"
 )
 
 // Just before chat sends a push, it asks auth whether the user's session is still active. The test

@@ -17,6 +17,7 @@ import (
 	"dongne/chat/notify"
 	"dongne/chat/page"
 	"dongne/chat/room"
+	"dongne/chat/webpush"
 	"dongne/internal/chatlayout"
 	"dongne/internal/peer"
 	"dongne/internal/people"
@@ -24,7 +25,6 @@ import (
 	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/units"
-	"dongne/internal/webpush"
 )
 
 // Vars lists the settings, which are environment variables.

@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/node/stdio"
+	"dongne/maelstrom/sim"
 )
 
 const nodeUsage = `usage: maelstrom node NAME [ARGUMENTS]

@@ -14,12 +14,12 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/internal/units"
 	"dongne/maelstrom/cluster"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/report"
+	"dongne/maelstrom/sim"
 )
 
 // testCommand runs a workload against real processes.

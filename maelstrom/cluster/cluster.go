@@ -16,10 +16,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 )
 
 const (

@@ -12,12 +12,12 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/internal/subprocess"
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 )
 
 const (

@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sim"
 	testnode "dongne/maelstrom/cluster/testdata/node"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/workload"
 )
 

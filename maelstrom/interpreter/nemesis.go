@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/rawjson"
+	"dongne/maelstrom/sim"
 )
 
 // A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/elle"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/workload"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 )
 
 // raceBatchInterval is how long messages are held under the race detector, to be delivered together.

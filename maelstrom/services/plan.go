@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sim"
+	"dongne/maelstrom/sim"
 )
 
 // minDelay and maxDelay bound the one-way latency of a delay fault. For comparison, requests time

@@ -16,13 +16,13 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/internal/subprocess"
 	"dongne/internal/testserver/etcd"
 	"dongne/internal/testserver/postgres"
 	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/relay"
+	"dongne/maelstrom/sim"
 )
 
 // A storage is the store that the nodes of a run share: the etcd servers e1 to e3, the DynamoDB

@@ -17,10 +17,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/sim"
 	"dongne/internal/testutil/testcheck"
 	"dongne/maelstrom/services/paycheck"
 	"dongne/maelstrom/services/relay"
+	"dongne/maelstrom/sim"
 )
 
 // TestOnEtcd checks that chat and pay keep their guarantees when the faults also affect their etcd

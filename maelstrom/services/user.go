@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/internal/wait"
+	"dongne/maelstrom/sim"
 )
 
 const switchNodeOneIn = 50 // the user moves to a random node before one in this many operations

@@ -3,9 +3,9 @@ package shrink
 import (
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/simulate"
 )
 

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/simulate"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"dongne/internal/gossip"
-	"dongne/internal/sim"
 	"dongne/internal/testsize"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/sim"
 )
 
 // A gossipRun is a run of the broadcast node that also watches disks and messages, to check the

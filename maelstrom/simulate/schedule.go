@@ -8,13 +8,13 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/workload"
 )
 

@@ -1,5 +1,5 @@
 // Package simulate runs a test in virtual time, for maelstrom sim. The built-in nodes, the
-// services, the clients and the faults all run in one goroutine, on top of internal/sim. The same
+// services, the clients and the faults all run in one goroutine, on top of maelstrom/sim. The same
 // seed always gives the same history.
 //
 // A [Schedule] records the random choices of a run, so that the run can be replayed and shrunk.
@@ -12,12 +12,12 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/sim"
 )
 
 // Kinds returns the kinds of faults that the simulator supports.

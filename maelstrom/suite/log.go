@@ -3,11 +3,11 @@ package suite
 import (
 	"math/rand/v2"
 
-	"dongne/internal/sim"
 	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/simulate"
 )
 

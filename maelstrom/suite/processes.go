@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/cluster"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/internal/units"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/simulate"
 	"dongne/maelstrom/workload"
 )

@@ -11,10 +11,10 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
+	"dongne/maelstrom/sim"
 	"dongne/maelstrom/simulate"
 )
 

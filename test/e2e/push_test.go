@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/chat/webpush/webpushtest"
 	"dongne/internal/testutil/testwait"
-	"dongne/internal/webpush/webpushtest"
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/clientaddr"
+	"dongne/internal/serve/clientaddr"
 	"dongne/internal/testutil/testcheck"
 )
 

@@ -18,7 +18,7 @@ var cores = strings.Fields(`
 	geo/blocks geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
 	internal/charset internal/samplecountry internal/currency internal/gossip internal/history
 	internal/limit internal/nfc internal/queue
-	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
+	internal/sharedlog maelstrom/sim internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
 	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
 	geo/diff geo/outline logs/logql/metric`)

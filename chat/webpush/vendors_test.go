@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/webpush"
-	"dongne/internal/webpush/webpushtest"
+	"dongne/chat/webpush"
+	"dongne/chat/webpush/webpushtest"
 )
 
 func TestTokenChangesOncePerHour(t *testing.T) {

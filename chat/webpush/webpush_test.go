@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"dongne/chat/webpush"
+	"dongne/chat/webpush/webpushtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/token"
 	"dongne/internal/webhook"
-	"dongne/internal/webpush"
-	"dongne/internal/webpush/webpushtest"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -15,7 +15,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"dongne/internal/webpush"
+	"dongne/chat/webpush"
 )
 
 // Browser holds the private key and the authentication secret of a subscription.
