@@ -12,10 +12,10 @@ import (
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // A credentialSet is a bit set of the kinds of credentials.

@@ -13,11 +13,11 @@ import (
 	"dongne/auth/node"
 	"dongne/auth/password"
 	"dongne/auth/realm"
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // Handlers has the HTTP handlers of a node. Create it with NewHandlers.

@@ -6,9 +6,9 @@ import (
 	"net/url"
 
 	"dongne/auth/node"
-	"dongne/internal/login"
+	"dongne/internal/edge/login"
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 	"dongne/internal/token"
 )
 

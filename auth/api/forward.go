@@ -12,10 +12,10 @@ import (
 
 	"dongne/auth/forward"
 	"dongne/auth/node"
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
-	"dongne/internal/session"
-	"dongne/internal/tokencache"
+	"dongne/internal/token/tokencache"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 )
 

@@ -28,7 +28,7 @@ import (
 	"strings"
 
 	"dongne/internal/edge"
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"dongne/auth/realm"
-	"dongne/internal/identity"
-	"dongne/internal/session"
+	"dongne/internal/edge/identity"
+	"dongne/internal/edge/session"
 )
 
 // Credentials are the credentials in a request that a proxy wants to have authorized.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dongne/auth/realm"
-	"dongne/internal/session"
+	"dongne/internal/edge/session"
 )
 
 // A proxy cannot refresh a browser's tokens, so the browser's cookies identify the user for as long

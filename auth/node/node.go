@@ -40,7 +40,7 @@ import (
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 	"dongne/internal/wait"
 )
 

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testsize"
 	"dongne/internal/testutil/testwait"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 func storeOf(c etcdtest.Cluster) string { return "etcd://" + strings.Join(c.Endpoints(), ",") }

@@ -9,7 +9,7 @@ import (
 	"dongne/auth/realm"
 	"dongne/internal/metrics"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // source implements verify.Source for auth's own verifier. Other services fetch the keys and

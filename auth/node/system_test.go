@@ -9,7 +9,7 @@ import (
 
 	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testutil/testwait"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // A login takes about as much CPU time for an unknown user as for a known one. The bounds are wide,

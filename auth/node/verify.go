@@ -8,7 +8,7 @@ import (
 	"dongne/auth/realm"
 	"dongne/internal/sharedlog"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // Verify returns the claims of a valid access token or API key. It also checks the state directly,

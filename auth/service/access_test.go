@@ -12,9 +12,9 @@ import (
 
 	"dongne/auth/api"
 	"dongne/auth/node"
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/session"
 )
 
 // A privilege is a group of routes that a credential is allowed to call. The privileges, and the

@@ -15,7 +15,7 @@ import (
 
 	"dongne/internal/testutil/testwait"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // A remoteVerifier fetches keys and revocations over HTTP, as other services do.

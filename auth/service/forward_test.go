@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/edge/session"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/session"
 )
 
 // Cookies identify a browser on the hosts that share its session. A browser without them is sent to

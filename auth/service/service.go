@@ -16,8 +16,8 @@ import (
 	"dongne/auth/page"
 	"dongne/auth/password"
 	"dongne/auth/realm"
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
 )

@@ -11,7 +11,7 @@ import (
 	"dongne/bench/authserver"
 	"dongne/bench/load"
 	"dongne/bench/report"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 const revokeGoal = 100.0 // maximum p99, in ms

@@ -22,7 +22,7 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/testutil/testcheck"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // fakeChat is an in-memory Chat with one room. Its messages are numbered from 1, and a position is

@@ -57,7 +57,7 @@ import (
 	"dongne/internal/servicetoken"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 	"dongne/internal/webhook"
 )
 

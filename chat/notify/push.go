@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dongne/chat/webpush"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 	"dongne/internal/wait"
 )
 

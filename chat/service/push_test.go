@@ -14,7 +14,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testhttp"
 	"dongne/internal/testutil/testwait"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // Just before chat sends a push, it asks auth whether the user's session is still active. The test

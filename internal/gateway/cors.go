@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 )
 

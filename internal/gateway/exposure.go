@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 )
 
 // playMoneyHeader makes pay turn play money off for one request, if its value is "off". It cannot

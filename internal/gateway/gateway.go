@@ -52,11 +52,11 @@ import (
 	"time"
 
 	"dongne/internal/edge"
+	"dongne/internal/edge/session"
 	"dongne/internal/gateway/control"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
-	"dongne/internal/session"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // The patterns of the endpoints that other gateways call, using package peer.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // realService runs the real server framework as the named service. The service accepts the tokens

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/edge/identity"
+	"dongne/internal/edge/session"
 	"dongne/internal/gateway/control"
-	"dongne/internal/identity"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 )
 
 const (

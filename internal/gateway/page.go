@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/login"
+	"dongne/internal/edge/login"
 	"dongne/internal/serve"
 	"dongne/internal/web"
 )

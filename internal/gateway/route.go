@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 )
 
 // The limits of the configuration.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 	"dongne/internal/units"
 )

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"dongne/internal/edge"
+	"dongne/internal/edge/identity"
+	"dongne/internal/edge/session"
 	"dongne/internal/gateway/control"
 	"dongne/internal/gateway/quota"
-	"dongne/internal/identity"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 )
 
 // maxRateKeys is the number of keys that the rate limiter can track. For this many keys, the

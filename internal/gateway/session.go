@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/edge/session"
 	"dongne/internal/serve"
-	"dongne/internal/session"
-	"dongne/internal/tokencache"
+	"dongne/internal/token/tokencache"
 )
 
 const (

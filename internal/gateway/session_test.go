@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"dongne/internal/edge/session"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/session"
 )
 
 const rightPassword = "login=minji&password=right"

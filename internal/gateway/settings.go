@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"dongne/internal/edge"
+	"dongne/internal/edge/session"
 	"dongne/internal/gossip"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 )
 
 // Config holds the validated settings of a gateway.

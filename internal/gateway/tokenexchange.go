@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/identity"
+	"dongne/internal/edge/identity"
 	"dongne/internal/serve"
 	"dongne/internal/token"
-	"dongne/internal/tokencache"
-	"dongne/internal/verify"
+	"dongne/internal/token/tokencache"
+	"dongne/internal/token/verify"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // Audience is the aud claim of the access tokens that auth issues for the services.

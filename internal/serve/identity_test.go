@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 
 	"github.com/google/go-cmp/cmp"
 )

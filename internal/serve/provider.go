@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // StartProvider starts a verifier for the tokens of an external identity provider. It is for a

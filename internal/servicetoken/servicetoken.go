@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"dongne/internal/serve"
-	"dongne/internal/tokencache"
+	"dongne/internal/token/tokencache"
 )
 
 const (

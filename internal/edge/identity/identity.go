@@ -22,7 +22,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // refreshTokenPattern matches auth's refresh tokens. They are not valid in the Authorization

@@ -15,7 +15,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/token"
-	"dongne/internal/verify"
+	"dongne/internal/token/verify"
 )
 
 // RefreshMargin is the remaining lifetime at which an access token is refreshed. The margin keeps

@@ -54,7 +54,7 @@ import (
 	"time"
 
 	"dongne/internal/token"
-	"dongne/internal/tokencache"
+	"dongne/internal/token/tokencache"
 	"dongne/internal/wait"
 )
 
