@@ -18,9 +18,9 @@ var cores = strings.Fields(`
 	geo/blocks geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
 	internal/charset internal/samplecountry internal/currency internal/gossip internal/history
 	internal/limit internal/nfc internal/queue
-	internal/sharedlog maelstrom/sim internal/text internal/token internal/wire internal/yaml
+	internal/sharedlog internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
-	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
+	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/sim maelstrom/simulate maelstrom/workload
 	geo/diff geo/outline logs/logql/metric`)
 
 // pureImports are the packages outside this module that a core may import. The list includes

@@ -95,11 +95,11 @@ func TestLinksAndAnchorsExist(t *testing.T) {
 
 func TestREADMEListsEveryPage(t *testing.T) {
 	files := allFiles()
-	readme := files[slices.IndexFunc(files, func(f file) bool { return f.name == "README.md" })]
-	listed := links(readme)
+	index := files[slices.IndexFunc(files, func(f file) bool { return f.name == "docs/README.md" })]
+	listed := append(links(index), index.name)
 	for _, f := range files {
 		if f.dir() == "docs" && path.Ext(f.name) == ".md" && !slices.Contains(listed, f.name) {
-			t.Errorf("README.md does not link to %s", f.name)
+			t.Errorf("%s does not link to %s", index.name, f.name)
 		}
 	}
 }
