@@ -534,8 +534,12 @@ func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
 	}
 	defer os.Remove(turn)
 	path := filepath.Join(dir, "lock")
-	if len(path) > 100 { // too long for a socket
-		path = filepath.Join(os.TempDir(), fmt.Sprint("lock-", crc32.ChecksumIEEE([]byte(path))))
+	if len(path) > 100 { // This is too long for a socket, so reach dir through a short link.
+		link := filepath.Join(os.TempDir(), fmt.Sprint(time.Now().UnixNano()))
+		target, _ := filepath.Abs(dir)
+		os.Symlink(target, link) // If this fails, so does Listen.
+		defer os.Remove(link)
+		path = filepath.Join(link, "lock")
 	}
 	if conn, err := net.Dial("unix", path); err == nil {
 		conn.Close()
@@ -758,7 +762,7 @@ func caller(r *http.Request, header string) (string, error) {
 	header = cmp.Or(header, "X-User")
 	user := strings.Join(r.Header.Values(header), ",")
 	if user == "" {
-		return "", problemf(401, "unauthenticated", "the header %s is missing", header)
+		return "", problemf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
 	}
 	if !userPattern.MatchString(user) {
 		return "", problemf(400, "user-invalid", "%s must match %s", header, userPattern)

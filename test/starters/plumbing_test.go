@@ -147,17 +147,19 @@ func TestPlumbing(t *testing.T) {
 	})
 }
 
+// The path is too long for a socket, and the lock must not depend on how it is written.
 func TestLockWithLongPath(t *testing.T) {
-	first := &servetest.Process{
-		Binary: filepath.Join(t.TempDir(), "minipay"),
-		Env:    []string{"DATA_DIR=" + filepath.Join(t.TempDir(), strings.Repeat("d", 120))},
-	}
-	(&servetest.Process{Binary: "go", Dir: "../../starters/minipay"}).MustRun(t, "build", "-o", first.Binary)
+	binary := servetest.Program(t, "dongne/starters/minipay")
+	dir := filepath.Join(t.TempDir(), strings.Repeat("d", 120))
+	first := &servetest.Process{Binary: binary, Env: []string{"DATA_DIR=" + dir}}
 	first.Start(t)
 	defer first.End(t)
-	second := &servetest.Process{Binary: first.Binary, Env: first.Env}
-	if result := second.Run(t); !strings.Contains(result.Stderr, "another process") {
-		t.Errorf("the second process = %+v, want an error about the first", result)
+	for _, path := range []string{dir, "../" + filepath.Base(dir), "."} {
+		second := &servetest.Process{Binary: binary, Dir: dir, Env: []string{"DATA_DIR=" + path}}
+		second.Launch(t)
+		if line := second.AwaitLine(t, "listening|another process")[0]; line == "listening" {
+			t.Errorf("a second process runs with DATA_DIR=%s", path)
+		}
 	}
 }
 
