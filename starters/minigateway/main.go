@@ -306,6 +306,8 @@ func main() {
 	}
 }
 
+var loginPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`) // as in auth
+
 // run checks the settings, and runs the system until ctx is canceled. It returns why it stopped.
 func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Writer) error {
 	host := cmp.Or(getenv("HOST"), "127.0.0.1")
@@ -319,6 +321,9 @@ func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Wr
 	defer listener.Close()
 	g := newGateway(ctx, getenv, out)
 	g.isDemo = isDemo
+	if !loginPattern.MatchString(g.admin) {
+		return fmt.Errorf("ADMIN=%q is not a login; it must match %s", g.admin, loginPattern)
+	}
 	if err := os.MkdirAll(g.dataDir, 0o700); err != nil {
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
@@ -401,7 +406,7 @@ func (g *gateway) runService(ctx context.Context, binDir, name string, listening
 	g.log.Info("waiting for its address", "service", name, "pid", cmd.Process.Pid)
 	lastError := g.copyLog(output, name, listening)
 	cmd.Wait()
-	return fmt.Errorf("%v: %s", cmd.ProcessState, cmp.Or(lastError, "see its log"))
+	return fmt.Errorf("%v: %s", cmd.ProcessState, cmp.Or(lastError, "it printed no error"))
 }
 
 // copyLog adds the service's name to each line of its output. If the output ends with plain text,

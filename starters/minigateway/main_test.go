@@ -36,13 +36,22 @@ func TestSystem(t *testing.T) {
 	t.Run("demo again", func(t *testing.T) { testDemo(start(t, binDir, true)) })
 }
 
-// testSpec checks that openapi.yaml refers to each path that a service has for clients.
+// testSpec checks that openapi.yaml refers to each path that a service has for clients, and that
+// the operation IDs are unique.
 func testSpec(c client) {
 	internal := []string{"/health", "/openapi.yaml", "/gossip", "/authz/auth-request"}
 	escape := strings.NewReplacer("/", "~1", "{", "%7B", "}", "%7D").Replace
 	root := strings.ReplaceAll(c.want("GET /openapi.yaml", "", 200, ""), "\r", "")
+	var operations []string
 	for name := range services {
 		spec := c.want("GET /"+name+"/openapi.yaml", "", 200, "paths:")
+		for _, match := range regexp.MustCompile(`operationId: (\w+)`).FindAllStringSubmatch(spec, -1) {
+			id := match[1]
+			if slices.Contains(operations, id) && id != "getHealth" && id != "getOpenAPI" {
+				c.Errorf("the operation ID %s in %s is not unique", id, name)
+			}
+			operations = append(operations, id)
+		}
 		for _, match := range regexp.MustCompile(`(?m)^  (/\S*):`).FindAllStringSubmatch(spec, -1) {
 			target := name + "/openapi.yaml#/paths/" + escape(match[1])
 			entry := fmt.Sprintf("  /%s%s:\n    $ref: %q\n", name, match[1], target)
@@ -144,6 +153,7 @@ func TestBadSettingsStartNothing(t *testing.T) {
 	_, usedPort, _ := net.SplitHostPort(used.Listener.Addr().String())
 	for _, setting := range [][2]string{
 		{"HOST", "0.0.0.0"}, {"PORT", "65536"}, {"PORT", usedPort}, {"DATA_DIR", "main.go"},
+		{"ADMIN", "Bad Name"},
 	} {
 		env := map[string]string{"PORT": "0"}
 		env[setting[0]] = setting[1]
