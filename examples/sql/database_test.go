@@ -51,9 +51,25 @@ func TestImport(t *testing.T) {
 	for _, path := range []string{"", "/missing"} { // A failed export must keep the earlier one.
 		shell.Run(t, "-c", "URL="+source.URL+path+"\n"+commands[1])
 	}
+	renamedField := strings.Replace(commands[1], ".by", ".author", 1)
+	shell.Run(t, "-c", "URL="+source.URL+"\n"+renamedField)
 	shell.MustRun(t, "-c", commands[2])
 
 	wantRows(t, to, "SELECT count(*) FROM items", "151")
 	target.Get("/items/151").WantText(last.Body)
 	target.As("minji").Post("/items", hello).WantText(`"id":"1000000001"`)
+}
+
+func TestDocumentedMigrations(t *testing.T) {
+	url := databaseFor(t, t.TempDir())
+	db, _ := startAt(t, url)
+	readme, err := os.ReadFile("README.md")
+	testcheck.NoError(t, err)
+	files := fstest.MapFS{"migrations/001_items.sql": {}}
+	for i, block := range regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllSubmatch(readme, -1) {
+		files[fmt.Sprintf("migrations/%03d_stars.sql", i+2)] = &fstest.MapFile{Data: block[1]}
+	}
+	testcheck.NoError(t, migrate(t.Context(), db.pool.Config().ConnConfig, files))
+	const valid = "SELECT count(*) FROM pg_index WHERE indisvalid AND indexrelid = 'items_stars'::regclass"
+	wantRows(t, url, valid, "1")
 }
