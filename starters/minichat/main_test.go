@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,6 +106,40 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 }
 
+func TestRetriesReturnTheFirstMessage(t *testing.T) {
+	a := open(t, t.TempDir())
+	retry := func() { a.publish(event{Key: "a", Message: &message{Room: "r"}}) }
+	var clients sync.WaitGroup
+	for range 100 {
+		clients.Go(retry)
+	}
+	clients.Wait()
+	if len(a.events) != 1 {
+		t.Fatalf("concurrent retries stored %d events, want 1", len(a.events))
+	}
+
+	// Another node has accepted a retry during a partition.
+	must(t, a.store([]event{{Origin: "n2", Number: 1, Key: "a", Message: &message{Room: "r"}}}))
+	if got := publish(t, a, event{Key: "a", Message: &message{Room: "r"}}); got != a.events[0] {
+		t.Errorf("the retry returned %v, want %v", got, a.events[0])
+	}
+}
+
+func TestRoomsArePagedByActivity(t *testing.T) {
+	a := open(t, t.TempDir())
+	older, newer := addRoom(t, a, "minji"), addRoom(t, a, "minji")
+	publish(t, a, event{Message: &message{Room: older}})
+	var got page[room]
+	for _, want := range []string{older, newer} {
+		response := httptest.NewRecorder()
+		send(a, response, "GET /rooms?limit=1&cursor="+got.Next, "minji", "")
+		must(t, json.Unmarshal(response.Body.Bytes(), &got))
+		if len(got.Items) != 1 || got.Items[0].ID != want {
+			t.Fatalf("the page is %s, want the room %s", response.Body, want)
+		}
+	}
+}
+
 func TestRoutesMatchSpec(t *testing.T) {
 	served := []string{"GET /health", "GET /openapi.yaml"}
 	for _, route := range (api{}).routes() {
@@ -155,6 +191,31 @@ func TestSlowStreamBlocksNoOne(t *testing.T) {
 	}
 }
 
+func TestStreamMissesNoMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, t.TempDir())
+		roomID := addRoom(t, a, "minji")
+		reader, writer := io.Pipe()
+		defer reader.Close()
+		go send(a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
+		lines := bufio.NewScanner(reader)
+		lines.Scan()
+
+		a.mu.Lock()
+		a.apply([]event{{Room: &room{ID: "other"}}, {Message: &message{Room: roomID, Text: "one"}}})
+		a.mu.Unlock()
+		synctest.Wait() // The stream is now blocked in a write.
+		publish(t, a, event{Message: &message{Room: roomID, Text: "two"}})
+		got := ""
+		for lines.Scan() && lines.Text() != ": heartbeat" {
+			got += lines.Text()
+		}
+		if !regexp.MustCompile(`"one".*"two"`).MatchString(got) {
+			t.Errorf("the stream delivered %s, want both messages", got)
+		}
+	})
+}
+
 // TestGossip compares missing with a scan of all events, while responses are late or repeated.
 func TestGossip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
@@ -164,7 +225,7 @@ func TestGossip(t *testing.T) {
 	const total = 100
 	for range total {
 		from, to := nodes[random.IntN(3)], nodes[random.IntN(3)]
-		posted := &message{Room: "r"}
+		posted := &message{Room: "r", At: time.Unix(random.Int64N(total), 0)} // Clocks disagree.
 		publish(t, from, event{Message: posted})
 		if all := from.messages["r"]; all[len(all)-1] != posted {
 			t.Fatalf("the new message %s sorts before an earlier one", posted.ID)
@@ -269,6 +330,7 @@ func TestClockExceedsStoredEvents(t *testing.T) {
 func TestRestart(t *testing.T) {
 	dir := t.TempDir()
 	before := open(t, dir)
+	must(t, before.store([]event{{Origin: "n2", Number: 1, Room: &room{ID: "remote"}}}))
 	for range 2 {
 		publish(t, before, event{Message: &message{Room: addRoom(t, before, "minji")}})
 		_, err := before.journal.file.WriteString(`12345678 [{"torn`)
@@ -282,7 +344,7 @@ func TestRestart(t *testing.T) {
 }
 
 func TestRunFails(t *testing.T) {
-	t.Chdir(t.TempDir()) // The lock needs a short path.
+	t.Chdir(t.TempDir())
 	unlock, err := lockDir("used", discard)
 	must(t, err)
 	defer unlock()

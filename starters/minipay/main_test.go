@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -73,6 +74,10 @@ func TestAccountRules(t *testing.T) {
 	long := strings.Repeat("a", 64)
 	s.check(t, []step{
 		{"minji", "c", "/accounts", `{"id":"shop","currency":"KRW"}`, 409, "account-exists"},
+		{"minji", "i", "/accounts", `{"id":"shop","currency":"USD"}`, 409, "account-exists"},
+		{"minji", "j", "/transfers", pay("shop", wallet, 1), 403, "forbidden"}, // It is also empty.
+		{"minji", "b", "/transfers", pay(wallet, "shop", 1), 422, "idempotency-key-reused"},
+		{"admin", "e", "/transfers", pay("cash", "shop", maxAmount), 409, "balance-overflow"},
 		{"minji", "d", "/accounts", `{"id":"acct_bo:KRW","currency":"KRW"}`, 400, "request-invalid"},
 		{"minji", "e", "/accounts", `{"id":"dollars","currency":"USD"}`, 201, ""},
 		{"minji", "f", "/transfers", pay(wallet, "dollars", 1), 400, "currency-mismatch"},
@@ -161,11 +166,13 @@ func TestConcurrentSpending(t *testing.T) {
 	commit("b", &openAccount{ID: "buyer", Currency: "KRW", Kind: "liability"})
 	commit("c", &openAccount{ID: "shop", Currency: "KRW", Kind: "liability"})
 	commit("d", &moveMoney{From: "cash", To: "buyer", Amount: money{1000, "KRW"}})
+	reader.account("admin", "shop") // The reader must not keep this balance.
 
 	purchase := &moveMoney{From: "buyer", To: "shop", Amount: money{3, "KRW"}}
 	var clients sync.WaitGroup
 	for i := range 500 {
 		clients.Go(func() { commit(fmt.Sprint(i), purchase) })
+		clients.Go(func() { writer.account("admin", "shop") })
 	}
 	clients.Wait()
 
@@ -176,6 +183,9 @@ func TestConcurrentSpending(t *testing.T) {
 				t.Errorf("%s.account(%q) = %v, %v, want %d", name, id, got.Posted, err, want)
 			}
 		}
+	}
+	if !reflect.DeepEqual(reader.accounts, writer.accounts) {
+		t.Error("the reader and the writer have different accounts or entries")
 	}
 }
 
@@ -273,7 +283,6 @@ type testServer struct {
 	stop func()
 }
 
-// settings uses a relative DATA_DIR, because the path of the lock must be short.
 func settings(admin string) func(string) string {
 	env := map[string]string{"PORT": "0", "DATA_DIR": "data", "ADMIN": admin}
 	return func(name string) string { return env[name] }
