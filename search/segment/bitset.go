@@ -113,30 +113,47 @@ func (b *bitmap) onlyInTitle(doc uint32) bool {
 	return !isException
 }
 
-// A bitmapCache holds the bitmaps of recently used posting lists.
+// A bitmapCache holds the bitmaps of frequently used posting lists. Building a bitmap costs more than
+// one search saves with it, so a full cache replaces an entry only at every missesPerEviction-th miss.
+// A list that searches often use is still likely to get in, and to return soon after an eviction.
 type bitmapCache struct {
 	mu      sync.Mutex
 	entries map[uint32]*bitmap
+	misses  int
 }
 
+const (
+	maxBitmaps        = 8 * bitmapBytesPerDoc // each bitmap takes one bit per document
+	missesPerEviction = 32
+)
+
 // get returns the bitmap of a term's posting list, and builds it if necessary. It returns nil if
-// the list is too short.
+// the list is too short, or if the cache has no space for it.
 func (c *bitmapCache) get(s *Segment, term uint32, l *postingList) *bitmap {
 	if !s.worthBitmap(l.count) {
 		return nil
 	}
 	c.mu.Lock()
 	cached := c.entries[term]
+	if cached == nil {
+		c.misses++
+	}
+	admit := len(c.entries) < maxBitmaps || c.misses%missesPerEviction == 0
 	c.mu.Unlock()
-	if cached != nil {
+	if cached != nil || !admit {
 		return cached
 	}
 	built := newBitmap(l, s.Len())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	const maxEntries = 8 * bitmapBytesPerDoc // each bitmap takes one bit per document
-	if c.entries == nil || len(c.entries) >= maxEntries {
-		c.entries = map[uint32]*bitmap{} // a full cache is emptied completely
+	if c.entries == nil {
+		c.entries = map[uint32]*bitmap{}
+	}
+	for victim := range c.entries { // The order is random.
+		if len(c.entries) < maxBitmaps {
+			break
+		}
+		delete(c.entries, victim)
 	}
 	c.entries[term] = built
 	return built

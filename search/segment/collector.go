@@ -143,8 +143,10 @@ func (c *Collector) replace(i int, h hit) bool {
 func (c *Collector) Hits() ([]Hit, error) {
 	slices.SortFunc(c.hits, func(a, b hit) int { return a.Compare(b.Key) })
 	hits := make([]Hit, len(c.hits))
+	var reader documentReader
 	for i, h := range c.hits {
-		v, err := h.segment.Version(h.doc)
+		reader = documentReader{Segment: h.segment, buffer: reader.buffer}
+		v, err := reader.version(h.doc)
 		if err != nil {
 			return nil, err
 		}

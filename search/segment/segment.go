@@ -63,7 +63,6 @@ type Segment struct {
 		sync.Once
 		keys []uint64 // see collapseKeys
 	}
-	recent     versionCache
 	expansions expansionCache
 }
 
@@ -81,7 +80,6 @@ func Open(from io.ReaderAt, size int64) (*Segment, error) {
 	r := &decoder{pages: p, next: p.documentBytes}
 	rows, idHashes := readRows(r)
 	s.docValues, s.ids = rows, newIDIndex(idHashes)
-	s.recent.maxYoung = minCachedVersions + len(idHashes)/versionsPerCacheEntry
 	s.readTerms(r)
 	if r.err != nil {
 		return nil, r.err
@@ -153,58 +151,9 @@ func (s *Segment) Len() int { return len(s.lengths) }
 // Seq returns the log position at which version n was written.
 func (s *Segment) Seq(n uint32) uint64 { return s.seqs.get(n) }
 
-// Version returns version n, from the cache or from the file.
+// Version reads version n from the file. It fails if the file is damaged.
 func (s *Segment) Version(n uint32) (Version, error) {
-	if v, ok := s.recent.get(n); ok {
-		return v, nil
-	}
-	data, err := (&documentReader{Segment: s}).read(n, 0)
-	if err != nil {
-		return Version{}, err
-	}
-	d, err := Decode(data)
-	if err != nil {
-		return Version{}, fmt.Errorf("%w: document %d: %w", ErrDamaged, n, err)
-	}
-	v := Version{s.Seq(n), d}
-	s.recent.Lock()
-	defer s.recent.Unlock()
-	s.recent.putLocked(n, v)
-	return v, nil
-}
-
-// A versionCache holds recently read versions, because popular queries often have the same top
-// hits. New entries go into the young generation. When that is full, it becomes the old generation,
-// and the previous old one is discarded.
-type versionCache struct {
-	sync.Mutex
-	maxYoung   int // the capacity of young
-	young, old map[uint32]Version
-}
-
-const (
-	minCachedVersions     = 64
-	versionsPerCacheEntry = 32 // young gets one more entry per this many versions
-)
-
-func (c *versionCache) get(n uint32) (v Version, ok bool) {
-	c.Lock()
-	defer c.Unlock()
-	if v, ok = c.young[n]; ok {
-		return v, true
-	}
-	if v, ok = c.old[n]; ok {
-		c.putLocked(n, v)
-	}
-	return v, ok
-}
-
-// putLocked adds a version to the young generation. The caller must hold the lock.
-func (c *versionCache) putLocked(n uint32, v Version) {
-	if c.young == nil || len(c.young) >= c.maxYoung {
-		c.young, c.old = map[uint32]Version{}, c.young
-	}
-	c.young[n] = v
+	return (&documentReader{Segment: s}).version(n)
 }
 
 // A documentReader reads encoded documents through a buffer, which makes sequential reads cheap.
@@ -228,4 +177,16 @@ func (d *documentReader) read(n, prefetchBytes uint32) ([]byte, error) {
 		d.from = start
 	}
 	return d.data[start-d.from : end-d.from], nil
+}
+
+func (d *documentReader) version(n uint32) (Version, error) {
+	data, err := d.read(n, 0)
+	if err != nil {
+		return Version{}, err
+	}
+	document, err := Decode(data)
+	if err != nil {
+		return Version{}, fmt.Errorf("%w: document %d: %w", ErrDamaged, n, err)
+	}
+	return Version{d.Seq(n), document}, nil
 }
