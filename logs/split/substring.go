@@ -11,7 +11,7 @@ import (
 // substring's words.
 
 // evaluateSubstring returns the verdict for the strings of a template that has holes.
-func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint32 {
+func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint8 {
 	if strings.IndexByte(m.leaf.Substring(), hole) >= 0 {
 		return verdictMaybe
 	}
@@ -23,7 +23,7 @@ func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint
 
 // mayOverlap returns verdictMaybe if an occurrence of substring may overlap one of the variables.
 // Otherwise it returns verdictNo.
-func (v *variables) mayOverlap(substring string) uint32 {
+func (v *variables) mayOverlap(substring string) uint8 {
 	isDelimiter := func(c rune) bool { return c >= 0x80 || !inVariable[c] }
 	for word := range strings.FieldsFuncSeq(substring, isDelimiter) {
 		if bytes.Contains(v.all(), []byte(word)) {

@@ -66,18 +66,19 @@ func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 	return m
 }
 
-// verdict returns the verdict for the strings that use the template with the given number and text.
-func (m *templateVerdicts) verdict(number int, text []byte, buf *scratch) uint32 {
-	verdict := m.byTemplate[number].Load()
-	if verdict == notEvaluated {
-		verdict = m.evaluate(text, buf)
-		m.byTemplate[number].Store(verdict)
+// verdict computes the verdict for the strings with a template, given by its slot. It caches the
+// result in m, unless the strings are stored verbatim, because that verdict differs between blocks.
+func (t *templated) verdict(slot uint16, m *templateVerdicts, buf *scratch) uint8 {
+	if slot == verbatim {
+		return t.verbatimVerdict(m.leaf)
 	}
+	verdict := m.evaluate(t.template(slot), buf)
+	m.byTemplate[t.templateNumbers[slot]].Store(uint32(verdict))
 	return verdict
 }
 
 // evaluate computes the leaf's verdict for the strings that use the given template.
-func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
+func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint8 {
 	leaf := m.leaf
 	if bytes.IndexByte(template, hole) >= 0 {
 		if leaf.Substring() != "" {
@@ -86,7 +87,13 @@ func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 		if m.matcher == nil || !m.matcher.Exact && !isASCII(template) {
 			return verdictMaybe
 		}
-		leaf, template = m.matcher.Leaf, bytes.ReplaceAll(template, []byte{hole}, []byte{placeholder})
+		leaf = m.matcher.Leaf
+		template = append(buf.text[:0], template...)
+		for i, c := range template {
+			if c == hole {
+				template[i] = placeholder
+			}
+		}
 	}
 	switch {
 	case !valueMatches(leaf, quoted, template, buf):
@@ -324,7 +331,7 @@ func (t *templated) text(i int, buf []byte) []byte {
 
 // verbatimVerdict returns verdictNo if the filter shows that no verbatim string matches a leaf.
 // Otherwise it returns verdictMaybe.
-func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
+func (t *templated) verbatimVerdict(leaf *query.Leaf) uint8 {
 	alternatives := leaf.Words(true) // the filter also has word prefixes
 	if t.filter.size != filterBytes || alternatives == nil {
 		return verdictMaybe

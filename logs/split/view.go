@@ -455,22 +455,25 @@ func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 // template usually decides the result, so that the variables need not be decompressed.
 func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matched *lineSet) {
 	buf, verdicts := new(scratch), t.lexicon.verdictsFor(leaf)
-	verbatimVerdict := uint32(notEvaluated) // the verdict for strings that are stored verbatim
-	var withWord []uint64                   // the strings that contain the leaf's word
-	var searched []*variables               // the groups of variables that withWord covers
-	overlaps := map[*variables]uint32{}
+	bySlot := make([]uint8, len(t.templateNumbers)) // the verdicts that are known so far
+	for slot := verbatim + 1; slot < len(bySlot); slot++ {
+		bySlot[slot] = uint8(verdicts.byTemplate[t.templateNumbers[slot]].Load())
+	}
+	var withWord []uint64     // the strings that contain the leaf's word
+	var searched []*variables // the groups of variables that withWord covers
+	overlaps := map[*variables]uint8{}
 	for i, slot := range t.slots {
+		if bySlot[slot] == verdictNo { // This is the usual case.
+			continue
+		}
 		row := c.row(i)
 		if !candidates.has(row) || matched.has(row) {
 			continue
 		}
-		verdict := verbatimVerdict
-		if slot != verbatim {
-			verdict = verdicts.verdict(t.templateNumbers[slot], t.template(slot), buf)
-		} else if verbatimVerdict == notEvaluated {
-			verbatimVerdict = t.verbatimVerdict(leaf)
-			verdict = verbatimVerdict
+		if bySlot[slot] == notEvaluated {
+			bySlot[slot] = t.verdict(slot, verdicts, buf)
 		}
+		verdict := bySlot[slot]
 		if verdict == ifOverlaps {
 			t.once.Do(t.locateVariables)
 			group := t.groups[slot].variables
