@@ -4,7 +4,8 @@
 //   - titles: the cost of indexing titles, with each batch on disk before the next one, and of
 //     finding the top ten titles with all or any of two or three words. Every engine stores and
 //     returns the titles. The peers' indexes are merged into a single segment, and dongne's index
-//     is not.
+//     is not. Each timed query is newly drawn. Only Bleve also counts all matches, which it cannot
+//     turn off.
 //   - word: the cost of searching for a common word with the default matching, compared with
 //     matching only the whole word.
 //   - meaning: relevance for Korean queries, compared with the peers in their configurations for
@@ -35,7 +36,7 @@ import (
 type options struct {
 	report.Options
 	documents  int
-	queryCount int // number of different queries of each kind
+	queryCount int // number of verified queries of each kind
 	seed       uint64
 	titlesFile string
 	language   string // language of the titles, if they have relevance judgments
@@ -47,7 +48,7 @@ func main() {
 	// By default, each measurement takes 1 second.
 	o.Register(1, "meaning", "titles", "word", "service")
 	flag.IntVar(&o.documents, "n", 50_000, "number of listings to generate")
-	flag.IntVar(&o.queryCount, "asks", 200, "number of different queries of each kind")
+	flag.IntVar(&o.queryCount, "asks", 200, "number of queries of each kind whose results are verified")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed for the listings and queries")
 	flag.StringVar(&o.titlesFile, "titles", "",
 		"file with one real title per line, for the titles and word parts; if unset, titles are generated")

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dongne/bench/load"
@@ -59,12 +60,15 @@ func (b *benchmark) generate(ctx context.Context, dataKind string, n int) ([]byt
 }
 
 // A service is a running search service.
-type service struct{ *proc.Server }
+type service struct {
+	*proc.Server
+	searches *atomic.Int64 // lets each measurement continue with new queries
+}
 
 func (b *benchmark) startService(ctx context.Context, dir string) (service, error) {
 	env := []string{"NODE_ID=n1", "ENGINE=", "SHARDS=16"}
 	server, err := proc.StartService(ctx, dir, env, b.program)
-	return service{server}, err
+	return service{server, new(atomic.Int64)}, err
 }
 
 // postBulk sends lines of listings, and fails if one is rejected.
@@ -109,9 +113,8 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 		return nil, err
 	}
 	defer conns.Close()
-	search := func(conn *load.HTTP, client, i int) error {
-		// Each client starts at a different offset in the list of paths.
-		path := paths[(client*len(paths)/clients+i)%len(paths)]
+	search := func(conn *load.HTTP, _, _ int) error {
+		path := paths[s.searches.Add(1)%int64(len(paths))]
 		response, err := conn.Get(path)
 		if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
 			err = fmt.Errorf("%s: the response is incomplete: %.300s", path, response)
@@ -185,6 +188,10 @@ func (b *benchmark) runServicePart(ctx context.Context) error {
 	}
 	fmt.Fprintf(b.Out, "the service ingested %s listings (%d MB) in %.1f s, using %.1f s of CPU\n\n",
 		report.FormatCount(b.documents), len(lines)/1e6, time.Since(start).Seconds(), cpu.Seconds())
+	// The first searches after the load are slow, so a concurrent one could get 429.
+	if _, err := s.measureSearches(ctx, b.searchBoxPaths(), 1, b.Duration()); err != nil {
+		return err
+	}
 	b.compareWithSlowQueries(ctx, s)
 	return nil
 }
@@ -226,7 +233,7 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 // searchBoxPaths returns the request paths for sample queries, as users would type them.
 func (b *benchmark) searchBoxPaths() (paths []string) {
 	next := demo.Queries(b.seed, demo.Regions(b.seed, demo.DefaultRegions))
-	for len(paths) < b.queryCount {
+	for len(paths) < timedQueries {
 		q := next()
 		path := "/search?q=" + url.QueryEscape(q.Text)
 		if q.Near != nil {

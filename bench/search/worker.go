@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -29,8 +28,8 @@ type task struct {
 	System   string
 	Dir      string
 	Titles   titleSource
-	Queries  [][]searchQuery // each list is measured separately
-	Duration time.Duration   // minimum time to measure each list
+	Queries  [][]searchQuery // each list is verified, and stands for one kind of query to time
+	Duration time.Duration   // minimum time to measure each kind
 }
 
 // A workerResult holds an engine's figures, and its result for each query of each list.
@@ -49,8 +48,9 @@ type searchResult struct {
 }
 
 const (
-	batchTitles = 10_000 // titles per durable commit
-	mebibyte    = 1 << 20
+	batchTitles  = 10_000 // titles per durable commit
+	timedQueries = 50_000
+	mebibyte     = 1 << 20
 )
 
 func (t task) measure() (m workerResult, err error) {
@@ -71,10 +71,9 @@ func (t task) measure() (m workerResult, err error) {
 	if err != nil {
 		return m, err
 	}
-	if err := t.measureQueries(e, &m); err != nil {
+	if err := t.measureQueries(e, titles, &m); err != nil {
 		return m, err
 	}
-	runtime.KeepAlive(titles) // the first memory reading included the titles, so the peak must too
 	m.Figures["peak MiB"] -= before / mebibyte
 	return m, nil
 }
@@ -108,16 +107,22 @@ func indexTitles(e engine, titles []string, dir string) (report.Figures, error) 
 	}, err
 }
 
-// measureQueries runs and times each list of queries, and adds the results and figures to m.
-func (t task) measureQueries(e engine, m *workerResult) error {
+// measureQueries runs each list of queries, and adds the results to m. It then times other queries
+// of the same kind, because repeated ones would measure an engine's caches.
+func (t task) measureQueries(e engine, titles []string, m *workerResult) error {
 	for i, list := range t.Queries {
 		results, err := runQueries(e, list)
 		if err != nil {
 			return err
 		}
 		m.Results = append(m.Results, results)
-		if err := t.timeQueries(e, i, m.Figures); err != nil {
-			return err
+		// The first pass only fills the caches, as the queries of other users would.
+		for pass := range uint64(2) {
+			queries := randomQueries(t.Titles.Seed+1+pass, titles, timedQueries, list[0].MatchAny)
+			m.Figures[figureName(i)], err = t.timeQueries(e, queries)
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -139,20 +144,20 @@ func runQueries(e engine, queries []searchQuery) (results []searchResult, err er
 	return results, nil
 }
 
-// timeQueries repeatedly runs the queries in t.Queries[list]. It adds their CPU time to
-// figures, in microseconds.
-func (t task) timeQueries(e engine, list int, figures report.Figures) error {
+// timeQueries runs queries until t.Duration has passed, and returns their mean CPU time in
+// microseconds. It repeats none unless it runs out of them.
+func (t task) timeQueries(e engine, queries []searchQuery) (float64, error) {
+	const batch = 100 // so that even a slow engine gets a mix of cheap and expensive queries
 	hits := make([]hit, 0, topK)
-	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Duration, func(int) error {
-		for _, q := range t.Queries[list] {
+	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Duration, func(i int) error {
+		for _, q := range queries[i*batch%len(queries):][:batch] {
 			if _, err := e.topHits(q, hits[:0]); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	figures[figureName(list)] = cpu * 1e6 / float64(len(t.Queries[list]))
-	return err
+	return cpu * 1e6 / batch, err
 }
 
 // resetPeakMemory releases unused memory to the operating system, and resets the kernel's record of
