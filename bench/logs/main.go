@@ -1,26 +1,24 @@
-// Logs benchmarks the logs service against common tools, and prints the ratios. The input is one
+// Logs benchmarks the logs service against VictoriaLogs, and prints the ratios. The input is one
 // day of synthetic marketplace logs. It has these parts, which -only selects:
 //
 //   - ours: the CPU, memory and disk cost of ingestion, with each batch on disk before it is
 //     acknowledged, and query times. The queries are a rare trace ID, two words and a level within
 //     one hour, phrases, histograms, the newest lines, counts by field, percentiles, and a word
 //     that does not occur.
-//   - peers: the same measurements, compared with SQLite's FTS5.
 //   - cold: finding a trace ID with empty caches, in a bucket that takes 50 ms per request.
 //   - victoria: the CPU time of ingestion and queries, compared with VictoriaLogs.
 //   - logql: the CPU time of two LogQL dashboard queries, one with json and one with pattern,
 //     compared with VictoriaLogs. Both systems receive the same requests of Loki's push API.
 //
-// Every query result is compared with a naive scan of the lines. SQLite runs as its command-line
-// program, and is skipped if that is not installed. It is not configured to survive a crash, which
-// favors it.
+// Every query result is compared with a naive scan of the lines. Each query is repeated, so the
+// times are for warm caches.
 //
 // For the comparison with VictoriaLogs, set -public (or PUBLIC_LINES) to a directory of *.log
 // files, such as the samples of logpai/loghub. The benchmark repeats the lines of these files, and
 // varies the numbers in them. Without such a directory, both systems get the synthetic lines. The
 // benchmark builds VictoriaLogs with go install.
 //
-// To simulate a full day, use -lines 5000000. The peers then need a larger -budget.
+// To simulate a full day, use -lines 5000000. The peer then needs a larger -budget.
 //
 // To run it, use "go run ./logs" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -48,7 +46,7 @@ type options struct {
 func main() {
 	var o options
 	// By default, each measurement takes half a second.
-	o.Register(0.5, "ours", "victoria", "logql", "peers", "cold")
+	o.Register(0.5, "ours", "victoria", "logql", "cold")
 	flag.IntVar(&o.lines, "lines", 100_000, "number of log lines to generate")
 	flag.IntVar(&o.maxRuns, "asks", 100,
 		"how many times to run each query; fewer if that takes longer than -seconds")
@@ -73,22 +71,15 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
 	b := benchmark{Report: r, options: o, program: program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	all := []system{dongneSystem(program), sqliteSystem()}
 	r.Step("generating %s lines and computing the expected results", report.FormatCount(o.lines))
 	d, err := generateDataset(ctx, o.seed, o.lines)
 	if err != nil {
 		return err
 	}
-	// The peers part measures dongne too.
-	if !o.Wants("peers") {
-		r.Part("ours", 2, func(ctx context.Context) error {
-			return b.compareQueryTimes(ctx, all[:1], d)
-		})
-	}
 	// The number after a part's name is its weight, which determines its share of the time budget.
+	r.Part("ours", 2, func(ctx context.Context) error { return b.runOursPart(ctx, d) })
 	r.Part("cold", 1, func(ctx context.Context) error { return b.runColdPart(ctx, d) })
 	r.Part("victoria", 4, b.runVictoriaPart)
 	r.Part("logql", 3, b.runLogQLPart)
-	r.Part("peers", 6, func(ctx context.Context) error { return b.compareQueryTimes(ctx, all, d) })
 	return r.Run(ctx, o.Options)
 }

@@ -33,14 +33,13 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 		"trace ID with empty caches, % of the bucket fetched: ")
 }
 
-// The expected results must agree with the fake service and with the peers.
-func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
+func TestExpectedResultsMatchFake(t *testing.T) {
 	// With this variable set, the test binary (os.Args[0]) runs as the fake service. An empty value
 	// selects no bug.
 	t.Setenv("FAKE_LOGS", "")
 	o := tinyOptions
-	o.Only = "ours,peers"
-	checkOutput(t, o, os.Args[0], "SQLite FTS5", "median query times")
+	o.Only = "ours"
+	checkOutput(t, o, os.Args[0], "median query times")
 }
 
 // checkOutput runs the benchmark, and fails the test unless the output contains the given strings,

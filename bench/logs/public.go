@@ -64,16 +64,22 @@ func findRareWord(s lineSource, firstLine int) (word string) {
 	return word
 }
 
-// publicQueries returns the queries for the public lines. All of them are case-insensitive.
+// commonCase returns a filter for VictoriaLogs that finds a phrase in upper case, and with each of
+// its capital letters in either case. The LogsQL reference recommends it over the slower i(...), in
+// the section "contains_common_case filter".
+func commonCase(phrase string) string { return fmt.Sprintf("contains_common_case(%q)", phrase) }
+
+// publicQueries returns the queries for the public lines. dongne always ignores case. VictoriaLogs
+// gets the fastest filter that finds the same lines, except in the query "phrase in any case".
 func publicQueries(rareWord string) []*querySpec {
 	matchPhrase := func(phrase ...string) func(e *entry) bool {
 		return func(e *entry) bool { return e.containsPhrase(phrase...) }
 	}
 	// count returns a query that counts the lines that contain a phrase. %22 is a quotation mark.
-	count := func(text string) *querySpec {
+	count := func(text, filter string) *querySpec {
 		return &querySpec{name: "count " + text,
 			path:     aggregatePath("q=%22" + strings.ReplaceAll(text, " ", "+") + "%22"),
-			logsql:   fmt.Sprintf("i(%q) | stats count()", text),
+			logsql:   filter + " | stats count()",
 			expected: &matchCount{match: matchPhrase(strings.Fields(text)...)}}
 	}
 	return []*querySpec{
@@ -86,13 +92,19 @@ func publicQueries(rareWord string) []*querySpec {
 		{
 			name:     "phrase",
 			path:     searchPath(`"identification string from"`, entireDay),
+			logsql:   `"identification string from"`,
+			expected: &matchingLines{match: matchPhrase("identification", "string", "from")},
+		},
+		{
+			name:     "phrase in any case",
+			path:     searchPath(`"identification string from"`, entireDay),
 			logsql:   `i("identification string from")`,
 			expected: &matchingLines{match: matchPhrase("identification", "string", "from")},
 		},
 		{
 			name:   "2 words in 1 h",
 			path:   searchPath("authentication AND root", onlyQueryHour),
-			logsql: "i(authentication) i(root) _time:" + day.Date + "T" + queryHour + "Z",
+			logsql: "authentication root _time:" + day.Date + "T" + queryHour + "Z",
 			expected: &matchingLines{match: func(e *entry) bool {
 				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&
 					e.containsPhrase("authentication") && e.containsPhrase("root")
@@ -110,8 +122,11 @@ func publicQueries(rareWord string) []*querySpec {
 			logsql:   fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
 			expected: &newestLines{},
 		},
-		count("info"), count("error"), count("authentication failure"),
-		count("failed password for root"), count("99"),
+		count("info", commonCase("Info")),
+		count("error", commonCase("Error")),
+		count("authentication failure", `"authentication failure"`),
+		count("failed password for root", `"Failed password for root"`),
+		count("99", `"99"`),
 	}
 }
 

@@ -14,11 +14,8 @@ type querySpec struct {
 	name       string
 	goalMillis float64 // the latency goal of the logs service; 0 if there is none
 	path       string  // the request to the logs service
-	// These are the query's versions for the peers: sql is for SQLite, and logsql is for
-	// VictoriaLogs. Each must print expected.rows() lines. If a version is empty, its system skips
-	// the query.
-	sql, logsql string
-	expected    expectation
+	logsql     string  // the query for VictoriaLogs, which must print expected.rows() lines
+	expected   expectation
 }
 
 // An expectation computes the correct result of a query. Its add method is called with every line
@@ -44,10 +41,9 @@ type dataset struct {
 type lineSource interface{ Append(dst []byte) []byte }
 
 const (
-	queryHour     = "14" // for queries that cover one hour
-	searchLimit   = 10_000
-	newestLimit   = 100
-	sqlMatchWords = " from words join log on log.rowid = words.rowid where words match "
+	queryHour   = "14" // for queries that cover one hour
+	searchLimit = 10_000
+	newestLimit = 100
 )
 
 // generateDataset generates the lines of a day, and computes the expected results.
@@ -94,7 +90,6 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "trace ID",
 			goalMillis: 2,
 			path:       searchPath(trace, entireDay),
-			sql:        "select line" + sqlMatchWords + "'" + trace + "'",
 			logsql:     "trace_id:" + trace,
 			expected:   &matchingLines{match: func(e *entry) bool { return e.containsPhrase(trace) }},
 		},
@@ -102,10 +97,7 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "2 words and level in 1 h",
 			goalMillis: 6,
 			path:       searchPath("level:error AND payment AND timeout", onlyQueryHour),
-			// In the upper bound, "~" sorts after all minutes and seconds of the hour.
-			sql: "select line" + sqlMatchWords + "'payment timeout' and level = 'error' and time >= '" +
-				day.Date + "T" + queryHour + "' and time < '" + day.Date + "T" + queryHour + "~'",
-			logsql: "level:error i(payment) i(timeout) _time:" + day.Date + "T" + queryHour + "Z",
+			logsql:     "level:error payment timeout _time:" + day.Date + "T" + queryHour + "Z",
 			expected: &matchingLines{match: func(e *entry) bool {
 				return string(e.get("level")) == "error" &&
 					strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&
@@ -116,8 +108,7 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "phrase",
 			goalMillis: 20,
 			path:       searchPath(`"connection refused"`, entireDay),
-			sql:        "select line" + sqlMatchWords + `'"connection refused"'`,
-			logsql:     `i("connection refused")`,
+			logsql:     `"connection refused"`,
 			expected: &matchingLines{match: func(e *entry) bool {
 				return e.containsPhrase("connection", "refused")
 			}},
@@ -125,8 +116,7 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:   "common phrase",
 			path:   searchPath(`"bank timeout"`, entireDay),
-			sql:    "select line" + sqlMatchWords + `'"bank timeout"'`,
-			logsql: `i("bank timeout")`,
+			logsql: `"bank timeout"`,
 			expected: &matchingLines{match: func(e *entry) bool {
 				return e.containsPhrase("bank", "timeout")
 			}},
@@ -135,14 +125,12 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "count by level and hour",
 			goalMillis: 20,
 			path:       aggregatePath("by=level&interval=1h"),
-			sql:        "select substr(time, 1, 13), level, count(*) from log group by 1, 2",
 			logsql:     "* | stats by (_time:1h, level) count()",
 			expected:   &groupCounts{intervalMinutes: 60, field: "level"},
 		},
 		{
 			name:     "count by level and 5 min",
 			path:     aggregatePath("by=level&interval=5m"),
-			sql:      "select substr(time, 1, 13), substr(time, 15, 2) / 5, level, count(*) from log group by 1, 2, 3",
 			logsql:   "* | stats by (_time:5m, level) count()",
 			expected: &groupCounts{intervalMinutes: 5, field: "level"},
 		},
@@ -150,14 +138,12 @@ func generatedQueries(trace string) []*querySpec {
 			name:       "newest 100",
 			goalMillis: 3,
 			path:       fmt.Sprintf("/search?limit=%d", newestLimit),
-			sql:        fmt.Sprintf("select line from log order by time desc limit %d", newestLimit),
 			logsql:     fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
 			expected:   &newestLines{},
 		},
 		{
 			name:     "count by service",
 			path:     aggregatePath("by=service"),
-			sql:      "select service, count(*) from log group by 1",
 			logsql:   "* | stats by (service) count()",
 			expected: &groupCounts{field: "service"},
 		},
@@ -171,8 +157,7 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:     "word that does not occur",
 			path:     searchPath(missingWord, entireDay),
-			sql:      "select line" + sqlMatchWords + "'" + missingWord + "'",
-			logsql:   "i(" + missingWord + ")",
+			logsql:   missingWord,
 			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase(missingWord) }},
 		},
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -22,13 +21,12 @@ type system struct {
 
 // A loadedSystem is a system that contains a dataset and can be queried.
 type loadedSystem struct {
-	// query runs q and returns its latency. It fails if the result is wrong, and returns
-	// errors.ErrUnsupported if q has no version for this system.
+	// query runs q and returns its latency. It fails if the result is wrong.
 	query func(ctx context.Context, q *querySpec) (time.Duration, error)
 	close func()
-	cpu   proc.Clock // the system's CPU time; nil if unknown
+	cpu   proc.Clock // the system's CPU time
 
-	// addFinalCosts is called after the last query, and records disk and memory use. It may be nil.
+	// addFinalCosts is called after the last query, and records disk and memory use.
 	addFinalCosts func(cost *ingestCost) error
 }
 
@@ -74,20 +72,18 @@ func measureSystem(
 	figures := report.Figures{}
 	for _, q := range d.queries {
 		queryFigures, err := s.measureQuery(ctx, q, o)
-		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", q.name, err)
 		}
 		figures.Add(q.name+" ", queryFigures)
 	}
-	if s.addFinalCosts != nil {
-		err = s.addFinalCosts(&cost)
-	}
+	err = s.addFinalCosts(&cost)
 	figures.Add("", cost.figures(d))
 	return figures, err
 }
 
-// measureQuery runs a query repeatedly and returns its latency percentiles. If the system can
-// report it, the figures also include the mean CPU time ("cpu"). All figures are in milliseconds.
+// measureQuery runs a query repeatedly and returns its latency percentiles and its mean CPU time
+// ("cpu"), in milliseconds.
 func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options) (report.Figures, error) {
 	var latencies []time.Duration
 	runQueries := func() error {
@@ -101,10 +97,6 @@ func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options
 			latencies = append(latencies, d)
 		}
 		return nil
-	}
-	if s.cpu == nil {
-		err := runQueries()
-		return report.Latency(latencies), err
 	}
 	cpu, err := proc.CPUSecondsDuring(s.cpu, runQueries)
 	figures := report.Latency(latencies)

@@ -51,10 +51,9 @@ func (d *dataset) columns(figure string) (columns []report.Column) {
 	return columns
 }
 
-// compareQueryTimes measures the given systems. The first one must be dongne. It prints the time of
-// each query, and records the goals.
-func (b *benchmark) compareQueryTimes(ctx context.Context, all []system, d *dataset) error {
-	results := b.measureAll(ctx, all, d)
+// runOursPart measures only dongne. It prints the time of each query, and records the goals.
+func (b *benchmark) runOursPart(ctx context.Context, d *dataset) error {
+	results := b.measureAll(ctx, []system{dongneSystem(b.program)}, d)
 	results.Table("median query times with warm caches, in ms; every result is verified",
 		d.columns("p50")...)
 	ours := results.Rows[0]

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"time"
@@ -90,9 +89,6 @@ func (s *service) loadVictoria(ctx context.Context, d *dataset) (ingestCost, err
 }
 
 func (s *service) queryVictoria(_ context.Context, q *querySpec) (time.Duration, error) {
-	if q.logsql == "" {
-		return 0, errors.ErrUnsupported
-	}
 	start := time.Now()
 	body, err := s.conn.Get("/select/logsql/query?query=" + url.QueryEscape(q.logsql))
 	elapsed := time.Since(start)

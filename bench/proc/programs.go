@@ -36,10 +36,10 @@ func Build(ctx context.Context, dir, path string) (string, error) {
 }
 
 // Install compiles a version of another module's command into dir, and returns the executable's
-// path.
+// path. It needs a C compiler, because VictoriaLogs uses a slower zstd library without cgo.
 func Install(ctx context.Context, dir, path, version string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", "install", path+"@"+version)
-	cmd.Env = append(os.Environ(), "GOBIN="+dir)
+	cmd.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go install %s@%s: %w: %s",
 			path, version, cmp.Or(ctx.Err(), err), bytes.TrimSpace(out))
