@@ -95,8 +95,8 @@ func (c *country) loadDataset() error {
 
 // A shape is a region from the GeoJSON file.
 type shape struct {
-	id, name, parent string
-	polygons         orb.MultiPolygon // shells run counter-clockwise, holes clockwise
+	id       string
+	polygons orb.MultiPolygon // shells run counter-clockwise, holes clockwise
 }
 
 // readShapes reads the regions from the GeoJSON file. It sorts them by ID, so that a shape's index
@@ -109,9 +109,8 @@ func (c *country) readShapes() (shapes []shape, err error) {
 	defer file.Close()
 	for lines := json.NewDecoder(bufio.NewReader(file)); lines.More(); {
 		var f struct {
-			ID         string
-			Properties struct{ Name, District string }
-			Geometry   struct {
+			ID       string
+			Geometry struct {
 				Type        string
 				Coordinates json.RawMessage
 			}
@@ -122,12 +121,7 @@ func (c *country) readShapes() (shapes []shape, err error) {
 		if f.ID == "" {
 			continue // not a region, such as a river or a road
 		}
-		s := shape{
-			id:       f.ID,
-			name:     f.Properties.Name,
-			parent:   f.Properties.District,
-			polygons: make(orb.MultiPolygon, 1),
-		}
+		s := shape{id: f.ID, polygons: make(orb.MultiPolygon, 1)}
 		// A MultiPolygon's coordinates fill the whole list. A Polygon's coordinates fill the list's
 		// only element.
 		target := any(&s.polygons)

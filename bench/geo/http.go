@@ -174,9 +174,9 @@ func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 		results.Ratio(rows[1].Name, rows[0].Name, proc.PerCPU), singleGoal)
 }
 
-// lookupPaths returns the request paths for 1,000 random points.
+// lookupPaths returns the request paths for 10,000 random points.
 func (b *benchmark) lookupPaths() (paths []string) {
-	for _, point := range b.country.randomPoints(b.seed, 1000) {
+	for _, point := range b.country.randomPoints(b.seed, batchPoints) {
 		paths = append(paths, fmt.Sprintf("/lookup?lon=%.7f&lat=%.7f", point[0], point[1]))
 	}
 	return paths

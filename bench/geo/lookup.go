@@ -69,7 +69,7 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 	if correct := ours.Median("correct"); ours.SkipReason == "" && correct < minCorrectPercent {
 		b.Failed = errors.Join(b.Failed, fmt.Errorf("only %.3f %% of the lookups were correct", correct))
 	}
-	results.Table("single point lookups",
+	results.Table("finding the region of a point, inside the process",
 		report.Integer(rateFigure),
 		report.Number("correct", percentFormat), report.Number(oneRegionFigure, percentFormat),
 		report.Number(heapFigure, "%.1f"))

@@ -4,10 +4,6 @@
 //
 //   - lookup: finding the region of a point, including points on borders, and memory use. The peers
 //     are tidwall's geometry with its R-tree, S2, orb and PostGIS.
-//   - simplify: how many neighbors still touch after simplification to a quarter of the points. The
-//     peers are mapshaper and orb.
-//   - adjacency: finding all pairs of neighbors. The peer is PostGIS with ST_Touches.
-//   - tiles: encoding uncached vector tiles. The peer is PostGIS with ST_AsMVT.
 //   - http: requests of 10,000 points, compared with a join in PostGIS, and requests of one point,
 //     compared with an empty handler.
 //
@@ -15,8 +11,8 @@
 // CPU time, including all threads and garbage collection, because other processes may share the
 // machine.
 //
-// Most peers are Go modules in go.mod. The others are Debian's postgresql-15-postgis-3 and the npm
-// package in node/package.json, and they are skipped if they are unavailable.
+// The libraries are Go modules in go.mod. PostGIS is Debian's postgresql-15-postgis-3, and is
+// skipped if it is unavailable.
 //
 // To run it, use "go run ./geo" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -26,7 +22,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"path/filepath"
 
 	"dongne/bench/proc"
 	"dongne/bench/report"
@@ -50,7 +45,7 @@ func main() {
 	runIfChild()
 	var o options
 	// By default, each measurement takes 1 second.
-	o.Register(1, "lookup", "simplify", "adjacency", "tiles", "http")
+	o.Register(1, "lookup", "http")
 	flag.IntVar(&o.regions, "regions", 1000, "number of regions in the synthetic country")
 	flag.IntVar(&o.lookupPoints, "places", 20_000, "number of points to look up in the lookup part")
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed for the country and the points")
@@ -69,9 +64,8 @@ func runIfChild() {
 type benchmark struct {
 	*report.Report
 	options
-	country   *country
-	postgis   *postgis
-	mapshaper *mapshaper
+	country *country
+	postgis *postgis
 }
 
 // run runs the selected parts and prints the results. If a system fails, its row shows the error,
@@ -85,34 +79,21 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 		return err
 	}
 	b.postgis = &postgis{country: b.country, report: r}
-	b.mapshaper = &mapshaper{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
 	// Each number is the part's weight, which determines its share of the time budget.
-	r.Part("adjacency", 1, b.runAdjacencyPart)
-	r.Part("tiles", 2, b.runTilesPart)
 	r.Part("http", 4, b.runHTTPPart)
-	r.Part("simplify", 3, b.runSimplifyPart)
 	r.Part("lookup", 8, b.runLookupPart)
 	return r.Run(ctx, o.Options)
 }
 
-// setUp installs mapshaper and starts PostGIS, if the selected parts need them. Both
-// steps are slow, so they run only once.
+// setUp starts PostGIS. That is slow, so all parts share it.
 func (b *benchmark) setUp(ctx context.Context) {
 	ctx, cancel := report.WithTimeShare(ctx, setupShare)
 	defer cancel()
-	if b.Wants("simplify") {
-		b.Step("installing mapshaper")
-		if err := proc.InstallNodePackages(ctx, nodeFiles, b.Dir); err != nil {
-			b.mapshaper.skipReason = setupSkipReason(ctx, b.Report, mapshaperName, err)
-		}
-	}
-	if b.Wants("lookup") || b.Wants("adjacency") || b.Wants("tiles") || b.Wants("http") {
-		b.Step("loading the country into PostGIS")
-		if err := b.postgis.open(ctx); err != nil {
-			b.postgis.skipReason = setupSkipReason(ctx, b.Report, postgisName, err)
-		}
+	b.Step("loading the country into PostGIS")
+	if err := b.postgis.open(ctx); err != nil {
+		b.postgis.skipReason = setupSkipReason(ctx, b.Report, postgisName, err)
 	}
 }
 

@@ -25,10 +25,7 @@ func TestRunPrintsEveryFigure(t *testing.T) {
 		"÷ S2, with a ShapeIndex: ",
 		"border points in exactly one region, percent: 100.00 ",
 		"heap with one dataset, MB: ", "heap during a replacement ÷ heap with one dataset: ",
-		"neighbors preserved by simplification, percent: 100.00 ",
-		"finding neighbors, speedup over ST_Touches: ",
-		"tiles at zoom 8, speedup over ST_AsMVT: ",
-		"tiles at zoom 10, speedup over ST_AsMVT: ", "points per CPU second in HTTP batches: ",
+		"points per CPU second in HTTP batches: ",
 		"÷ a join in PostGIS: ",
 		"HTTP lookups per CPU second ÷ an empty handler: ")
 }
@@ -70,34 +67,6 @@ func TestCheckBatchResponseRejectsWrongRegions(t *testing.T) {
 	} {
 		if err := c.checkBatchResponse([]orb.Point{point}, []byte(response)); (err == nil) != valid {
 			t.Errorf("checkBatchResponse(%s) = %v, want an error: %t", response, err, !valid)
-		}
-	}
-}
-
-func TestCompareShapesDetectsGapsAndLostRegions(t *testing.T) {
-	square := func(x, width float64) orb.MultiPolygon {
-		return orb.MultiPolygon{{{{x, 0}, {x + width, 0}, {x + width, 1}, {x, 1}, {x, 0}}}}
-	}
-	// Three squares in a row form two pairs of neighbors.
-	before := []orb.MultiPolygon{square(0, 1), square(1, 1), square(2, 1)}
-	for name, test := range map[string]struct {
-		after                []orb.MultiPolygon
-		wantPreservedPercent float64
-	}{
-		"no change": {after: before, wantPreservedPercent: 100},
-		"a gap": {
-			after:                []orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)},
-			wantPreservedPercent: 50,
-		},
-		"a lost region": {
-			after:                []orb.MultiPolygon{square(0, 1), square(1, 1), nil},
-			wantPreservedPercent: 50,
-		},
-	} {
-		got := compareShapes(before, test.after, 0)
-		if got["neighbors preserved"] != test.wantPreservedPercent {
-			t.Errorf("compareShapes with %s = %+v, want %v %% of the neighbors preserved",
-				name, got, test.wantPreservedPercent)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/paulmach/orb"
@@ -27,17 +28,12 @@ type postgis struct {
 }
 
 // schema creates the table of regions. The table stores the shapes uncompressed (STORAGE EXTERNAL),
-// so that queries do not have to decompress them. The column geom is in degrees, and the column
-// mercator is in Web Mercator coordinates.
+// so that queries do not have to decompress them.
 const schema = `CREATE EXTENSION postgis;
-CREATE TABLE regions (number int, id text, name text, parent text, geom geometry(MultiPolygon, 4326), mercator geometry(MultiPolygon, 3857));
-ALTER TABLE regions ALTER geom SET STORAGE EXTERNAL, ALTER mercator SET STORAGE EXTERNAL;`
+CREATE TABLE regions (number int, geom geometry(MultiPolygon, 4326));
+ALTER TABLE regions ALTER geom SET STORAGE EXTERNAL;`
 
-var afterLoadStatements = []string{
-	"UPDATE regions SET mercator = ST_Transform(geom, 3857)",
-	"CREATE INDEX ON regions USING gist (geom)", "CREATE INDEX ON regions USING gist (mercator)",
-	"VACUUM FULL ANALYZE",
-}
+var afterLoadStatements = []string{"CREATE INDEX ON regions USING gist (geom)", "VACUUM FULL ANALYZE"}
 
 // reconnectIfClosed reopens the connection if necessary. It returns why PostGIS is unavailable, or
 // "" if it is ready.
@@ -90,9 +86,8 @@ func (p *postgis) insertRegions(ctx context.Context) error {
 			return err
 		}
 		rows.Queue(
-			"INSERT INTO regions VALUES ($1, $2, $3, $4, ST_SetSRID(ST_GeomFromGeoJSON($5), 4326))",
-			i, s.id, s.name, s.parent,
-			fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates))
+			"INSERT INTO regions VALUES ($1, ST_SetSRID(ST_GeomFromGeoJSON($2), 4326))",
+			i, fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates))
 	}
 	if err := p.conn.SendBatch(ctx, &rows).Close(); err != nil {
 		return err
@@ -147,4 +142,13 @@ func (p *postgis) locate(ctx context.Context, point orb.Point) (number int32, er
 		return region.None, nil
 	}
 	return number, err
+}
+
+// setupSkipReason returns the SkipReason for a peer whose setup failed with err or timed out.
+func setupSkipReason(ctx context.Context, r *report.Report, name string, err error) string {
+	if ctx.Err() == nil {
+		return "skipped: " + strings.ReplaceAll(err.Error(), "\n", " ")
+	}
+	r.NoteSkipped("setting up %s", name)
+	return "not measured: out of time during setup"
 }
