@@ -16,8 +16,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// ReadMiniauth returns the latest password hash of each login in a journal of starters/miniauth, or
-// nil if path is empty. It fails if the journal is damaged or has no users.
+// ReadMiniauth returns the latest password hash of each login in miniauth's journal, or nil if path
+// is empty. It fails if the journal is damaged or has no users.
 func ReadMiniauth(path string) (map[string]string, error) {
 	if path == "" {
 		return nil, nil

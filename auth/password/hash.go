@@ -180,7 +180,7 @@ func (h *Hasher) NeedsRehash(stored string) bool {
 	return ok && (parsed.rounds < h.rounds || parsed.pepperID != h.pepperID || isImported)
 }
 
-// FromMiniauth encodes a hash that starters/miniauth has computed, or fails with ErrHash.
+// FromMiniauth encodes a hash that miniauth has computed, or fails with ErrHash.
 func FromMiniauth(rounds int, salt string, key []byte) (string, error) {
 	stored := hash{rounds: rounds, salt: []byte(salt), key: key}.String()
 	if _, ok := parse(stored); !ok {
