@@ -26,7 +26,8 @@ func NewProcess(t testing.TB) *Process {
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { relay.Close() })
 	p := &Process{URL: "http://" + relay.Addr().String(), Dir: t.TempDir()}
-	p.Binary, p.Env = servetest.Build(t), []string{"PATIENCE=10", "DATA_DIR=" + p.Dir}
+	p.Binary = servetest.Program(t, "..") // relative to the tests in search/service
+	p.Env = []string{"PATIENCE=10", "DATA_DIR=" + p.Dir}
 	go p.relay(relay)
 	return p
 }
