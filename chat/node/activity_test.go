@@ -20,9 +20,12 @@ func resumeAll(t *testing.T, n *Node, from cursor) (results []string) {
 		for _, number := range missed {
 			e, err := n.cachedEvent(number)
 			testcheck.NoError(t, err)
-			if len(n.state.Replay(user, e)) > 0 {
-				results = append(results, fmt.Sprint(user, number))
-			}
+			testcheck.NoError(t, n.view(func() error {
+				if len(n.state.Replay(user, e)) > 0 {
+					results = append(results, fmt.Sprint(user, number))
+				}
+				return nil
+			}))
 		}
 		for _, id := range n.state.RoomIDs(user) {
 			changes, err := n.ChangesSince(t.Context(), id, user, from.String(), 3)
@@ -110,7 +113,10 @@ func TestQuietUserNeedsNoScanAfterRestart(t *testing.T) {
 			})
 		}
 	})
-	if !n.extendBacklog(&backlog{user: "ana", scanned: from.seen}, 2) {
-		t.Error("ana's scan is not done after 2 records")
-	}
+	testcheck.NoError(t, n.view(func() error {
+		if !n.extendBacklog(&backlog{user: "ana", scanned: from.seen}, 2) {
+			t.Error("ana's scan is not done after 2 records")
+		}
+		return nil
+	}))
 }
