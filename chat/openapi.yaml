@@ -963,8 +963,9 @@ paths:
         Streams the events of all your rooms as Server-Sent Events. The data of each event is a JSON object.
         Ignore events whose names are not listed here.
 
-        - `ready`: `{}`. It is sent once on each stream, after any missed events or `reset`, and its ID is the current
-          position. Releases up to 0.5.0 send only the ID.
+        - `ready`: `{}`. An EventSource gets it once, after any missed events or `reset`, and its ID is the current
+          position. Other clients get only the ID. An EventSource is a client that sends both
+          `Accept: text/event-stream` and `Cache-Control: no-cache`.
         - `message` and `edited`: a Message. An event without a name is a `message`. With `STORE=file`, a message from a
           partitioned node can arrive late. Insert it by ID, and count it as unread wherever it lands. With a shared
           store, the messages of a room arrive in ID order.
@@ -1003,7 +1004,7 @@ paths:
         and that client can resume in the same way. A user can have at most 20 streams on a node.
 
         **Open the stream before you fetch history.** Without a position, the stream starts at the current position and
-        sends `ready`. Wait for that event, and then fetch rooms and history. If you fetch them first, you miss
+        sends it as its first ID. Wait for that ID, and then fetch rooms and history. If you fetch them first, you miss
         the messages that are sent in between. A message can arrive both ways, so deduplicate and sort messages by ID.
 
         **Your own messages** also arrive on your streams, possibly before the response to the request that sent them.

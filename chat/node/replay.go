@@ -47,11 +47,12 @@ func (n *Node) checkCursor(at cursor) *room.ResetUpdate {
 }
 
 // buildPreamble returns the first data of a stream: the reconnection delay, the missed updates or a
-// reset event, the users who are online, and a ready event with the stream's position. It fails if
-// the history cannot be read.
-func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
+// reset event, the users who are online, and the stream's position. It fails if the history
+// cannot be read.
+func (n *Node) buildPreamble(user string, from resumePoint, isEventSource bool) ([][]byte, error) {
+	resuming := !from.fresh && from.reset == nil
 	head := sse.AppendRetry(nil, minRetryDelay+rand.N(retryJitter))
-	if !from.fresh && from.reset == nil {
+	if resuming {
 		// Repeat the client's position. According to the HTML standard, an EventSource forgets its
 		// last event ID if the first event on a new connection has no ID, and presence events have
 		// none. See
@@ -74,7 +75,11 @@ func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
 		}
 	}
 	// A resumed stream also moves past other users' records, even if it stays open only briefly.
-	tail = sse.AppendReady(tail, from.nodePosition)
+	if isEventSource { // other clients may take an unknown event for a message
+		tail = sse.AppendReady(tail, from.nodePosition)
+	} else if !resuming || from.nodePosition != cmp.Or(from.String(), emptyCursor) {
+		tail = sse.AppendID(tail, from.nodePosition)
+	}
 	return [][]byte{head, missed, tail}, nil
 }
 

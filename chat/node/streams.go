@@ -96,7 +96,7 @@ func (n *Node) Stream(w http.ResponseWriter, r *http.Request, user, lastPosition
 	var preamble [][]byte
 	start, err := n.subscribe(s, conn, at, unseen)
 	if err == nil {
-		preamble, err = n.buildPreamble(user, start)
+		preamble, err = n.buildPreamble(user, start, serve.IsEventSource(r))
 	}
 	if err != nil { // the client reconnects from the same position, so it misses nothing
 		n.logStreamError(err)

@@ -102,7 +102,7 @@ func TestDeletingManyMessagesResetsStreams(t *testing.T) {
 			minji.post(id, fmt.Sprint(i))
 		}
 		s := junho.stream(fromNow)
-		position := s.next("ready").ID
+		position := s.next("").ID // the first event has only the stream's position
 		minji.Delete("/users/minji/messages").Want(204)
 		for _, s := range []*eventStream{s, junho.stream(position)} {
 			if e := s.next("reset", "deleted"); e.Name != "reset" {

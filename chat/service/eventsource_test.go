@@ -70,18 +70,41 @@ func TestResumedStreamStartsWithPosition(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("a")
 		minji, ana := c.as("minji", "a"), c.as("ana", "a")
-		emptyPosition := minji.stream(fromNow).next("ready").ID
+		emptyPosition := minji.stream(fromNow).next("").ID
 		id := minji.createRoom("direct", "ana")
 		s := ana.stream(fromNow)
 		minji.post(id, "hello")
 		s.awaitMessage("hello")
 		for _, position := range []string{emptyPosition, s.lastID} {
-			resumed := ana.stream(position)
-			if e := resumed.nextEvent(); e != (sse.Event{ID: position}) {
+			if e := ana.stream(position).nextEvent(); e != (sse.Event{ID: position}) {
 				t.Errorf("the stream resumed at %s starts with %+v, want only that ID", position, e)
 			}
-			if e := resumed.next("ready"); e.ID != s.lastID {
-				t.Errorf("the stream from %s is ready at %s, want %s", position, e.ID, s.lastID)
+		}
+	})
+}
+
+// A client that parses the stream itself may know only the events of release 0.5.0.
+func TestOnlyEventSourceGetsReady(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("a")
+		minji := c.as("minji", "a")
+		id := minji.createRoom("direct", "ana")
+		old := minji.stream(fromNow).next("").ID
+		minji.post(id, "hello")
+		current := minji.stream(fromNow).next("").ID
+		var plain []*eventStream
+		for _, position := range []string{fromNow, old, current} {
+			source := eventStream{t: t, Stream: minji.Stream("/stream", "Last-Event-ID", position,
+				"Accept", "text/event-stream", "Cache-Control", "no-cache")}
+			if e := source.next("ready"); e.ID != current {
+				t.Errorf("the EventSource from %q is ready at %s, want %s", position, e.ID, current)
+			}
+			plain = append(plain, minji.stream(position))
+		}
+		minji.post(id, "end")
+		for _, s := range plain {
+			if all := s.readUntil(`"end"`); strings.Contains(all, "ready {") {
+				t.Errorf("a client that is not an EventSource got a ready event:\n%s", all)
 			}
 		}
 	})

@@ -131,7 +131,7 @@ func (want recording) check(t *testing.T, c *cluster) {
 		got := []recordedEvent{}
 		for e := s.nextEvent(); !strings.Contains(e.Data, `"end"`); e = s.nextEvent() {
 			// Skip position updates. The recorded versions had no event for a block.
-			if e.Data == "" || e.Name == "ready" || strings.Contains(e.Data, "blocks-changed") {
+			if e.Data == "" || strings.Contains(e.Data, "blocks-changed") {
 				continue
 			}
 			event := recordedEvent{Name: e.Name, ID: checksumPrefix.ReplaceAllString(e.ID, "")}

@@ -102,7 +102,8 @@ paths:
       operationId: stream
       summary: Receive your new rooms and messages
       description: |
-        Wait for the `ready` event, and then fetch rooms and history. Sort messages by their `id` field.
+        Wait for the first `id`, and then fetch rooms and history. In an EventSource, wait for the
+        `ready` event instead. Sort messages by their `id` field.
         An event without a name is a Message, and a `room` event is `{"room","kind"}`.
         After a `reset` event, which is `{"code","reason"}`, fetch rooms and history again.
         Ignore events with other names. After an HTTP error, an EventSource stays closed, so refresh
