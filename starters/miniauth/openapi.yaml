@@ -11,7 +11,7 @@ info:
 servers:
   - url: .
 security:
-  - token: []
+  - bearer: []
 paths:
   /signup:
     post:
@@ -148,7 +148,7 @@ paths:
         "200": {description: The OpenAPI spec.}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, bearerFormat: JWT}
+    bearer: {type: http, scheme: bearer, bearerFormat: JWT}
   requestBodies:
     Credentials:
       required: true
