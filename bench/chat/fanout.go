@@ -191,8 +191,8 @@ func (r *fanOutRun) publishOne(p publisher) error {
 	return p.publish(first, 1)
 }
 
-// chooseInFlight returns the value of inFlightChoices with the highest throughput. It tries them in
-// increasing order, and stops when throughput no longer improves or time is short.
+// chooseInFlight returns the value of inFlightChoices with the highest throughput. It tries all of
+// them, unless time is short.
 func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, err error) {
 	o.Seconds /= trialDivisor
 	best = inFlightChoices[0]
@@ -206,10 +206,9 @@ func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, er
 		if err := r.streamGroup.Wait(r.nextNumber); err != nil {
 			return 0, err
 		}
-		if figures["deliveries/s"] <= fastest {
-			break
+		if figures["deliveries/s"] > fastest {
+			best, fastest = n, figures["deliveries/s"]
 		}
-		best, fastest = n, figures["deliveries/s"]
 		if report.TimeLeft(ctx) < minTrialsLeft*time.Since(start) {
 			break
 		}

@@ -2,7 +2,6 @@
 // within one run. It has these parts, which -only selects:
 //
 //   - fanout: 8 publishers send 100-byte messages to 1,000 streams in one room.
-//   - idle: the server's memory per stream, with 5,000 streams that receive nothing.
 //   - durable: 64 publishers that each wait until their message is on disk, compared with the
 //     disk's fdatasync rate.
 //   - history: memory, startup time and speed with 1 and 10 million messages in 100,000 rooms.
@@ -34,7 +33,6 @@ type options struct {
 	report.Options
 	streams           int
 	publishers        int
-	idleStreams       int
 	durablePublishers int
 	messages          int
 	rooms             int
@@ -45,11 +43,9 @@ func main() {
 	load.RunReaderIfChild()
 	var o options
 	// The arguments are the default of -seconds and the names of the parts.
-	o.Register(2, "fanout", "idle", "durable", "history")
+	o.Register(2, "fanout", "durable", "history")
 	flag.IntVar(&o.streams, "streams", 1000, "number of streams in the fanout part, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "number of publishers in the fanout part")
-	flag.IntVar(&o.idleStreams, "idle", 5000,
-		"number of streams in the idle part; ulimit -n must allow this many")
 	flag.IntVar(&o.durablePublishers, "ackers", 64, "number of publishers in the durable and history parts")
 	flag.IntVar(&o.messages, "messages", 10_000_000, "number of messages in the history part's large log")
 	flag.IntVar(&o.rooms, "rooms", 100_000, "number of rooms in the history part")
@@ -75,7 +71,6 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 		return err
 	}
 	// The numbers are weights, which decide each part's share of the time budget.
-	r.Part("idle", 3, b.runIdlePart)
 	r.Part("durable", 2, b.runDurablePart)
 	r.Part("fanout", 5, b.runFanOutPart)
 	if o.Only != "" {

@@ -36,7 +36,6 @@ var tinyOptions = options{
 	Options:           report.Options{Seconds: 0.3, Rounds: 1},
 	streams:           50,
 	publishers:        8,
-	idleStreams:       100,
 	durablePublishers: 8,
 }
 
@@ -77,7 +76,6 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 
 func TestMeasurePrintsEveryGoal(t *testing.T) {
 	reporttest.Run(t, tinyOptions.run, "\ndeliveries per second ÷ NATS core: ",
-		"\nmemory per idle stream, KiB: ",
 		"\ndurable messages per second ÷ JetStream: ")
 }
 

@@ -22,11 +22,11 @@ import (
 // acknowledgment.
 func natsServer(program string, jetStream bool) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
-		addrs, ports, err := proc.FreeAddrs(2)
+		addrs, _, err := proc.FreeAddrs(1)
 		if err != nil {
 			return nil, err
 		}
-		config := fmt.Sprintf("listen: %q\nprof_port: %s\nping_interval: \"10m\"\n", addrs[0], ports[1])
+		config := fmt.Sprintf("listen: %q\nping_interval: \"10m\"\n", addrs[0])
 		if jetStream {
 			config += fmt.Sprintf("jetstream { store_dir: %q, sync_interval: always }\n",
 				filepath.Join(dir, "store"))
@@ -39,7 +39,6 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 		if err != nil {
 			return nil, err
 		}
-		nats.Debug = addrs[1]
 		s := &server{Server: nats, pipelined: true}
 		s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: roomNames(rooms), Ready: "PONG\r\n",
 			Request: natsConnect + "SUB {room} 1\r\nPING\r\n"}

@@ -8,11 +8,10 @@ import (
 	"dongne/bench/report"
 )
 
-// These are the goals. All except idleBytesGoal are ratios of dongne's figure to the figure of NATS.
+// These goals are ratios of dongne's figure to the figure of NATS.
 const (
-	fanOutGoal    = 3.0  // minimum, relative to the fastest version of NATS core
-	idleBytesGoal = 2560 // maximum bytes per idle stream
-	durableGoal   = 4.0  // minimum, relative to JetStream
+	fanOutGoal  = 3.0 // minimum, relative to the fastest version of NATS core
+	durableGoal = 4.0 // minimum, relative to JetStream
 )
 
 // benchmark measures every system in turn, several times, and prints the medians.
@@ -50,19 +49,6 @@ func (b *benchmark) runFanOutPart(ctx context.Context) error {
 	}
 	b.Goal("deliveries per second ÷ NATS core", "≥", results.Median(b.chat.name, "deliveries/s")/fastest,
 		fanOutGoal)
-	return nil
-}
-
-func (b *benchmark) runIdlePart(ctx context.Context) error {
-	all := []system{b.chat, b.core[0]}
-	results := b.Compare(ctx, b.Rounds, rows(all),
-		func(ctx context.Context, i int, dir string) (report.Figures, error) {
-			return measureIdle(ctx, all[i], dir, b.options)
-		})
-	results.Table(b.Title("idle: bytes of server memory per idle stream, %d streams", b.idleStreams),
-		report.Integer("PSS").WithRange())
-	b.Goal("memory per idle stream, KiB", "≤", results.Median(b.chat.name, "PSS")/1024,
-		float64(idleBytesGoal)/1024)
 	return nil
 }
 

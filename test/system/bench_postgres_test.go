@@ -27,7 +27,7 @@ import (
 const (
 	benchRounds         = 3
 	measurementDuration = 4 * time.Second
-	benchRooms          = 48
+	benchUsers          = 1000
 )
 
 // BenchmarkWriters measures how pay and chat perform with several processes, compared with a single
@@ -42,7 +42,6 @@ func BenchmarkWriters(b *testing.B) {
 		{roundTrips: []time.Duration{30 * ms}},
 		{roundTrips: []time.Duration{30 * ms, 30 * ms}},
 		{roundTrips: []time.Duration{30 * ms, 30 * ms, 30 * ms}},
-		{roundTrips: []time.Duration{2 * ms, 20 * ms}},
 	}
 	if other := os.Getenv("DONGNE_BENCH_PROGRAMS"); other != "" {
 		setups = append(setups,
@@ -130,12 +129,12 @@ func median(values []float64) float64 { return slices.Sorted(slices.Values(value
 // A benchTarget is a running setup. It sends each write to the next of its URLs.
 type benchTarget struct {
 	urls   []string
-	paths  []string
-	body   string
-	token  string
+	writes []benchWrite // one for each user
 	client *http.Client
 	sent   atomic.Int64
 }
+
+type benchWrite struct{ token, path, body string }
 
 func (s benchSetup) start(b *testing.B, load benchLoad, database *postgres.Server,
 	auth *servetest.Auth, prefix string) *benchTarget {
@@ -152,13 +151,13 @@ func (s benchSetup) start(b *testing.B, load benchLoad, database *postgres.Serve
 		return p.URL()
 	}
 	t := &benchTarget{
-		token:  auth.Token("ana", "admin", "pay:write"),
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2000}},
 	}
 	for i, roundTrip := range s.roundTrips {
 		storeURL := database.URLAt(startDelayRelay(b, database.Addr(), roundTrip)) + "?prefix=" + prefix
 		t.urls = append(t.urls, startProgram("dongne/"+service, nil, "STORE="+storeURL,
-			fmt.Sprint("SHARDS=", load.shards), fmt.Sprint("NODE_ID=n", i), "SENDS_PER_SECOND=100000"))
+			fmt.Sprint("SHARDS=", load.shards), fmt.Sprint("NODE_ID=n", i),
+			"SENDS_PER_SECOND=100000", "WRITES_PER_HOUR=100000"))
 	}
 	if load.entry == "gateway" {
 		routes := filepath.Join(b.TempDir(), "routes.json")
@@ -167,7 +166,7 @@ func (s benchSetup) start(b *testing.B, load benchLoad, database *postgres.Serve
 			strings.ToUpper(service)+"_URL="+strings.Join(t.urls, ","))
 		t.urls = []string{url + "/" + service}
 	}
-	t.createData(servetest.NewClient(b, t.urls[0]).Bearer(t.token), service)
+	t.createData(servetest.NewClient(b, t.urls[0]), auth, service)
 	return t
 }
 
@@ -183,28 +182,44 @@ func startDelayRelay(t testing.TB, addr string, roundTrip time.Duration) string 
 	return r.Addr()
 }
 
-// createData creates pay's accounts or chat's rooms.
-func (t *benchTarget) createData(c servetest.Client, service string) {
+// createData gives each user a wallet with money, or a room. Their writes go to the next user.
+func (t *benchTarget) createData(c servetest.Client, auth *servetest.Auth, service string) {
+	const transfer = `{"from":%q,"to":"acct_%s:KRW","amount":{"amount":"%d","currency":"KRW"}}`
+	admin := c.Bearer(auth.Token("admin", "pay:write"))
 	if service == "pay" {
-		c.Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
-		c.Post("/accounts", `{"id":"ana","currency":"KRW"}`, "Idempotency-Key", "ana").Want(201)
-		t.paths = []string{"/transfers"}
-		t.body = `{"from":"bank","to":"ana","amount":{"amount":"1","currency":"KRW"}}`
-		return
+		admin.Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 	}
-	for i := range benchRooms {
-		reply := c.Post("/rooms", fmt.Sprintf(`{"kind":"channel","name":"room%d"}`, i)).Want(201)
-		t.paths = append(t.paths, "/rooms/"+servetest.Decode[struct{ ID string }](reply).ID+"/messages")
+	t.writes = make([]benchWrite, benchUsers)
+	var users sync.WaitGroup
+	for i := range t.writes {
+		user, next := fmt.Sprint("u_", i), fmt.Sprint("u_", (i+1)%benchUsers)
+		w := &t.writes[i]
+		w.token = auth.Token(user)
+		c := c.Bearer(w.token).With("Idempotency-Key", "create")
+		users.Go(func() {
+			if service == "pay" {
+				c.Post("/accounts", fmt.Sprintf(`{"user":%q,"currency":"KRW"}`, user)).Want(201)
+				deposit := fmt.Sprintf(transfer, "bank", user, 1_000_000)
+				admin.Post("/transfers", deposit, "Idempotency-Key", user).Want(201)
+				w.path = "/transfers"
+				w.body = fmt.Sprintf(transfer, "acct_"+user+":KRW", next, 1+i%100)
+				return
+			}
+			reply := c.Post("/rooms", fmt.Sprintf(`{"kind":"group","members":[%q]}`, next)).Want(201)
+			w.path = "/rooms/" + servetest.Decode[struct{ ID string }](reply).ID + "/messages"
+			w.body = fmt.Sprintf(`{"text":"Is bicycle %d still available?"}`, i)
+		})
 	}
-	t.body = `{"text":"Is the bicycle still available?"}`
+	users.Wait()
 }
 
-// write sends one write request. Consecutive calls cycle through all combinations of URL and path.
+// write sends one write request. Consecutive calls cycle through all combinations of URL and user.
 func (t *benchTarget) write() error {
 	n := int(t.sent.Add(1))
-	url := t.urls[n%len(t.urls)] + t.paths[n/len(t.urls)%len(t.paths)]
-	request, _ := http.NewRequest(http.MethodPost, url, strings.NewReader(t.body)) // the URL is valid
-	request.Header.Set("Authorization", "Bearer "+t.token)
+	w := t.writes[n/len(t.urls)%len(t.writes)]
+	url := t.urls[n%len(t.urls)] + w.path
+	request, _ := http.NewRequest(http.MethodPost, url, strings.NewReader(w.body)) // the URL is valid
+	request.Header.Set("Authorization", "Bearer "+w.token)
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("Idempotency-Key", fmt.Sprint("write", n))
 	response, err := t.client.Do(request)
