@@ -22,7 +22,8 @@ func listPublicPackages(t *testing.T) (dirs []string) {
 	const importPath = `"dongne/(internal|maelstrom|examples/photos)/[a-z0-9/]+"`
 	found := queryGit("grep", "--no-index", "-ohE", importPath, "--",
 		"internal/project/testdata", "examples", "maelstrom/examples", "*.md",
-		":!examples/sql/system_test.go") // users do not copy its fault injection
+		// Users do not copy fault injection or benchmarks.
+		":!examples/sql/system_test.go", ":!examples/market/bench_test.go")
 	if found == "" {
 		t.Fatal("git grep found no imports in the examples; is git installed?")
 	}
