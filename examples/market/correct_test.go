@@ -239,7 +239,9 @@ func (s *swapTest) notices(buyer, id string) (room []notice) {
 
 // Pay switches among all the ledgers that it has ever had, while users act on each of them.
 func TestSwappedLedgers(t *testing.T) {
-	for _, seed := range testsize.Seeds(t, 8, 1000) {
+	// With these seeds, a buyer's earlier refund reappears after their later one.
+	regressions := []uint64{594972962, 594972970}
+	for _, seed := range append(testsize.Seeds(t, 8, 1000), regressions...) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			s, random := startSwapTest(t, t.TempDir()), rand.New(rand.NewPCG(seed, 0))

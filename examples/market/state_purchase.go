@@ -198,8 +198,13 @@ func (l *Listing) release(c *change) {
 }
 
 // addRefund stores a refunded purchase, so that it stays in the buyer's list of purchases after the
-// listing is on sale again.
+// listing is on sale again. A corrected purchase does not replace the buyer's later one, which
+// restorePurchase could then no longer recognize as refunded.
 func (l *Listing) addRefund(p Purchase) {
+	_, corrected := l.Corrections[p.Transfer]
+	if corrected && l.Refunds[p.Buyer].At.After(p.At) {
+		return
+	}
 	p.Status, p.Refunded = refunded, p.Price
 	refunds := map[string]Purchase{}
 	maps.Copy(refunds, l.Refunds)
