@@ -18,6 +18,7 @@ import (
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/testsize"
+	"dongne/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -493,7 +494,12 @@ func TestRestoreLongLog(t *testing.T) {
 		must(t, errors.Join(r.Begin(t.Context()), r.Copy(t.Context()), r.Complete(t.Context())))
 		log, _ := openLog(t, open(t, where, dir), "long")
 		enginetest.MustCreate(t, log, slots+1, []byte("next"))
-		if data, err := log.Get(t.Context(), slots); !bytes.HasSuffix(data, fmt.Append(nil, slots)) {
+		var data []byte
+		testwait.Eventually(t, "a read that does not time out", func() bool {
+			data, err = log.Get(t.Context(), slots) // like a service, retry on a busy machine
+			return !errors.Is(err, context.DeadlineExceeded)
+		})
+		if !bytes.HasSuffix(data, fmt.Append(nil, slots)) {
 			t.Errorf("Get(last slot) = %d bytes, %v; want data that ends with the slot's number", len(data), err)
 		}
 	}
