@@ -30,7 +30,12 @@ func (r *RangeAggregation) Inputs() (in Inputs, ok bool) {
 	}
 	usage.addStages(stages)
 	for _, name := range usage.names {
-		in.Names = append(in.Names, name, strings.TrimSuffix(name, clashSuffix))
+		// Clashes can form a chain: the metadata a becomes a_extracted, and then makes a parsed
+		// a_extracted become a_extracted_extracted.
+		for hadSuffix := true; hadSuffix; {
+			in.Names = append(in.Names, name)
+			name, hadSuffix = strings.CutSuffix(name, clashSuffix)
+		}
 	}
 	for _, m := range r.Query.Selector {
 		in.Names = append(in.Names, m.Name)

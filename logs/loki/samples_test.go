@@ -43,7 +43,8 @@ func (g generator) aggregation(raw []byte) string {
 // pipeline on every complete record. readSamples differs in that it skips unneeded columns and
 // caches samples.
 func TestSamplesMatchPlainEvaluation(t *testing.T) {
-	for _, seed := range testsize.Seeds(t, 1, 64) {
+	const twoClashes = 655931809 // has a query that matches app_extracted_extracted
+	for _, seed := range append(testsize.Seeds(t, 1, 64), twoClashes) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
 		lines := openStore(t)
 		records := g.fillStore(t, lines)
@@ -141,9 +142,11 @@ func (g generator) fillStore(t *testing.T, lines *store.Store) (records [][]byte
 		for range 70 {
 			raw := string(g.record(&builder))
 			for range 1 + g.IntN(5) {
-				similar := strings.Replace(raw, `"pay"`, pick(g, `"pay"`, `"warn"`), 1)
-				similar = strings.Replace(similar, ":500", pick(g, ":500", ":404"), 1)
-				similar = strings.Replace(similar, `20:33:20Z"`, pick(g, `20:33:20Z"`, `20:33:19Z"`), 1)
+				// Replace every occurrence, because a record can have a value both in a field and
+				// in a quoted copy of its text, and those always agree.
+				similar := strings.ReplaceAll(raw, `"pay`, pick(g, `"pay`, `"warn`))
+				similar = strings.ReplaceAll(similar, ":500", pick(g, ":500", ":404"))
+				similar = strings.ReplaceAll(similar, "20:33:20Z", pick(g, "20:33:20Z", "20:33:19Z"))
 				records = append(records, []byte(similar))
 				entries = append(entries, store.Entry{Line: []byte(similar)})
 			}
