@@ -136,10 +136,11 @@ const maxSeeds = 20
 
 // rareCauses are further true causes of a mutant's failures. They are allowed but not required,
 // because only a few seeds produce them.
-var rareCauses = map[string]ID{
-	"counter-in-memory":        CounterDropped, // a killed node stops resending its adds
-	"broadcast-forgetful":      ValueForgotten, // no read comes between forgetting a value and a kill
-	"broadcast-only-when-busy": ValueNotSent,   // the node falls idle before it has sent a value
+var rareCauses = map[string][]ID{
+	"counter-in-memory":   {CounterDropped}, // a killed node stops resending its adds
+	"broadcast-forgetful": {ValueForgotten}, // no read comes between forgetting a value and a kill
+	// The nodes fall idle before a value has reached any of the others, or all of them.
+	"broadcast-only-when-busy": {ValueNotSent, ValueNotForwarded},
 }
 
 // In the run with seed 12, the last write repeats an old value, and seq-kv applies that write to a
@@ -164,7 +165,7 @@ func TestMutants(t *testing.T) {
 			unseen := slices.Clone(want)
 			play := func(seed uint64, faults string) {
 				for _, cause := range causesOf(t, m.Workload, m.Spec, seed, faults) {
-					if !slices.Contains(want, cause.ID) && cause.ID != rareCauses[m.Name] {
+					if !slices.Contains(want, cause.ID) && !slices.Contains(rareCauses[m.Name], cause.ID) {
 						t.Errorf("seed %d, faults %q: wrong cause %s: %s",
 							seed, faults, cause.ID, cause.Text)
 					}
