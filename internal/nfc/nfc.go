@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"dongne/internal/unicode15"
 )
 
 // A Hangul syllable consists of a leading consonant (19 choices), a vowel (21 choices) and an
@@ -125,7 +126,7 @@ func Parts(r rune) [3]rune {
 	if lower := lowercaseOf(r); parts[0] == 0 && lower != 0 {
 		parts = unicodeData.decomposed[lower]
 		if parts[0] != 0 {
-			parts[0] = unicode.ToUpper(parts[0])
+			parts[0] = unicode15.ToUpper(parts[0])
 		}
 	}
 	return parts
@@ -133,7 +134,7 @@ func Parts(r rune) [3]rune {
 
 // lowercaseOf returns the lowercase form of an uppercase letter, or 0 for any other character.
 func lowercaseOf(r rune) rune {
-	if lower := unicode.ToLower(r); lower != r && unicode.ToUpper(lower) == r {
+	if lower := unicode15.ToLower(r); lower != r && unicode15.ToUpper(lower) == r {
 		return lower
 	}
 	return 0
@@ -187,7 +188,7 @@ func composePair(a, b rune) rune {
 	if lower := lowercaseOf(a); composite == 0 && lower != 0 {
 		composite = unicodeData.composed[[2]rune{lower, b}]
 		// Return 0 if the composite has no uppercase form, as is the case for ẖ.
-		if capital := unicode.ToUpper(composite); capital != composite {
+		if capital := unicode15.ToUpper(composite); capital != composite {
 			return capital
 		}
 		return 0

@@ -3,9 +3,9 @@ package text
 import (
 	"slices"
 	"strings"
-	"unicode"
 
 	"dongne/internal/nfc"
+	"dongne/internal/unicode15"
 )
 
 // maxClusterRunes limits the size of a cluster. Additional combining marks are dropped.
@@ -55,7 +55,7 @@ func needsOnlyLowercasing(r rune) bool {
 
 // add appends the decomposition of r, in lowercase and normal width.
 func (c *cluster) add(r rune) {
-	r = unicode.ToLower(replaceRune(r))
+	r = unicode15.ToLower(replaceRune(r))
 	switch parts := nfc.Parts(r); {
 	case parts[0] != 0:
 		for _, part := range parts {

@@ -1,10 +1,10 @@
 package text
 
 import (
-	"unicode"
 	"unicode/utf8"
 
 	"dongne/internal/nfc"
+	"dongne/internal/unicode15"
 )
 
 // Fold appends the searchable form of s to buf. That form is valid UTF-8 in NFC, in lowercase and
@@ -73,7 +73,7 @@ func readCluster[T string | []byte](c *cluster, text T, at int) int {
 		next, n = decodeRune(text, at)
 	}
 	if !nfc.Combines(next) && needsOnlyLowercasing(r) {
-		c.runes[0], c.n = unicode.ToLower(r), 1
+		c.runes[0], c.n = unicode15.ToLower(r), 1
 		return at
 	}
 	c.runes[0], c.n = 0, 0

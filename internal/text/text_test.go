@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/internal/testsize"
+	"dongne/internal/unicode15"
 )
 
 func fold(s string) string { return string(Fold(nil, s)) }
@@ -56,14 +57,29 @@ func TestFold(t *testing.T) {
 func TestFoldEveryCharacter(t *testing.T) {
 	digest := fnv.New64a()
 	for r := rune(1); r < 0x30000; r++ {
+		isIdeograph := unicode.Is(unicode.Unified_Ideograph, r) && unicode15.IsWordRune(r)
 		// Fold maps İ to i without a second dot, unlike x/text.
-		if !utf16.IsSurrogate(r) && !unicode.Is(unicode.Unified_Ideograph, r) && r != 'İ' {
+		if !utf16.IsSurrogate(r) && !isIdeograph && r != 'İ' {
 			digest.Write(Fold(nil, string([]rune{r, ' ', 'e', r, 0x323})))
 		}
 	}
 	if got := digest.Sum64(); got != 0x6da69d69e0618741 {
-		t.Errorf("digest = %#x, want 0x6da69d69e0618741; "+
-			"table.go has Unicode 15.0.0, and package unicode has %s", got, unicode.Version)
+		t.Errorf("digest = %#x, want 0x6da69d69e0618741", got)
+	}
+}
+
+// Indexes store these words. The expected digest is that of release 0.6.0, built with Go 1.26.
+func TestWordsOfEveryCharacter(t *testing.T) {
+	digest := fnv.New64a()
+	for r := range rune(unicode.MaxRune + 1) {
+		folded := Fold(nil, string([]rune{r, ' ', 'a', r, 'b'}))
+		for start, end := Next(folded, 0); start < len(folded); start, end = Next(folded, end) {
+			digest.Write(folded[start:end])
+			digest.Write([]byte{' '})
+		}
+	}
+	if got, want := digest.Sum64(), uint64(0xe6bb49c10a33ee08); got != want {
+		t.Errorf("digest = %#x, want %#x", got, want)
 	}
 }
 

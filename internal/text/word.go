@@ -12,7 +12,8 @@ package text
 
 import (
 	"slices"
-	"unicode"
+
+	"dongne/internal/unicode15"
 )
 
 // MaxWordRunes is the maximum number of characters in a word. A longer word is split.
@@ -131,14 +132,14 @@ func kindOf(r rune) kind {
 	switch {
 	case isSyllable(r):
 		return letter
-	case r >= 0x1f000 && r <= 0x1faff && !unicode.IsNumber(r):
+	case r >= 0x1f000 && r <= 0x1faff && !unicode15.IsNumber(r):
 		return emoji
 	case r == 'ㆍ' || r == 0x3164: // Unicode calls these letters, but they serve as a dot and a space
 		return separator
-	case unicode.IsLetter(r) || unicode.IsNumber(r):
-		return letter
-	case unicode.IsMark(r):
+	case unicode15.IsMark(r):
 		return mark
+	case unicode15.IsWordRune(r):
+		return letter
 	}
 	// An odd index means that r is inside a range.
 	if i, found := slices.BinarySearch(emojiRanges, r); found || i%2 == 1 {

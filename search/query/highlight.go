@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"dongne/internal/text"
+	"dongne/internal/unicode15"
 )
 
 // A Span is a range of bytes in a string.
@@ -62,7 +62,7 @@ func originalSpan(word string, folded []byte, part Span) Span {
 	}
 	start := byteOffset(word, utf8.RuneCount(folded[:part.Start]))
 	end := byteOffset(word, utf8.RuneCount(folded[:part.End]))
-	rest := strings.TrimLeftFunc(word[end:], unicode.IsMark) // a letter keeps its combining marks
+	rest := strings.TrimLeftFunc(word[end:], unicode15.IsMark) // a letter keeps its combining marks
 	return Span{start, len(word) - len(rest)}
 }
 

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"dongne/internal/text"
+	"dongne/internal/unicode15"
 )
 
 // The size limits of a query.
@@ -280,7 +281,9 @@ func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 		return nil, p.fail(offset, "the query exceeds the limit of %d words", p.maxPatterns)
 	case len(words) > 1:
 		m := joinedWords.FindStringSubmatch(folded)
-		if m != nil && p.mode == text.Parts && mode != text.Whole && nextToken(m[1]) == m[1] {
+		isNewer := func(r rune) bool { return !unicode15.IsPrint(r) } // \pL depends on the Go version
+		isJoined := m != nil && !strings.ContainsFunc(folded, isNewer)
+		if isJoined && p.mode == text.Parts && mode != text.Whole && nextToken(m[1]) == m[1] {
 			joined = m[1]
 		}
 		mode = text.Whole
