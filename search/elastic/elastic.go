@@ -86,6 +86,15 @@ func Open(ctx context.Context, config Config) (*Engine, error) {
 	if err := e.loadFirstSnapshot(ctx); err != nil {
 		return nil, err
 	}
+	rewritten, err := e.reindex(ctx)
+	if err != nil { // the next start tries again
+		e.logger.Warn("cannot repair listings with characters that are newer than Unicode 15", "error", err)
+	}
+	if rewritten > 0 {
+		if err := e.loadFirstSnapshot(ctx); err != nil {
+			return nil, err
+		}
+	}
 	ctx, e.stop = context.WithCancel(context.WithoutCancel(ctx))
 	e.background.Go(func() { e.follow(ctx) })
 	return e, nil

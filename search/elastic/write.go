@@ -86,6 +86,13 @@ type documentRef struct {
 	PrimaryTerm *int64 `json:"if_primary_term,omitempty"`
 }
 
+// replaceWith returns an action that replaces the hit's listing, unless that has changed since the
+// search. The search must have the option seq_no_primary_term.
+func (h *hit) replaceWith(d *segment.Document) action {
+	ifUnchanged := &documentRef{ID: d.ID, SeqNo: &h.SeqNo, PrimaryTerm: &h.PrimaryTerm}
+	return action{Index: ifUnchanged, source: newSource(d, h.Source.Written)}
+}
+
 // bulk applies actions through the index's write alias, and returns the number that took effect.
 // It stops after the first request in which an action failed.
 func (c *cluster) bulk(ctx context.Context, index string, actions []action) (applied int, _ error) {
@@ -184,8 +191,7 @@ func (e *Engine) Relocate(ctx context.Context, lookUpRegions node.Places, _ bool
 				continue
 			}
 			d.Region = regions[i]
-			ifUnchanged := &documentRef{ID: d.ID, SeqNo: &h.SeqNo, PrimaryTerm: &h.PrimaryTerm}
-			actions = append(actions, action{Index: ifUnchanged, source: newSource(&d, h.Source.Written)})
+			actions = append(actions, h.replaceWith(&d))
 		}
 		n, err := e.write(ctx, actions)
 		moved += n

@@ -32,6 +32,9 @@ type manifest struct {
 	Forgotten uint64          `json:"forgotten"`
 	Segments  []manifestEntry `json:"segments"` // newest first
 	Damaged   []Damage        `json:"damaged,omitempty"`
+	// FixedWords is set if all words come from package unicode15. Releases up to 0.6.0 ignore the
+	// field, and drop it with their first checkpoint.
+	FixedWords bool `json:"fixed_words"`
 }
 
 type manifestEntry struct {
@@ -102,7 +105,7 @@ func (x *Index) load() error {
 	x.damaged = append(x.damaged, m.Damaged...)
 	parts := []*part{}
 	for _, entry := range m.Segments {
-		p, err := x.openSegment(entry, m.Position)
+		p, err := x.openSegment(entry, m)
 		if err != nil {
 			return err
 		}
@@ -121,7 +124,7 @@ func (x *Index) load() error {
 // openSegment opens a segment that the manifest lists. If the file is missing or damaged,
 // openSegment records the damage and returns a nil part without an error. It also renames a damaged
 // file.
-func (x *Index) openSegment(entry manifestEntry, position uint64) (*part, error) {
+func (x *Index) openSegment(entry manifestEntry, m *manifest) (*part, error) {
 	path := filepath.Join(x.dir, entry.File)
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -130,7 +133,10 @@ func (x *Index) openSegment(entry manifestEntry, position uint64) (*part, error)
 	} else if err != nil {
 		return nil, err
 	}
-	p, err := x.readSegment(f, entry, position)
+	p, err := x.readSegment(f, entry, m.Position)
+	if err == nil && !m.FixedWords {
+		p, err = reindex(p)
+	}
 	if err != nil {
 		f.Close()
 		x.recordDamage(Damage{entry.File, err.Error()})
@@ -188,7 +194,11 @@ func (x *Index) Checkpoint() (uint64, error) {
 	if current == x.saved {
 		return current.position, nil
 	}
-	m := &manifest{Position: current.position, Forgotten: min(x.forgotten.Load(), current.position)}
+	m := &manifest{
+		Position:   current.position,
+		Forgotten:  min(x.forgotten.Load(), current.position),
+		FixedWords: true,
+	}
 	// Do not record damage to the manifest itself. An index that lost its manifest starts empty and
 	// replays the entire log, so no listings are missing.
 	m.Damaged = slices.DeleteFunc(x.Damaged(), func(d Damage) bool { return d.File == manifestName })

@@ -156,6 +156,22 @@ func (s *Segment) Version(n uint32) (Version, error) {
 	return (&documentReader{Segment: s}).version(n)
 }
 
+// Versions reads all versions from the file, in order. It fails if the file is damaged.
+func (s *Segment) Versions() ([]Version, error) {
+	d := documentReader{Segment: s}
+	versions := make([]Version, s.Len())
+	for n := range uint32(s.Len()) {
+		_, err := d.read(n, bufferBytes) // so that version finds the document in the buffer
+		if err == nil {
+			versions[n], err = d.version(n)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return versions, nil
+}
+
 // A documentReader reads encoded documents through a buffer, which makes sequential reads cheap.
 type documentReader struct {
 	*Segment

@@ -98,3 +98,23 @@ func testRebuild(t *testing.T, addr string) {
 		{q: "망원동 의자", want: "c", places: []string{"망원동"}},
 	}...)
 }
+
+// testWordsFromGo127 stores the words that release 0.6.0 computed when it was built with Go 1.27.
+// The next start must replace them.
+func testWordsFromGo127(index *testIndex) {
+	index.start().load(
+		titled("name", "王\U0002EBF0明"), titled("capital", "\ua7cbamma"), titled("small", "\u0264amma"))
+	for id, word := range map[string]string{"name": "王\U0002EBF0明", "capital": "\u0264amma"} {
+		update := `{"doc":{"search":{"title":"` + word + `","words":["` + word + `"]}}}`
+		index.cluster.Post(index.path+"/_update/"+id, update).Want(200)
+	}
+	index.start().check([]searchCase{
+		{q: "王\U0002EBF0明", want: "name"},
+		{q: `"amma"`, want: "capital"},
+		{q: "\"\u0264amma\"", want: "small"},
+	}...)
+	index.start()
+	for id, version := range map[string]string{"name": "3", "capital": "3", "small": "1"} {
+		index.cluster.Get(index.path + "/_doc/" + id).WantText(`"_version":` + version + ",")
+	}
+}

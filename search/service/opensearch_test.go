@@ -45,6 +45,7 @@ func runClusterTests(t *testing.T, addr string) {
 	t.Run("ManyWords", func(t *testing.T) { testManyWords(newIndex(t, addr)) })
 	t.Run("LargeIndex", func(t *testing.T) { testLargeIndex(newIndex(t, addr)) })
 	t.Run("Relocate", func(t *testing.T) { testRelocate(newIndex(t, addr)) })
+	t.Run("WordsFromGo127", func(t *testing.T) { testWordsFromGo127(newIndex(t, addr)) })
 	t.Run("Rebuild", func(t *testing.T) { testRebuild(t, addr) })
 }
 
