@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http/httptest"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -247,4 +248,14 @@ func searchNumbers(c servetest.Client, query string) (numbers []int) {
 			return numbers
 		}
 	}
+}
+
+// Release 0.6.0, built with Go 1.27, stored a fingerprint of a key that has an emoji of Unicode 16
+// and an unassigned character.
+func TestQueueAcceptsFingerprintFromGo127(t *testing.T) {
+	c := start(t, "DATA_DIR", servetest.Stored(t, "../testdata/e72738e2-go1.27.tar.gz"))
+	c = c.As("a").With("Idempotency-Key", "k")
+	path := "/queue/jobs?key=" + url.QueryEscape("tired\U0001FAE9\U000E0FFF")
+	c.Post(path, `{"job": 1}`).Want(200).WantHeader("Idempotency-Replayed", "true")
+	c.Post(path, `{"job": 2}`).WantProblem(422, "idempotency-key-reused")
 }

@@ -17,6 +17,7 @@ import (
 	"dongne/internal/queue"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/unicode15"
 	"dongne/logs/line"
 )
 
@@ -63,9 +64,16 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 		user, _ := serve.User(r) // cannot fail, because the caller is authorized
 		hash := sha256.Sum256([]byte(user + " " + idempotencyKey))
 		request.ID = string(hash[:16])
-		request.Fingerprint = keys.fingerprint(data)
+		request.Fingerprint = keys.fingerprint(data, unicode15.Quote)
 	}
 	result, err := t.propose(r.Context(), &request)
+	if result.Refused == queue.IDReused {
+		// The first request may have reached release 0.6.0 or earlier, built with Go 1.27.
+		if other := keys.fingerprint(data, unicode15.Quote17); other != request.Fingerprint {
+			request.Fingerprint = other
+			result, err = t.propose(r.Context(), &request)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -165,9 +173,9 @@ func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue
 type keySource struct{ fixed, field string }
 
 // fingerprint returns a hash that is the same for requests with the same body and key settings.
-func (k keySource) fingerprint(body []byte) uint64 {
+func (k keySource) fingerprint(body []byte, quoteKey func(string) string) uint64 {
 	sum := sha256.New()
-	fmt.Fprintf(sum, "%q %q ", k.fixed, k.field)
+	fmt.Fprintf(sum, "%s %s ", quoteKey(k.fixed), quoteKey(k.field))
 	sum.Write(body)
 	return binary.LittleEndian.Uint64(sum.Sum(nil))
 }
