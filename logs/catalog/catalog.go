@@ -8,6 +8,7 @@
 //
 //	manifest.json.gz   the splits, each writer's last published slot, deletions, and Collect's state
 //	splits/VERSION-…   immutable files; VERSION is at most the manifest's version when the upload started
+//	checked            the IDs of older splits whose index is current; see [Catalog.IndexIsCurrent]
 //	probe              an object on which package store tests a remote bucket's conditional writes
 //
 // # Publishing exactly once
@@ -101,6 +102,7 @@ type Catalog struct {
 	now      func() time.Time
 	random   func() uint64
 	swapLock chan struct{} // held during a swap, so that this process's goroutines do not race
+	checked  sync.Map      // a set of split IDs; see checkedName
 
 	mu     sync.Mutex
 	latest taggedManifest // guarded by mu

@@ -136,9 +136,15 @@ func decode(data []byte) (*Manifest, error) {
 	return m, nil
 }
 
+// fixedWordsMark is in the ID of each split that was indexed with package unicode15. Releases up to
+// 0.6.0 have a hexadecimal digit in place of the u, and accept either form.
+const fixedWordsMark = "-u"
+
 // newID returns a file name for an upload. version is the manifest's version when the upload
 // starts, or an earlier one.
-func newID(version, random uint64) string { return fmt.Sprintf("%08x-%016x", version, random) }
+func newID(version, random uint64) string {
+	return fmt.Sprintf("%08x%s%015x", version, fixedWordsMark, random%(1<<60))
+}
 
 // parseVersion returns the version in an ID from newID, or false if id has another form.
 func parseVersion(id string) (version uint64, ok bool) {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"dongne/internal/unicode15"
 )
 
 // This file implements OpenSearch's standard analyzer. It converts text to lower case and splits it
@@ -51,13 +53,17 @@ func classify(r rune) wordClass {
 	case r >= '가' && r <= '힣': // Hangul syllables
 		return letter
 	// Cf is the category of invisible format characters. U+200B is the zero-width space.
-	case unicode.IsMark(r), unicode.Is(unicode.Cf, r) && r != '\u200b':
+	case unicode15.IsMark(r), unicode.Is(unicode.Cf, r) && r != '\u200b':
 		return extender
+	case isEmoji(r):
+		return standalone
+	case !unicode15.IsPrint(r): // the index treats newer characters as separators
+		return separator
 	case unicode.IsDigit(r):
 		return digit
 	case unicode.Is(unicode.Katakana, r), r == 'ー':
 		return katakana
-	case unicode.In(r, unicode.Han, unicode.Hiragana), isEmoji(r):
+	case unicode.In(r, unicode.Han, unicode.Hiragana):
 		return standalone
 	case unicode.Is(unicode.Pc, r):
 		return connector
@@ -76,7 +82,7 @@ func isEmoji(r rune) bool { return r >= 0x2600 && r <= 0x27bf || r >= 0x1f300 &&
 // analyze returns the tokens of a text.
 func analyze(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for rest := strings.ToLower(text); rest != ""; {
+		for rest := unicode15.Lower(text); rest != ""; {
 			length, isToken := nextSegment(rest)
 			if isToken && !yield(rest[:length]) {
 				return

@@ -3,8 +3,8 @@ package elastic
 import (
 	"slices"
 	"strings"
-	"unicode"
 
+	"dongne/internal/unicode15"
 	"dongne/logs/line"
 	"dongne/logs/query"
 )
@@ -62,7 +62,7 @@ func (s selector) substring(text string) *query.Node {
 			longest = word
 		}
 	}
-	if longest == "" || strings.ContainsFunc(longest, unicode.IsMark) {
+	if longest == "" || strings.ContainsFunc(longest, unicode15.IsMark) {
 		return s.anyString()
 	}
 	return s.term("*" + longest + "*")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/unicode15"
 	"dongne/logs/query"
 )
 
@@ -45,7 +46,7 @@ func (p *parser) matchText(f field, text string, options matchOptions) (*conditi
 	}
 	// If a text consists only of its tokens, a string that matches it as a keyword also matches it
 	// as a text. A search of all fields then needs no second pass for the keywords.
-	if f.name == "*" && text != "" && strings.Join(tokens, " ") == strings.ToLower(text) {
+	if f.name == "*" && text != "" && strings.Join(tokens, " ") == unicode15.Lower(text) {
 		t.keyword = nil
 	}
 	options.addTextTest(t, tokens)
@@ -141,7 +142,7 @@ func (p *parser) matchTerm(f field, text string, ignoreCase bool) (*condition, e
 	// to match.
 	t.text = func(s string) bool { return t.keyword(s) || anyToken(s, t.keyword) }
 	t.textCandidates = func(s selector) *query.Node {
-		return query.AnyOf(s.token(strings.ToLower(text)), t.keywordCandidates(s))
+		return query.AnyOf(s.token(unicode15.Lower(text)), t.keywordCandidates(s))
 	}
 	return p.matchField(f, t)
 }

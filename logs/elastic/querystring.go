@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"dongne/internal/unicode15"
 )
 
 const maxQueryStringBytes = 32_000 // OpenSearch's default for search.query.max_query_string_length
@@ -285,7 +287,7 @@ func trimDelimiters(text string) string { return text[1 : len(text)-1] }
 func (l *luceneParser) patternCondition(
 	f field, syntax patternSyntax, text string,
 ) (*condition, error) {
-	forTokens, tokensErr := compilePattern(syntax, strings.ToLower(text), false)
+	forTokens, tokensErr := compilePattern(syntax, unicode15.Lower(text), false)
 	forKeywords, keywordsErr := compilePattern(syntax, text, false)
 	if err := cmp.Or(keywordsErr, tokensErr); err != nil {
 		return nil, err
@@ -347,7 +349,7 @@ func (l *luceneParser) comparisonCondition(f field, text string) (*condition, er
 
 func (l *luceneParser) matchLuceneRange(f field, r valueRange) (*condition, error) {
 	lowerCase := r
-	lowerCase.low.text = strings.ToLower(r.low.text)
-	lowerCase.high.text = strings.ToLower(r.high.text)
+	lowerCase.low.text = unicode15.Lower(r.low.text)
+	lowerCase.high.text = unicode15.Lower(r.high.text)
 	return l.matchRange(f, r, lowerCase, l.zonedCalendar)
 }

@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
-	"unicode"
 	"unicode/utf8"
+
+	"dongne/internal/unicode15"
 )
 
 // inWord is IsWordRune as a table for ASCII.
@@ -18,7 +19,7 @@ var inWord = func() (table [utf8.RuneSelf]bool) {
 
 // IsWordRune reports whether a character can be part of a word.
 func IsWordRune(r rune) bool {
-	return r == '_' || unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
+	return r == '_' || unicode15.IsWordRune(r)
 }
 
 // escapeCode starts a terminal control sequence, such as a color code.
@@ -129,7 +130,7 @@ func hashNonASCII(word []byte) uint32 {
 	folded := buf[:0]
 	for len(word) > 0 {
 		r, n := utf8.DecodeRune(word)
-		folded, word = utf8.AppendRune(folded, unicode.ToLower(r)), word[n:]
+		folded, word = utf8.AppendRune(folded, unicode15.ToLower(r)), word[n:]
 	}
 	return hashBytes(folded)
 }

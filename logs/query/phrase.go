@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"dongne/internal/unicode15"
 	"dongne/logs/line"
 )
 
@@ -101,7 +102,7 @@ func toLower(text string) string {
 		if text[i] >= anyOne {
 			folded = append(folded, text[i])
 		} else {
-			folded = utf8.AppendRune(folded, unicode.ToLower(r))
+			folded = utf8.AppendRune(folded, unicode15.ToLower(r))
 		}
 		i += n
 	}
@@ -253,7 +254,7 @@ func mayRepeat(r rune) bool { return r == '\\' || unicode.IsSpace(r) }
 // sameSeparator reports whether the character r of a text matches the separator want.
 func sameSeparator(want, r rune) bool {
 	return r == want || unicode.IsSpace(want) && unicode.IsSpace(r) ||
-		r >= utf8.RuneSelf && unicode.ToLower(r) == want
+		r >= utf8.RuneSelf && unicode15.ToLower(r) == want
 }
 
 // restFollows reports whether the phrase's remaining words occur in text after pos, with at most

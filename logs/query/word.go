@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"dongne/internal/unicode15"
 	"dongne/logs/line"
 )
 
@@ -64,7 +65,8 @@ func newWord(pattern string) word {
 // hasOtherEncodings reports whether a character of a pattern can match different bytes in a text.
 // The upper case of an ASCII letter does not count, because a probe handles it. The result is true
 // for wildcards, which decode as utf8.RuneError, and for non-ASCII letters that have another case.
-// It is also true for i and k, which are the lower case of İ and of the Kelvin sign.
+// It is also true for i and k, which are the lower case of İ and of the Kelvin sign. A later version
+// of Unicode can only add cases, which shortens the literal part but changes no result.
 func hasOtherEncodings(r rune) bool {
 	return r == utf8.RuneError || r == 'i' || r == 'k' ||
 		r >= utf8.RuneSelf && unicode.SimpleFold(r) != r
@@ -96,7 +98,7 @@ func (w *word) matches(text []byte) bool {
 	}
 	for _, want := range w.pattern {
 		r, n := utf8.DecodeRune(text)
-		if n == 0 || unicode.ToLower(r) != want {
+		if n == 0 || unicode15.ToLower(r) != want {
 			return false
 		}
 		text = text[n:]
@@ -139,7 +141,7 @@ func matchWildcards(pattern string, text []byte) bool {
 		r, n := rune(text[t]), 1
 		if r >= utf8.RuneSelf {
 			r, n = utf8.DecodeRune(text[t:])
-			r = unicode.ToLower(r)
+			r = unicode15.ToLower(r)
 		} else if 'A' <= r && r <= 'Z' {
 			r += 'a' - 'A'
 		}

@@ -42,7 +42,7 @@ func (view *BlockView) matchLevels(
 	if err := view.load(ctx, []int{levelColumn}); err != nil {
 		return matched, err
 	}
-	view.content.columns[levelColumn].match(leaf, &candidates, &matched)
+	view.content.columns[levelColumn].match(leaf, false /* ignoreFilter */, &candidates, &matched)
 	return matched, nil
 }
 

@@ -23,6 +23,8 @@ type Source struct {
 	ID     uint64
 	Cache  *Cache // caches the decoded parts of blocks
 	Shared *Cache // caches the footer, lexicons and index pages, which all blocks share
+	// IgnoreIndex makes searches read the lines instead of the index and the filters of words.
+	IgnoreIndex bool
 }
 
 // getFrom returns a Get for a file that is in memory.
@@ -212,7 +214,11 @@ func (f *File) prefetchPages(ctx context.Context, words []uint32) error {
 // Candidates uses the index to find the granules that may contain matches. It returns a bit mask
 // for each block of the set.
 func Candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
-	if f, ok := s.(*File); ok && f.Gap >= networkGap {
+	f, isFile := s.(*File)
+	if isFile && f.IgnoreIndex {
+		return slices.Repeat([]uint8{allGranules}, s.Len()), nil
+	}
+	if isFile && f.Gap >= networkGap {
 		if err := f.prefetchPages(ctx, appendWordHashes(node, f.withPrefixes, nil)); err != nil {
 			return nil, err
 		}

@@ -398,8 +398,9 @@ func (view *BlockView) match(
 	if err := view.load(ctx, columns); err != nil {
 		return matched, err
 	}
+	ignoreFilter := view.source != nil && view.source.IgnoreIndex
 	for _, i := range columns {
-		view.content.columns[i].match(node.Leaf, &candidates, &matched)
+		view.content.columns[i].match(node.Leaf, ignoreFilter, &candidates, &matched)
 	}
 	return matched, nil
 }
@@ -410,10 +411,10 @@ func isCheap(node *query.Node) bool {
 }
 
 // match tests the column's cells against a leaf. If a cell matches and its line is among the
-// candidates, match adds the line to *matched.
-func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
+// candidates, match adds the line to *matched. ignoreFilter is Source.IgnoreIndex.
+func (c *column) match(leaf *query.Leaf, ignoreFilter bool, candidates, matched *lineSet) {
 	if t, ok := c.texts.(*templated); ok && c.ids == nil {
-		c.matchTemplates(t, leaf, candidates, matched)
+		c.matchTemplates(t, leaf, ignoreFilter, candidates, matched)
 		return
 	}
 	buf := scratches.Get().(*scratch)
@@ -453,11 +454,16 @@ func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 
 // matchTemplates is like [column.match], but for strings that are encoded by templates. The
 // template usually decides the result, so that the variables need not be decompressed.
-func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matched *lineSet) {
+func (c *column) matchTemplates(
+	t *templated, leaf *query.Leaf, ignoreFilter bool, candidates, matched *lineSet,
+) {
 	buf, verdicts := new(scratch), t.lexicon.verdictsFor(leaf)
 	bySlot := make([]uint8, len(t.templateNumbers)) // the verdicts that are known so far
 	for slot := verbatim + 1; slot < len(bySlot); slot++ {
 		bySlot[slot] = uint8(verdicts.byTemplate[t.templateNumbers[slot]].Load())
+	}
+	if ignoreFilter {
+		bySlot[verbatim] = verdictMaybe
 	}
 	var withWord []uint64     // the strings that contain the leaf's word
 	var searched []*variables // the groups of variables that withWord covers

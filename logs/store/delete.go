@@ -256,6 +256,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 		if err != nil {
 			return nil, 0, nil, err
 		}
+		file.IgnoreIndex = !s.catalog.IndexIsCurrent(id)
 		blocks, removed, err := s.discardFrom(ctx, file, filters)
 		if err == nil && removed == 0 {
 			err = errNothingToDelete
@@ -266,10 +267,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 		data, footer := split.Write(blocks)
 		return data, footer, blocks, nil
 	}
-	chooseByID := func(intact []catalog.Split) []catalog.Split {
-		return slices.DeleteFunc(intact, func(o catalog.Split) bool { return o.ID != id })
-	}
-	changed, err := s.rewrite(ctx, withoutMatches, chooseByID)
+	changed, err := s.rewrite(ctx, withoutMatches, chooseByID(id))
 	if errors.Is(err, errNothingToDelete) {
 		return false, nil
 	}

@@ -372,6 +372,13 @@ func (s *Store) rewrite(
 	return true, err
 }
 
+// chooseByID returns a function for rewrite that chooses one split.
+func chooseByID(id string) func([]catalog.Split) []catalog.Split {
+	return func(intact []catalog.Split) []catalog.Split {
+		return slices.DeleteFunc(intact, func(o catalog.Split) bool { return o.ID != id })
+	}
+}
+
 // chooseMerge returns splits to merge, or nil. The chosen splits are adjacent in time, their sizes
 // are within a factor of 8, and their total size is not much more than targetBytes. Compact passes
 // a minSplits of 2, and in that case the sizes need not be similar.

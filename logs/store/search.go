@@ -97,6 +97,7 @@ func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File
 		Get: func(ctx context.Context, offset, length int64) ([]byte, error) {
 			return s.catalog.Read(ctx, info.ID, offset, length)
 		},
+		IgnoreIndex: !s.catalog.IndexIsCurrent(info.ID),
 	}
 	if s.options.Remote {
 		source.Gap = remoteGapBytes

@@ -224,6 +224,7 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	wait.Wake(s.publishDue)
 	s.working.Go(s.publishLoop)
 	s.working.Go(s.maintain)
+	s.working.Go(s.reindexLoop)
 	return nil
 }
 
