@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/unicode15"
 	"dongne/pay/ledger"
 )
 
@@ -69,8 +70,10 @@ func (v View) Transfers(
 // From and To are set, but not their values, because a client might compute them from the current
 // time for every page.
 func filterChecksum(f *ledger.Filter) string {
-	text := fmt.Appendf(nil, "%q %q %q %q %t %t",
-		f.Accounts, f.Counterparty, f.Reference, f.Status, f.From != 0, f.To != 0)
+	// The verb %q depends on the Go version, except for ASCII text such as account IDs and the status.
+	counterparty, reference := unicode15.Quote(f.Counterparty), unicode15.Quote(f.Reference)
+	text := fmt.Appendf(nil, "%q %s %s %q %t %t",
+		f.Accounts, counterparty, reference, f.Status, f.From != 0, f.To != 0)
 	return fmt.Sprintf("%x", crc32.ChecksumIEEE(text))
 }
 
