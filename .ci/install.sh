@@ -17,6 +17,9 @@ install_for() {
 		install_with_apt gcc # for the benchmarks' peers
 		GOFLAGS=$optimized_flags install_with_go honnef.co/go/tools/cmd/staticcheck@v0.8.2
 		;;
+	othergo)
+		fetch_history
+		;;
 	harness)
 		install_with_apt etcd-server postgresql-15
 		;;

@@ -1,0 +1,113 @@
+//go:build system && toolchains
+
+package system
+
+import (
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testrelease"
+	"dongne/internal/testutil/testwait"
+)
+
+// awkward has a letter, a capital and an emoji that are newer than Unicode 15, and characters that
+// JSON encoders may escape.
+const awkward = "order\U0002EBF0alpha \ua7cbamma \U0001FAE9 <\u2028\ufffd>"
+
+// TestDataAcrossGoVersions writes data with one build, and reads it with another. The builds are the
+// current code with the test's Go version and with DONGNE_OTHER_GO, and the last release.
+func TestDataAcrossGoVersions(t *testing.T) {
+	other := os.Getenv("DONGNE_OTHER_GO")
+	if other == "" {
+		t.Fatal("set DONGNE_OTHER_GO to a value for GOTOOLCHAIN, such as go1.27.3")
+	}
+	packages := []string{"."}
+	for _, dir := range serviceDirs() {
+		packages = append(packages, "./"+dir)
+	}
+	release := testrelease.Last(t, ".")
+	builds := map[string]string{
+		"current":      buildWith(t, ".", packages),
+		other:          buildWith(t, ".", packages, "GOTOOLCHAIN="+other),
+		release.Number: buildWith(t, checkOutRelease(t, release.Commit, "."), packages),
+	}
+	for _, pair := range [][2]string{
+		{"current", other}, {other, "current"}, {release.Number, other}, {other, release.Number},
+	} {
+		t.Run(pair[0]+" to "+pair[1], func(t *testing.T) {
+			checkDataAcrossBuilds(t, builds[pair[0]], builds[pair[1]])
+		})
+	}
+}
+
+// buildWith builds the gateway and other packages, and returns the path of the gateway.
+func buildWith(t *testing.T, source string, packages []string, env ...string) string {
+	dir := t.TempDir()
+	args := append([]string{"build", "-trimpath", "-tags=cheaphash", "-o", dir + "/"}, packages...)
+	(&servetest.Process{Binary: "go", Dir: source, Env: env}).MustRun(t, args...)
+	return filepath.Join(dir, "dongne")
+}
+
+func checkDataAcrossBuilds(t *testing.T, writer, reader string) {
+	dataDir := "DATA_DIR=" + t.TempDir()
+	g := launch(t, writer, dataDir)
+	c := g.awaitUp()
+	c.AwaitReady()
+	admin := g.logIn(c, "admin")
+	sendWritesWithKeys(admin)
+	admin.Post("/logs/ingest", map[string]string{"probe": awkward}).Want(200)
+	admin.Post("/logs/admin/compact", nil).Want(200)
+	admin.Put("/search/documents/probe", map[string]string{"title": awkward, "region": "r"}).Want(200)
+	transfers := "/pay/transfers?limit=1&reference=" + url.QueryEscape(awkward)
+	cursor := servetest.Decode[struct{ Next string }](admin.Get(transfers).Want(200)).Next
+	listings := admin.Get("/market/listings?limit=5").Want(200).Body
+	g.stop()
+
+	g = launch(t, reader, dataDir)
+	c = g.awaitUp()
+	c.AwaitReady()
+	admin = g.logIn(c, "admin")
+	for _, reply := range sendWritesWithKeys(admin) {
+		reply.WantHeader("Idempotency-Replayed", "true")
+	}
+	admin.Get(transfers + "&cursor=" + url.QueryEscape(cursor)).Want(200).WantText(`"amount":"1"`)
+	admin.Get("/market/listings?limit=5").WantBody(listings)
+	for _, word := range []string{"alpha", "order\U0002EBF0alpha", "\ua7cbamma"} {
+		admin.Get("/logs/search?q=probe:" + url.QueryEscape(word)).WantText(`"probe":"order`)
+		testwait.Eventually(t, "search finds "+word, func() bool {
+			return strings.Contains(admin.Get("/search/search?q="+url.QueryEscape(word)).Body, `"id":"probe"`)
+		})
+	}
+	admin.Post("/logs/admin/deletions", map[string]string{"q": "probe:alpha"}).WantText(`"lines":1`)
+	admin.Get("/logs/search?q=probe:*").WantText(`"nothing":`)
+	g.stop()
+}
+
+// sendWritesWithKeys sends requests that have an Idempotency-Key, and returns the replies.
+func sendWritesWithKeys(admin servetest.Client) (replies []*servetest.Reply) {
+	post := func(key, path string, body any) *servetest.Reply {
+		reply := admin.Post(path, body, "Idempotency-Key", key)
+		if reply.Status >= 300 {
+			admin.T.Fatalf("POST %s = %d %s, want success", path, reply.Status, reply.Body)
+		}
+		replies = append(replies, reply)
+		return reply
+	}
+	post("queue", "/logs/queue/jobs?key="+url.QueryEscape(awkward), map[string]string{"job": awkward})
+	room := post("room", "/chat/rooms", map[string]string{"kind": "group", "name": "probe"})
+	roomID := servetest.Decode[struct{ ID string }](room).ID
+	post("message", "/chat/rooms/"+roomID+"/messages", map[string]string{"text": awkward})
+	post("bank", "/pay/accounts", bankAccount)
+	post("till", "/pay/accounts", `{"id":"till","currency":"KRW"}`)
+	for _, amount := range []string{"1", "2"} {
+		post(amount, "/pay/transfers", map[string]any{
+			"from": "bank", "to": "till", "reference": awkward,
+			"amount": map[string]string{"amount": amount, "currency": "KRW"},
+		})
+	}
+	return replies
+}
