@@ -73,7 +73,10 @@ func (c typeChecker) checkStruct(t reflect.Type, path string) error {
 		case names[f.jsonName]:
 			return fmt.Errorf("%s would be lost, because another field has the JSON name %q; "+
 				"rename one of them", path, f.jsonName)
-		case c.kind == stateKind && f.Type.Kind() == reflect.Map && f.omitEmpty():
+		case f.hasOption("embed"):
+			return fmt.Errorf("%s has the option embed, which Go 1.26 ignores and Go 1.27 applies; "+
+				"remove it, and embed the struct in Go if you want its fields inline", path)
+		case c.kind == stateKind && f.Type.Kind() == reflect.Map && f.hasOption("omitempty"):
 			return fmt.Errorf("%s has the option omitempty, so an empty map would be nil after a "+
 				"restart; use omitzero", path)
 		}

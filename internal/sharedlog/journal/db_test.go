@@ -503,6 +503,10 @@ func TestStateThatWouldBeLostIsRejected(t *testing.T) {
 		Likes map[string]bool `json:"likes,omitempty"`
 	}
 	rejectState[struct{ Posts []post }](t, nil, ".Posts.Likes", "use omitzero")
+	rejectState[struct {
+		//lint:ignore SA5008 Go 1.26 does not have this option.
+		Last note `json:",embed"`
+	}](t, nil, ".Last has the option embed")
 	rejectState[[]int](t, nil, "must be a struct")
 	rejectState[notes](t, nil, "notes.letters is derived", "Config.Index")
 	rejectState(t, func(n *notes) { n.LastID = 1 }, "modified stored fields")

@@ -18,7 +18,9 @@
 // There are three rules:
 //
 //   - Apply must be deterministic. It may use only its arguments: no clock, random numbers or other
-//     services, and no result that depends on the order of a map.
+//     services, and no result that depends on the order of a map. A new version of Go can change the
+//     tables of package unicode and the exact output of encoding/json and compress/flate, so do not
+//     derive a key or a hash from those.
 //   - The state and the changes are stored as JSON, so their fields must be exported.
 //   - When you rename, retype or remove a field, raise Config.Version and add a [Migration]. Adding
 //     a field needs neither, and the previous release keeps working (see release.go).

@@ -23,9 +23,9 @@ type field struct {
 
 func (f field) derived() bool { return f.Tag.Get("journal") == "derived" }
 
-func (f field) omitEmpty() bool {
+func (f field) hasOption(option string) bool {
 	options := strings.Split(f.Tag.Get("json"), ",")[1:]
-	return slices.Contains(options, "omitempty")
+	return slices.Contains(options, option)
 }
 
 var fieldCache sync.Map // reflect.Type to []field
@@ -48,7 +48,7 @@ func collectFields(t reflect.Type, index []int, outer []reflect.Type) (fields []
 	for f := range t.Fields() {
 		f.Index = slices.Concat(index, f.Index)
 		tag := f.Tag.Get("json")
-		name, _, _ := strings.Cut(tag, ",")
+		name := nameInTag(tag)
 		inner := f.Type
 		if inner.Kind() == reflect.Pointer && f.IsExported() {
 			inner = inner.Elem()
@@ -64,6 +64,27 @@ func collectFields(t reflect.Type, index []int, outer []reflect.Type) (fields []
 		}
 	}
 	return fields
+}
+
+// nameInTag returns the name that a json tag gives its field, or "" if it gives none. It encodes a
+// field to find out, because the rules depend on the version of Go. For example, Go 1.27 accepts
+// the name "price€", but Go 1.26 ignores it.
+func nameInTag(tag string) string {
+	const untagged = "FieldWithoutJSONName"
+	name, _, _ := strings.Cut(tag, ",")
+	probe := reflect.StructOf([]reflect.StructField{{
+		Name: untagged,
+		Type: reflect.TypeFor[int](),
+		Tag:  reflect.StructTag(fmt.Sprintf("json:%q", name+",")), // "-," is the name "-"
+	}})
+	data, _ := json.Marshal(reflect.Zero(probe).Interface()) // an integer always encodes
+	members, _ := parseJSON[map[string]int](data)
+	for encoded := range members {
+		if encoded != untagged {
+			return encoded
+		}
+	}
+	return ""
 }
 
 // encodesItself reports whether a type has its own JSON or text encoding, as time.Time does.

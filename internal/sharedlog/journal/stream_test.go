@@ -59,6 +59,23 @@ func TestPiecesEqualMarshal(t *testing.T) {
 	}
 }
 
+// Go 1.26 stores this field as "Price", and Go 1.27 as "price€". A build that cannot read one of
+// these names must report it, or the next snapshot would drop the value.
+func TestNameFromAnotherGoVersionIsReadOrReported(t *testing.T) {
+	for _, stored := range []string{`{"Price":5}`, `{"price€":5}`} {
+		var item struct {
+			//lint:ignore SA5008 The test needs a name that only some versions of Go accept.
+			Price int `json:"price€"`
+		}
+		unread, err := decodeExactly([]byte(stored), changeKind, &item)
+		isRead, isReported := item.Price == 5, len(unread) > 0
+		if err != nil || isRead == isReported {
+			t.Errorf("decodeExactly(%s) = %v, %v, with the price %d; want either 5 or an unread field",
+				stored, unread, err, item.Price)
+		}
+	}
+}
+
 // A heapProbe calls its function whenever it is encoded.
 type heapProbe struct{ sample func() }
 
