@@ -131,6 +131,10 @@ func checkLine(line []byte) (at time.Time, err error) {
 	if !utf8.Valid(line) || !json.Valid(line) || line[0] != '{' {
 		return at, fmt.Errorf("want one uncompressed JSON object in UTF-8, got %.40q", line)
 	}
+	// Package json limits the depth, and a file or a response adds up to three levels to a line.
+	if !json.Valid(fmt.Appendf(nil, "[[[%s]]]", line)) {
+		return at, errors.New("it is nested too deeply")
+	}
 	for _, f := range fieldsOf(line) {
 		if len(f.name) > maxNameBytes {
 			return at, fmt.Errorf("the name %.40q exceeds %d bytes", f.name, maxNameBytes)

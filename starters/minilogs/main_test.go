@@ -56,6 +56,7 @@ func TestRejections(t *testing.T) {
 		`{"ts":1e999}`, `{"ts":"2025-03-01T09:00:00"}`, `{"ts":"2999-01-01T00:00:00Z"}`,
 		`{"a":"` + strings.Repeat("a", maxLineBytes) + `"}`,
 		strings.Repeat(`{"a":`, 200) + "1" + strings.Repeat("}", 200),
+		`{"a":` + strings.Repeat("[", 9997) + strings.Repeat("]", 9997) + "}",
 	} {
 		c.want("POST /ingest", "{}\n"+line, 400, "line 2")
 	}
