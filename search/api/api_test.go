@@ -268,6 +268,8 @@ func TestGetAndPostSearchAreEquivalent(t *testing.T) {
 			node.Search{Q: "자전ㄱ", Match: text.Parts, Regions: []string{"1", "2", "3"},
 				Facets: []string{"category"}, Filter: "price:1..2", Limit: 20, Cursor: "c",
 				Highlight: true, Explain: true, RequireComplete: true, MinPosition: "p"}},
+		{"region=1,a%FF%FF", `{"region":["1","a\ufffd\ufffd"]}`,
+			node.Search{Match: text.Parts, Regions: []string{"1", "a\ufffd\ufffd"}, Limit: 20}},
 		{"lon=126.98&lat=37.57&km=6&sort=nearest", `{"lon":126.98,"lat":37.57,"km":6,"sort":"nearest"}`,
 			node.Search{
 				Match: text.Parts, Near: &segment.Near{Lon: 126.98, Lat: 37.57, Km: 6},

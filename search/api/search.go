@@ -139,6 +139,11 @@ func parseSearch(r *http.Request) (s searchParams, err error) {
 		*field = &n
 	}
 	s.Region, s.Facet = splitCommas(values["region"]...), splitCommas(values["facet"]...)
+	for i, region := range s.Region {
+		// Replace invalid UTF-8 with U+FFFD. A cursor has a hash of the regions as JSON, and the
+		// JSON of an invalid byte depends on the version of Go.
+		s.Region[i] = string([]rune(region))
+	}
 	s.Limit, err = serve.Limit(r, defaultItems, maxItems)
 	return s, err
 }
