@@ -75,6 +75,20 @@ func TestPartialResults(t *testing.T) {
 	}
 }
 
+// The signature covers JSON, and the next page may come from a process that was built with another
+// version of Go.
+func TestCursorSignatureIsStable(t *testing.T) {
+	p := pager{snapshot: &snapshot{uuid: "uuid"}, search: &node.Search{
+		Q: "<자전거> & \"a\u2028b\"", Filter: "price:>5", Regions: []string{"\ufffd\b", "\U0001FAE9"},
+		Near: &segment.Near{Lon: 126.98, Lat: -1e-7, Km: 6}, Sort: segment.Nearest,
+	}}
+	signature, err := p.signCursor([]byte("{}"))
+	got, want := fmt.Sprintf("%x", signature), "7894913f8011112787997587cb0cfb9c"
+	if err != nil || got != want {
+		t.Errorf("signCursor() = %s, %v; want %s", got, err, want)
+	}
+}
+
 func TestInexactFacetIsRejected(t *testing.T) {
 	for _, field := range []string{"sum_other_doc_count", "doc_count_error_upper_bound"} {
 		e := stubEngine(t, 200, `{"aggregations":{"0":{"`+field+`":1}}}`)

@@ -39,3 +39,17 @@ func TestIdempotencyDigestsAreStable(t *testing.T) {
 		t.Errorf("fingerprint with another derived region = %x, want %x", after, before)
 	}
 }
+
+// A cursor contains this hash of JSON, and the next page may come from a process that was built
+// with another version of Go.
+func TestSearchFingerprintIsStable(t *testing.T) {
+	s := Search{
+		Q: "<자전거> & \"a\u2028b\"", Filter: "price:>5", Regions: []string{"\ufffd\b", "\U0001FAE9"},
+		Near: &segment.Near{Lon: 126.98, Lat: -1e-7, Km: 6}, Sort: segment.Nearest,
+	}
+	sum := s.fingerprint()
+	got, want := hex.EncodeToString(sum[:]), "b6c020dede6edbfc0aacb99c0bbd6484"
+	if got != want {
+		t.Errorf("fingerprint = %s, want %s", got, want)
+	}
+}

@@ -116,6 +116,27 @@ func withRegionMoved(t *shard.Table, region string) [][]string {
 	return shards
 }
 
+// These values are hashes of JSON. Keys name the shards on disk, and other processes verify the
+// signature, so neither may change with the release or with the version of Go.
+func TestKeysAndSignatureAreStable(t *testing.T) {
+	regions := []string{"<&>", "a\"\\/\b\x7f", "동네", "\u2028\u2029", "\ufffd", "\U0001FAE9"}
+	plan := &shard.Plan{K: 3, Shards: [][]string{regions[:3], regions[3:], {}}}
+	table := shard.NewTable(7, plan, []string{"n1", "n2"}, 1, nil)
+	table.Sign([]byte("key"))
+	want := []string{
+		"3cce41dd70de49bc0e33ed1dfa9be26e",
+		"3b14428ff0b397fa932607eb1a801e3a",
+		"36d73cc566fe3958e68d65ab80f16fde",
+	}
+	if diff := cmp.Diff(want, table.Keys()); diff != "" {
+		t.Errorf("Keys() (-want +got):\n%s", diff)
+	}
+	const signature = "21945a8d6766b7d9fb93d1be54f0c637b762c5505e065e045760f6fc6ae8e562"
+	if table.Signature != signature {
+		t.Errorf("Signature = %s, want %s", table.Signature, signature)
+	}
+}
+
 func TestVerifyRejectsModifiedTable(t *testing.T) {
 	key := []byte("key")
 	signed := func() *shard.Table {
