@@ -31,3 +31,15 @@ func TestStoredHashes(t *testing.T) {
 		}
 	}
 }
+
+// A request's hash covers its data as encoding/json writes it, so the escapes must not change with
+// the version of Go.
+func TestStoredFormOfData(t *testing.T) {
+	const data = "{ \"z\": \"<&>\u2028\u2029\ufffd\x7f동\", " + `"a": ["\u0041\/\uD83D\uDE00", 1.0E2, -0] }`
+	const want = `{"z":"\u003c\u0026\u003e\u2028\u2029` + "\ufffd\x7f동" +
+		`","a":["\u0041\/\uD83D\uDE00",1.0E2,-0]}`
+	got, err := normalizeData(json.RawMessage(data))
+	if err != nil || string(got) != want {
+		t.Errorf("normalizeData(%+q) = %+q, %v; want %+q", data, got, err, want)
+	}
+}
