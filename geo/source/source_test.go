@@ -206,6 +206,18 @@ func surrounds(ring []plane.Point, p plane.Point) bool {
 const village = `{"type":"Feature","id":7,"properties":{"name":"새빛동","kind":"dong","n":1},` +
 	`"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}}`
 
+// A dataset's version is a hash that covers the properties as encoding/json writes them. The same
+// file must get the same version with every version of Go.
+func TestStoredFormOfProperties(t *testing.T) {
+	const properties = "\"z\u2028\": [\"<&>\u2029\ufffd\", " + `"\u0041\/", 1.0E2], "\u0061":null`
+	const want = `{"a":null,"kind":"dong","z\u2028":["\u003c\u0026\u003e\u2029` + "\ufffd" +
+		`","\u0041\/",1.0E2]}`
+	data, _ := read(t, strings.Replace(village, `"n":1`, properties, 1), source.Options{})
+	if got := data.Regions[0].Properties; got != want {
+		t.Errorf("Properties = %+q, want %+q", got, want)
+	}
+}
+
 func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 	river := `{"geometry":{"coordinates":[[0,0],[1,1]],"type":"LineString"},"properties":{"kind":"river"},"type":"Feature"}`
 	bridge := `{"type":"Feature","properties":{"highway":"footway","bridge":true},"geometry":{"type":"LineString","coordinates":[[0,1],[1,0]]}}`
