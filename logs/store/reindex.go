@@ -1,15 +1,12 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
 
-	"dongne/internal/unicode15"
 	"dongne/internal/wait"
 	"dongne/logs/catalog"
-	"dongne/logs/line"
 	"dongne/logs/split"
 )
 
@@ -80,7 +77,7 @@ func (s *Store) reindex(ctx context.Context, visited map[string]bool) (bool, err
 
 // hasNewWordRune reports whether a split has a character that Go 1.27 indexed differently. It
 // verifies all checksums first, as a rewrite does.
-func (s *Store) hasNewWordRune(ctx context.Context, id string) (found bool, err error) {
+func (s *Store) hasNewWordRune(ctx context.Context, id string) (bool, error) {
 	data, err := s.catalog.Read(ctx, id, 0, -1)
 	if err == nil {
 		err = split.Verify(data)
@@ -89,11 +86,8 @@ func (s *Store) hasNewWordRune(ctx context.Context, id string) (found bool, err 
 		return false, err
 	}
 	file, err := split.OpenBytes(data)
-	for block := 0; err == nil && !found && block < file.Len(); block++ {
-		err = file.View(block).Each(ctx, func(_, _ uint64, raw []byte, _ int64) error {
-			found = found || bytes.ContainsFunc(line.Unescape(raw, nil), unicode15.IsNewWordRune)
-			return nil
-		})
+	if err != nil {
+		return false, err
 	}
-	return found, err
+	return file.HasNewWordRune(ctx)
 }
