@@ -10,6 +10,7 @@ import (
 
 	"dongne/internal/people"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -144,6 +145,47 @@ func TestStoredReverts(t *testing.T) {
 		p.As("junho").Post(path+"/purchase", `{"price":7000}`).Want(200)
 		services.awaitNotices(t, "junho", want.id, "reserved-for-you(junho) price-changed "+
 			"reserved-for-you(junho) paid(junho) payment-reverted(junho) paid(junho)")
+	}
+}
+
+// TestStoredCorrections opens the data of release 0.6.0, which has format 5. Minji reserved a chair
+// for junho at 8000, who paid and then asked to cancel. Hana signed up and listed a desk. Pay and
+// auth were then restored from older backups. All that is in the snapshot. The log repeats it with
+// a lamp and another seller. Chat got none of its messages.
+func TestStoredCorrections(t *testing.T) {
+	s := startSwapTest(t, servetest.Stored(t, "testdata/e72738e2.tar.gz"))
+	junho := s.As("junho")
+	for _, want := range []struct{ id, transfer, canceledAt, seller, desk string }{
+		{"19ea27a1b4ae7016", "tr_06hcqif4uk0000000030", "2026-12-31T18:08:21.759964889Z",
+			"hana", "4251abf9d7cee27b"},
+		{"ded44f02336d2a3f", "tr_06hcqig2o80000000030", "2026-12-31T18:08:29.382761537Z",
+			"u_06hcqig0rm4c91bvv2ug", "ad808731c44b0e23"},
+	} {
+		junho.Get("/listings/"+want.id).WantText(
+			`"status":"reserved"`, `"version":7`, `"reservation":{"buyer":"junho","price":8000}`)
+		l := s.market.listing(want.id)
+		stored := l.Corrections[want.transfer]
+		if l.Purchase.Buyer != "" || stored.To != lost {
+			t.Fatalf("the listing is %+v, want only a lost purchase", l)
+		}
+
+		// Pay gets its data back. Only the stored correction has the request to cancel.
+		s.setLedger(append(s.ledger, holdFor(want.transfer, want.id, stored.Purchase)))
+		s.market.recoverPurchases(t.Context())
+		junho.Get("/listings/"+want.id).WantText(`"transfer":"`+want.transfer+`"`,
+			`"status":"held","price":8000`, `"cancel_requested_at":"`+want.canceledAt+`"`)
+		s.services.awaitNotices(t, "junho", want.id, "reserved-for-you(junho) paid(junho) "+
+			"cancel-requested(junho) payment-reverted(junho) "+paymentBack.typ+"(junho)")
+
+		var status string
+		s.market.db.ReadLocal(func(st *state) { status = st.userStatus(want.seller) })
+		if status != unknown {
+			t.Errorf("the status of %s is %s, want %s", want.seller, status, unknown)
+		}
+		junho.Get("/listings/" + want.desk).Want(404)
+		_, err := s.market.propose(t.Context(), setUser(want.seller, people.Active))
+		testcheck.NoError(t, err)
+		junho.Get("/listings/" + want.desk).Want(200).WantText(`"title":"desk","text":"Like new"`)
 	}
 }
 
