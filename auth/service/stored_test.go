@@ -194,3 +194,27 @@ func TestStoredUserIDs(t *testing.T) {
 	wantGeneratedID("shop", true)
 	wantGeneratedID("dana", false)
 }
+
+// TestStoredImportedPasswords opens the data of release 0.6.0, which imported three users from
+// miniauth. Minji had changed their password there. Only sora has logged in since, which replaced
+// that hash. The archive also has miniauth's journal.
+func TestStoredImportedPasswords(t *testing.T) {
+	for _, fromLog := range []bool{false, true} {
+		a, _ := openStored(t, "e72738e2", fromLog)
+		wantLogins := func() {
+			t.Helper()
+			a.tryLogIn("minji", testPassword).Want(401)
+			a.tryLogIn("minji", otherPassword).Want(200).WantText(`"user":"minji"`)
+			a.tryLogIn("junho", testPassword).Want(200).WantText(`"user":"junho"`)
+			a.tryLogIn("sora", testPassword).Want(200).WantText(`"user":"sora"`)
+		}
+		wantLogins()
+		a.stop()
+
+		// The store records that this import is complete. A second import would fail.
+		a.env["MINIAUTH_JOURNAL"] = filepath.Join(a.env["DATA_DIR"], "miniauth-journal")
+		a.open()
+		wantLogins()
+		a.stop()
+	}
+}
