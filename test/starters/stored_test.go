@@ -19,17 +19,20 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// firstRelease is the commit of release 0.5.0, which introduced the starters.
-const firstRelease = "c12b911c"
+// These are the commits of the releases that have data.
+const (
+	release050 = "c12b911c" // introduced the starters
+	release060 = "e72738e2" // added miniauth's password changes and minichat's idempotency keys
+)
 
-func unpackStored(t *testing.T, service string) (dir string) {
+func unpackStored(t *testing.T, service, commit string) (dir string) {
 	t.Helper()
-	return servetest.Stored(t, "testdata/mini"+service+"/"+firstRelease+".tar.gz")
+	return servetest.Stored(t, "testdata/mini"+service+"/"+commit+".tar.gz")
 }
 
 // startStored starts a starter on the directory from unpackStored, and repeats the recorded
 // requests. The responses must be the same, except that they may have more fields.
-func startStored(t *testing.T, service, dir string) *servetest.Process {
+func startStored(t *testing.T, service, commit, dir string) *servetest.Process {
 	t.Helper()
 	var exchanges []struct {
 		User, Method, Path, Key string
@@ -37,7 +40,7 @@ func startStored(t *testing.T, service, dir string) *servetest.Process {
 		Status                  int
 		Response                json.RawMessage
 	}
-	readJSONFile(t, "testdata/mini"+service+"/"+firstRelease+".json", &exchanges)
+	readJSONFile(t, "testdata/mini"+service+"/"+commit+".json", &exchanges)
 	p := startStarter(t, service, "DATA_DIR="+dir)
 	for _, want := range exchanges {
 		c := p.Client(t).As(want.User)
@@ -67,11 +70,11 @@ func restart(t *testing.T, p *servetest.Process) servetest.Client {
 // The journal has the signing key, and the users admin and minji. Minji has refreshed one session,
 // and logged out of another. The archive also has their refresh tokens, in tokens.json.
 func TestAuthStored(t *testing.T) {
-	dir := unpackStored(t, "auth")
+	dir := unpackStored(t, "auth", release050)
 	var tokens struct{ Previous, Current, Revoked string }
 	readJSONFile(t, filepath.Join(dir, "tokens.json"), &tokens)
 	extendSessions(t, filepath.Join(dir, "journal"))
-	p := startStored(t, "auth", dir)
+	p := startStored(t, "auth", release050, dir)
 
 	c := p.Client(t)
 	authLogIn(c, "admin")
@@ -86,6 +89,13 @@ func TestAuthStored(t *testing.T) {
 
 	c = restart(t, p)
 	c.Bearer(next.refresh(c, 200).Access).Get("/userinfo").WantBody(`{"sub":"minji"}`)
+}
+
+// The journal has the user minji, who has changed their password.
+func TestAuthStoredPasswordChange(t *testing.T) {
+	c := startStored(t, "auth", release060, unpackStored(t, "auth", release060)).Client(t)
+	c.Post("/login", authCredentials("minji", "rainy day in busan")).Want(401)
+	authLogIn(c, "minji")
 }
 
 // extendSessions moves the expiry of the stored sessions from 2027 to 9027, because a test cannot
@@ -106,7 +116,7 @@ func extendSessions(t *testing.T, journal string) {
 // The journal has two rooms and three messages, from three origins: two runs of this node, and a
 // peer.
 func TestChatStored(t *testing.T) {
-	p := startStored(t, "chat", unpackStored(t, "chat"))
+	p := startStored(t, "chat", release050, unpackStored(t, "chat", release050))
 	type page struct{ Items []struct{ ID, Text string } }
 	junho := p.Client(t).As("junho")
 	messages := "/rooms/" + servetest.Decode[page](junho.Get("/rooms")).Items[0].ID + "/messages"
@@ -118,10 +128,16 @@ func TestChatStored(t *testing.T) {
 	}
 }
 
+// The journal has a room, and two messages from different users with the same key. The recording
+// retries all three requests, reuses the key for another text, and then lists what is stored.
+func TestChatStoredKeys(t *testing.T) {
+	startStored(t, "chat", release060, unpackStored(t, "chat", release060))
+}
+
 // The journal has three accounts, a rejected transfer and two successful ones. The recording
 // retries all six requests. The rejection must stay, although minji now has the money.
 func TestPayStored(t *testing.T) {
-	p := startStored(t, "pay", unpackStored(t, "pay"))
+	p := startStored(t, "pay", release050, unpackStored(t, "pay", release050))
 	const transfer = `{"from":"acct_minji:KRW","to":"shop","amount":{"amount":"7000","currency":"KRW"}}`
 	p.Client(t).As("minji").Post("/transfers", transfer, "Idempotency-Key", "rest").
 		Want(201).WantText(`"id":"tr_6"`)
@@ -130,7 +146,7 @@ func TestPayStored(t *testing.T) {
 
 // The journal has a replaced listing, a deleted one, one without a price, and one that is free.
 func TestSearchStored(t *testing.T) {
-	p := startStored(t, "search", unpackStored(t, "search"))
+	p := startStored(t, "search", release050, unpackStored(t, "search", release050))
 	p.Client(t).As("admin").Put("/documents/helmet", `{"title":"자전거 헬멧","region":"mapo"}`).Want(200)
 	restart(t, p).As("minji").Get("/search?q=자전거").WantText(`"id":"bike"`, `"id":"helmet"`)
 }
@@ -138,7 +154,7 @@ func TestSearchStored(t *testing.T) {
 // The first file has two short lines, and 18 long ones that fill it. The second file has a line
 // that is older than all of them.
 func TestLogsStored(t *testing.T) {
-	p := startStored(t, "logs", unpackStored(t, "logs"))
+	p := startStored(t, "logs", release050, unpackStored(t, "logs", release050))
 	p.Client(t).As("admin").Post("/ingest", `{"msg":"appended"}`).Want(200)
 
 	admin := restart(t, p).As("admin")
@@ -152,7 +168,7 @@ func TestLogsStored(t *testing.T) {
 // The journal has two uploads, whose IDs and names are in different properties. The second one has
 // a region with a hole, and a region with two islands.
 func TestGeoStored(t *testing.T) {
-	p := startStored(t, "geo", unpackStored(t, "geo"))
+	p := startStored(t, "geo", release050, unpackStored(t, "geo", release050))
 	const file = `{"type":"FeatureCollection","features":[{"id":"new","properties":{"name":"New"},` +
 		`"geometry":{"type":"Polygon","coordinates":[[[0,0],[2,0],[0,2],[0,0]]]}}]}`
 	p.Client(t).As("admin").Post("/datasets?id=id&name=name&activate=true&force=true", file).
