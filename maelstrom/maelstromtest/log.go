@@ -6,6 +6,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"regexp"
 	"runtime"
 	"runtime/pprof"
 	"strconv"
@@ -21,8 +22,18 @@ import (
 
 const (
 	pprofLabel  = "maelstromtest"
-	maxLogBytes = 16 << 20 // per node; lines beyond the limit are dropped
+	labelPrefix = "maelstromtest_process_" // a label's value is this prefix and a number
+	maxLogBytes = 16 << 20                 // per node; lines beyond the limit are dropped
 )
+
+// labelValue finds the label in a stack trace. It matches only the value, because Go versions
+// differ in where they print labels and in how they quote them.
+var labelValue = regexp.MustCompile(labelPrefix + `\d+`)
+
+// missingLogNotice takes the place of a node's log if its goroutines cannot be recognized.
+var missingLogNotice = "maelstromtest cannot collect this log: stack traces of " +
+	runtime.Version() + " have no pprof labels.\n" +
+	"See standard error instead. Remove tracebacklabels from GODEBUG, or update maelstromtest.\n"
 
 // A nodeLog holds a node's log output across all its restarts.
 type nodeLog struct {
@@ -63,16 +74,21 @@ var (
 // that goroutine and its descendants goes to the process's log.
 func (p *process) launch(main func()) (unregister func()) {
 	interceptLog()
-	id := strconv.FormatInt(lastProcessID.Add(1), 10)
+	id := labelPrefix + strconv.FormatInt(lastProcessID.Add(1), 10)
 	processesByLabel.Store(id, p)
-	go pprof.Do(context.Background(), pprof.Labels(pprofLabel, id), func(context.Context) { main() })
+	go pprof.Do(context.Background(), pprof.Labels(pprofLabel, id), func(context.Context) {
+		if currentProcess() != p {
+			p.log.add([]byte(missingLogNotice))
+		}
+		main()
+	})
 	return func() { processesByLabel.Delete(id) }
 }
 
 // interceptLog installs a logRouter as the output of the standard logger. The router is never
 // removed, because tests may run in parallel. The router reads a goroutine's labels from the
-// goroutine's stack trace. In Go 1.26, a stack trace includes the labels if GODEBUG has
-// tracebacklabels=1.
+// goroutine's stack trace. The runtime has no supported way to read them directly. A stack trace
+// includes the labels if GODEBUG has tracebacklabels=1.
 var interceptLog = sync.OnceFunc(func() {
 	os.Setenv("GODEBUG", strings.TrimPrefix(os.Getenv("GODEBUG")+",tracebacklabels=1", ","))
 	log.SetOutput(logRouter{log.Writer()})
@@ -103,14 +119,9 @@ func (r logRouter) Write(line []byte) (int, error) {
 
 // currentProcess returns the process that the calling goroutine belongs to, or nil if there is none.
 func currentProcess() *process {
-	buffer := make([]byte, 256)
-	header, _, _ := bytes.Cut(buffer[:runtime.Stack(buffer, false)], []byte("\n"))
-	_, after, found := strings.Cut(string(header), strconv.Quote(pprofLabel)+`: "`)
-	if !found {
-		return nil
-	}
-	id, _, _ := strings.Cut(after, `"`)
-	owner, _ := processesByLabel.Load(id)
+	stack := make([]byte, 256) // enough for the header, which has the labels
+	size := runtime.Stack(stack, false)
+	owner, _ := processesByLabel.Load(string(labelValue.Find(stack[:size])))
 	p, _ := owner.(*process)
 	return p
 }

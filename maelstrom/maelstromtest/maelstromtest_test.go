@@ -179,6 +179,20 @@ func TestNodeExitIsReportedWithLog(t *testing.T) {
 	}
 }
 
+// A later Go might not print the label that identifies a node's goroutines.
+func TestMissingLogIsExplained(t *testing.T) {
+	interceptLog() // so that it does not override the next line
+	t.Setenv("GODEBUG", "tracebacklabels=0")
+	_, err := Check(t, Echo, func(n *maelstrom.Node) {
+		n.Handle("echo", func(maelstrom.Message) error { return nil })
+	}, Nodes(1), TimeLimit(time.Second), Store(t.TempDir()))
+	for line := range strings.Lines(missingLogNotice) {
+		if want := strings.TrimSpace(line); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Check() = %v, want an error with %q", err, want)
+		}
+	}
+}
+
 func TestKilledOrPausedNodeNeedNotReply(t *testing.T) {
 	for seed := range uint64(5) {
 		Run(t, Echo, echo, Faults("kill", "pause"), FaultInterval(time.Second), Seed(seed))

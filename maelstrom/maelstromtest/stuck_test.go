@@ -16,6 +16,10 @@ func TestBlockedVirtualTimeIsReported(t *testing.T) {
 		c.stallTimeout = 200 * time.Millisecond
 	})
 	if err == nil || !strings.Contains(err.Error(), "virtual time did not advance for 200ms") {
-		t.Errorf("Check() of a node that blocks outside the bubble = %v, want an error about virtual time", err)
+		t.Fatalf("Check() of a node that blocks outside the bubble = %v, want an error about virtual time", err)
+	}
+	// The stack is selected by its header, whose format depends on the Go version.
+	if !strings.Contains(err.Error(), t.Name()+".func1") {
+		t.Errorf("Check() = %v, want the stack of the blocked node", err)
 	}
 }
