@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -98,6 +99,7 @@ func Unmarshal(data []byte, v any) error {
 	if err := walker.checkValue(target, nil, 0); err != nil {
 		return err
 	}
+	data = unescapeTimes(data, walker.escapedTimes)
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields() // with embedded structs, the walker can miss an unknown field
 	err := dec.Decode(v)
@@ -107,13 +109,33 @@ func Unmarshal(data []byte, v any) error {
 	if _, ok := errors.AsType[*json.InvalidUnmarshalError](err); ok {
 		panic("serve: Decode: " + err.Error()) // v is not a pointer
 	}
-	// Walk the text again to locate the error. The error from encoding/json omits array indexes,
-	// and has no location at all if it comes from an UnmarshalJSON or UnmarshalText method.
+	// Walk the text again to locate the error. The location in an error of encoding/json depends on
+	// the Go version, and is missing if it comes from an UnmarshalJSON or UnmarshalText method.
 	walker = jsonWalker{data: data, decodeValues: true}
 	if located := walker.checkValue(target, nil, 0); located != nil {
 		return located
 	}
-	return valueProblem("", err)
+	return valueProblem("", target, data, err)
+}
+
+// unescapeTimes returns data without escapes in the given strings, each of which is for a
+// time.Time. Go 1.26 rejects a time with an escape, such as the \u002B that some encoders write for
+// a plus sign, whereas Go 1.27 accepts it. All other values keep their offsets.
+func unescapeTimes(data []byte, times []byteRange) []byte {
+	if len(times) == 0 {
+		return data
+	}
+	data = bytes.Clone(data)
+	for _, r := range times {
+		raw := data[r.start:r.end]
+		text := unquote(raw, true)
+		if new(time.Time).UnmarshalText(text) != nil {
+			continue // it may need its escapes, and decoding fails anyway
+		}
+		copy(raw, bytes.Repeat([]byte(" "), len(raw)))
+		copy(raw, `"`+string(text)+`"`)
+	}
+	return data
 }
 
 // syntaxProblem returns the problem for data that is not valid JSON, with the offset of the error.
@@ -125,14 +147,31 @@ func syntaxProblem(data []byte) error {
 	return badRequest("json-syntax", "%v", err)
 }
 
-// valueProblem returns the problem for the value at path, which could not be decoded into its type.
-func valueProblem(path string, err error) *Error {
+// valueProblem returns the problem for the JSON value at path, which could not be decoded into the
+// type t. For the first three types, the error's type and text depend on the Go version.
+func valueProblem(path string, t reflect.Type, value []byte, err error) *Error {
+	t = dereference(t)
+	isString := value[0] == '"'
+	switch {
+	case t == timeType:
+		return badRequest("json-value", `%s: want an RFC 3339 string, such as "2026-01-31T09:30:00Z"`,
+			fieldName(path))
+	case isString && isBase64(t):
+		return badRequest("json-value", "%s: the string is not valid base64", fieldName(path))
+	case isString && t == numberType:
+		return badRequest("json-value", "%s: the string is not a valid number", fieldName(path))
+	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return badRequest("json-type", "%s: want %s, got %s",
 			fieldName(path), kindName(mismatch.Type), mismatch.Value)
 	}
 	// The error is from an UnmarshalJSON or UnmarshalText method.
 	return badRequest("json-value", "%s: %v", fieldName(path), err)
+}
+
+// isBase64 reports whether encoding/json decodes a string into t as base64.
+func isBase64(t reflect.Type) bool {
+	return inspectableType(t) != nil && t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }
 
 // indexInvalidUTF8 returns the offset of the first byte that is not valid UTF-8, or -1.
@@ -159,6 +198,15 @@ func fieldName(path string) string {
 
 // kindName describes the JSON values that decode into t, for an error message.
 func kindName(t reflect.Type) string {
+	t = dereference(t)
+	switch {
+	case reflect.PointerTo(t).Implements(textUnmarshaler):
+		return "a string"
+	case isBase64(t):
+		return "a base64 string"
+	case t == numberType:
+		return "a number"
+	}
 	switch t.Kind() {
 	case reflect.Bool:
 		return "true or false"

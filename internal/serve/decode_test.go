@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -132,6 +133,56 @@ func TestDecode(t *testing.T) {
 		}
 	}
 	mustPanic(t, "non-pointer", func() { Unmarshal([]byte("{}"), message{}) })
+}
+
+// The errors of encoding/json for these types depend on the Go version, but the problems must not.
+func TestDecodeSpecialTypes(t *testing.T) {
+	type body struct {
+		At     time.Time               `json:"at"`
+		Times  map[string][]*time.Time `json:"times"`
+		Addr   *netip.Addr             `json:"addr"`
+		Bytes  []byte                  `json:"bytes"`
+		Number json.Number             `json:"number"`
+		ID     uint64                  `json:"id,string"`
+		Text   string                  `json:"text"`
+	}
+	check := func(text, code, detail string) {
+		t.Helper()
+		err := Unmarshal([]byte(text), new(body))
+		if e, ok := errors.AsType[*Error](err); !ok || e.Code() != code || e.detail != detail {
+			t.Errorf("Unmarshal(%s) = %v, want %s with %s", text, err, code, detail)
+		}
+	}
+	const wantTime = `: want an RFC 3339 string, such as "2026-01-31T09:30:00Z"`
+	for _, value := range []string{`1800000000`, `{}`, `[]`, `true`, `""`, `"2026-01-31"`, `"\"\n"`} {
+		check(`{"at":`+value+`}`, "json-value", `"at"`+wantTime)
+		check(`{"times":{"a":[null, `+value+`]}}`, "json-value", `"times.a[1]"`+wantTime)
+	}
+	for _, value := range []string{`1`, `{}`, `true`, `""`, `"x"`, `"-1"`, `"1.5"`} {
+		check(`{"id": `+value+`}`, "json-value", `"id": want a string that contains an integer in range`)
+	}
+	check(`{"addr":1}`, "json-type", `"addr": want a string, got number`)
+	check(`{"addr":{}}`, "json-type", `"addr": want a string, got object`)
+	check(`{"bytes":1}`, "json-type", `"bytes": want a base64 string, got number`)
+	check(`{"bytes":"x"}`, "json-value", `"bytes": the string is not valid base64`)
+	check(`{"number":true}`, "json-type", `"number": want a number, got bool`)
+	check(`{"number":"x"}`, "json-value", `"number": the string is not a valid number`)
+	check(`{"id":"1","at":"2026-01-31T09:30:00\u005A","text":1}`,
+		"json-type", `"text": want a string, got number`)
+}
+
+func TestDecodeTimeWithEscapes(t *testing.T) {
+	const text = `["2026-01-31T18:30:00\u002B09:00","2026-01-31T09:30:00\u005A"]`
+	want := time.Date(2026, 1, 31, 9, 30, 0, 0, time.UTC)
+	data := []byte(text)
+	var got []time.Time
+	err := Unmarshal(data, &got)
+	if err != nil || !cmp.Equal(got, []time.Time{want, want}) {
+		t.Errorf("Unmarshal(%s) = %v, %v; want %v twice", text, got, err, want)
+	}
+	if string(data) != text {
+		t.Errorf("Unmarshal changed its input to %s", data)
+	}
 }
 
 func TestDecodeContentType(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -31,10 +32,14 @@ type jsonWalker struct {
 
 	listObjects int // the elements so far that count toward maxJSONListObjects
 
+	escapedTimes []byteRange // the strings so far that are for a time.Time and contain an escape
+
 	// decodeValues makes the walker also decode each value separately, to find the first one that
 	// does not match its type.
 	decodeValues bool
 }
+
+type byteRange struct{ start, end int }
 
 // skipToToken skips white space and at most one delimiter, and returns the next byte without
 // consuming it. A delimiter of 0 skips only white space.
@@ -63,9 +68,25 @@ func (j *jsonWalker) checkValue(t reflect.Type, path *jsonPath, depth int) error
 	// In this mode, the values nested in this one were already decoded without an error. An error
 	// here is therefore about this value itself.
 	if j.decodeValues && t != nil {
-		if err := json.Unmarshal(j.data[start:j.pos], reflect.New(t).Interface()); err != nil {
-			return valueProblem(path.String(), err)
+		value := j.data[start:j.pos]
+		if err := json.Unmarshal(value, reflect.New(t).Interface()); err != nil {
+			return valueProblem(path.String(), t, value, err)
 		}
+	}
+	return nil
+}
+
+// checkQuoted is like checkValue with decodeValues, for a field that has the option "string".
+func (j *jsonWalker) checkQuoted(t reflect.Type, path *jsonPath, depth int) error {
+	start := j.pos
+	if err := j.checkValue(nil, path, depth); err != nil {
+		return err
+	}
+	holder := reflect.StructOf([]reflect.StructField{{Name: "V", Type: t, Tag: `json:",string"`}})
+	object := slices.Concat([]byte(`{"V":`), j.data[start:j.pos], []byte("}"))
+	if json.Unmarshal(object, reflect.New(holder).Interface()) != nil {
+		return badRequest("json-value", "%s: want a string that contains %s",
+			fieldName(path.String()), kindName(t))
 	}
 	return nil
 }
@@ -78,7 +99,11 @@ func (j *jsonWalker) scanValue(firstByte byte, t *jsonType, path *jsonPath, dept
 	case '[':
 		return j.scanArray(t, path, depth)
 	case '"':
-		_, _, err := j.scanString()
+		start := j.pos
+		_, escaped, err := j.scanString()
+		if escaped && t.isTime {
+			j.escapedTimes = append(j.escapedTimes, byteRange{start, j.pos})
+		}
 		return err
 	}
 	for ; j.pos < len(j.data); j.pos++ { // a number, true, false or null
@@ -128,7 +153,8 @@ func (j *jsonWalker) scanObject(t *jsonType, path *jsonPath, depth int) error {
 			return err
 		}
 		key := unquote(raw, escaped)
-		if field := t.fields[string(key)]; field != nil {
+		field := t.fields[string(key)]
+		if field != nil {
 			child.key = field.name // equal to key, but needs no allocation
 			valueType = field.typ
 		} else {
@@ -142,7 +168,12 @@ func (j *jsonWalker) scanObject(t *jsonType, path *jsonPath, depth int) error {
 			return badRequest("json-duplicate", "%q appears more than once", child.String())
 		}
 		j.skipToToken(':')
-		if err := j.checkValue(valueType, &child, depth+1); err != nil {
+		if j.decodeValues && field != nil && field.isQuoted {
+			err = j.checkQuoted(valueType, &child, depth+1)
+		} else {
+			err = j.checkValue(valueType, &child, depth+1)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -252,18 +283,22 @@ type jsonType struct {
 	fields map[string]*jsonField // the fields of a struct by JSON key; nil allows any key
 	elem   reflect.Type          // the element type of a map, slice or array
 	isMap  bool
+	isTime bool
 
 	isObjectList bool // whether it is a list of structs or maps, or of pointers to them
 }
 
 type jsonField struct {
-	name string // the JSON key
-	typ  reflect.Type
+	name     string // the JSON key
+	typ      reflect.Type
+	isQuoted bool // whether the option "string" puts its value in a string
 }
 
 var (
 	jsonUnmarshaler = reflect.TypeFor[json.Unmarshaler]()
 	textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
+	timeType        = reflect.TypeFor[time.Time]()
+	numberType      = reflect.TypeFor[json.Number]()
 	anyJSON         = &jsonType{}
 
 	// jsonTypes caches a *jsonType for each reflect.Type. It needs no size limit, because a program
@@ -279,7 +314,7 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 	if cached, ok := jsonTypes.Load(t); ok {
 		return cached.(*jsonType)
 	}
-	result := &jsonType{}
+	result := &jsonType{isTime: dereference(t) == timeType}
 	if inner := inspectableType(t); inner != nil {
 		switch inner.Kind() {
 		case reflect.Struct:
@@ -320,7 +355,7 @@ func jsonFields(t reflect.Type) map[string]*jsonField {
 	fields := map[string]*jsonField{}
 	for _, f := range reflect.VisibleFields(t) {
 		tag := f.Tag.Get("json")
-		name, _, _ := strings.Cut(tag, ",")
+		name, options, _ := strings.Cut(tag, ",")
 		inner := inspectableType(f.Type)
 		// Skip an embedded struct itself, because VisibleFields lists its promoted fields
 		// separately.
@@ -329,7 +364,16 @@ func jsonFields(t reflect.Type) map[string]*jsonField {
 			continue
 		}
 		name = cmp.Or(name, f.Name)
-		fields[name] = &jsonField{name: name, typ: f.Type}
+		isQuoted := slices.Contains(strings.Split(options, ","), "string") && isScalar(inner)
+		fields[name] = &jsonField{name: name, typ: f.Type, isQuoted: isQuoted}
 	}
 	return fields
+}
+
+// isScalar reports whether t, which may be nil, is a boolean, a number or a string.
+func isScalar(t reflect.Type) bool {
+	if t == nil {
+		return false
+	}
+	return (reflect.Bool <= t.Kind() && t.Kind() <= reflect.Float64) || t.Kind() == reflect.String
 }
