@@ -51,6 +51,7 @@ func TestAPI(t *testing.T) {
 		{"minji", "c", "/transfers", pay(wallet, "shop", -1), 400, "request-invalid"},
 		{"minji", "c", "/transfers", pay(wallet, wallet, 30), 400, "legs-invalid"},
 		{"minji", "c", "/transfers", `{"hold":true}`, 400, "json-unknown-field"},
+		{"minji", "c", "/transfers", `{"hold":true,"amount":{"amount":"x"}}`, 400, "json-type"},
 		{"minji", "c", "/transfers", pay(wallet, "shop", 30), 201, "tr_5"},
 		{"minji", "c", "/transfers", pay(wallet, "shop", 31), 422, "idempotency-key-reused"},
 		{"minji", "d", "/transfers", pay("shop", wallet, 1), 403, "forbidden"},

@@ -74,6 +74,7 @@ func TestPlumbing(t *testing.T) {
 		c.Post("/json", `{}{}`).WantProblem(400, "json-syntax")
 		c.Post("/json", `{"other":1}`).WantProblem(400, "json-unknown-field")
 		c.Post("/json", `{"text":1}`).WantProblem(400, "json-type")
+		c.Post("/json", `{"other":1,"text":1}`).WantProblem(400, "json-type")
 	})
 
 	t.Run("identity", func(t *testing.T) {
