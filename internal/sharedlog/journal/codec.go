@@ -170,7 +170,7 @@ func decodeExactly(data []byte, k kind, target any) (unread unreadFields, err er
 	unchanged := false
 	err = catchPanic(func() error {
 		if err := json.Unmarshal(data, target); err != nil {
-			return err
+			return locateError(err, data, reflect.TypeOf(target), "")
 		}
 		// After an encoding error, the comparison simply fails.
 		if k == stateKind {
@@ -182,9 +182,6 @@ func decodeExactly(data []byte, k kind, target any) (unread unreadFields, err er
 		}
 		return nil
 	})
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return nil, mismatchError(mismatch, target)
-	}
 	// If the value encodes to the same bytes again, no field can have been dropped.
 	if err != nil || unchanged {
 		return nil, err
@@ -192,14 +189,6 @@ func decodeExactly(data []byte, k kind, target any) (unread unreadFields, err er
 	unread = unreadFields{}
 	err = unread.collect(json.NewDecoder(bytes.NewReader(data)), reflect.TypeOf(target), "")
 	return unread, err
-}
-
-func mismatchError(e *json.UnmarshalTypeError, target any) error {
-	path := mismatchPath(e, reflect.TypeOf(target))
-	if path == "" {
-		return fmt.Errorf("a JSON %s does not fit the type %s", e.Value, e.Type)
-	}
-	return fmt.Errorf("field %q is a JSON %s, which does not fit the type %s", path, e.Value, e.Type)
 }
 
 func unreadError(unread unreadFields, target any) error {

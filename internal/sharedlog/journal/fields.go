@@ -213,33 +213,6 @@ func (l *fieldList) add(t reflect.Type, path string, outer []reflect.Type) {
 	}
 }
 
-// mismatchPath returns the path of the field that failed to decode, in the notation of a Step, such
-// as "items.*.text". It cannot simply return e.Field, which has no "*" for slices and maps, and
-// includes the names of embedded structs.
-func mismatchPath(e *json.UnmarshalTypeError, t reflect.Type) (path string) {
-	names := strings.FieldsFunc(e.Field, func(r rune) bool { return r == '.' })
-	const maxDepth = 100 // a type may contain itself
-	for depth := 0; depth < maxDepth && (len(names) > 0 || t != e.Type); depth++ {
-		switch kind := t.Kind(); {
-		case kind == reflect.Pointer:
-			t = t.Elem()
-		case kind == reflect.Map || kind == reflect.Slice || kind == reflect.Array:
-			t = t.Elem()
-			path = joinPath(path, "*")
-		case kind == reflect.Struct && len(names) > 0:
-			fields := fieldsOf(t)
-			if i := slices.IndexFunc(fields, hasJSONName(names[0])); i >= 0 {
-				t = fields[i].Type
-				path = joinPath(path, names[0])
-			}
-			names = names[1:]
-		default:
-			return path
-		}
-	}
-	return path
-}
-
 func hasJSONName(name string) func(field) bool {
 	return func(f field) bool { return f.jsonName == name }
 }
