@@ -413,6 +413,7 @@ func TestServerTimeoutsStillApply(t *testing.T) {
 		{"idle in the method", shortIdleTimeout, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Minute) // net/http may wait before it closes a connection
 			srv := newTestServer()
 			c.config(&srv.server)
 			codes, _, _ := readResponses(t, srv.start(t, Listener).dial(t, c.stream))

@@ -26,6 +26,7 @@ func startHTTP2Server(t *testing.T) *testServer {
 const (
 	frameData      = 0
 	frameHeaders   = 1
+	frameReset     = 3
 	frameSettings  = 4
 	flagEndStream  = 1
 	flagEndHeaders = 4
@@ -57,7 +58,10 @@ func encodeHTTP2(method, target, host string, fields ...string) string {
 		encodeFrame(frameHeaders, flagEndStream|flagEndHeaders, streamID, block)
 }
 
-// readHTTP2Body returns the payload of the first DATA frame.
+// streamReset is the result of readHTTP2Body if the server resets the stream.
+const streamReset = "RST_STREAM"
+
+// readHTTP2Body returns the payload of the first DATA frame, or streamReset.
 func readHTTP2Body(t *testing.T, conn net.Conn) string {
 	t.Helper()
 	for {
@@ -70,8 +74,11 @@ func readHTTP2Body(t *testing.T, conn net.Conn) string {
 		if _, err := io.ReadFull(conn, payload); err != nil {
 			t.Fatalf("read a frame: %v", err)
 		}
-		if header[3] == frameData {
+		switch header[3] {
+		case frameData:
 			return string(payload)
+		case frameReset:
+			return streamReset
 		}
 	}
 }
@@ -94,11 +101,9 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 		{"bad-target", "GET", "/a#b", "a", nil},
 		{"bad-target", "GET", "/?한", "a", nil},
 		{"bad-target", "GET", "*", "a", nil},
-		{"host-mismatch", "GET", "http://b/", "a", nil},
 		{"bad-host", "GET", "/", "a/b", nil},
 		{"duplicate-host", "GET", "/", "a", []string{"host: b"}},
 		{"bad-content-length", "POST", "/", "a", []string{"content-length: +0"}},
-		{"duplicate-content-length", "POST", "/", "a", []string{"content-length: 0", "content-length: 0"}},
 		{"duplicate-authorization", "GET", "/", "a", []string{"authorization: a", "authorization: b"}},
 		{"duplicate-field", "PUT", "/", "a", []string{"if-match: a", "if-match: b"}},
 		{"bad-expect", "POST", "/", "a", []string{"expect: more"}},
@@ -114,6 +119,30 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 			http2 := readHTTP2Body(t, srv.dial(t, encodeHTTP2(c.method, c.target, c.host, c.fields...)))
 			if http1 != c.want+"\n" || http2 != c.want+"\n" {
 				t.Errorf("%q: HTTP/1.1 gets %q and HTTP/2 gets %q, want %q", lines, http1, http2, c.want)
+			}
+		})
+	}
+}
+
+// Since Go 1.27, net/http handles these requests before the checks can see the mistake.
+func TestHTTP2ChecksSharedWithNetHTTP(t *testing.T) {
+	const served = `{"Method":"POST","Target":"/","Host":"a","Body":""}` + "\n"
+	for _, c := range []struct {
+		target          string
+		fields          []string
+		code, byNetHTTP string
+	}{
+		{"http://b/", nil, "host-mismatch", streamReset},
+		{"/", []string{"content-length: 0", "content-length: 5"}, "duplicate-content-length", streamReset},
+		// Equal lengths are merged, which RFC 9110, section 8.6, allows.
+		{"/", []string{"content-length: 0", "content-length: 0"}, "duplicate-content-length", served},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Minute) // wait until the rejected connections stop lingering
+			request := encodeHTTP2("POST", c.target, "a", c.fields...)
+			got := readHTTP2Body(t, startHTTP2Server(t).dial(t, request))
+			if got != c.code+"\n" && got != c.byNetHTTP {
+				t.Errorf("POST %s with %q gets %q, want %q or %q", c.target, c.fields, got, c.code, c.byNetHTTP)
 			}
 		})
 	}
