@@ -34,6 +34,7 @@ func TestParseLine(t *testing.T) {
 		"hello":         "byte 1: invalid JSON",
 		`{'src': 'n1'}`: "JSON needs double quotes",
 		`{"src":"n1","dest":"n2","body":{}}{"src":"n1"}`: "two messages on one line",
+
 		"":                                                 "invalid JSON",
 		`{"src":"n1","dest":"n2","body":{}} {}`:            "invalid JSON",
 		`[1]`:                                              "must be a JSON object",
@@ -47,6 +48,7 @@ func TestParseLine(t *testing.T) {
 		`{"src":"n1","dest":"n2","body":{},"id":1.5}`:      `"id" must be an integer`,
 		`{"src":"n1","dest":"n2","body":{},"type":"echo"}`: `unexpected field "type"`,
 		`{"src":"n1","src":"n3","dest":"n2","body":{}}`:    `"src" appears twice`,
+
 		`{"src":"n1","dest":"n2","body":{"type":"echo"` + "\x01" + `}`: "invalid JSON",
 		" ": "an empty line",
 		"{": "a message must be on one line",

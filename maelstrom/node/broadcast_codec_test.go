@@ -104,6 +104,7 @@ func TestMalformedGossipIsRejected(t *testing.T) {
 		`{"sender":"1","entries":[[]]}`:        "entry 0: found 0 elements",
 		`{"sender":"1","entries":[[1,"",2]]}`:  "entry 0: 1 is not a string",
 		`{"sender":"1","entries":[["","",2]]}`: "entry 0: found 0 positions",
+
 		`{"sender":"1","entries":[["n0.1:1,n1.1:1","",2]]}`:     "entry 0: found 2 positions",
 		`{"sender":"1","entries":[["n0.1:1","n0",2]]}`:          "entry 0: gossip: vector at byte 0",
 		`{"sender":"1","entries":[["n0.1:1","n0.1:1",2]]}`:      "entry 0: n0.1 depends on itself",
