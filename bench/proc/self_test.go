@@ -1,6 +1,7 @@
 package proc
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,7 +18,8 @@ func TestRunInWorkerReturnsResultOrError(t *testing.T) {
 		t.Errorf("RunInWorker(21) = %d, %v; want 42", twice, err)
 	}
 	_, err := RunInWorker[int](t.Context(), "text")
-	if err == nil || !strings.Contains(err.Error(), "cannot unmarshal string") {
+	want := json.Unmarshal([]byte(`"text"`), new(int))
+	if err == nil || !strings.Contains(err.Error(), want.Error()) {
 		t.Errorf("RunInWorker with an invalid task: error %v, want the worker's error message", err)
 	}
 }

@@ -348,7 +348,7 @@ func TestKindFiles(t *testing.T) {
 	// Each case replaces the text c.old in the valid file with c.new. The error must be the file's
 	// name followed by c.want.
 	for _, c := range []struct{ old, new, want string }{
-		{`"scope": "admin",`, `"scope": "admin"`, `:4: invalid character '"' after object key:value pair`},
+		{`"scope": "admin",`, `"scope": "admin"`, ":4: " + syntaxError(`{"scope": "admin" "`)},
 		{`"scope"`, `"scoop"`, `:3: "scoop" is not a known field`},
 		{`"admin"`, `7`, `:3: "scope": want a string, got number`},
 		{`"admin"`, `""`, `:3: scope: must name the scope that operators need, such as admin`},
@@ -400,9 +400,12 @@ func TestKindFiles(t *testing.T) {
 	write(strings.Replace(valid, "Club", "Society", 1))
 	s.As("admin").Get("/kinds").WantText("Society")
 	write("{")
-	s.As("admin").Get("/kinds").WantText("Society", "club.json:1: unexpected end of JSON input")
+	s.As("admin").Get("/kinds").WantText("Society", "club.json:1: "+syntaxError("{"))
 	s.Get("/kinds").WantText(`"problems":[]`) // only operators see the errors in the files
 }
+
+// syntaxError returns the message of encoding/json for invalid JSON.
+func syntaxError(text string) string { return json.Unmarshal([]byte(text), new(any)).Error() }
 
 // TestDailyReportLimit checks that the limit applies to a sliding window of 24 hours.
 func TestDailyReportLimit(t *testing.T) {

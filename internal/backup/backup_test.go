@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"dongne/internal/serve"
@@ -108,7 +109,7 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	target := filepath.Join(outDir, "below", "data")
 	t.Setenv("DATA_DIR", target)
 	runCommand(t, dongne, nil, "restore", file, "-expect", strings.Repeat("0", 64)).wantFailure(t, hash)
-	runCommand(t, dongne, nil, "restore", keyFile).wantFailure(t, "no such file")
+	runCommand(t, dongne, nil, "restore", keyFile).wantFailure(t, syscall.ENOENT.Error())
 	if entries, _ := os.ReadDir(filepath.Dir(target)); len(entries) > 0 {
 		t.Errorf("a rejected restore left %v, want no files", entries)
 	}
@@ -129,7 +130,7 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	want := map[string]string{"today": "land", "deep/er/file": files["geo/deep/er/file"]}
 	wantTree(t, os.Getenv("DATA_DIR"), want)
 	t.Setenv("DATA_DIR", filepath.Join(outDir, "nowhere"))
-	runCommand(t, geo, nil, "backup", filepath.Join(outDir, "other")).wantFailure(t, "no such file")
+	runCommand(t, geo, nil, "backup", filepath.Join(outDir, "other")).wantFailure(t, syscall.ENOENT.Error())
 	runCommand(t, withoutStore("chat"), nil, "restore", file).wantFailure(t, "no data for chat")
 	// Only the backup, the key file and the restored files may remain.
 	if left := readTree(t, outDir); len(left) != 2+len(files) {

@@ -49,10 +49,11 @@ func TestRelay(t *testing.T) {
 		{"torn object", `{"a":` + "\n", wrapped + `"{\"a\":"}` + "\n"},
 		{"two objects", "{}{}\n", wrapped + `"{}{}"}` + "\n"},
 		{"no newline at the end", "bye", wrapped + `"bye"}` + "\n"},
-		{"bad UTF-8 in JSON", "{\"a\":\"\xff\"}\n", wrapped + `"{\"a\":\"\ufffd\"}"}` + "\n"},
+		{"bad UTF-8 in JSON", "{\"a\":\"\xff\"}\n", wrapped + `"{\"a\":\"` + "\ufffd" + `\"}"}` + "\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, _ := relayOutput(c.in)
+			got = strings.ReplaceAll(got, `\ufffd`, "\ufffd") // the encoder may use either form
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("relay of %q mismatch (-want +got):\n%s", c.in, diff)
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"flag"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,9 @@ func TestRunDispatchesAndReportsErrors(t *testing.T) {
 			return ExitIncomplete, err
 		},
 	}}
+	noFlags := flag.NewFlagSet("", flag.ContinueOnError)
+	noFlags.SetOutput(io.Discard)
+	unknownFlag := noFlags.Parse([]string{"-x"})
 	for _, run := range []struct {
 		args, url      string
 		handled        bool
@@ -62,7 +66,7 @@ func TestRunDispatchesAndReportsErrors(t *testing.T) {
 		},
 		{args: "where", url: "a.example", handled: true, code: ExitFailed, stderr: "logs: LOGS_URL="},
 		{args: "where -h", handled: true, code: ExitOK, stderr: "usage\nFlags for where:"},
-		{args: "where -x", handled: true, code: ExitFailed, stderr: "flag provided but not defined: -x"},
+		{args: "where -x", handled: true, code: ExitFailed, stderr: unknownFlag.Error()},
 		{args: "-h", handled: false, code: ExitOK},
 		{args: "", handled: false, code: ExitOK},
 	} {

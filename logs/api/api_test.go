@@ -212,7 +212,7 @@ func TestErrorsMapToProblems(t *testing.T) {
 	for err, want := range map[error]string{
 		fmt.Errorf("%w: why", store.ErrLimitExceeded): "400 too-much a limit is exceeded: why",
 		store.ErrInvalidCursor:                        "400 cursor-invalid invalid cursor",
-		context.DeadlineExceeded:                      "503 too-slow context deadline exceeded",
+		context.DeadlineExceeded:                      "503 too-slow " + context.DeadlineExceeded.Error(),
 		store.ErrTooManyQueries:                       "429 busy too many concurrent searches; retry later",
 		io.ErrClosedPipe:                              "500 internal ",
 	} {

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"io"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -211,7 +213,7 @@ func TestInvalidArguments(t *testing.T) {
 	m.write("a.log", firstEvent)
 	for args, want := range map[string]string{
 		"":                   "specify the files",
-		"a.log none.log":     "none.log: no such file",
+		"a.log none.log":     "none.log: " + syscall.ENOENT.Error(),
 		"a.log *.txt":        `no file matches "*.txt"`,
 		"-f [":               "syntax error in pattern",
 		"-f **/*.log":        "** is not supported",
@@ -239,7 +241,7 @@ func TestDamagedFileDoesNotStopOthers(t *testing.T) {
 	if code != terminal.ExitFailed {
 		t.Errorf("ingest with a damaged file: exit code %d, want terminal.ExitFailed", code)
 	}
-	wantOutput(t, output, "cannot read a.gz: unexpected EOF", "cannot read 1 file")
+	wantOutput(t, output, "cannot read a.gz: "+io.ErrUnexpectedEOF.Error(), "cannot read 1 file")
 	m.wantBodies(firstEvent, nextEvent)
 }
 

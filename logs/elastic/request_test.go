@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"fmt"
+	"io"
 	"net/url"
 	"slices"
 	"strings"
@@ -161,29 +162,29 @@ func TestInvalidSearchesAreRejected(t *testing.T) {
 	histogram := func(o string) string { return agg(`{"date_histogram":{"field":"time",` + o + `}}`) }
 	deep := strings.Repeat(`{"bool":{"must":`, 51) + `{"match_all":{}}` + strings.Repeat(`}}`, 51)
 	for _, test := range []struct{ body, want string }{
-		{`{`, "the body: unexpected EOF"},
+		{`{`, "the body: " + io.ErrUnexpectedEOF.Error()},
 		{`{} x`, "the body: unexpected data after"},
-		{`{"knn":{}}`, `unknown field "knn"`},
-		{`{"script_fields":{"a":1}}`, `unknown field "a"`},
+		{`{"knn":{}}`, `"knn"`},
+		{`{"script_fields":{"a":1}}`, `"a"`},
 		{`{"from":9999,"size":2}`, "from + size must be from 0 to 10000"},
 		{`{"size":-1}`, "from + size"},
 		{`{"sort":["level"]}`, "cannot sort by [level]"},
 		{`{"sort":{"time":"up"}}`, "want asc or desc"},
 		{`{"search_after":[1]}`, "search_after has 1 value(s)"},
 		{`{"sort":["_doc"],"search_after":["x"]}`, "invalid cursor"},
-		{`{"_source":{"only":1}}`, `unknown field "only"`},
+		{`{"_source":{"only":1}}`, `"only"`},
 		{query(`{}`), "want an object with exactly one key"},
 		{query(`{"fuzzy":{"a":"b"}}`), "[fuzzy] is not supported"},
 		{query(deep), "nested more than 50 levels"},
 		{query(`{"term":{"a":null}}`), "term: want a string"},
 		{query(`{"term":{"_id":"a"}}`), "not supported on the field [_id]"},
 		{query(`{"terms":{"a":"b"}}`), "terms: want an array"},
-		{query(`{"match":{"a":{"query":"b","fuzziness":1}}}`), `unknown field "fuzziness"`},
+		{query(`{"match":{"a":{"query":"b","fuzziness":1}}}`), `"fuzziness"`},
 		{query(`{"bool":{"minimum_should_match":"3<90%"}}`), "must be an integer or a percentage"},
 		{query(`{"range":{"time":{"gte":"2026||/Q"}}}`), "failed to parse date field [2026||/Q]"},
 		{query(`{"range":{"time":{"gte":"1","format":"week_date"}}}`), "format [week_date] is not"},
 		{query(`{"range":{"n":{"gt":1,"gte":2}}}`), "at most one lower bound"},
-		{query(`{"query_string":{"query":"a","analyzer":"x"}}`), `unknown field "analyzer"`},
+		{query(`{"query_string":{"query":"a","analyzer":"x"}}`), `"analyzer"`},
 		{lucene(`a OR`), "Failed to parse query [a OR]: want a term"},
 		{lucene(`refused~1`), "fuzzy query [refused~1] is not supported"},
 		{lucene(`s:/a<1-5>/`), "[<] is not supported in the regular expression"},

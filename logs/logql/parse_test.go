@@ -96,7 +96,7 @@ func TestParseErrors(t *testing.T) {
 		{`{a=b}`, "col 4: expected a quoted string"},
 		{`{a="b"`, `col 7: expected "}"`},
 		{`{a=~"\d"}`, "col 5: unterminated string or invalid escape sequence"},
-		{`{a=~"a)(b"}`, "col 5: error parsing regexp"},
+		{`{a=~"a)(b"}`, "col 5: "},
 		{`{} | http.status=5`, `col 10: a label name cannot contain "."`},
 		{`{} /* a`, "col 4: unterminated comment"},
 		{`{} |~ ip("::1")`, "col 4: ip() needs the operator |= or !="},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp/syntax"
 	"strings"
 	"testing"
 
@@ -112,7 +113,7 @@ func TestParseErrors(t *testing.T) {
 		{`a (b OR ) c`, 9, "unexpected end of the query"},
 		{`a ""`, 3, "empty search term"},
 		{`é "a b"~101`, 9, "at most 100"},
-		{`a:~"b(" c`, 4, "missing closing )"},
+		{`a:~"b(" c`, 4, syntax.ErrMissingParen.String()},
 		{`a:~"` + strings.Repeat("b", 1001) + `"`, 4, "at most 1000 bytes, but it has 1001"},
 		{"한국 \xff", 4, "not valid UTF-8"},
 

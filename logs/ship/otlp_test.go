@@ -158,8 +158,11 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 		WantText(`{"partialSuccess":{"rejectedLogRecords":"1","errorMessage":"record 1: byte 297: nested deeper`)
 	body = strings.Replace(exportJSON,
 		`"severityNumber":9`, `"severityNumber":"SEVERITY_NUMBER_INFO"`, 1)
-	c.Post("/v1/logs", body).Want(200).
-		WantText(`{"partialSuccess":{"rejectedLogRecords":"0","errorMessage":"ResourceLogs`)
+	reply := c.Post("/v1/logs", body).Want(200).WantText(`"rejectedLogRecords":"0"`)
+	// The spelling of the field depends on the Go version.
+	if !strings.Contains(strings.ToLower(reply.Body), ".severitynumber: unexpected json string") {
+		t.Errorf("%v, want a warning about severityNumber", reply)
+	}
 	if lines := m.takeLines(); len(lines) != 3 {
 		t.Errorf("stored %q, want 3 lines", lines)
 	}

@@ -97,6 +97,17 @@ var nilEqualsNull = cmp.Transformer("null", func(v json.RawMessage) string {
 	return strings.TrimPrefix(string(v), "null")
 })
 
+// decodedValues makes cmp compare Values after decoding them, because the encoder may change their
+// escapes. Numbers keep their spelling, and a nil Value equals the JSON null.
+var decodedValues = cmp.Transformer("decode", func(v json.RawMessage) (decoded any) {
+	decoder := json.NewDecoder(bytes.NewReader(v))
+	decoder.UseNumber()
+	if err := decoder.Decode(&decoded); err != nil && v != nil {
+		return "invalid JSON: " + string(v)
+	}
+	return decoded
+})
+
 // A random history survives WriteJSON and ReadJSON, and then encodes to the same JSON and EDN as
 // before.
 func TestRandomHistoriesRoundTrip(t *testing.T) {
@@ -115,7 +126,7 @@ func TestRandomHistoriesRoundTrip(t *testing.T) {
 		}
 		asJSON, asEDN := write(want)
 		got, err := ReadJSON(strings.NewReader(asJSON))
-		if diff := cmp.Diff(want, got, nilEqualsNull); err != nil || diff != "" {
+		if diff := cmp.Diff(want, got, decodedValues); err != nil || diff != "" {
 			t.Fatalf("seed %d: ReadJSON of WriteJSON: %v, mismatch (-want +got):\n%s", seed, err, diff)
 		}
 		againJSON, againEDN := write(got)

@@ -120,7 +120,7 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 		{listingWith(`"price":1`), ""},
 		{"", ""},
 		{`{"delete":"gone"}`, ""},
-		{`not JSON`, "invalid character 'o' in literal null (expecting 'u'), at byte 1"},
+		{`not JSON`, json.Unmarshal([]byte(`not JSON`), new(any)).Error() + ", at byte 1"},
 		{`{"title":"t","region":"1"}`, "id: must not be missing or empty"},
 		{`{"id":"x","title":"t"}`, errRegion.Error() + "; use the option region=ID to give a default"},
 		{`{"id":"x","title":" \u3000\u3164\u200b","region":"1"}`, "title: must contain a visible character"},
@@ -296,22 +296,25 @@ func TestInvalidSearchParametersAreNamed(t *testing.T) {
 		"regoin=1":                "regoin: there is no such parameter; want cursor, filter, match",
 		"q=a&q=b":                 "q: may appear only once, but appears 2 times",
 		"q=%zz":                   "cannot parse the query string",
-		"limit=101":               `limit: \"101\" is not a number from 1 to 100`,
-		"sort=best":               `sort: must be relevance, newest, cheapest, dearest or nearest, got \"best\"`,
-		"match=all":               `match: must be parts or words, got \"all\"`,
-		"count=maybe":             `count: must be true or false, got \"maybe\"`,
+		"limit=101":               `limit: "101" is not a number from 1 to 100`,
+		"sort=best":               `sort: must be relevance, newest, cheapest, dearest or nearest, got "best"`,
+		"match=all":               `match: must be parts or words, got "all"`,
+		"count=maybe":             `count: must be true or false, got "maybe"`,
 		"lon=1&lat=2":             "lon, lat and km: set all three or none",
-		"lon=x&lat=2&km=1":        `lon: \"x\" is not a number`,
+		"lon=x&lat=2&km=1":        `lon: "x" is not a number`,
 		"lon=1&lat=91&km=1":       "lat: 91 is not between -90 and 90",
 		"lon=1&lat=1&km=0":        "km: must be greater than 0 and at most 20100, got 0",
 		"sort=nearest":            "sort: nearest requires lon, lat and km",
 		"all=1&region=1":          "all: cannot be combined with region",
 		"facet=a,b,c,d,e,f,g,h,i": "facet: 9 facets exceed the limit of 8",
-		"facet=category,colour":   `facet: must be category, region or fields.\u003cname\u003e, got \"colour\"`,
-		"facet=price":             `facet: must be category, region or fields.\u003cname\u003e, got \"price\"`,
-		"facet=fields.":           `facet: must be category, region or fields.\u003cname\u003e, got \"fields.\"`,
+		"facet=category,colour":   `facet: must be category, region or fields.<name>, got "colour"`,
+		"facet=price":             `facet: must be category, region or fields.<name>, got "price"`,
+		"facet=fields.":           `facet: must be category, region or fields.<name>, got "fields."`,
 	} {
-		c.Get(url + "?" + parameters).Want(400).WantText(`"detail":"` + want)
+		problem := servetest.Decode[struct{ Detail string }](c.Get(url + "?" + parameters).Want(400))
+		if !strings.HasPrefix(problem.Detail, want) {
+			t.Errorf("%s: the detail is %q, want it to start with %q", parameters, problem.Detail, want)
+		}
 	}
 	c.Post(url+"?q=a", `{}`).Want(400).WantText("does not accept URL parameters")
 	c.Post(url, `{"limit":101}`).Want(400).WantText("limit: 101 is not between 1 and 100")

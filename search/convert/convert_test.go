@@ -3,6 +3,7 @@ package convert_test
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -15,6 +16,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 	"dongne/search/convert"
 )
+
+// syntaxError matches the detail for invalid JSON, whose wording depends on the Go version.
+var syntaxError = regexp.MustCompile(`^.+(, at byte \d+)$`)
 
 // newOptions returns options in Seoul's time zone. Each setting is NAME=VALUE.
 func newOptions(t *testing.T, settings ...string) *convert.Options {
@@ -49,7 +53,7 @@ func readAll(text string, o *convert.Options) ([]string, error) {
 		}
 		description := fmt.Sprintf("%d %.300s", line.Number, line.JSON)
 		if line.Err != nil {
-			description += " ! " + serve.Detail(line.Err)
+			description += " ! " + syntaxError.ReplaceAllString(serve.Detail(line.Err), "syntax$1")
 		}
 		if line.Skipped {
 			description += "skipped"
@@ -91,9 +95,9 @@ func TestOpen(t *testing.T) {
 			[]string{`3 {"id": "7", "title": "],[ \""}`, `4 {"id":"8"}`}},
 		"an empty array": {"[ ]", "", nil},
 		"invalid elements": {"[{\"a\":1 2},,{\"a\":\"\n\"},\n{}},{\"b\":\"" + long + "\"},3,]", "", []string{
-			`1 {"a":1 2} ! invalid character '2' after object key:value pair, at byte 7`,
+			`1 {"a":1 2} ! syntax, at byte 7`,
 			"1  ! the array has an extra comma",
-			"1 {\"a\":\"\t\"} ! invalid character '\\t' in string literal, at byte 6", "3 {}}",
+			"1 {\"a\":\"\t\"} ! syntax, at byte 6", "3 {}}",
 			"3 " + tooLong, "3 3", "3  ! the array has an extra comma"}},
 		"duplicate columns": {"[재고]\nid,title,region,메모,메모,메모 2,메모\n7,a,r,b,c,d,e\n", "", []string{
 			`3 {"fields":{"메모":"b","메모 2":"c","메모 2 2":"d","메모 3":"e"},"id":"7","region":"r","title":"a"}`}},
@@ -119,8 +123,7 @@ func TestOpen(t *testing.T) {
 			"columns=title=b", []string{`1 {"id":"7", "title":" a "}`, `2 {"delete":"7","b":1}`}},
 		"colons in values": {`{"id":"a\":","title":["b",{"c":1}]}`, "",
 			[]string{`1 {"id":"a\":","title":["b",{"c":1}]}`}},
-		"no key": {`{:}`, "", []string{"1 {:} ! invalid character ':' " +
-			"looking for beginning of object key string, at byte 1"}},
+		"no key": {`{:}`, "", []string{"1 {:} ! syntax, at byte 1"}},
 		"a mapped API key": {`{"id":"7","title":"a","region":"r","body":"b"}`, "columns=ignore=body",
 			[]string{`1 {"id":"7","region":"r","title":"a"}`}},
 		"no ID": {"title,region\n1,2\n", "",

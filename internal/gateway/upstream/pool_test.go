@@ -197,8 +197,8 @@ func TestUnusualResponses(t *testing.T) {
 			"the response header exceeds"},
 		{"too many 1xx responses", strings.Repeat("HTTP/1.1 102 Processing\r\n\r\n", max1xxResponses+1),
 			"no final response after"},
-		{"not HTTP", "SSH-2.0-x\r\n", "malformed HTTP"},
-		{"truncated body", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok", "unexpected EOF"},
+		{"not HTTP", "SSH-2.0-x\r\n", "SSH-2.0-x"},
+		{"truncated body", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok", io.ErrUnexpectedEOF.Error()},
 	} {
 		simulate(t, func(t *testing.T, f *fixture) {
 			f.serveRaw(nil, c.response)

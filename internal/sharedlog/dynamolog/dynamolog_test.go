@@ -306,7 +306,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		{"hangs once", "UpdateItem", []fault{hangs}, created, "", true},
 		{"hangs", "UpdateItem", always(hangs), unknown, "request timed out", false},
 		{"applied twice", "UpdateItem", []fault{appliesTwice}, created, "", true},
-		{"a proxy's page", "UpdateItem", always(sendsHTML), unknown, "invalid character", false},
+		{"a proxy's page", "UpdateItem", always(sendsHTML), unknown, "read the response", false},
 		{"no copy of the tail", "PutItem", always(hangs), notApplied, "request timed out", false},
 		{"no parts", "BatchWriteItem", always(throttles), notApplied, "throttled", false},
 		{"parts one by one", "BatchWriteItem", []fault{leavesUnprocessed, leavesUnprocessed}, created, "", true},

@@ -268,7 +268,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		{name: "losesReply", faults: []fault{losesReply},
 			want: unknown, cause: "EOF", written: true},
 		{name: "truncatesReply", faults: []fault{truncatesReply},
-			want: unknown, cause: "unexpected end of JSON input", written: true},
+			want: unknown, cause: "read the response", written: true},
 		{name: "hangs", faults: []fault{hangs},
 			want: unknown, cause: "canceled"},
 		{name: "hangsThenApplies", faults: []fault{hangsThenApplies},
@@ -280,7 +280,7 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		{name: "sendsNothing", faults: []fault{sendsNothing},
 			want: unknown, cause: "failed without its reads", written: true},
 		{name: "sendsHTML", faults: []fault{sendsHTML},
-			want: unknown, cause: "invalid character"},
+			want: unknown, cause: "read the response"},
 
 		// If etcd reports that it is full, Create sends two more requests to find the outcome: a
 		// delete that serves as a barrier, and a read of the slot.

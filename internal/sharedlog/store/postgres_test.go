@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"dongne/internal/serve"
@@ -20,7 +21,7 @@ func TestPostgresURL(t *testing.T) {
 		want      string // a part of the error, or "" for success
 	}{
 		{"postgres://me:hush@db/shop?prefix=acme&sslmode=verify-ca", ca, ""},
-		{"postgresql://me:hush@db/shop", ca + "x", "a b+c@d.pemx: no such file"},
+		{"postgresql://me:hush@db/shop", ca + "x", "a b+c@d.pemx: " + syscall.ENOENT.Error()},
 		{"postgres://me:hush@db/shop?sslrootcert=x", ca, "STORE_CA and the parameter sslrootcert are both set"},
 		{"postgres://me:hush@db/shop?prefix=%zz", "", `invalid prefix "%zz"`},
 		{"postgres://me:hush@db/shop?prefix=caf%C3%A9", "", "ASCII characters"},

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -133,7 +134,7 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 		wantReason string
 	}{
 		{metadataPath, http.NotFound, "status 404"},
-		{metadataPath, respond(200, "<html>"), "invalid character"},
+		{metadataPath, respond(200, "<html>"), json.Unmarshal([]byte("<"), new(any)).Error()},
 		{metadataPath, respond(200, `{}`), "issuer is empty"},
 		{metadataPath, redirect, "status 302"},
 		{keysPath, respond(500, "no"), "status 500"},
