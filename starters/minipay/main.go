@@ -801,13 +801,14 @@ func readJSON(r *http.Request, value any) error {
 	case !json.Valid(body):
 		return problemf(400, "json-syntax", "the body is not valid JSON")
 	}
+	err = decodeStrictly(bytes.NewReader(body), value)
+	if err == nil {
+		return nil
+	}
 	if err := json.Unmarshal(body, value); err != nil {
 		return problemf(400, "json-type", "%v", err)
 	}
-	if err := decodeStrictly(bytes.NewReader(body), value); err != nil {
-		return problemf(400, "json-unknown-field", "%v", err)
-	}
-	return nil
+	return problemf(400, "json-unknown-field", "%v", err)
 }
 
 func writeJSON(w http.ResponseWriter, status int, value any) error {
