@@ -3,9 +3,9 @@
 // verb %q and the classes of package regexp. Use this package instead wherever a result is stored
 // and later compared with a new one, as in a word index, a hash or a cursor.
 //
-// Releases up to 0.6.0 used the tables of the Go version that built them, which are those of
-// Unicode 15 in Go 1.26 and of Unicode 17 in Go 1.27. The functions with New or 17 in their names
-// recognize the data of such a build with Go 1.27.
+// Releases up to 0.6.0 used the tables of the Go version that built them: Unicode 15 with Go 1.26,
+// and Unicode 17 with Go 1.27. The functions with New or 17 in their names recognize the data of
+// such a build with Go 1.27.
 package unicode15
 
 import (
