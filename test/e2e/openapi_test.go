@@ -410,6 +410,18 @@ func init() { // The decoders are global in kin-openapi, so register them before
 	for _, kind := range plainTextTypes {
 		openapi3filter.RegisterBodyDecoder(kind, openapi3filter.PlainBodyDecoder)
 	}
+	openapi3filter.RegisterBodyDecoder("application/json", decodeJSONBody)
+}
+
+// decodeJSONBody accepts duplicate names, because logs returns each line as it was sent. With Go
+// 1.27, kin-openapi's own decoder rejects them.
+func decodeJSONBody(
+	body io.Reader, _ http.Header, _ *openapi3.SchemaRef, _ openapi3filter.EncodingFn,
+) (value any, err error) {
+	decoder := json.NewDecoder(body)
+	decoder.UseNumber()
+	err = decoder.Decode(&value)
+	return value, err
 }
 
 func (c *apiSpec) checkRouted(
