@@ -16,17 +16,18 @@ import (
 // Each manifest in testdata was written by the version that introduced its format, and must still
 // be readable.
 func TestStoredManifests(t *testing.T) {
+	const id = "00000002-0000000000000003"
 	for file, want := range map[string]*Manifest{
 		"manifest-1.json.gz": {Format: "dongne-logs-1", Version: 3, Swap: "5",
 			Published: map[string]uint64{"w": 9}, Mark: Mark{Version: 1, At: 2},
 			Splits: []Split{
-				{ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5, Blocks: 1},
+				{ID: id, Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5, Blocks: 1},
 			}},
 		"manifest-2.json.gz": {Format: "dongne-logs-2", Version: 3, Swap: "5",
 			Published: map[string]uint64{"w": 9}, Mark: Mark{Version: 1, At: 2},
 			Splits: []Split{
 				{
-					ID: newID(2, 3), Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5,
+					ID: id, Bytes: 100, Footer: 20, Rows: 3, RawBytes: 300, Min: 4, Max: 5,
 					Blocks: 1, Deletions: 7,
 				},
 			},

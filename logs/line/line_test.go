@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/testsize"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/unicode15"
 )
 
 // describeScalars returns a string of the form "path=text:kind" for each scalar of a line.
@@ -217,7 +217,7 @@ func TestHashFoldsCase(t *testing.T) {
 func FuzzHash(f *testing.F) {
 	f.Add("Kelvin K")
 	f.Fuzz(func(t *testing.T, text string) {
-		lower := strings.Map(unicode.ToLower, text)
+		lower := unicode15.Lower(text)
 		if Hash([]byte(text)) != Hash([]byte(lower)) && utf8.ValidString(text) {
 			t.Errorf("Hash(%q) differs from the hash in lower case, want them equal", text)
 		}

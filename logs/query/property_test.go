@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"dongne/internal/unicode15"
 	"dongne/logs/line"
 )
 
@@ -44,8 +45,8 @@ func drawNumber(t *rapid.T) string {
 // naiveWords returns the words of a text in lower case. The given wildcard characters count as
 // parts of words.
 func naiveWords(text, wildcards string) []string {
-	return strings.FieldsFunc(strings.Map(unicode.ToLower, text), func(r rune) bool {
-		return !unicode.In(r, unicode.L, unicode.N, unicode.M) && r != '_' && !strings.ContainsRune(wildcards, r)
+	return strings.FieldsFunc(unicode15.Lower(text), func(r rune) bool {
+		return !unicode15.IsWordRune(r) && r != '_' && !strings.ContainsRune(wildcards, r)
 	})
 }
 
@@ -87,9 +88,9 @@ func naivePhrase(pattern, text []string, slop int, withWildcards bool) bool {
 // naiveTokens returns the words of a text in lower case, and each character between them as a
 // separate token.
 func naiveTokens(text, wildcards string) (pieces []string) {
-	for text = strings.TrimSpace(strings.Map(unicode.ToLower, text)); text != ""; {
+	for text = strings.TrimSpace(unicode15.Lower(text)); text != ""; {
 		piece := text[:len(text)-len(strings.TrimLeftFunc(text, func(r rune) bool {
-			return unicode.In(r, unicode.L, unicode.N, unicode.M) || r == '_' || strings.ContainsRune(wildcards, r)
+			return unicode15.IsWordRune(r) || r == '_' || strings.ContainsRune(wildcards, r)
 		}))]
 		if piece == "" {
 			_, n := utf8.DecodeRuneInString(text)
@@ -108,8 +109,8 @@ func naiveFinds(pattern string, slop int, withWildcards bool, c Cell) bool {
 	case line.Empty:
 		return false
 	case line.Number:
-		return naiveMatchWord([]rune(strings.Map(unicode.ToLower, pattern)),
-			[]rune(strings.ToLower(string(c.Plain))), withWildcards)
+		return naiveMatchWord([]rune(unicode15.Lower(pattern)),
+			[]rune(unicode15.Lower(string(c.Plain))), withWildcards)
 	}
 	if withWildcards && naiveFinds(pattern, slop, false, c) { // * and ? also match themselves
 		return true
@@ -326,11 +327,11 @@ func FuzzParse(f *testing.F) {
 // The word search relies on these properties of Unicode's case mapping.
 func TestUnicodeCaseAssumptions(t *testing.T) {
 	for r := rune(0); r <= unicode.MaxRune; r++ {
-		lower := unicode.ToLower(r)
+		lower := unicode15.ToLower(r)
 		if lower != r && (r >= 0x80 || lower >= 0x80) && !hasOtherEncodings(lower) {
 			t.Errorf("the lower case of %c is %c, but hasOtherEncodings is false for it", r, lower)
 		}
-		if unicode.ToLower(lower) != lower || line.IsWordRune(r) != line.IsWordRune(lower) {
+		if unicode15.ToLower(lower) != lower || line.IsWordRune(r) != line.IsWordRune(lower) {
 			t.Errorf("%c: want ToLower to be idempotent and to preserve IsWordRune", r)
 		}
 	}
