@@ -75,7 +75,7 @@ func (a *Alert) validate(name string, allowPrivate, isNew bool) error {
 	}
 	q, err := query.Follow(a.Q, noKnownFields)
 	if err == nil && isNew {
-		err = q.Root.CheckRanges()
+		err = q.Root.CheckStorable()
 	}
 	if err != nil {
 		return invalid("q", "%v", err)

@@ -68,7 +68,7 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := q.Root.CheckRanges(); err != nil {
+	if err := q.Root.CheckStorable(); err != nil {
 		return err
 	}
 	now := h.now()
