@@ -88,9 +88,10 @@ func Open(ctx context.Context, config Config) (*Engine, error) {
 	}
 	rewritten, err := e.reindex(ctx)
 	if err != nil { // the next start tries again
-		e.logger.Warn("cannot repair listings with characters that are newer than Unicode 15", "error", err)
+		e.logger.Warn("cannot repair listings that have letters newer than Unicode 15", "error", err)
 	}
 	if rewritten > 0 {
+		e.logger.Info("repaired listings that have letters newer than Unicode 15", "listings", rewritten)
 		if err := e.loadFirstSnapshot(ctx); err != nil {
 			return nil, err
 		}

@@ -135,7 +135,7 @@ func (x *Index) openSegment(entry manifestEntry, m *manifest) (*part, error) {
 	}
 	p, err := x.readSegment(f, entry, m.Position)
 	if err == nil && !m.FixedWords {
-		p, err = reindex(p)
+		p, err = x.reindex(p)
 	}
 	if err != nil {
 		f.Close()

@@ -10,7 +10,7 @@ import (
 // reindex returns a part with the same versions and tombstones as p, and with the words that package
 // text finds today. Up to release 0.6.0, the words depended on the Go version if a listing had a
 // character that is newer than Unicode 15. Without such a listing, the result is p itself.
-func reindex(p *part) (*part, error) {
+func (x *Index) reindex(p *part) (*part, error) {
 	versions, err := p.Versions()
 	if err != nil {
 		return nil, err
@@ -29,5 +29,6 @@ func reindex(p *part) (*part, error) {
 		rebuilt.tombstones.MarkDeleted(n, deletedAt)
 	}
 	rebuilt.Prepare()
+	x.logger.Info("rebuilt a segment that has letters newer than Unicode 15", "dir", x.dir)
 	return rebuilt, nil
 }
