@@ -5,7 +5,8 @@ package realm
 import (
 	"regexp"
 	"strings"
-	"unicode"
+
+	"dongne/internal/unicode15"
 )
 
 // GeneratedIDPrefix is the prefix of a generated user ID. A user gets such an ID if their login
@@ -53,11 +54,9 @@ func (u *User) PublicName() string {
 	return strings.TrimSpace(u.Name)
 }
 
-// isVisible reports whether a character is visible when it stands alone. Two cases look empty and
-// need special handling: the Hangul filler characters, which Unicode classifies as letters, and the
-// blank Braille pattern, which it classifies as a symbol.
+// isVisible reports whether a character is visible when it stands alone. The blank Braille pattern
+// looks empty, although Unicode classifies it as a symbol.
 func isVisible(r rune) bool {
 	const blankBraille = '\u2800'
-	isBlank := r == blankBraille || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
-	return !isBlank && unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S)
+	return r != blankBraille && unicode15.IsVisible(r)
 }

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"dongne/internal/serve"
+	"dongne/internal/unicode15"
 )
 
 const (
@@ -61,7 +62,7 @@ func (o *Offer) validate() error {
 		return invalidOffer("title: must have 1 to %d characters, got %d", maxTitleRunes, titleRunes)
 	case strings.ContainsFunc(o.Title, unicode.IsControl):
 		return invalidOffer("title: must not contain control characters")
-	case !strings.ContainsFunc(o.Title, isVisible):
+	case !strings.ContainsFunc(o.Title, unicode15.IsVisible): // search requires that too
 		return invalidOffer("title: must contain a visible character, got %+.60q", o.Title)
 	case textRunes > maxTextRunes:
 		return invalidOffer("text: must have at most %d characters, got %d", maxTextRunes, textRunes)
@@ -95,13 +96,6 @@ func validatePrice(price int64) error {
 
 func invalidOffer(format string, args ...any) error {
 	return serve.Problem(http.StatusBadRequest, "offer-invalid", format, args...)
-}
-
-// isVisible reports whether a character is displayed. Some letters are not, such as the Hangul
-// filler U+3164. The search service rejects a title without a visible character.
-func isVisible(r rune) bool {
-	return unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S) &&
-		!unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
 func isForbiddenInText(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }

@@ -29,6 +29,14 @@ func IsWordRune(r rune) bool { return classOf(r)&(letter|mark|number) != 0 }
 // IsPrint reports whether r is a letter, a mark, a number, punctuation, a symbol or the ASCII space.
 func IsPrint(r rune) bool { return classOf(r)&printable != 0 }
 
+// IsVisible reports whether r is a letter, a number, punctuation or a symbol, and is not blank like
+// the Hangul filler U+3164. It is also true for all characters that Unicode 17 has added, because a
+// build with Go 1.27 has accepted titles that consist of them.
+func IsVisible(r rune) bool {
+	isBlank := r == ' ' || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
+	return !isBlank && classOf(r)&(letter|number|symbol|newWordRune|newSymbol) != 0
+}
+
 // IsNewWordRune reports whether r is a letter, a mark or a number in Unicode 17, but not in Unicode
 // 15. A text without such a character has the same words in both versions, also in lowercase.
 func IsNewWordRune(r rune) bool { return classOf(r) == newWordRune }

@@ -110,6 +110,19 @@ func TestStrings(t *testing.T) {
 	}
 }
 
+func TestIsVisible(t *testing.T) {
+	for text, want := range map[string]bool{
+		"a가1.€🚲\U0001FAE9\U0002EBF0\ua7cb":        true,
+		" \n\u00a0\u0301\u200b\u3164\ue000\uffff": false,
+	} {
+		for _, r := range text {
+			if got := IsVisible(r); got != want {
+				t.Errorf("IsVisible(%U) = %t, want %t", r, got, want)
+			}
+		}
+	}
+}
+
 func TestNewWordRuneClass(t *testing.T) {
 	var all strings.Builder
 	for r := range rune(tableEnd + 1) {

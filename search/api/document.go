@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"dongne/internal/serve"
+	"dongne/internal/unicode15"
 	"dongne/search/convert"
 	"dongne/search/node"
 	"dongne/search/segment"
@@ -89,7 +90,7 @@ func (d *Document) validate() error {
 		return err
 	}
 	switch {
-	case !strings.ContainsFunc(d.Title, isVisible):
+	case !strings.ContainsFunc(d.Title, unicode15.IsVisible):
 		return errors.New("title: must contain a visible character")
 	case d.ID == "." || d.ID == "..":
 		return fmt.Errorf("id: %q is not allowed, because it has a special meaning in a URL path", d.ID)
@@ -162,13 +163,6 @@ func checkText(name, text string, minBytes, maxBytes int) error {
 		}
 	}
 	return nil
-}
-
-// isVisible reports whether a character leaves a mark when it is displayed. Some characters that
-// count as letters leave none, such as the Hangul filler U+3164.
-func isVisible(r rune) bool {
-	return unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S) &&
-		!unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
 func checkCoordinates(lon, lat float64) error {

@@ -34,3 +34,8 @@ func TestIndexFromGo127(t *testing.T) {
 		client.Get("/suggest?q=" + url.QueryEscape(word)).WantText(`"` + word + `","count":1}`)
 	}
 }
+
+// The fingerprint of a bulk request covers only its valid lines, so a retry depends on this too.
+func TestTitleOfNewCharactersIsValidInEveryBuild(t *testing.T) {
+	startBuiltIn(t).load(titled("emoji", "\U0001FAE9"), titled("ideograph", "\U0002EBF0"))
+}
