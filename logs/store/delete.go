@@ -241,15 +241,10 @@ var errNothingToDelete = errors.New("nothing to delete")
 // list of splits may have changed.
 func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.Filter) (bool, error) {
 	if s.options.Remote {
-		m, err := s.catalog.Refresh(ctx)
-		if err != nil {
+		if _, err := s.catalog.Refresh(ctx); err != nil {
 			return false, err
 		}
 		s.installManifest()
-		// If the split is no longer listed, another process has replaced it.
-		if !slices.ContainsFunc(m.Splits, func(o catalog.Split) bool { return o.ID == id }) {
-			return true, nil
-		}
 	}
 	withoutMatches := func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
 		file, err := split.OpenBytes(files[0])
@@ -271,7 +266,9 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 	if errors.Is(err, errNothingToDelete) {
 		return false, nil
 	}
-	return changed, err
+	// If the split is no longer listed, another goroutine or process has replaced it.
+	hasID := func(o catalog.Split) bool { return o.ID == id }
+	return changed || !slices.ContainsFunc(s.currentManifest().Splits, hasID), err
 }
 
 // applyDeletions returns the blocks without the lines that the manifest's deletions match, and the

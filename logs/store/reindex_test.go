@@ -16,6 +16,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 	"dongne/internal/testutil/testwait"
 	"dongne/logs/catalog"
+	"dongne/logs/split"
 )
 
 // go127Data returns a directory that release 0.6.0 wrote when it was built with Go 1.27. It has four
@@ -130,5 +131,17 @@ func TestDamagedSplitDoesNotStopTheCheck(t *testing.T) {
 	if err != nil || len(found.Hits) != 3 || len(found.Coverage.Failed) != 1 {
 		t.Errorf("Search() = %q, %+v, %v; want 3 lines and 1 failed split",
 			linesOf(found.Hits), found.Coverage, err)
+	}
+}
+
+// A deletion must continue with the new split if the check or a merge has just replaced the old one.
+func TestDeletionNoticesReplacedSplit(t *testing.T) {
+	s := open(t, t.TempDir(), nil)
+	publish(t, s, `{"n":1}`)
+	id := s.currentManifest().Splits[0].ID
+	_, err := s.rewrite(t.Context(), split.Merge, chooseByID(id))
+	testcheck.NoError(t, err)
+	if changed, err := s.rewriteWithout(t.Context(), id, nil); !changed || err != nil {
+		t.Errorf("rewriteWithout(a replaced split) = %t, %v, want true", changed, err)
 	}
 }
