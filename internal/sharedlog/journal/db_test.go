@@ -504,7 +504,6 @@ func TestStateThatWouldBeLostIsRejected(t *testing.T) {
 	}
 	rejectState[struct{ Posts []post }](t, nil, ".Posts.Likes", "use omitzero")
 	rejectState[struct {
-		//lint:ignore SA5008 Go 1.26 does not have this option.
 		Last note `json:",embed"`
 	}](t, nil, ".Last has the option embed")
 	rejectState[[]int](t, nil, "must be a struct")

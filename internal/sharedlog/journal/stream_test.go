@@ -64,7 +64,6 @@ func TestPiecesEqualMarshal(t *testing.T) {
 func TestNameFromAnotherGoVersionIsReadOrReported(t *testing.T) {
 	for _, stored := range []string{`{"Price":5}`, `{"price€":5}`} {
 		var item struct {
-			//lint:ignore SA5008 The test needs a name that only some versions of Go accept.
 			Price int `json:"price€"`
 		}
 		unread, err := decodeExactly([]byte(stored), changeKind, &item)
