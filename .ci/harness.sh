@@ -37,10 +37,11 @@ step_harness() {
 	harness 0 services -w chat --node-count 3 --time-limit 12 "${faults[@]}" --seed 8
 	harness 0 services -w pay --node-count 3 --time-limit 12 "${faults[@]}" --seed 10
 	harness_end
-	harness 1 test -w broadcast --node-count 3 --time-limit 3 --rate 50 \
+	# A seed does not fix the timing of real processes, so use mutants that fail many times in each run.
+	harness 1 test -w broadcast --node-count 3 --time-limit 3 --rate 50 --seed 11 \
 		--bin "$scratch/maelstrom" -- node mutant broadcast-forgetful
-	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 \
-		--bin "$scratch/maelstrom" -- node mutant bank-refunds-twice
+	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 --seed 11 \
+		--bin "$scratch/maelstrom" -- node mutant bank-keyless
 	harness_end
 	if $long; then
 		workloads
