@@ -397,6 +397,7 @@ func (s *service) writeTokens(w http.ResponseWriter, current *session) error {
 	access := claims{User: current.User, Session: current.ID, Expires: expires}
 	refresh := claims{User: current.User, Session: current.ID, Generation: current.Generation}
 	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Auth-Request-User", current.User) // A proxy can limit refreshes by user.
 	return writeJSON(w, 200, map[string]any{
 		"access_token":  s.sign(accessPrefix, access),
 		"refresh_token": s.sign(refreshPrefix, refresh),

@@ -54,6 +54,7 @@ func TestAPI(t *testing.T) {
 		{"POST /oauth2/token", "", "grant_type=password", 400, "unsupported_grant_type"},
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&refresh_token=a", 400, "invalid_request"},
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&client_id=app", 200, "access_token"},
+		{"POST /oauth2/token", "", grant + anna.Refresh, 200, "X-Auth-Request-User:[anna]"},
 		{"POST /oauth2/token", "", grant + "dead&client_id=app", 400, "invalid_grant"},
 		{"POST /oauth2/token", "", grant + anna.Access, 400, "invalid_grant"},
 		{"POST /oauth2/token", "", grant + forgedRefresh, 400, "invalid_grant"},

@@ -167,6 +167,10 @@ components:
   responses:
     Tokens:
       description: The session's tokens.
+      headers:
+        X-Auth-Request-User:
+          description: The user's ID, for a proxy. The full service does not send it.
+          schema: {type: string}
       content:
         application/json:
           schema:
