@@ -59,13 +59,14 @@ const (
 	maxUsers         = 100_000
 	maxSessions      = 20 // per user; one more revokes the least recently refreshed
 	accessLife       = 5 * time.Minute
+	resetLife        = time.Hour
 	idleLife         = 30 * 24 * time.Hour // of a session that is not refreshed
 	minPasswordRunes = 15
 	maxPasswordRunes = 256
 	hashRounds       = 600_000 // of PBKDF2, for new passwords
 	maxHashing       = 2       // requests that hash a password concurrently
 	maxHashWait      = 5 * time.Second
-	maxGuesses       = 10 // wrong passwords per login in each guessWindow
+	maxGuesses       = 10 // wrong passwords and reset codes per login in each guessWindow
 	guessWindow      = 10 * time.Minute
 	challenge        = `Bearer realm="auth"` // for a 401 (RFC 6750, section 3)
 )
@@ -73,8 +74,12 @@ const (
 var (
 	loginPattern   = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 	errCredentials = problemf(401, "credentials-wrong", "the login or the password is wrong")
+	errResetCode   = problemf(401, "reset-code-wrong", "the login or the reset code is invalid")
 	errToken       = problemf(401, "token-invalid", "the token is invalid, expired or revoked")
 )
+
+// banMark starts a banned user's salt. No password matches their hash until it is removed.
+const banMark = "banned:"
 
 type user struct {
 	Login  string // also the user's ID
@@ -92,7 +97,7 @@ type session struct {
 // A record is one change in the journal. Exactly one field is set.
 type record struct {
 	Key     ed25519.PrivateKey `json:",omitempty"`
-	User    *user              `json:",omitempty"` // created, or with a new password
+	User    *user              `json:",omitempty"` // created or changed
 	Session *session           `json:",omitempty"` // opened or refreshed
 	Revoked *session           `json:",omitempty"`
 }
@@ -172,17 +177,19 @@ func (s *service) rotateSession(refreshToken string) (*session, error) {
 // claims is the content of a token.
 type claims struct {
 	User       string `json:"sub"`
-	Session    string `json:"sid"`
-	Expires    int64  `json:"exp,omitempty"` // in access tokens
-	Generation int    `json:"gen,omitempty"` // in refresh tokens
+	Session    string `json:"sid,omitempty"`
+	Expires    int64  `json:"exp,omitempty"`  // in access tokens and reset codes
+	Generation int    `json:"gen,omitempty"`  // in refresh tokens
+	Salt       string `json:"salt,omitempty"` // in reset codes
 }
 
-// The prefix is signed too, so one kind of token cannot pass for the other. An access token's
+// The prefix is signed too, so one kind of token cannot pass for another. An access token's
 // prefix is a fixed JWT header, which leaves a client no choice of algorithm.
 var (
 	base64URL     = base64.RawURLEncoding.Strict()
 	accessPrefix  = base64URL.EncodeToString([]byte(`{"alg":"EdDSA","kid":"1"}`)) + "."
 	refreshPrefix = "refresh_"
+	resetPrefix   = "reset_"
 )
 
 // sign returns a token. Ed25519 is deterministic, so a retry gets the same refresh token.
@@ -249,7 +256,7 @@ func (s *service) countGuess(counter, login string) (*user, error) {
 	}
 	if s.guesses[counter] >= maxGuesses {
 		wait := time.Until(s.windowEnd).Round(time.Second)
-		return nil, problemf(429, "throttled", "too many wrong passwords; try again in %v", wait)
+		return nil, problemf(429, "throttled", "too many failed attempts; try again in %v", wait)
 	}
 	s.guesses[counter]++
 	// An unknown login gets a user without a hash, so that it takes as long to reject.
@@ -285,15 +292,29 @@ func (s *service) openSession(login, password string) (*session, error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.users[login] != account { // The password was changed during the check.
+	if s.users[login] != account { // A new password or a ban was stored during the check.
 		return nil, errCredentials
 	}
 	opened := &session{login, rand.Text(), 1, time.Now().Add(idleLife)}
 	return opened, s.commit(record{Session: opened})
 }
 
-// replacePassword revokes the user's other sessions, and then stores the new password, so that
-// none outlives it after a crash. It counts guesses by session, so a stranger cannot block it.
+// replaceUser revokes the user's sessions except keepID, and then stores the change, so that none
+// outlives it after a crash. The caller holds mu.
+func (s *service) replaceUser(changed *user, keepID string) error {
+	for _, other := range slices.Clone(s.sessions[changed.Login]) {
+		if other.ID == keepID {
+			continue
+		}
+		if err := s.commit(record{Revoked: other}); err != nil {
+			return err
+		}
+	}
+	return s.commit(record{User: changed})
+}
+
+// replacePassword stores a new password if the old one is correct. It counts guesses by session,
+// so a stranger cannot block it.
 func (s *service) replacePassword(current *session, oldPassword, newPassword string) error {
 	account, err := s.checkPassword(current.ID, current.User, oldPassword)
 	if err != nil {
@@ -307,17 +328,34 @@ func (s *service) replacePassword(current *session, oldPassword, newPassword str
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.users[current.User] != account {
-		return problemf(409, "stale", "another request has changed the password")
+		return problemf(409, "stale", "another request has changed the account")
 	}
-	for _, other := range slices.Clone(s.sessions[current.User]) {
-		if other.ID == current.ID {
-			continue
-		}
-		if err := s.commit(record{Revoked: other}); err != nil {
-			return err
-		}
+	return s.replaceUser(changed, current.ID)
+}
+
+// redeemCode stores a new password, or returns errResetCode. A code works once, because it signs
+// the salt, and each password gets a new salt. A ban suspends the codes that were issued before it.
+func (s *service) redeemCode(login, code, password string) error {
+	changed, err := s.newUser(login, password) // A wrong code costs a hash too; see countGuess.
+	if err != nil {
+		return err
 	}
-	return s.commit(record{User: changed})
+	token, valid := s.verify(resetPrefix, strings.TrimSpace(code))
+	if !valid || token.User != login || time.Now().Unix() >= token.Expires {
+		return errResetCode
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	account := s.users[login]
+	if account == nil || (token.Salt != account.Salt && token.Salt != banMark+account.Salt) {
+		return errResetCode
+	}
+	if strings.HasPrefix(account.Salt, banMark) {
+		changed.Salt = banMark + changed.Salt
+	}
+	delete(s.guesses, login) // The user can log in immediately.
+	return s.replaceUser(changed, "")
 }
 
 // limitHashing calls work when it is its turn, so that a flood of logins cannot use every CPU.
@@ -462,6 +500,88 @@ func (s *service) changePassword(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+// resetPassword throttles only wrong codes, so a stranger cannot block a valid one.
+func (s *service) resetPassword(w http.ResponseWriter, r *http.Request) error {
+	var body struct {
+		Login, Code string
+		New         string `json:"new_password"`
+	}
+	if err := readJSON(r, &body); err != nil {
+		return err
+	}
+	login := strings.ToLower(strings.TrimSpace(body.Login))
+	err := s.limitHashing(func() error { return s.redeemCode(login, body.Code, body.New) })
+	if errors.Is(err, errResetCode) {
+		if _, err := s.countGuess(login, login); err != nil {
+			return err
+		}
+		w.Header().Set("WWW-Authenticate", challenge)
+	}
+	if err == nil {
+		w.WriteHeader(204)
+	}
+	return err
+}
+
+// findManagedUser returns the user in the path. It fails unless the caller is the administrator.
+func (s *service) findManagedUser(w http.ResponseWriter, r *http.Request) (*user, error) {
+	current, err := s.authenticate(w, r)
+	if err != nil {
+		return nil, err
+	}
+	if current.User != s.admin {
+		return nil, problemf(403, "scope-missing", "only the administrator can manage users")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if account := s.users[r.PathValue("user")]; account != nil {
+		return account, nil
+	}
+	return nil, problemf(404, "user-unknown", "there is no user %q", r.PathValue("user"))
+}
+
+func (s *service) addResetCode(w http.ResponseWriter, r *http.Request) error {
+	account, err := s.findManagedUser(w, r)
+	if err != nil {
+		return err
+	}
+	if err := readJSON(r, &struct{}{}); err != nil {
+		return err
+	}
+	token := claims{User: account.Login, Salt: account.Salt, Expires: time.Now().Add(resetLife).Unix()}
+	return writeJSON(w, 201, map[string]any{
+		"code":               s.sign(resetPrefix, token),
+		"expires_at":         time.Unix(token.Expires, 0).UTC(),
+		"preferred_username": account.Login,
+	})
+}
+
+// setBan bans a user for PUT, and lifts the ban for DELETE.
+func (s *service) setBan(w http.ResponseWriter, r *http.Request) error {
+	account, err := s.findManagedUser(w, r)
+	if err != nil {
+		return err
+	}
+	if r.Method == "PUT" && account.Login == s.admin {
+		return problemf(409, "self-ban", "the administrator cannot ban themselves")
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	account = s.users[account.Login] // The password may have changed in the meantime.
+	salt := strings.TrimPrefix(account.Salt, banMark)
+	if r.Method == "PUT" {
+		salt = banMark + salt
+	}
+	if salt != account.Salt {
+		err = s.replaceUser(&user{account.Login, salt, account.Rounds, account.Hash}, "")
+	}
+	if err == nil {
+		w.WriteHeader(204)
+	}
+	return err
+}
+
 func (s *service) userInfo(w http.ResponseWriter, r *http.Request) error {
 	current, err := s.authenticate(w, r)
 	if err != nil {
@@ -495,6 +615,10 @@ func (s *service) routes() []route {
 		{pattern: "POST /oauth2/token", handle: s.refresh},
 		{pattern: "POST /logout", handle: s.logOut},
 		{pattern: "POST /password", handle: s.changePassword},
+		{pattern: "POST /password/reset", handle: s.resetPassword},
+		{pattern: "POST /users/{user}/reset-code", handle: s.addResetCode},
+		{pattern: "PUT /users/{user}/disabled", handle: s.setBan},
+		{pattern: "DELETE /users/{user}/disabled", handle: s.setBan},
 		{pattern: "GET /userinfo", handle: s.userInfo},
 		{pattern: "GET /authz/auth-request", handle: s.authRequest},
 		{pattern: "GET /.well-known/jwks.json", handle: s.publicKeys},

@@ -22,6 +22,8 @@ const (
 	password    = "sunny day in seoul"
 	newPassword = "rainy night in busan"
 	grant       = "grant_type=refresh_token&refresh_token="
+	ban         = "PUT /users/anna/disabled"
+	unban       = "DELETE /users/anna/disabled"
 )
 
 var discard = slog.New(slog.DiscardHandler)
@@ -154,6 +156,136 @@ func TestLoginsDuringPasswordChange(t *testing.T) {
 	}
 }
 
+func TestReset(t *testing.T) {
+	s := open(t, t.TempDir())
+	anna, code, otherCode := logIn(t, s), issueCode(t, s), issueCode(t, s)
+	token, _ := s.verify(resetPrefix, code)
+	forged := open(t, t.TempDir()).sign(resetPrefix, token)
+	for _, wrong := range []string{"", forged, s.sign(accessPrefix, token), anna.Refresh} {
+		reset(s, "anna", wrong, newPassword).want(t, 401)
+	}
+	reset(s, "admin", code, newPassword).want(t, 401)
+	reset(s, "anna", code, "short").want(t, 400)
+	send(s, "GET /userinfo", code, "").want(t, 401)
+	send(s, "GET /userinfo", anna.Access, "").want(t, 200)
+
+	reset(s, " Anna", " "+code+" \n", newPassword).want(t, 204)
+	reset(s, "anna", code, password).want(t, 401)
+	reset(s, "anna", otherCode, password).want(t, 401)
+	send(s, "GET /userinfo", anna.Access, "").want(t, 401)
+	send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 200)
+}
+
+func TestResetCodeExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
+		s := open(t, t.TempDir())
+		for age, status := range map[time.Duration]int{time.Hour - time.Second: 204, time.Hour: 401} {
+			code := issueCode(t, s)
+			<-time.After(age)
+			reset(s, "anna", code, password).want(t, status)
+		}
+	})
+}
+
+func TestGuessesDoNotBlockReset(t *testing.T) {
+	s := open(t, t.TempDir())
+	for range maxGuesses / 2 {
+		reset(s, "anna", "wrong", password).want(t, 401)
+		send(s, "POST /login", "", credentials("anna", "wrong")).want(t, 401)
+	}
+	reset(s, "anna", "wrong", password).want(t, 429)
+	reset(s, "a b", "wrong", password).want(t, 400)
+	reset(s, "bo", "wrong", "short").want(t, 400)
+	if len(s.guesses) != 1 {
+		t.Errorf("guesses = %v, want no entry for a request that cost no hash", s.guesses)
+	}
+	reset(s, "anna", issueCode(t, s), password).want(t, 204)
+	logIn(t, s)
+}
+
+func TestBan(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	admin, anna, earlierCode := logInAdmin(t, s), logIn(t, s), issueCode(t, s)
+	for _, route := range []string{ban, unban, "POST /users/anna/reset-code"} {
+		send(s, route, "", "{}").want(t, 401)
+		send(s, route, anna.Access, "{}").want(t, 403)
+	}
+	send(s, "PUT /users/admin/disabled", admin, "").want(t, 409)
+	send(s, "PUT /users/unknown/disabled", admin, "").want(t, 404)
+	send(s, unban, admin, "").want(t, 204)
+	send(s, "GET /userinfo", anna.Access, "").want(t, 200)
+	send(s, ban, admin, "").want(t, 204)
+	send(s, ban, admin, "").want(t, 204)
+
+	s = open(t, dir)
+	reset(s, "anna", earlierCode, newPassword).want(t, 401)
+	send(s, "POST /signup", "", credentials("anna", password)).want(t, 202)
+	send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+	send(s, unban, admin, "").want(t, 204)
+	send(s, "GET /userinfo", anna.Access, "").want(t, 401)
+	logIn(t, s)
+
+	send(s, ban, admin, "").want(t, 204)
+	code := issueCode(t, s)
+	reset(s, "anna", code, newPassword).want(t, 204)
+	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 401)
+	send(s, unban, admin, "").want(t, 204)
+	reset(s, "anna", code, password).want(t, 401)
+	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 200)
+}
+
+func TestRequestsDuringBan(t *testing.T) {
+	for range 20 {
+		s := open(t, t.TempDir())
+		admin, anna, code := logInAdmin(t, s), logIn(t, s), issueCode(t, s)
+		var group sync.WaitGroup
+		group.Go(func() { send(s, "POST /login", "", credentials("anna", password)) })
+		group.Go(func() { send(s, "POST /password", anna.Access, passwords(password, password)) })
+		group.Go(func() { reset(s, "anna", code, password) })
+		send(s, ban, admin, "").want(t, 204)
+		group.Wait()
+		send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+		if got := len(s.sessions["anna"]); got != 0 {
+			t.Fatalf("%d sessions remain, want none", got)
+		}
+	}
+}
+
+func TestConcurrentResets(t *testing.T) {
+	s := open(t, t.TempDir())
+	code := issueCode(t, s)
+	var accepted atomic.Int32
+	var group sync.WaitGroup
+	for range 20 {
+		group.Go(func() {
+			if reset(s, "anna", code, newPassword).status == 204 {
+				accepted.Add(1)
+			}
+		})
+	}
+	group.Wait()
+	if accepted.Load() != 1 {
+		t.Errorf("the code worked %d times, want once", accepted.Load())
+	}
+}
+
+// TestCrashDuringReset tears the last record of a reset. The user must be able to repeat it.
+func TestCrashDuringReset(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	thief, code := logIn(t, s), issueCode(t, s)
+	reset(s, "anna", code, newPassword).want(t, 204)
+	info, err := s.journal.file.Stat()
+	must(t, err)
+	must(t, os.Truncate(s.journal.file.Name(), info.Size()-1))
+
+	s = open(t, dir)
+	send(s, "GET /userinfo", thief.Access, "").want(t, 401)
+	reset(s, "anna", code, newPassword).want(t, 204)
+}
+
 func TestSessionLimits(t *testing.T) {
 	s := open(t, t.TempDir())
 	active, idle := logIn(t, s), logIn(t, s)
@@ -205,6 +337,7 @@ func TestHashingIsLimited(t *testing.T) {
 		}
 		send(s, "POST /signup", "", credentials("bo", password)).want(t, 503)
 		send(s, "POST /login", "", credentials("bo", password)).want(t, 503)
+		reset(s, "bo", "wrong", password).want(t, 503)
 		send(s, "GET /userinfo", anna.Access, "").want(t, 200)
 	})
 }
@@ -280,6 +413,7 @@ type response struct {
 	text    string // the headers and the body
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
+	Code    string
 }
 
 func send(s *service, route, token, body string) response {
@@ -310,6 +444,24 @@ func (r response) want(t *testing.T, status int) response {
 func logIn(t *testing.T, s *service) response {
 	t.Helper()
 	return send(s, "POST /login", "", credentials("anna", password)).want(t, 200)
+}
+
+// logInAdmin creates the administrator, and returns their access token.
+func logInAdmin(t *testing.T, s *service) string {
+	t.Helper()
+	must(t, s.addUser("admin", password))
+	return send(s, "POST /login", "", credentials("admin", password)).want(t, 200).Access
+}
+
+// issueCode returns a reset code for anna.
+func issueCode(t *testing.T, s *service) string {
+	t.Helper()
+	return send(s, "POST /users/anna/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
+}
+
+func reset(s *service, login, code, password string) response {
+	body := fmt.Sprintf(`{"login":%q,"code":%q,"new_password":%q}`, login, code, password)
+	return send(s, "POST /password/reset", "", body)
 }
 
 func credentials(login, password string) string {

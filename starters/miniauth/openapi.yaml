@@ -6,8 +6,8 @@ info:
     Password logins, short-lived access tokens and rotating refresh tokens.
 
     The error codes include login-invalid, password-short and password-long (400),
-    credentials-wrong, unauthenticated and token-invalid (401), throttled (429), busy (503)
-    and full (507).
+    credentials-wrong, unauthenticated and token-invalid (401), scope-missing (403),
+    user-unknown (404), throttled (429), busy (503) and full (507).
 servers:
   - url: .
 security:
@@ -91,6 +91,69 @@ paths:
                 new_password: {type: string, minLength: 15, maxLength: 256}
       responses:
         "204": {description: The password was changed.}
+        default: {$ref: "#/components/responses/Problem"}
+  /password/reset:
+    post:
+      operationId: resetPassword
+      summary: Set a password with a reset code, and revoke all the user's sessions
+      description: A wrong, used or expired code gets reset-code-wrong (401). A banned user stays banned.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [login, code, new_password]
+              additionalProperties: false
+              properties:
+                login: {type: string}
+                code: {type: string, description: Surrounding spaces are ignored.}
+                new_password: {type: string, minLength: 15, maxLength: 256}
+      responses:
+        "204": {description: The password was set.}
+        default: {$ref: "#/components/responses/Problem"}
+  /users/{user}/reset-code:
+    parameters:
+      - {name: user, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: addResetCode
+      summary: Create a password reset code
+      description: Only the administrator can call this. The code is valid for an hour, or until the password changes.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false}
+      responses:
+        "201":
+          description: The reset code.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [code, expires_at, preferred_username]
+                properties:
+                  code: {type: string}
+                  expires_at: {type: string, format: date-time}
+                  preferred_username: {type: string, description: The user's login.}
+        default: {$ref: "#/components/responses/Problem"}
+  /users/{user}/disabled:
+    parameters:
+      - {name: user, in: path, required: true, schema: {type: string}}
+    put:
+      operationId: disableUser
+      summary: Ban a user, and revoke all their sessions
+      description: Only the administrator can call this. Their own login gets self-ban (409).
+      responses:
+        "204": {description: The user is banned.}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: enableUser
+      summary: Lift a ban
+      description: Only the administrator can call this.
+      responses:
+        "204": {description: The user can log in.}
         default: {$ref: "#/components/responses/Problem"}
   /userinfo:
     get:

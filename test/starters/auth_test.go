@@ -99,6 +99,59 @@ func TestAuthMatchesFullService(t *testing.T) {
 	}, "access_token", "refresh_token", "error_description", "kid", "x")
 }
 
+func authResetCode(admin servetest.Client, login string) string {
+	reply := admin.Post("/users/"+login+"/reset-code", "{}").Want(201)
+	return servetest.Decode[struct{ Code string }](reply).Code
+}
+
+func authReset(c servetest.Client, login, code, password string) *servetest.Reply {
+	body := map[string]string{"login": login, "code": code, "new_password": password}
+	return c.Post("/password/reset", body)
+}
+
+func TestAuthResetsAndBansMatchFullService(t *testing.T) {
+	starter := startStarter(t, "auth", "ADMIN_PASSWORD="+authPassword)
+	full := startFull(t, "auth", "ISSUER=http://localhost",
+		fmt.Sprintf(`SEED=[{"login":"admin","password":%q,"groups":["admin"]}]`, authPassword))
+
+	compare(t, starter, full, func(c servetest.Client) {
+		c.Post("/signup", authCredentials("anna", authPassword)).Want(202)
+		admin := c.Bearer(authLogIn(c, "admin").Access)
+		anna := authLogIn(c, "anna")
+		for _, caller := range []servetest.Client{c, c.Bearer(anna.Access), admin} {
+			caller.Post("/users/unknown/reset-code", "{}")
+			caller.Put("/users/unknown/disabled", nil)
+			caller.Delete("/users/unknown/disabled")
+		}
+		admin.Post("/users/anna/reset-code", nil)
+		admin.Post("/users/anna/reset-code", `{"color":"red"}`).Want(400)
+
+		code := authResetCode(admin, "anna")
+		authReset(c, "unknown", code, authPassword).Want(401)
+		authReset(c, "anna", "wrong", authPassword).Want(401)
+		authReset(c, "anna", code, "short").Want(400)
+		authReset(c, " Anna", " "+code+" ", authPassword).Want(204)
+		authReset(c, "anna", code, authPassword).Want(401)
+		anna.refresh(c, 400)
+
+		anna = authLogIn(c, "anna")
+		code = authResetCode(admin, "anna")
+		for range 2 {
+			admin.Put("/users/anna/disabled", nil).Want(204)
+		}
+		anna.refresh(c, 400)
+		authReset(c, "anna", code, authPassword).Want(401)
+		authReset(c, "anna", authResetCode(admin, "anna"), authPassword).Want(204)
+		c.Post("/login", authCredentials("anna", authPassword)).Want(401)
+		code = authResetCode(admin, "anna")
+		for range 2 {
+			admin.Delete("/users/anna/disabled").Want(204)
+		}
+		authLogIn(c, "anna")
+		authReset(c, "anna", code, authPassword).Want(204)
+	}, "access_token", "refresh_token", "error_description", "code", "expires_at")
+}
+
 func TestAuthSurvivesKill(t *testing.T) {
 	p := startStarter(t, "auth")
 	c := p.Client(t)

@@ -98,6 +98,44 @@ func TestAuthStoredPasswordChange(t *testing.T) {
 	authLogIn(c, "minji")
 }
 
+func TestAuthBanSurvivesRollback(t *testing.T) {
+	released := buildReleasedStarter(t, "auth", release060)
+	p := startStarter(t, "auth", "ADMIN_PASSWORD="+authPassword)
+	current := p.Binary
+	c := p.Client(t)
+	c.Post("/signup", authCredentials("anna", authPassword)).Want(202)
+	admin, anna := authLogIn(c, "admin"), authLogIn(c, "anna")
+	c.Bearer(admin.Access).Put("/users/anna/disabled", nil).Want(204)
+
+	p.Binary = released
+	c = restart(t, p)
+	c.Bearer(admin.Access).Delete("/users/anna/disabled").Want(404) // 0.6.0 has no such route
+	c.Post("/signup", authCredentials("anna", authPassword)).Want(202)
+	c.Post("/login", authCredentials("anna", authPassword)).Want(401)
+	anna.refresh(c, 400)
+	admin = admin.refresh(c, 200)
+
+	p.Binary = current
+	c = restart(t, p)
+	c.Bearer(admin.Access).Delete("/users/anna/disabled").Want(204)
+	authLogIn(c, "anna")
+}
+
+// buildReleasedStarter builds a starter from the git history, and returns the program's path.
+func buildReleasedStarter(t *testing.T, service, commit string) string {
+	t.Helper()
+	git := &servetest.Process{Binary: "git", Dir: "../.."}
+	if git.Run(t, "cat-file", "-e", commit).Code != 0 {
+		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
+	}
+	dir, source := t.TempDir(), "./starters/mini"+service
+	git.MustRun(t, "archive", "--output", filepath.Join(dir, "source.tar"), commit, "go.mod", source)
+	(&servetest.Process{Binary: "tar", Dir: dir}).MustRun(t, "-xf", "source.tar")
+	compiler := &servetest.Process{Binary: "go", Dir: dir}
+	compiler.MustRun(t, "build", "-trimpath", "-buildvcs=false", "-o", "starter", source)
+	return filepath.Join(dir, "starter")
+}
+
 // extendSessions moves the expiry of the stored sessions from 2027 to 9027, because a test cannot
 // set a starter's clock back.
 func extendSessions(t *testing.T, journal string) {
