@@ -16,8 +16,12 @@ import (
 	"dongne/auth/realm"
 )
 
+// miniauthBanMark starts the salt of a user whom miniauth has banned.
+const miniauthBanMark = "banned:"
+
 // ReadMiniauth returns the latest password hash of each login in miniauth's journal, or nil if path
-// is empty. It fails if the journal is damaged or has no users.
+// is empty. A banned user's hash has the prefix miniauthBanMark. ReadMiniauth fails if the journal
+// is damaged or has no users.
 func ReadMiniauth(path string) (map[string]string, error) {
 	if path == "" {
 		return nil, nil
@@ -63,12 +67,16 @@ func readMiniauthLine(line string, hashes map[string]string) error {
 		return fmt.Errorf("%q cannot be a user ID, because it is invalid or starts with dongne-; "+
 			"remove its lines from a copy of the file", u.Login)
 	}
-	hashes[login], err = password.FromMiniauth(u.Rounds, u.Salt, u.Hash)
+	salt, isBanned := strings.CutPrefix(u.Salt, miniauthBanMark)
+	hashes[login], err = password.FromMiniauth(u.Rounds, salt, u.Hash)
+	if isBanned {
+		hashes[login] = miniauthBanMark + hashes[login]
+	}
 	return err
 }
 
-// importMiniauth creates miniauth's users, with their logins as IDs. It creates none if one of those
-// might belong to someone else.
+// importMiniauth creates miniauth's users, with their logins as IDs, and disables the banned ones.
+// It creates none if one of those IDs might belong to someone else.
 //
 // Release 0.5.0 cannot verify the hashes, so they must not appear in a store that it may be sharing.
 // A new storage format would ensure that too, but would prevent every installation's rollback.
@@ -87,9 +95,14 @@ func (n *Node) importMiniauth(ctx context.Context) error {
 		return err
 	}
 	var users []realm.SeedUser
+	var banned []string
 	for _, id := range slices.Sorted(maps.Keys(hashes)) {
+		hash, isBanned := strings.CutPrefix(hashes[id], miniauthBanMark)
+		if isBanned {
+			banned = append(banned, id)
+		}
 		existing := n.User(id)
-		if existing.Password == hashes[id] {
+		if existing.Password == hash {
 			continue // from an interrupted import
 		}
 		formerClient, err := n.store.ReadSetting(ctx, settingFor("client", id))
@@ -103,7 +116,7 @@ func (n *Node) importMiniauth(ctx context.Context) error {
 		if taken || existing.ID != "" || formerClient != "" {
 			return fmt.Errorf("%q is or was a user or a client here; import into an empty DATA_DIR", id)
 		}
-		users = append(users, realm.SeedUser{User: id, Login: id, Password: hashes[id]})
+		users = append(users, realm.SeedUser{User: id, Login: id, Password: hash})
 	}
 	for chunk := range slices.Chunk(users, realm.MaxRows) {
 		result, err := n.Do(ctx, &realm.Seed{Users: chunk, By: "start"})
@@ -112,6 +125,11 @@ func (n *Node) importMiniauth(ctx context.Context) error {
 		}
 		if result.Refused > 0 {
 			return fmt.Errorf("auth cannot hold more than %d users", realm.MaxUsers)
+		}
+	}
+	for _, id := range banned {
+		if _, err := n.Do(ctx, &realm.SetDisabled{User: id, Disabled: true, By: "start"}); err != nil {
+			return err
 		}
 	}
 	n.config.Logger.Info("imported users from miniauth", "users", len(users))

@@ -91,6 +91,27 @@ func TestMiniauthImportContinuesAndRepeats(t *testing.T) {
 	a.tryLogIn("user1", testPassword).Want(401)
 }
 
+func TestMiniauthBansAreImportedOnce(t *testing.T) {
+	ban := object{"Salt": "banned:" + strings.Repeat("S", 26)}
+	a := startAuth(t)
+	a.setMiniauthJournal(miniauthLine("anna", testPassword)) // like an import that stopped before the bans
+	a.restart()
+	a.setMiniauthJournal(
+		miniauthLine("anna", testPassword, ban),
+		miniauthLine("bora", testPassword, ban),
+		miniauthLine("pardoned", testPassword, ban),
+		miniauthLine("pardoned", testPassword),
+	)
+	a.restart()
+	a.logIn("pardoned")
+	for _, login := range []string{"anna", "bora"} {
+		a.tryLogIn(login, testPassword).Want(401)
+		a.clientOf("root").Delete("/users/" + login + "/disabled").Want(204)
+		a.restart()
+		a.logIn(login)
+	}
+}
+
 func TestRejectedMiniauthImportCreatesNoUser(t *testing.T) {
 	a := startAuth(t, "NAME_KEPT", "0s", "CLIENTS", "former:"+strings.Repeat("s", 32)+":introspect")
 	a.wantNewID("deleted", false)

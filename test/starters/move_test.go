@@ -138,11 +138,18 @@ func fillAuth(c servetest.Client) func(movedSystem) {
 	token := movedField(c.Post("/login", first), "access_token")
 	change := map[string]string{"password": first["password"], "new_password": movedPassword}
 	c.Bearer(token).Post("/password", change).Want(204)
+	banned := authCredentials("banned", movedPassword)
+	c.Post("/signup", banned).Want(202)
+	token = movedField(c.Post("/login", authCredentials("admin", movedPassword)), "access_token")
+	c.Bearer(token).Put("/users/banned/disabled", nil).Want(204)
 
 	return func(full movedSystem) {
 		full.Post("/auth/login", first).Want(401)
 		full.users["minji"].Get("/auth/users").Want(403)
 		full.users["admin"].Get("/auth/users/junho").Want(404) // a sample user
+		full.Post("/auth/login", banned).Want(401)
+		full.users["admin"].Delete("/auth/users/banned/disabled").Want(204)
+		full.Post("/auth/login", banned).Want(200)
 	}
 }
 
