@@ -198,6 +198,7 @@ type listing struct {
 	document
 	text   string // the searchable title and body
 	length int    // the number of words in text
+	serial int    // higher for a later write
 }
 
 // everyListing is a term that all listings have, so that the empty query finds them.
@@ -211,6 +212,7 @@ type postings map[string][]*listing
 type index struct {
 	listings map[string]*listing // by ID
 	regions  map[string]postings
+	serial   int // of the newest listing
 
 	// These cover all regions, so that scores from different regions are comparable.
 	listingsWith map[string]int // by term
@@ -243,7 +245,8 @@ func (x *index) apply(c change) {
 func (x *index) add(d document) {
 	title := searchable(d.Title)
 	text := title + "\n" + title + "\n" + searchable(d.Body) // A word in the title counts twice.
-	l := &listing{document: d, text: text, length: len(strings.Fields(text))}
+	x.serial++
+	l := &listing{document: d, text: text, length: len(strings.Fields(text)), serial: x.serial}
 	x.listings[l.ID] = l
 	x.totalLength += l.length
 
@@ -281,6 +284,7 @@ func (x *index) remove(l *listing) {
 type hit struct {
 	Document *document `json:"document"`
 	Score    float64   `json:"score"`
+	serial   int
 }
 
 // search returns the listings that contain all phrases, the best first. Without regions, it
@@ -304,7 +308,7 @@ func (x *index) search(phrases, regions []string) []hit {
 		for _, l := range candidates {
 			isMissing := func(phrase string) bool { return !strings.Contains(l.text, phrase) }
 			if !slices.ContainsFunc(phrases, isMissing) {
-				hits = append(hits, hit{&l.document, x.score(l, terms)})
+				hits = append(hits, hit{&l.document, x.score(l, terms), l.serial})
 			}
 		}
 	}
@@ -363,7 +367,7 @@ func (s *service) routes() []route {
 		{"PUT /documents/{id}", s.putDocument, ""},
 		{"GET /documents/{id}", s.getDocument, ""},
 		{"DELETE /documents/{id}", s.deleteDocument, ""},
-		{"GET /search", s.search, "q region limit"},
+		{"GET /search", s.search, "q region sort limit"},
 	}
 }
 
@@ -439,10 +443,17 @@ func (s *service) search(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return problemf(400, "query-invalid", "q: %v", err)
 	}
+	order := cmp.Or(r.FormValue("sort"), "relevance")
+	if order != "relevance" && order != "newest" {
+		return problemf(400, "query-invalid", "sort must be relevance or newest")
+	}
 	regions := strings.FieldsFunc(r.FormValue("region"), func(c rune) bool { return c == ',' })
 	slices.Sort(regions)
 
 	hits := s.find(phrases, slices.Compact(regions))
+	if order == "newest" {
+		slices.SortFunc(hits, func(a, b hit) int { return cmp.Compare(b.serial, a.serial) })
+	}
 	return writeJSON(w, 200, map[string]any{"items": hits[:min(limit, len(hits))]})
 }
 
@@ -480,8 +491,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" { // The gateway's open requests need this service.
-		signal.Ignore(os.Interrupt, syscall.SIGTERM)
+	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" {
+		signal.Ignore(os.Interrupt, syscall.SIGTERM) // The gateway's open requests need this service.
 	}
 	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
 		go func() {

@@ -46,6 +46,19 @@ func TestSearch(t *testing.T) {
 	c.wantIDs("limit=1", "bike")
 }
 
+func TestNewestFirst(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	for _, id := range []string{"b", "d", "a", "c", "d"} {
+		c.want("PUT /documents/"+id, `{"title":"bike","region":"`+id+`"}`, 200, "")
+	}
+	c.wantIDs("sort=newest", "d c a b")
+	stop()
+	c, _ = start(t)
+	c.wantIDs("sort=newest&q=bike&limit=3", "d c a")
+	c.wantIDs("sort=relevance", "a b c d")
+}
+
 func TestRejections(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, _ := start(t)
@@ -56,7 +69,7 @@ func TestRejections(t *testing.T) {
 	} {
 		c.want("GET /search?q="+url.QueryEscape(q), "", 400, "query-invalid")
 	}
-	c.want("GET /search?sort=newest", "", 400, "query-invalid")
+	c.want("GET /search?sort=cheapest", "", 400, "query-invalid")
 	c.want("PUT /documents/a", `{"title":"a"}`, 400, "document-invalid")
 	c.want("PUT /documents/%ff", `{"title":"a","region":"r"}`, 400, "document-invalid")
 	c.want("PUT /documents/a", `{"title":"a","region":"r","lat":1}`, 400, "json-unknown-field")

@@ -62,12 +62,16 @@ paths:
           in: query
           description: Regions, separated by commas. The default is all regions.
           schema: { type: string }
+        - name: sort
+          in: query
+          description: With `newest`, the listing that was created or replaced last comes first.
+          schema: { type: string, enum: [relevance, newest], default: relevance }
         - name: limit
           in: query
           schema: { type: integer, minimum: 1, maximum: 100, default: 20 }
       responses:
         "200":
-          description: The best matches, by descending score.
+          description: The first matches in that order.
           content:
             application/json:
               schema:

@@ -51,6 +51,10 @@ func TestSearchMatchesFullService(t *testing.T) {
 		c.Get("/documents/0").Want(404)
 		c.Get("/search?q=cable")
 		c.Get("/search?region=mapo").WantText("piano")
+		c.Put("/documents/1", `{"region":"jung","title":"helmet"}`).Want(200)
+		c.Get("/search?sort=newest&region=jung,guro").Want(200)
+		c.Get("/search?sort=newest&region=mapo,guro").Want(200)
+		c.Get("/search?sort=oldest").Want(400)
 	}, "score")
 }
 
