@@ -676,8 +676,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" { // The gateway's open requests need this service.
-		signal.Ignore(os.Interrupt, syscall.SIGTERM)
+	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" {
+		signal.Ignore(os.Interrupt, syscall.SIGTERM) // The gateway's open requests need this service.
 	}
 	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
 		go func() {

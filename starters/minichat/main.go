@@ -436,6 +436,9 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx would hold the events back.
+	if r.Method == http.MethodHead {
+		return nil // The client already reuses the connection, and its next request would wait.
+	}
 	// A client returns this ID when it reconnects, and then learns that it must fetch again. The
 	// event has data, because npm's eventsource 3 and 4 would otherwise discard its ID.
 	fmt.Fprint(w, "id: -\nevent: ready\ndata: {}\n\n")
@@ -582,8 +585,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" { // The gateway's open requests need this service.
-		signal.Ignore(os.Interrupt, syscall.SIGTERM)
+	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" {
+		signal.Ignore(os.Interrupt, syscall.SIGTERM) // The gateway's open requests need this service.
 	}
 	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
 		go func() {

@@ -285,6 +285,16 @@ func TestFollow(t *testing.T) {
 	})
 }
 
+func TestHeadOfStreamReturns(t *testing.T) {
+	a := open(t, t.TempDir())
+	got := httptest.NewRecorder()
+	a.running = canceled() // A stream would end after its first event.
+	send(a, got, "HEAD /stream", "minji", "")
+	if got.Code != 200 || got.Body.Len() > 0 {
+		t.Errorf("HEAD /stream = %d %q, want 200 and no stream", got.Code, got.Body)
+	}
+}
+
 func TestStreamLimit(t *testing.T) {
 	a := open(t, t.TempDir())
 	a.running = canceled() // Each stream ends immediately.

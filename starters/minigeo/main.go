@@ -393,7 +393,7 @@ func (s *service) postDataset(w http.ResponseWriter, r *http.Request) error {
 	case query.Get("id") == "" || query.Get("name") == "":
 		return problemf(400, "query-invalid", "id and name must each name a property in the file")
 	case query.Get("activate") != "true" || query.Get("force") != "true":
-		return problemf(400, "query-invalid", "add activate=true&force=true to replace all regions")
+		return problemf(400, "query-invalid", "add activate=true and force=true to replace all regions")
 	case r.Header.Get("Content-Digest") != "":
 		return problemf(400, "digest-invalid", "Content-Digest is not supported")
 	}
@@ -497,8 +497,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" { // The gateway's open requests need this service.
-		signal.Ignore(os.Interrupt, syscall.SIGTERM)
+	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" {
+		signal.Ignore(os.Interrupt, syscall.SIGTERM) // The gateway's open requests need this service.
 	}
 	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
 		go func() {

@@ -143,7 +143,7 @@ func checkLine(line []byte) (at time.Time, err error) {
 			at, err = f.parseTime()
 			if err != nil || at.Unix() < 0 || time.Until(at) > 30*time.Minute {
 				return at, fmt.Errorf("want a time up to now, in RFC 3339 from 1970, "+
-					"or in Unix seconds or milliseconds from 2002, got %.40q", f.value)
+					"or in Unix seconds or milliseconds from September 2001, got %.40q", f.value)
 			}
 		}
 	}
@@ -572,8 +572,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" { // The gateway's open requests need this service.
-		signal.Ignore(os.Interrupt, syscall.SIGTERM)
+	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" {
+		signal.Ignore(os.Interrupt, syscall.SIGTERM) // The gateway's open requests need this service.
 	}
 	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
 		go func() {
