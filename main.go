@@ -42,6 +42,7 @@ var specs embed.FS
 //go:embed examples/minimal/.github/workflows/ci.yml
 //go:embed starters/*/main.go starters/*/main_test.go starters/*/openapi.yaml starters/*/README.md
 //go:embed starters/*/maelstrom.go starters/minigateway/demo.go starters/minigateway/index.html
+//go:embed starters/minigateway/shop.go starters/minigateway/shop_test.go
 var standalone embed.FS
 
 var vars = []serve.Var{

@@ -18,9 +18,9 @@ const standaloneGo = "1.26"
 const standaloneSummary = `Created the module %s in %s. It needs only the standard library. In that directory:
 
   go test ./...    test it
-  go run .         run it at http://127.0.0.1:%s
+  %-16s run it at http://127.0.0.1:%s
 
-Next, read main.go and README.md.
+Next, read %s and README.md.
 `
 
 // writeStandalone writes a separate module into dir. It has the starter of the service from, all
@@ -54,7 +54,11 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 	if err := files.write(dir, func() error { return nil }); err != nil {
 		return err
 	}
-	fmt.Fprintf(stdout, standaloneSummary, modulePath, dir, port)
+	command, source := "go run .", "main.go"
+	if from == "all" {
+		command, source = "go run . -demo", "shop.go"
+	}
+	fmt.Fprintf(stdout, standaloneSummary, modulePath, dir, command, port, source)
 	return nil
 }
 

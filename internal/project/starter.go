@@ -78,6 +78,7 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 	ignored := "/bin/\n/data/\n/store/\n"
 	if service == "all" { // A service or its check can also run in its own directory.
 		ignored += "/*/bin/\n/*/data/\n/chat/store/\n/pay/store/\n"
+		files.put("Dockerfile", string(files["Dockerfile"].data)+`CMD ["-shop"]`+"\n")
 	} else {
 		files.put("README.md", string(files["README.md"].data)+deploySection(service, name, port))
 	}

@@ -10,7 +10,7 @@
 // The services are child processes. If one exits, everything stops. Each one exits when its
 // standard input is closed, which the operating system does even if the gateway is killed.
 //
-// Start reading at routes, and continue with withUser and forward.
+// Start reading at routes, and continue with withUser and forward. Your product is in shop.go.
 package main
 
 import (
@@ -47,7 +47,10 @@ import (
 // services lists each service with its public routes, as "METHOD /path". Its spec is public too, and
 // all its other routes need a login.
 var services = map[string][]string{
-	"auth":   {"POST /signup", "POST /login", "POST /oauth2/token", "GET /.well-known/jwks.json"},
+	"auth": {
+		"POST /signup", "POST /login", "POST /oauth2/token", "POST /password/reset",
+		"GET /.well-known/jwks.json",
+	},
 	"chat":   {},
 	"geo":    {},
 	"logs":   {},
@@ -56,24 +59,27 @@ var services = map[string][]string{
 }
 
 // throttled lists the paths that hash a password, which is slow on purpose.
-var throttled = []string{"/auth/signup", "/auth/login", "/auth/password"}
+var throttled = []string{"/auth/signup", "/auth/login", "/auth/password", "/auth/password/reset"}
 
 // ambiguousPath matches an encoded slash, backslash, escape or dot segment. A service might decode
 // one into a path other than the one that the gateway has checked.
 var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2}(/|;|$)`)
 
-const usage = `The flag -demo adds a page with play money, for this machine only.
+const usage = `The flag -shop adds the shop and its page, limits each user's writes, and logs them.
+The flag -demo adds the shop with play money instead, for this machine only.
 The settings are environment variables, with these defaults:
-  HOST, PORT      the address to listen on (127.0.0.1, ` + defaultPort + `)
-  DATA_DIR        the parent of the services' data directories (` + defaultDir + `)
-  ADMIN           the administrator's login, which no one can sign up with (admin)
-  ADMIN_PASSWORD  creates the administrator with this password, unless they exist`
+  HOST, PORT       the address to listen on (127.0.0.1, ` + defaultPort + `)
+  DATA_DIR         the parent of the services' data directories (` + defaultDir + `)
+  ADMIN            the administrator's login, which no one can sign up with (admin)
+  ADMIN_PASSWORD   creates the administrator with this password, unless they exist
+  TRUSTED_PROXIES  the addresses and CIDR prefixes whose X-Forwarded-For is trusted (none)`
 
 const (
 	defaultPort     = "8080"
 	defaultDir      = "data/minigateway"
-	maxAttempts     = 30 // throttled requests per address in each attemptWindow
-	attemptWindow   = time.Minute
+	maxAttempts     = 30  // throttled requests per address and minute
+	maxWrites       = 120 // per user and minute with -shop, and as many refreshes
+	maxLogWait      = 500 * time.Millisecond
 	recheckInterval = 3 * time.Second // for the token of an open stream
 )
 
@@ -83,10 +89,14 @@ const sourcePrefix = "./starters/mini"
 //go:embed openapi.yaml
 var openapi []byte
 
+// A mode holds the flags. With neither, the gateway serves only the services' APIs.
+type mode struct{ isShop, isDemo bool }
+
 type gateway struct {
+	mode
 	dataDir string
 	admin   string
-	isDemo  bool
+	proxies []netip.Prefix
 	out     io.Writer // receives the logs of the gateway and the services
 	log     *slog.Logger
 	client  *http.Client
@@ -95,8 +105,8 @@ type gateway struct {
 	running context.Context   // canceled by a signal, or by stop
 	stop    context.CancelCauseFunc
 
-	mu        sync.Mutex           // guards the fields below
-	attempts  map[netip.Prefix]int // by client, until windowEnd
+	mu        sync.Mutex     // guards the fields below
+	counts    map[string]int // until windowEnd; see throttle
 	windowEnd time.Time
 }
 
@@ -114,6 +124,9 @@ func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) 
 		client:  &http.Client{Transport: transport, Timeout: 10 * time.Second},
 		addrs:   map[string]string{},
 	}
+	g.client.CheckRedirect = func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse // The new path could name another user's data.
+	}
 	g.running, g.stop = context.WithCancelCause(ctx)
 	return g
 }
@@ -121,10 +134,14 @@ func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) 
 func (g *gateway) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	for name, public := range services {
-		proxy := func(w http.ResponseWriter, r *http.Request, user string) {
-			g.forward(w, r, name, user)
+		proxy := func(w http.ResponseWriter, r *http.Request, user string) error {
+			return g.forward(w, r, name, user)
 		}
-		anonymous := func(w http.ResponseWriter, r *http.Request) { proxy(w, r, "") }
+		anonymous := func(w http.ResponseWriter, r *http.Request) {
+			if err := proxy(w, r, ""); err != nil {
+				g.reject(w, r, err)
+			}
+		}
 		prefix := "/" + name
 		mux.HandleFunc(prefix+"/", g.withUser(proxy))
 		mux.HandleFunc("GET "+prefix+"/openapi.yaml", anonymous)
@@ -140,14 +157,15 @@ func (g *gateway) routes() *http.ServeMux {
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(openapi)
 	})
-	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", http.StatusFound)) // see also addDemo
+	mux.Handle("/{$}", http.RedirectHandler("/openapi.yaml", http.StatusFound)) // see also addShop
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		g.reject(w, r, problem{404, "not-found", "no route matches; see /openapi.yaml"})
 	})
 	return mux
 }
 
-type userHandler func(w http.ResponseWriter, r *http.Request, user string)
+// A userHandler writes a response or returns an error. See reject for what the client then gets.
+type userHandler func(w http.ResponseWriter, r *http.Request, user string) error
 
 // withUser calls handle only if the request has a valid access token.
 func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
@@ -158,7 +176,21 @@ func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 			g.reject(w, r, err)
 			return
 		}
-		handle(w, r, header.Get("X-Auth-Request-User"))
+		user := header.Get("X-Auth-Request-User")
+		result := &recorder{ResponseWriter: w}
+		if g.isShop && !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, r.Method) {
+			defer g.logWrite(result, r, user)
+			if user != g.admin && r.URL.Path != "/auth/logout" {
+				err = g.throttle(w, "writes by "+user, maxWrites)
+			}
+		}
+		if err == nil {
+			err = handle(result, r, user)
+		}
+		if err != nil {
+			g.reject(result, r, err)
+		}
+		result.status = cmp.Or(result.status, 200) // if the handler wrote nothing
 	}
 }
 
@@ -166,68 +198,91 @@ func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 // It caches nothing, so a logout takes effect immediately.
 func (g *gateway) authenticate(r *http.Request) (http.Header, error) {
 	token := http.Header{"Authorization": r.Header["Authorization"]}
-	return g.call(r.Context(), "auth", "GET /authz/auth-request", token, nil)
+	return g.call(r.Context(), "auth", "GET /authz/auth-request", token, "", nil)
 }
 
-// call sends the gateway's own request to a service, and returns the response's header. If the
-// service rejects the request, the error is its problem.
+// call sends the gateway's own request to a service. It decodes the response into result, unless
+// that is nil, and returns its header. If the service rejects the request, the error is its problem.
 func (g *gateway) call(
-	ctx context.Context, service, route string, header http.Header, body io.Reader,
+	ctx context.Context, service, route string, header http.Header, body string, result any,
 ) (http.Header, error) {
 	method, path, _ := strings.Cut(route, " ")
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+g.addrs[service]+path, body)
-	if err != nil {
-		return nil, err
+	if g.addrs[service] == "" || !strings.HasPrefix(path, "/") {
+		return nil, fmt.Errorf("cannot call %q with %q; want a service and METHOD /path", service, route)
+	}
+	target := "http://" + g.addrs[service] + path
+	request, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
+	if err != nil || ambiguousPath.MatchString(request.URL.EscapedPath()) {
+		return nil, errors.Join(errPath, err)
 	}
 	request.Header = header
 	response, err := g.client.Do(request)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(errServiceDown, err)
 	}
 	defer response.Body.Close()
-	if response.StatusCode >= 300 {
-		p := problem{response.StatusCode, "internal", service + " rejected " + route}
-		json.NewDecoder(response.Body).Decode(&p) // Any other body leaves p as it is.
+	data, err := io.ReadAll(response.Body)
+	switch {
+	case err != nil:
+		return nil, errors.Join(errServiceDown, err)
+	case response.StatusCode >= 300:
+		var p problem
+		if err := json.Unmarshal(data, &p); err != nil || p.Status != response.StatusCode {
+			return nil, fmt.Errorf("%s responded to %s with %s", service, route, response.Status)
+		}
 		return response.Header, p
+	case result != nil:
+		return response.Header, json.Unmarshal(data, result)
 	}
 	return response.Header, nil
 }
 
 // forward passes a request to a service, as the given user. The user is empty on a public route.
-func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user string) {
+func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user string) error {
 	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
-		g.reject(w, r, problem{400, "path-invalid", "the path has an ambiguous escape, such as %2F"})
-		return
+		return errPath
 	}
 	if slices.Contains(throttled, r.URL.Path) {
-		wait := g.countAttempt(r.RemoteAddr)
-		if wait > 0 {
-			w.Header().Set("Retry-After", fmt.Sprint(int(wait.Seconds())+1))
-			g.reject(w, r, problem{429, "throttled", "too many attempts; try again in a minute"})
-			return
+		client := g.clientAddr(r)
+		network, _ := client.Prefix(min(client.BitLen(), 64)) // One machine can use an IPv6 /64.
+		if err := g.throttle(w, "attempts from "+network.String(), maxAttempts); err != nil {
+			return err
 		}
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
+	var failure error
 	proxy := &httputil.ReverseProxy{
 		// With Director instead of Rewrite, a client could remove the user by sending
 		// "Connection: X-User". See the documentation of httputil.ReverseProxy.
 		Rewrite: func(request *httputil.ProxyRequest) {
 			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
+			request.Out.URL.RawQuery = r.URL.RawQuery // ReverseProxy drops what it cannot parse.
+			request.Out.Close = r.Method == "HEAD"    // A stream's handler may never return.
 			request.Out.Header.Set("X-User", user)
 			request.Out.Header.Del("X-Auth-Request-User") // A service for nginx might trust it.
 		},
 		ModifyResponse: func(response *http.Response) error {
-			if strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream") {
+			isStream := strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream")
+			if isStream || response.StatusCode == http.StatusSwitchingProtocols {
 				go g.watchStream(r, user, cancel)
+			}
+			// Only the response proves whose refresh it is. Withholding it stops further writes,
+			// because auth stores nothing when the client sends the same token again.
+			owner := response.Header.Get("X-Auth-Request-User")
+			if g.isShop && r.URL.Path == "/auth/oauth2/token" && owner != "" && owner != g.admin {
+				return g.throttle(w, "refreshes by "+owner, maxWrites)
 			}
 			return nil
 		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { g.reject(w, r, err) },
-		ErrorLog:     slog.NewLogLogger(g.log.Handler(), slog.LevelWarn),
-		Transport:    g.client.Transport,
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
+			failure = errors.Join(err, errServiceDown) // A problem in err takes precedence.
+		},
+		ErrorLog:  slog.NewLogLogger(g.log.Handler(), slog.LevelWarn),
+		Transport: g.client.Transport,
 	}
 	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
+	return failure
 }
 
 // watchStream closes a stream when its token is no longer valid, or when the gateway stops.
@@ -250,22 +305,56 @@ func (g *gateway) watchStream(r *http.Request, user string, closeStream func()) 
 	}
 }
 
-// countAttempt returns how long a client must wait, or 0. It counts an IPv6 client by its /64,
-// because one machine can use all of those addresses.
-func (g *gateway) countAttempt(remoteAddr string) time.Duration {
-	remote, _ := netip.ParseAddrPort(remoteAddr) // The server sets it, so it is valid.
-	client, _ := remote.Addr().Prefix(min(remote.Addr().BitLen(), 64))
+// throttle counts a request, and returns a 429 if the counter exceeds its limit for this minute.
+func (g *gateway) throttle(w http.ResponseWriter, counter string, limit int) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if time.Now().After(g.windowEnd) {
-		g.attempts = map[netip.Prefix]int{}
-		g.windowEnd = time.Now().Add(attemptWindow)
+		g.counts = map[string]int{}
+		g.windowEnd = time.Now().Add(time.Minute)
 	}
-	g.attempts[client]++
-	if g.attempts[client] > maxAttempts {
-		return time.Until(g.windowEnd)
+	g.counts[counter]++
+	if g.counts[counter] <= limit {
+		return nil
 	}
-	return 0
+	w.Header().Set("Retry-After", fmt.Sprint(int(time.Until(g.windowEnd).Seconds())+1))
+	return problem{429, "throttled", "too many " + counter + "; try again in a minute"}
+}
+
+// clientAddr returns the last address on the request's way that is not a trusted proxy. Each proxy
+// appends its peer to X-Forwarded-For, so a client can forge only the entries before its own.
+func (g *gateway) clientAddr(r *http.Request) (client netip.Addr) {
+	forwarded := strings.Join(r.Header["X-Forwarded-For"], ",")
+	for _, hop := range slices.Backward(strings.Split(forwarded+","+r.RemoteAddr, ",")) {
+		host, _, _ := net.SplitHostPort(strings.TrimSpace(hop)) // empty if there is no port
+		addr, err := netip.ParseAddr(cmp.Or(host, strings.Trim(hop, " \t[]")))
+		if err != nil {
+			break
+		}
+		client = addr.Unmap().WithZone("")
+		if !slices.ContainsFunc(g.proxies, func(p netip.Prefix) bool { return p.Contains(client) }) {
+			break
+		}
+	}
+	return client
+}
+
+// logWrite sends a successful write to logs. That includes a 502, whose outcome is unknown, or a
+// user could hide a write by disconnecting. If logs fails, the line is only printed.
+func (g *gateway) logWrite(result *recorder, r *http.Request, user string) {
+	if (result.status < 200 || result.status >= 400) && result.status != 502 {
+		return
+	}
+	var line strings.Builder
+	log := slog.New(slog.NewJSONHandler(io.MultiWriter(&line, g.out), nil))
+	log.Info("write", "user", user, "address", g.clientAddr(r), "status", result.status,
+		"method", fmt.Sprintf("%.10s", r.Method), "path", fmt.Sprintf("%.100s", r.URL.EscapedPath()))
+	ctx, cancel := context.WithTimeout(context.Background(), maxLogWait)
+	defer cancel()
+	header := http.Header{"X-User": {g.admin}}
+	if _, err := g.call(ctx, "logs", "POST /ingest", header, line.String(), nil); err != nil {
+		g.log.Warn("logs did not confirm a line", "error", err)
+	}
 }
 
 // A problem is an error for the client, in the format of RFC 9457.
@@ -277,20 +366,64 @@ type problem struct {
 
 func (p problem) Error() string { return fmt.Sprintf("%d %s: %s", p.Status, p.Code, p.Detail) }
 
-// reject responds with an error, and logs it. The services log the requests that reach them.
+var (
+	errPath        = problem{400, "path-invalid", "the path has an ambiguous part, such as %2F or .."}
+	errServiceDown = problem{502, "service-down", "a service did not respond; the outcome is unknown"}
+)
+
+// reject logs an error, and responds with its problem, or with a 500 if it has none. The services
+// log the requests that reach them.
 func (g *gateway) reject(w http.ResponseWriter, r *http.Request, err error) {
-	p := problem{502, "service-down", "a service did not respond; the outcome is unknown"}
+	p := problem{500, "internal", "see the server's log for the cause"}
 	errors.As(err, &p)
 	g.log.Info("request", "method", r.Method, "path", r.URL.Path, "status", p.Status, "error", err)
+	if result, ok := w.(*recorder); ok && result.status >= 200 {
+		panic(http.ErrAbortHandler) // The response has started, so disconnect.
+	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(p.Status)
 	json.NewEncoder(w).Encode(p)
 }
 
+// withRecovery turns a panic in any route into an error.
+func (g *gateway) withRecovery(routes http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		result := &recorder{ResponseWriter: w}
+		defer func() {
+			if value := recover(); value == http.ErrAbortHandler {
+				panic(value)
+			} else if value != nil {
+				g.reject(result, r, fmt.Errorf("panic: %v\n%s", value, debug.Stack()))
+			}
+		}()
+		routes.ServeHTTP(result, r)
+	}
+}
+
+// A recorder holds the status that a handler wrote, or 0.
+type recorder struct {
+	http.ResponseWriter
+	status int
+}
+
+func (r *recorder) WriteHeader(status int) {
+	r.status = status
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *recorder) Write(data []byte) (int, error) {
+	r.status = max(r.status, 200)
+	return r.ResponseWriter.Write(data)
+}
+
+func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
+
 // Processes: building, starting and stopping.
 
 func main() {
-	isDemo := flag.Bool("demo", false, "")
+	var flags mode
+	flag.BoolVar(&flags.isShop, "shop", false, "")
+	flag.BoolVar(&flags.isDemo, "demo", false, "")
 	flag.Usage = func() { fmt.Println(usage) }
 	flag.Parse()
 	if flag.NArg() > 0 {
@@ -299,8 +432,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	err := run(ctx, os.Getenv, *isDemo, os.Stdout)
-	if ctx.Err() == nil { // Ctrl-C also reaches the services, so their exit is then no failure.
+	err := run(ctx, os.Getenv, flags, os.Stdout)
+	if ctx.Err() == nil { // A signal is no failure.
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -309,9 +442,12 @@ func main() {
 var loginPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`) // as in auth
 
 // run checks the settings, and runs the system until ctx is canceled. It returns why it stopped.
-func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Writer) error {
+func run(ctx context.Context, getenv func(string) string, flags mode, out io.Writer) error {
+	if flags.isShop && flags.isDemo {
+		return errors.New("use either -shop or -demo")
+	}
 	host := cmp.Or(getenv("HOST"), "127.0.0.1")
-	if isDemo && !isLocal(host) {
+	if flags.isDemo && !isLocal(host) {
 		return fmt.Errorf("-demo gives money to anyone, so HOST must be loopback, not %q", host)
 	}
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, cmp.Or(getenv("PORT"), defaultPort)))
@@ -320,7 +456,11 @@ func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Wr
 	}
 	defer listener.Close()
 	g := newGateway(ctx, getenv, out)
-	g.isDemo = isDemo
+	g.mode = flags
+	g.proxies, err = parsePrefixes(getenv("TRUSTED_PROXIES"))
+	if err != nil {
+		return fmt.Errorf("TRUSTED_PROXIES: %w", err)
+	}
 	if !loginPattern.MatchString(g.admin) {
 		return fmt.Errorf("ADMIN=%q is not a login; it must match %s", g.admin, loginPattern)
 	}
@@ -340,6 +480,21 @@ func run(ctx context.Context, getenv func(string) string, isDemo bool, out io.Wr
 }
 
 func isLocal(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// parsePrefixes reads a list such as "127.0.0.1, 10.0.0.0/8".
+func parsePrefixes(list string) (prefixes []netip.Prefix, err error) {
+	for item := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		prefix, _ := netip.ParsePrefix(item)
+		if addr, err := netip.ParseAddr(item); err == nil && addr.Zone() == "" {
+			prefix = netip.PrefixFrom(addr, addr.BitLen())
+		}
+		if !prefix.IsValid() || prefix != prefix.Masked() || prefix.Addr().Is4In6() {
+			return nil, fmt.Errorf("%q is not a plain IP address or a prefix such as 10.0.0.0/8", item)
+		}
+		prefixes = append(prefixes, prefix)
+	}
+	return prefixes, nil
+}
 
 // serve starts the services, and handles requests until the gateway stops. It lets open requests
 // finish before it stops the services.
@@ -363,13 +518,13 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 	}
 
 	mux := g.routes()
-	if g.isDemo {
-		if err := g.addDemo(mux); err != nil {
-			return fmt.Errorf("cannot set up the demo: %w", err)
+	if g.isShop || g.isDemo {
+		if err := g.addShop(mux); err != nil {
+			return fmt.Errorf("cannot open the shop: %w", err)
 		}
 	}
 	// WriteTimeout also applies to streams, so it is longer than the life of a token.
-	server := &http.Server{Handler: mux, ReadTimeout: time.Minute, WriteTimeout: time.Hour}
+	server := &http.Server{Handler: g.withRecovery(mux), ReadTimeout: time.Minute, WriteTimeout: time.Hour}
 	go func() { g.stop(server.Serve(listener)) }()
 	g.log.Info("listening", "addr", listener.Addr().String())
 	fmt.Fprintf(os.Stderr, "Open http://%s/\n", listener.Addr())
@@ -391,7 +546,7 @@ func (g *gateway) runService(ctx context.Context, binDir, name string, listening
 	cmd := exec.CommandContext(ctx, executable(binDir, name))
 	// Without USER_HEADER, a service accepts only a local Host, which stops DNS rebinding.
 	cmd.Env = append(os.Environ(), "HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
-		"ADMIN="+g.admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1")
+		"ADMIN="+g.admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1", "DONGNE_IGNORE_SIGNALS=1")
 	input, inputErr := cmd.StdinPipe()
 	output, outputErr := cmd.StdoutPipe()
 	if err := cmp.Or(inputErr, outputErr); err != nil {

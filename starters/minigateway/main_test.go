@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,9 +14,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
+
+const password = "sunny day in seoul"
 
 // TestSystem builds the real services, and uses them through the gateway.
 func TestSystem(t *testing.T) {
@@ -25,15 +29,27 @@ func TestSystem(t *testing.T) {
 		os.ReadDir(filepath.Join(moduleRoot(), sourcePrefix+name))
 	}
 	t.Setenv("NODE_ID", "")
-	t.Setenv("ADMIN_PASSWORD", "")
+	t.Setenv("ADMIN_PASSWORD", password)
 	t.Setenv("USER_HEADER", "X-Forged") // The services must not inherit this.
-	t.Chdir(t.TempDir())
 
-	// The subtests share their data, so each start after the first is a restart.
-	t.Run("spec", func(t *testing.T) { testSpec(start(t, binDir, false)) })
-	t.Run("identity", func(t *testing.T) { testIdentity(start(t, binDir, false)) })
-	t.Run("demo", func(t *testing.T) { testDemo(start(t, binDir, true)) })
-	t.Run("demo again", func(t *testing.T) { testDemo(start(t, binDir, true)) })
+	// Each step restarts the system with the data of the step before.
+	step := func(name string, flags mode, test func(client)) {
+		t.Run(name, func(t *testing.T) { test(start(t, binDir, flags)) })
+	}
+	t.Chdir(t.TempDir())
+	step("spec", mode{}, testSpec)
+	step("identity", mode{}, testIdentity)
+	step("taken IDs", mode{}, takeAccountIDs)
+	step("demo", mode{isDemo: true}, testDemo)
+	step("demo again", mode{isDemo: true}, testDemo)
+	wantNoStart(t, binDir, mode{isShop: true})
+
+	t.Chdir(t.TempDir())
+	step("sales", mode{isShop: true}, testSales)
+	step("failures", mode{isShop: true}, testFailures)
+	step("recovery", mode{isShop: true}, testRecovery)
+	step("limits", mode{isShop: true}, testLimits)
+	wantNoStart(t, binDir, mode{isDemo: true})
 }
 
 // testSpec checks that openapi.yaml refers to each path that a service has for clients, and that
@@ -78,6 +94,10 @@ func testIdentity(c client) {
 	anna.want("GET /logs/search", "", 403, "scope-missing")
 	anna.want("POST /chat/gossip", "{}", 401, "signature-invalid")
 	anna.want("POST /demo/wallet", "", 404, "not-found")
+	anna.want("POST /shop/wallet", "", 404, "not-found")
+	anna.want("GET /search/search?q=50%", "", 400, "query-invalid")
+	c.want("POST /auth/password/reset", `{"login":"anna","code":"a","new_password":"`+password+`"}`,
+		401, "reset-code-wrong")
 	anna.with("Connection", "X-User").with("Host", "shop.example").
 		want("POST /chat/rooms", `{"kind":"group"}`, 201, `"owner":"anna"`)
 
@@ -89,27 +109,6 @@ func testIdentity(c client) {
 	if !strings.Contains(string(events), "event: ready") || os.IsTimeout(err) {
 		c.Errorf("the stream = %q, %v, want it to start, and to end after the logout", events, err)
 	}
-}
-
-func testDemo(c client) {
-	c.want("GET /", "", 200, "<html")
-	c.want("POST /demo/wallet", "", 401, "unauthenticated")
-	anna := c.logIn("anna")
-	for _, name := range []string{"Host", "Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"} {
-		for _, route := range []string{"GET /", "POST /demo/wallet", "PUT /demo/listings/1"} {
-			anna.with(name, "shop.example").want(route, "", 421, "host-not-loopback")
-		}
-	}
-
-	anna.with("Idempotency-Key", "1").
-		want("POST /pay/accounts", `{"user":"anna","currency":"KRW"}`, 201, "")
-	anna.want("POST /demo/wallet", "", 204, "")
-	anna.want("GET /pay/accounts/acct_anna:KRW", "", 200, `"100000"`)
-	anna.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 200, "riverside")
-	anna.want("PUT /demo/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
-	anna.want("PUT /demo/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
-	anna.want("PUT /demo/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
-	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
 }
 
 func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
@@ -138,6 +137,7 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	}
 	post("192.0.2.1:2", "/auth/%6cogin", 429)
 	post("[2001:db8::2]:1", "/auth/signup", 429)
+	post("192.0.2.1:1", "/auth/password/reset", 429)
 	post("192.0.2.1:1", "/auth/oauth2/token", 200)
 	post("192.0.2.2:1", "/auth/login", 200)
 	g.windowEnd = time.Time{}
@@ -147,18 +147,133 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	post("192.0.2.1:1", "/chat/rooms", 502) // A 401 would make clients log out.
 }
 
+func TestClientAddr(t *testing.T) {
+	proxies, err := parsePrefixes("127.0.0.1, 10.0.0.0/8,::1")
+	must(t, err)
+	for _, test := range []struct{ peer, forwarded, want string }{
+		{"192.0.2.1:1", "192.0.2.9", "192.0.2.1"},
+		{"127.0.0.1:1", "", "127.0.0.1"},
+		{"127.0.0.1:1", "192.0.2.9, 192.0.2.1", "192.0.2.1"},
+		{"127.0.0.1:1", "192.0.2.9\n192.0.2.1:80, 10.0.0.1", "192.0.2.1"},
+		{"127.0.0.1:1", "192.0.2.9, unknown, 10.0.0.1", "10.0.0.1"},
+		{"[::1]:1", "2001:db8::1", "2001:db8::1"},
+		{"[::1]:1", "[2001:db8::1], ::ffff:10.0.0.1", "2001:db8::1"},
+	} {
+		header := http.Header{"X-Forwarded-For": strings.Split(test.forwarded, "\n")}
+		g := gateway{proxies: proxies}
+		got := g.clientAddr(&http.Request{RemoteAddr: test.peer, Header: header})
+		if got.String() != test.want {
+			t.Errorf("clientAddr(%s, %q) = %v, want %s", test.peer, test.forwarded, got, test.want)
+		}
+	}
+}
+
+// startFake runs the gateway with a handler in place of chat. Any token is anna's until a logout.
+func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
+	var isLoggedOut atomic.Bool
+	auth := func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Auth-Request-User", "anna")
+		if r.URL.Path == "/logout" {
+			isLoggedOut.Store(true)
+		} else if isLoggedOut.Load() {
+			http.Error(w, `{"status":401}`, 401)
+		}
+	}
+	listen := func(handler http.HandlerFunc) string {
+		server := httptest.NewServer(handler)
+		t.Cleanup(server.Close)
+		return server.Listener.Addr().String()
+	}
+	g := newGateway(t.Context(), noSettings, io.Discard)
+	g.addrs = map[string]string{"auth": listen(auth), "chat": listen(chat)}
+	mux := g.routes()
+	return client{t, g, "http://" + listen(g.withRecovery(mux)), http.Header{}}, mux
+}
+
+func TestProductRoutes(t *testing.T) {
+	c, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/anna:moved":
+			http.Redirect(w, r, "/bo:1", http.StatusTemporaryRedirect)
+		case "/anna:1":
+			fmt.Fprint(w, "7")
+		case "/anna:text":
+			fmt.Fprint(w, "not JSON")
+		default:
+			t.Errorf("the service received %s", r.URL)
+		}
+	})
+	get := func(w http.ResponseWriter, r *http.Request, user string) error {
+		var number int
+		route := "GET /" + user + ":" + r.PathValue("key")
+		if _, err := c.g.call(r.Context(), "chat", route, http.Header{}, "", &number); err != nil {
+			return err
+		}
+		return json.NewEncoder(w).Encode(number)
+	}
+	mux.HandleFunc("GET /own/{key}", c.g.withUser(get))
+	c.want("GET /own/1", "", 200, "7")
+	c.want("GET /own/x%2F..%2Fbo:1", "", 400, "path-invalid")
+	c.want("GET /own/50%25", "", 400, "path-invalid")
+	c.want("GET /own/moved", "", 500, "internal")
+	c.want("GET /own/text", "", 500, "internal")
+
+	mux.HandleFunc("GET /panic", func(http.ResponseWriter, *http.Request) { panic("boom") })
+	c.want("GET /panic", "", 500, "internal")
+	mux.HandleFunc("GET /half", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "half")
+		panic("boom")
+	})
+	if response, err := http.Get(c.url + "/half"); err == nil {
+		t.Errorf("a panic during the response gave %s, want a broken connection", response.Status)
+	}
+}
+
+func TestHeadOfStreamBlocksNoOne(t *testing.T) {
+	c, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/stream" {
+			http.NewResponseController(w).Flush()
+			<-t.Context().Done()
+		}
+	})
+	c.want("HEAD /chat/stream", "", 200, "")
+	c.want("GET /chat/rooms", "", 200, "")
+}
+
+func TestUpgradedConnectionEndsAtLogout(t *testing.T) {
+	const upgrade = "Connection: Upgrade\r\nUpgrade: echo\r\n\r\n"
+	c, _ := startFake(t, func(w http.ResponseWriter, _ *http.Request) {
+		conn, _, _ := http.NewResponseController(w).Hijack()
+		defer conn.Close()
+		fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\n"+upgrade)
+		io.Copy(conn, conn)
+	})
+	conn, err := net.Dial("tcp", strings.TrimPrefix(c.url, "http://"))
+	must(t, err)
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(2 * time.Minute))
+	fmt.Fprint(conn, "GET /chat/echo HTTP/1.1\r\nHost: localhost\r\n"+upgrade)
+	_, err = conn.Read(make([]byte, 1))
+	must(t, err)
+	c.want("POST /auth/logout", "", 200, "")
+	if rest, err := io.ReadAll(conn); err != nil || !strings.Contains(string(rest), " 101 ") {
+		t.Errorf("the connection = %q, %v, want it to be upgraded, and then closed", rest, err)
+	}
+}
+
 func TestBadSettingsStartNothing(t *testing.T) {
 	used := httptest.NewServer(nil)
 	defer used.Close()
 	_, usedPort, _ := net.SplitHostPort(used.Listener.Addr().String())
 	for _, setting := range [][2]string{
 		{"HOST", "0.0.0.0"}, {"PORT", "65536"}, {"PORT", usedPort}, {"DATA_DIR", "main.go"},
-		{"ADMIN", "Bad Name"},
+		{"ADMIN", "Bad Name"}, {"TRUSTED_PROXIES", "localhost"}, {"TRUSTED_PROXIES", "10.0.0.1/8"},
+		{"TRUSTED_PROXIES", "::ffff:10.0.0.1"}, {"TRUSTED_PROXIES", "fe80::1%eth0"},
 	} {
 		env := map[string]string{"PORT": "0"}
 		env[setting[0]] = setting[1]
 		var log strings.Builder
-		err := run(t.Context(), func(name string) string { return env[name] }, true, &log)
+		err := run(t.Context(), func(name string) string { return env[name] }, mode{isDemo: true}, &log)
 		if !strings.Contains(err.Error(), setting[0]) || log.Len() > 0 {
 			t.Errorf("run(%v) = %v, and logged %q, want only an error", env, err, &log)
 		}
@@ -177,11 +292,12 @@ func TestCopyLogFindsTheCause(t *testing.T) {
 func noSettings(string) string { return "" }
 
 // start runs the system until the test ends.
-func start(t *testing.T, binDir string, isDemo bool) client {
+func start(t *testing.T, binDir string, flags mode) client {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	g := newGateway(t.Context(), noSettings, io.Discard)
-	g.isDemo = isDemo
+	g.mode = flags
+	g.client.Transport = &faultyTransport{RoundTripper: g.client.Transport}
 	stopped := make(chan error, 1)
 	go func() {
 		stopped <- g.serve(listener, binDir)
@@ -192,11 +308,38 @@ func start(t *testing.T, binDir string, isDemo bool) client {
 			t.Errorf("serve() = %v, want context.Canceled", err)
 		}
 	})
-	return client{t, "http://" + listener.Addr().String(), http.Header{}}
+	return client{t, g, "http://" + listener.Addr().String(), http.Header{}}
 }
+
+// A fault breaks the requests to services whose "METHOD /path" starts with route.
+type fault struct {
+	route     string
+	isApplied bool // Only the response is lost.
+}
+
+type faultyTransport struct {
+	http.RoundTripper
+	fault atomic.Pointer[fault]
+}
+
+func (t *faultyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	f := t.fault.Load()
+	if f == nil || !strings.HasPrefix(r.Method+" "+r.URL.Path, f.route) {
+		return t.RoundTripper.RoundTrip(r)
+	}
+	if f.isApplied {
+		if response, err := t.RoundTripper.RoundTrip(r); err == nil {
+			response.Body.Close()
+		}
+	}
+	return nil, errors.New("injected fault")
+}
+
+func (c client) setFault(f *fault) { c.g.client.Transport.(*faultyTransport).fault.Store(f) }
 
 type client struct {
 	*testing.T
+	g      *gateway
 	url    string
 	header http.Header
 }
@@ -208,7 +351,7 @@ func (c client) with(name, value string) client {
 }
 
 func (c client) logIn(user string) client {
-	credentials := fmt.Sprintf(`{"login":%q,"password":"sunny day in seoul"}`, user)
+	credentials := fmt.Sprintf(`{"login":%q,"password":%q}`, user, password)
 	c.want("POST /auth/signup", credentials, 202, "")
 	var tokens map[string]any
 	must(c.T, json.Unmarshal([]byte(c.want("POST /auth/login", credentials, 200, "")), &tokens))

@@ -7,8 +7,11 @@ info:
     Each path refers to its service's spec, so give your tools this file's URL.
 
     The gateway adds these errors: 400 `path-invalid`, 401 `unauthenticated` or `token-invalid`,
-    404 `not-found`, 429 `throttled` with `Retry-After`, and 502 `service-down` (outcome unknown).
-    A stream ends when its token expires or is revoked, so refresh the token and open a new one.
+    404 `not-found`, 429 `throttled` with `Retry-After`, 500 `internal`, and 502 `service-down`
+    (outcome unknown). A stream ends when its token expires or is revoked, so refresh the token and
+    open a new one.
+
+    The paths under `/shop/` exist with the flag `-shop` or `-demo`, and are all safe to repeat.
 servers:
   - url: /
 security:
@@ -25,6 +28,12 @@ paths:
     $ref: "auth/openapi.yaml#/paths/~1logout"
   /auth/password:
     $ref: "auth/openapi.yaml#/paths/~1password"
+  /auth/password/reset:
+    $ref: "auth/openapi.yaml#/paths/~1password~1reset"
+  /auth/users/{user}/reset-code:
+    $ref: "auth/openapi.yaml#/paths/~1users~1%7Buser%7D~1reset-code"
+  /auth/users/{user}/disabled:
+    $ref: "auth/openapi.yaml#/paths/~1users~1%7Buser%7D~1disabled"
   /auth/userinfo:
     $ref: "auth/openapi.yaml#/paths/~1userinfo"
   /auth/.well-known/jwks.json:
@@ -59,6 +68,68 @@ paths:
     $ref: "search/openapi.yaml#/paths/~1documents~1%7Bid%7D"
   /search/search:
     $ref: "search/openapi.yaml#/paths/~1search"
+  /shop/wallet:
+    post:
+      operationId: openWallet
+      summary: Open your wallet
+      description: Its ID is `acct_LOGIN:KRW`. Only the demo puts money in it, once.
+      responses:
+        "204": {description: The wallet exists.}
+        default: {$ref: "search/openapi.yaml#/components/responses/Problem"}
+  /shop/listings/{key}:
+    parameters:
+      - name: key
+        in: path
+        required: true
+        description: The listing's ID is `LOGIN:KEY`.
+        schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,40}$"}
+    put:
+      operationId: putListing
+      summary: Create or replace your listing
+      description: The body has at most 4 KiB. A sold listing's key gets 409 `listing-sold`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "search/openapi.yaml#/components/schemas/Document"}
+      responses:
+        "204": {description: The listing is on disk and searchable.}
+        default: {$ref: "search/openapi.yaml#/components/responses/Problem"}
+    delete:
+      operationId: deleteListing
+      summary: Delete your listing
+      description: If a buyer was faster, the response is 409 `listing-sold`.
+      responses:
+        "204": {description: The listing is deleted or did not exist.}
+        default: {$ref: "search/openapi.yaml#/components/responses/Problem"}
+  /shop/purchases:
+    post:
+      operationId: buyListing
+      summary: Buy a listing
+      description: |
+        Pays the seller from your wallet, and removes the listing. After a 5xx or a lost response,
+        send the same request again to learn the outcome. These errors move no money:
+
+        - 400 `request-invalid`: the body does not match the schema.
+        - 404 `unknown`: the listing is deleted or never existed.
+        - 409 `listing-sold`: it was sold to another buyer, or at another price.
+        - 409 `price-changed`: the listing has another price.
+        - 409 `not-for-sale`: it is your own, or its price is missing or 0.
+        - 409 `insufficient-funds` or `balance-overflow`: it stays for sale, and you can try again.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [listing, price]
+              properties:
+                listing: {type: string, description: "The listing's ID, such as anna:k1."}
+                price: {type: integer, minimum: 1, description: The price that the buyer saw.}
+      responses:
+        "204": {description: "You have bought the listing, now or earlier."}
+        default: {$ref: "search/openapi.yaml#/components/responses/Problem"}
   /health:
     get:
       operationId: getHealth

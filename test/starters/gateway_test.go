@@ -126,7 +126,7 @@ func TestGatewayMatchesFullGateway(t *testing.T) {
 func TestGatewayStopsWithAService(t *testing.T) {
 	p := installMinigateway(t)
 	for signal, want := range map[syscall.Signal]string{
-		syscall.SIGKILL: "signal: killed", syscall.SIGTERM: "exit status 0",
+		syscall.SIGKILL: "signal: killed", syscall.SIGQUIT: "exit status 2",
 	} {
 		p.Start(t)
 		pids := childPids(t, p)
@@ -144,28 +144,32 @@ func TestGatewayStopsWithAService(t *testing.T) {
 	}
 }
 
-// Ctrl-C signals the process group, and docker stop signals only the gateway.
+// Ctrl-C and systemd signal all processes, and docker stop signals only the gateway.
 func TestGatewayFinishesOpenRequests(t *testing.T) {
 	p := installMinigateway(t)
-	for signal, sign := range map[syscall.Signal]int{syscall.SIGINT: -1, syscall.SIGTERM: 1} {
+	p.Args = []string{"-shop"}
+	for _, test := range []struct {
+		signal syscall.Signal
+		sign   int // -1 selects the process group
+	}{{syscall.SIGINT, -1}, {syscall.SIGTERM, -1}, {syscall.SIGTERM, 1}} {
 		p.Start(t)
-		c := p.Client(t).Bearer(gatewayToken(p.Client(t), "anna"))
-		stream := c.Stream("/chat/stream")
+		token := gatewayToken(p.Client(t), "anna")
+		stream := p.Client(t).Bearer(token).Stream("/chat/stream")
 		conn, err := net.Dial("tcp", p.Addr)
 		testcheck.NoError(t, err)
 		defer conn.Close()
-		const body = `{"login":"bo","password":"sunny day in seoul"}`
-		fmt.Fprintf(conn, "POST /auth/signup HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n"+
-			"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n", len(body))
-		_, err = conn.Read(make([]byte, 1)) // 100 Continue shows that auth waits for the body.
+		const body = `{"title":"bike","region":"r"}`
+		fmt.Fprintf(conn, "PUT /shop/listings/1 HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n"+
+			"Authorization: Bearer %s\r\nContent-Length: %d\r\n\r\n", token, len(body))
+		_, err = conn.Read(make([]byte, 1)) // 100 Continue shows that the shop waits for the body.
 		testcheck.NoError(t, err)
 
-		testcheck.NoError(t, syscall.Kill(sign*p.Pid(), signal))
+		testcheck.NoError(t, syscall.Kill(test.sign*p.Pid(), test.signal))
 		stream.Rest()
 		io.WriteString(conn, body)
 		response, _ := io.ReadAll(conn)
-		if code := p.Wait(t); code != 0 || !strings.Contains(string(response), "202 Accepted") {
-			t.Errorf("%v: exit code %d and response %q, want 0 and 202", signal, code, response)
+		if code := p.Wait(t); code != 0 || !strings.Contains(string(response), "204 No Content") {
+			t.Errorf("%v: exit code %d and response %q, want 0 and 204", test, code, response)
 		}
 		awaitExits(t, childPids(t, p))
 	}
@@ -198,9 +202,12 @@ func TestTakenSystem(t *testing.T) {
 		Binary: "sh", Dir: t.TempDir(), Env: []string{"GOWORK=off", "PATH=" + tools + ":" + os.Getenv("PATH")},
 	}
 	sh := func(script string) string { return shell.MustRun(t, "-ec", script) }
-	sh("dongne new -standalone . -module example.com/shop/v2 -from all")
+	summary := sh("dongne new -standalone . -module example.com/shop/v2 -from all")
+	if !strings.Contains(summary, "go run . -demo") {
+		t.Errorf("new printed %s, want the demo's command", summary)
+	}
 	const shape = "Dockerfile README.md auth chat demo.go geo go.mod index.html logs main.go " +
-		"main_test.go openapi.yaml pay search"
+		"main_test.go openapi.yaml pay search shop.go shop_test.go"
 	if got := strings.Join(strings.Fields(sh("LC_ALL=C ls")), " "); got != shape {
 		t.Errorf("the module has %s, want %s", got, shape)
 	}
@@ -229,6 +236,11 @@ func TestTakenSystem(t *testing.T) {
 	image := &servetest.Process{
 		Binary: root + find("Dockerfile", `ENTRYPOINT \["(.*)"`), Dir: root, Env: []string{"PATH=", "DATA_DIR=data"},
 	}
+	image.Args = []string{find("Dockerfile", `CMD \["(.*)"`)}
+	image.Start(t)
+	image.Client(t).Get("/").Want(200)
+	image.End(t)
+	image.Args = nil // The writes below would exceed the shop's limit.
 	image.Start(t)
 	token = gatewayToken(image.Client(t), "anna")
 	write := func(c servetest.Client, n int) (*servetest.Reply, error) {

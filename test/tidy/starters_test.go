@@ -101,7 +101,11 @@ func TestStartersAreSelfContained(t *testing.T) {
 			return nil
 		}
 		name := path.Base(f.name)
-		if name != "main.go" && name != "main_test.go" && f.name != "starters/minigateway/demo.go" {
+		copied := []string{"main.go", "main_test.go"}
+		if f.dir() == "starters/minigateway" {
+			copied = append(copied, "demo.go", "shop.go", "shop_test.go")
+		}
+		if !slices.Contains(copied, name) {
 			problems = append(problems, "is not copied by new -standalone")
 		}
 		for importPath := range f.imports() {
@@ -115,6 +119,24 @@ func TestStartersAreSelfContained(t *testing.T) {
 	standalone.check(t, starterFiles("*.go"))
 	standalone.wantProblems(t, file{"a.go", `package a; import ("os"; "dongne/b"; "example.com/c")`},
 		"not copied", "dongne/b", "example.com/c")
+}
+
+func TestStartersStaySmall(t *testing.T) {
+	const maxFileLines, maxTotalLines = 980, 6250
+	total := 0
+	for _, f := range starterFiles("*.go") {
+		if strings.HasSuffix(f.name, "_test.go") || path.Base(f.name) == "maelstrom.go" {
+			continue
+		}
+		lines := strings.Count(f.text, "\n")
+		if lines > maxFileLines {
+			t.Errorf("%s has %d lines, want at most %d", f.name, lines, maxFileLines)
+		}
+		total += lines
+	}
+	if total == 0 || total > maxTotalLines {
+		t.Errorf("the starters have %d lines, want 1 to %d", total, maxTotalLines)
+	}
 }
 
 func TestREADMEHasTheStartersLineCounts(t *testing.T) {

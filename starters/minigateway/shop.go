@@ -1,0 +1,364 @@
+// This file is the product, so change it and index.html to make the shop your own.
+//
+// The invariant is that a listing is sold once, at the price that the buyer saw. No transaction
+// spans search and pay, so one lock covers all changes of listings, and a sale has four steps:
+//
+//	1. journal  anna:k1 is being sold to bo for 30000, with the new idempotency key K
+//	2. pay      transfer 30000 from bo to anna, with the key K
+//	3. search   delete anna:k1
+//	4. journal  anna:k1 is sold
+//
+// If pay rejects the transfer, the sale is canceled. After a crash or any other failure, it stays
+// open, and steps 2 to 4 are repeated at the next start, or before anyone else gets the listing.
+// K makes that safe. Users cannot interfere, because they never see K, and cannot write to search.
+//
+// Start reading at sell and finishSale, and add your own routes to userRoutes.
+
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+)
+
+//go:embed index.html
+var page []byte
+
+const (
+	maxBodyBytes = 4 << 10
+	currency     = "KRW" // also in index.html
+	transferJSON = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"` + currency + `"}}`
+
+	saleOpen     = "open"
+	saleSold     = "sold"
+	saleCanceled = "canceled"
+)
+
+// A listing's ID is SELLER:KEY. This pattern is a security check, because IDs are put into paths.
+var listingID = regexp.MustCompile(`^[a-z0-9._-]{1,64}:[\w-]{1,40}$`)
+
+var errSold = problem{409, "listing-sold", "this listing is sold"}
+
+// A sale is a record in the journal. Store every amount in it, such as a fee, because a repeated
+// transfer must be the same even if the code has changed.
+type sale struct {
+	Listing, Seller, Buyer string
+	Price                  int64
+	Key                    string
+	State                  string
+	Rejection              problem `json:",omitzero"` // why pay canceled it
+}
+
+type shop struct {
+	*gateway
+	journal string // the file's path
+
+	mu    sync.Mutex      // guards the journal, sales, and the listings in search
+	sales map[string]sale // the last record of each listing
+}
+
+// userRoutes lists the routes that need a login.
+func (s *shop) userRoutes() map[string]userHandler {
+	return map[string]userHandler{
+		"POST /shop/wallet":           s.postWallet,
+		"PUT /shop/listings/{key}":    s.changeListing,
+		"DELETE /shop/listings/{key}": s.changeListing,
+		"POST /shop/purchases":        s.postPurchase,
+	}
+}
+
+func (s *shop) postWallet(w http.ResponseWriter, _ *http.Request, user string) error {
+	return noContent(w, s.openWallet(user))
+}
+
+// changeListing passes a PUT or DELETE of the user's own listing to search, unless it is sold.
+func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string) error {
+	id := user + ":" + r.PathValue("key")
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
+	if err != nil || !listingID.MatchString(id) {
+		return problem{400, "request-invalid", `send at most 4 KiB, and a key that matches [\w-]{1,40}`}
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.finishSale(id); err != nil {
+		return err
+	}
+	if s.sales[id].State == saleSold {
+		return errSold
+	}
+	return noContent(w, s.callAs(s.admin, "search", r.Method+" /documents/"+id, "", string(body), nil))
+}
+
+func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string) error {
+	var order struct {
+		Listing string
+		Price   int64
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
+	err = cmp.Or(err, decodeStrictly(body, &order))
+	if err != nil || !listingID.MatchString(order.Listing) || order.Price < 1 {
+		return problem{400, "request-invalid", `send a body like {"listing":"anna:k1","price":30000}`}
+	}
+	return noContent(w, s.sell(order.Listing, user, order.Price))
+}
+
+// sell returns nil if the buyer has bought the listing at this price, now or earlier.
+func (s *shop) sell(id, buyer string, price int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.finishSale(id); err != nil {
+		return err
+	}
+	if earlier := s.sales[id]; earlier.State == saleSold {
+		if earlier.Buyer == buyer && earlier.Price == price {
+			return nil
+		}
+		return errSold
+	}
+
+	seller, _, _ := strings.Cut(id, ":")
+	var listing struct{ Price int64 }
+	err := s.callAs(buyer, "search", "GET /documents/"+id, "", "", &listing)
+	switch {
+	case err != nil:
+		return err
+	case seller == buyer || listing.Price == 0:
+		return problem{409, "not-for-sale", "you cannot buy your own listing, or one without a price"}
+	case listing.Price != price:
+		return problem{409, "price-changed", fmt.Sprint("the price is now ", listing.Price)}
+	}
+	if err := cmp.Or(s.openWallet(buyer), s.openWallet(seller)); err != nil {
+		return err
+	}
+
+	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text()}
+	s.store(opened, saleOpen)
+	err = s.finishSale(id)
+	if s.sales[id].State == saleCanceled {
+		return s.sales[id].Rejection
+	}
+	return err
+}
+
+// finishSale completes or cancels a listing's open sale, if it has one. After an error, the sale is
+// still open. The caller holds mu.
+func (s *shop) finishSale(id string) error {
+	open := s.sales[id]
+	if open.State != saleOpen {
+		return nil
+	}
+	err := s.transfer(open.Buyer, open.Seller, open.Price, open.Key)
+	if p, _ := errors.AsType[problem](err); p.Status == 404 || p.Status == 409 {
+		open.Rejection = p // Pay has stored it, so this key can never move money.
+		s.store(open, saleCanceled)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	// The buyer has paid. Each further step must be safe to repeat, and no user may be able to block it.
+	if err := s.callAs(s.admin, "search", "DELETE /documents/"+id, "", "", nil); err != nil {
+		return err
+	}
+	s.store(open, saleSold)
+	return nil
+}
+
+// transfer moves money between two users' wallets. It acts as the payer, because each user has
+// their own idempotency keys, and ADMIN could change before a retry.
+func (s *shop) transfer(from, to string, amount int64, key string) error {
+	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
+	return s.callAs(from, "pay", "POST /transfers", key, body, nil)
+}
+
+func walletOf(user string) string { return "acct_" + user + ":" + currency }
+
+// openWallet opens a user's wallet, unless it exists. For the shop's own money, use a name such as
+// "Fees". No login has a capital letter, but any user can take an ID that is not a wallet's.
+func (s *shop) openWallet(user string) error {
+	body := fmt.Sprintf(`{"user":%q,"currency":%q}`, user, currency)
+	err := s.callAs(s.admin, "pay", "POST /accounts", "open:"+walletOf(user), body, nil)
+	if hasCode(err, "account-exists") {
+		return nil
+	}
+	return err
+}
+
+// callAs is like call, but sends JSON as a user, and continues if the client disconnects. The key
+// is the Idempotency-Key, or empty. Use url.PathEscape for any part of route that a user chose.
+func (s *shop) callAs(user, service, route, key, body string, result any) error {
+	header := http.Header{"X-User": {user}, "Content-Type": {"application/json"}}
+	if key != "" {
+		header.Set("Idempotency-Key", key)
+	}
+	_, err := s.call(context.Background(), service, route, header, body, result)
+	return err
+}
+
+func hasCode(err error, code string) bool {
+	p, _ := errors.AsType[problem](err)
+	return p.Code == code
+}
+
+// noContent responds with 204 if err is nil, and returns err.
+func noContent(w http.ResponseWriter, err error) error {
+	if err == nil {
+		w.WriteHeader(204)
+	}
+	return err
+}
+
+// Startup and storage. The services have locked their data, so no other gateway uses DATA_DIR.
+
+// addShop loads the sales, finishes the open ones, and adds the routes and the page.
+func (g *gateway) addShop(mux *http.ServeMux) error {
+	journal := filepath.Join(g.dataDir, "shop", "journal")
+	s := &shop{gateway: g, journal: journal, sales: map[string]sale{}}
+	cash, err := s.openCash()
+	if err != nil {
+		return err
+	}
+	if err := s.load(); err != nil {
+		return err
+	}
+	for id := range s.sales {
+		if err := s.finishSale(id); err != nil {
+			s.log.Error("a sale is still open", "listing", id, "error", err)
+		}
+	}
+	s.log.Info("the shop is open", "cash_account", cash)
+
+	if s.isDemo {
+		return s.addDemo(mux, cash)
+	}
+	for pattern, handle := range s.userRoutes() {
+		mux.HandleFunc(pattern, s.withUser(handle))
+	}
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Frame-Options", "DENY") // Another site could trick a user into a click.
+		w.Write(page)
+	})
+	return nil
+}
+
+// openCash returns the asset account from which deposits come. Its name shows whether the ledger's
+// money is real, so openCash fails if the ledger has the other one.
+func (s *shop) openCash() (id string, err error) {
+	own, other, otherFlag := "shop-cash", "play-money", "-demo"
+	if s.isDemo {
+		own, other, otherFlag = other, own, "-shop"
+	}
+	_, exists, err := s.findAsset(other)
+	if err != nil {
+		return "", err
+	}
+	if exists {
+		return "", fmt.Errorf("%s has used %s, and play money must not become real; "+
+			"choose another DATA_DIR", otherFlag, s.dataDir)
+	}
+	id, exists, err = s.findAsset(own)
+	if err != nil || exists {
+		return id, err
+	}
+	body := fmt.Sprintf(`{"id":%q,"currency":%q,"kind":"asset"}`, id, currency)
+	return id, s.callAs(s.admin, "pay", "POST /accounts", rand.Text(), body, nil)
+}
+
+// findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken. Users cannot
+// open asset accounts, and no account is ever deleted, so an asset is always found again.
+func (s *shop) findAsset(name string) (id string, exists bool, err error) {
+	id = name
+	for n := 2; ; n++ {
+		var account struct{ Kind string }
+		err := s.callAs(s.admin, "pay", "GET /accounts/"+id, "", "", &account)
+		if hasCode(err, "account-unknown") {
+			return id, false, nil
+		}
+		if err != nil || account.Kind == "asset" {
+			return id, err == nil, err
+		}
+		id = fmt.Sprintf("%s-%d", name, n)
+	}
+}
+
+// load reads or creates the journal, which has the same format as a service's. It drops an
+// incomplete last line, on which no step has relied, and fails for any other damage.
+func (s *shop) load() error {
+	dir := filepath.Dir(s.journal)
+	if err := cmp.Or(os.MkdirAll(dir, 0o700), appendFile(s.journal, nil)); err != nil {
+		return err
+	}
+	if dir, err := os.Open(dir); err == nil {
+		dir.Sync() // This makes a new file's name durable. Windows does not support it.
+		dir.Close()
+	}
+	content, err := os.ReadFile(s.journal)
+	if err != nil {
+		return err
+	}
+	content = content[:bytes.LastIndexByte(content, '\n')+1]
+	for line := range bytes.Lines(content) {
+		_, data, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
+		var record sale
+		err := decodeStrictly(data, &record)
+		if !bytes.Equal(line, journalLine(data)) {
+			err = errors.New("wrong checksum; restore a backup")
+		}
+		if err != nil {
+			return fmt.Errorf("cannot read the line %.8q in %s: %w", line, s.journal, err)
+		}
+		s.sales[record.Listing] = record
+	}
+	return os.Truncate(s.journal, int64(len(content)))
+}
+
+// store returns when the sale's new state is on disk. If the disk fails, it ends the process,
+// because the file's content is unknown until the next start reads it.
+func (s *shop) store(record sale, state string) {
+	record.State = state
+	data, _ := json.Marshal(record) // Strings and integers cannot fail.
+	if err := appendFile(s.journal, journalLine(data)); err != nil {
+		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
+		os.Exit(1)
+	}
+	s.sales[record.Listing] = record
+}
+
+func journalLine(data []byte) []byte {
+	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(data), data)
+}
+
+func appendFile(path string, data []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	return cmp.Or(err, file.Sync(), file.Close())
+}
+
+// decodeStrictly rejects unknown fields, so that older code cannot misread a newer sale.
+func decodeStrictly(data []byte, value any) error {
+	if !json.Valid(data) {
+		return errors.New("it is not one JSON value")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(value)
+}

@@ -1,0 +1,289 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// TestSystem calls the functions in this file that take a client.
+
+const (
+	bike       = `{"title":"bike","region":"r","price":1000}`
+	sellerGets = 1000 // for each bike
+)
+
+func testSales(c client) {
+	c.with("Host", "shop.example").want("GET /", "", 200, "<html")
+	c.buy("anna:1", 1000, 401, "unauthenticated")
+	admin, anna, bo, cy := c.logIn("admin"), c.logIn("anna"), c.logIn("bo"), c.logIn("cy")
+	bo.want("POST /demo/wallet", "", 404, "")
+	bo.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 404, "no-dataset")
+	bo.want("POST /shop/wallet", "", 204, "")
+	admin.wantBalance("bo", 0)
+
+	anna.want("PUT /shop/listings/1", bike, 204, "")
+	anna.want("PUT /shop/listings/free", `{"title":"a","region":"r"}`, 204, "")
+	anna.want("PUT /shop/listings/deleted", bike, 204, "")
+	anna.want("DELETE /shop/listings/deleted", "", 204, "")
+	bo.want("DELETE /shop/listings/1", "", 204, "") // This is bo:1.
+	bo.want("DELETE /shop/listings/x%2F..%2Fanna:1", "", 400, "request-invalid")
+	bo.buy("anna:1", 1000, 409, "insufficient-funds")
+	cy.buy("anna:1", 1000, 409, "insufficient-funds")
+	admin.deposit("bo", 20_000)
+	admin.deposit("cy", 20_000)
+	anna.buy("anna:1", 1000, 409, "not-for-sale")
+	bo.buy("anna:free", 1000, 409, "not-for-sale")
+	bo.buy("anna:deleted", 1000, 404, "unknown")
+	bo.buy("anna:1", 999, 409, "price-changed")
+	bo.buy("anna:1", 1001, 409, "price-changed")
+	for _, body := range []string{
+		order("anna:1?", 1000), order("anna:%31", 1000), order("anna:1", -1), `{"listing":"anna:1"}`,
+		order("anna:1", 1000) + "{}", `{"listing":"anna:1","price":1000,"count":2}`,
+	} {
+		bo.want("POST /shop/purchases", body, 400, "request-invalid")
+	}
+
+	bo.buy("anna:1", 1000, 204, "")
+	bo.buy("anna:1", 1000, 204, "")
+	bo.buy("anna:1", 999, 409, "listing-sold")
+	cy.buy("anna:1", 1000, 409, "listing-sold")
+	anna.want("DELETE /shop/listings/1", "", 409, "listing-sold")
+	anna.want("PUT /shop/listings/1", bike, 409, "listing-sold")
+	anna.want("GET /search/documents/anna:1", "", 404, "")
+	admin.wantBalance("bo", 19_000)
+
+	for i := range 10 {
+		anna.want(fmt.Sprint("PUT /shop/listings/race", i), bike, 204, "")
+		var statuses [2]int
+		var buyers sync.WaitGroup
+		for j, buyer := range []client{bo, cy} {
+			buyers.Go(func() {
+				response := buyer.send("POST /shop/purchases", order(fmt.Sprint("anna:race", i), 1000))
+				response.Body.Close()
+				statuses[j] = response.StatusCode
+			})
+		}
+		buyers.Wait()
+		if statuses != [2]int{204, 409} && statuses != [2]int{409, 204} {
+			c.Errorf("two buyers got %v, want one 204 and one 409", statuses)
+		}
+	}
+	admin.wantBalance("anna", 11*sellerGets)
+}
+
+var saleFaults = []*fault{
+	{"POST /transfers", false}, {"POST /transfers", true},
+	{"DELETE /documents", false}, {"DELETE /documents", true},
+}
+
+// testFailures interrupts three sales at each step. Another buyer finishes one, the seller finishes
+// one, and the third stays open for testRecovery.
+func testFailures(c client) {
+	admin, seller, buyer := c.logIn("admin"), c.logIn("di"), c.logIn("ed")
+	buyer.want("POST /shop/wallet", "", 204, "")
+	admin.deposit("ed", 20_000)
+	for i, f := range saleFaults {
+		c.setFault(f)
+		for _, name := range []string{"buy", "put", "restart"} {
+			seller.want(fmt.Sprint("PUT /shop/listings/", name, i), bike, 204, "")
+			buyer.buy(fmt.Sprint("di:", name, i), 1000, 502, "service-down")
+		}
+		seller.want(fmt.Sprint("PUT /shop/listings/put", i), bike, 502, "service-down")
+		c.setFault(nil)
+		admin.buy(fmt.Sprint("di:buy", i), 1000, 409, "listing-sold")
+		seller.want(fmt.Sprint("PUT /shop/listings/put", i), bike, 409, "listing-sold")
+	}
+	c.setFault(saleFaults[0])
+	seller.want("PUT /shop/listings/unpaid", bike, 204, "")
+	admin.buy("di:unpaid", 1000, 502, "service-down") // This buyer has no money.
+}
+
+func testRecovery(c client) {
+	admin, buyer := c.logIn("admin"), c.logIn("ed")
+	admin.wantBalance("di", 12*sellerGets)
+	for i := range saleFaults {
+		buyer.want(fmt.Sprint("GET /search/documents/di:restart", i), "", 404, "")
+		buyer.buy(fmt.Sprint("di:restart", i), 1000, 204, "")
+	}
+	buyer.buy("anna:1", 1000, 409, "listing-sold")
+	buyer.buy("di:unpaid", 1000, 204, "")
+	admin.wantBalance("ed", 7000)
+}
+
+func testLimits(c client) {
+	admin, flo := c.logIn("admin"), c.logIn("flo")
+	c.g.mu.Lock()
+	c.g.windowEnd = time.Now().Add(time.Hour) // in case the machine is slow
+	c.g.mu.Unlock()
+
+	flo.want("PUT /shop/listings/1?secret", bike, 204, "")
+	flo.want("PUT /shop/listings/2", "{}", 400, "")
+	c.setFault(&fault{route: "POST /ingest"})
+	for range maxWrites - 2 {
+		flo.want("POST /shop/wallet", "", 204, "")
+		admin.want("POST /shop/wallet", "", 204, "")
+		admin.want("POST /shop/wallet", "", 204, "")
+	}
+	c.setFault(nil)
+	flo.want("POST /chat/rooms", `{"kind":"group"}`, 429, "throttled")
+	flo.want("GET /chat/rooms", "", 200, "")
+	flo.want("POST /auth/logout", "", 204, "")
+	testRefreshLimit(c)
+
+	const line = `"address":"127.0.0.1","status":204,"method":"PUT","path":"/shop/listings/1"}`
+	lines := admin.want("GET /logs/search?q=user:flo", "", 200, line)
+	if strings.Count(lines, `"line"`) != 2 {
+		c.Errorf("logs has %s, want the first listing and the logout", lines)
+	}
+	admin.want("GET /logs/search?q=login", "", 200, `"items":[]`)
+}
+
+func testRefreshLimit(c client) {
+	var tokens struct {
+		Refresh string `json:"refresh_token"`
+	}
+	refresh := func(times, want int) {
+		c.Helper()
+		for range times {
+			form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {tokens.Refresh}}
+			response, err := http.PostForm(c.url+"/auth/oauth2/token", form)
+			must(c.T, err)
+			must(c.T, json.NewDecoder(response.Body).Decode(&tokens))
+			response.Body.Close()
+			if response.StatusCode != want {
+				c.Fatalf("a refresh = %d, want %d", response.StatusCode, want)
+			}
+		}
+	}
+	logIn := func(user string) {
+		credentials := fmt.Sprintf(`{"login":%q,"password":%q}`, user, password)
+		must(c.T, json.Unmarshal([]byte(c.want("POST /auth/login", credentials, 200, "")), &tokens))
+	}
+	journalBytes := func() int {
+		content, err := os.ReadFile(filepath.Join(defaultDir, "auth", "journal"))
+		must(c.T, err)
+		return len(content)
+	}
+	refresh(maxWrites+1, 400)
+	logIn("flo")
+	refresh(maxWrites, 200)
+	refresh(1, 429)
+	before := journalBytes()
+	refresh(3, 429)
+	if after := journalBytes(); after != before {
+		c.Errorf("auth's journal grew from %d to %d bytes, want no change", before, after)
+	}
+
+	throttledTokens := tokens
+	logIn("anna") // a neighbor with the same address
+	refresh(1, 200)
+	c.g.mu.Lock()
+	c.g.windowEnd = time.Time{}
+	c.g.mu.Unlock()
+	tokens = throttledTokens
+	refresh(2, 200)
+}
+
+// takeAccountIDs must neither stop the demo, nor hide it from a later start with -shop.
+func takeAccountIDs(c client) {
+	anna := c.logIn("anna")
+	for _, id := range []string{"play-money", "shop-cash"} {
+		anna.with("Idempotency-Key", id).
+			want("POST /pay/accounts", `{"id":"`+id+`","currency":"KRW"}`, 201, "")
+	}
+	anna.with("Idempotency-Key", "fees").
+		want("POST /pay/accounts", `{"user":"Fees","currency":"KRW"}`, 403, "forbidden")
+}
+
+func testDemo(c client) {
+	c.want("GET /", "", 200, "<html data-demo")
+	c.want("POST /demo/wallet", "", 401, "unauthenticated")
+	anna := c.logIn("anna")
+	for _, name := range []string{"Host", "Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"} {
+		for _, route := range []string{"GET /", "POST /demo/wallet", "POST /shop/wallet"} {
+			anna.with(name, "shop.example").want(route, "", 421, "host-not-loopback")
+		}
+	}
+
+	anna.with("Idempotency-Key", "1").
+		want("POST /pay/accounts", `{"user":"anna","currency":"KRW"}`, 201, "")
+	anna.want("POST /demo/wallet", "", 204, "")
+	anna.want("POST /shop/wallet", "", 204, "")
+	anna.want("GET /pay/accounts/acct_anna:KRW", "", 200, `"100000"`)
+	anna.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 200, "riverside")
+	anna.want("PUT /demo/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
+	anna.want("PUT /demo/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
+	anna.want("PUT /demo/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
+	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
+
+	for range maxWrites { // The demo neither limits nor logs writes.
+		anna.want("POST /demo/wallet", "", 204, "")
+	}
+	c.logIn("admin").want("GET /logs/search", "", 200, `"items":[]`)
+}
+
+func wantNoStart(t *testing.T, binDir string, flags mode) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	listener.Close() // A gateway that does start then stops with another error.
+	g := newGateway(t.Context(), noSettings, io.Discard)
+	g.mode = flags
+	if err := g.serve(listener, binDir); !strings.Contains(err.Error(), "choose another DATA_DIR") {
+		t.Errorf("serve(%+v) = %v, want it to reject the data", flags, err)
+	}
+}
+
+func TestShopJournal(t *testing.T) {
+	const sold = `{"Listing":"a:1","Seller":"a","Buyer":"b","Price":5,"Key":"K","State":"sold"}`
+	good := string(journalLine([]byte(sold)))
+	for content, wantOK := range map[string]bool{
+		good:             true,
+		good + good[:20]: true,
+		strings.Replace(good, `:5`, `:6`, 1) + good:   false,
+		string(journalLine([]byte(`{"Newer":true}`))): false,
+	} {
+		s := &shop{journal: filepath.Join(t.TempDir(), "journal"), sales: map[string]sale{}}
+		must(t, os.WriteFile(s.journal, []byte(content), 0o600))
+		err := s.load()
+		if (err == nil) != wantOK {
+			t.Errorf("load(%q) = %v, want success to be %v", content, err, wantOK)
+		}
+		if err != nil {
+			continue
+		}
+		s.store(sale{Listing: "a:2"}, saleOpen)
+		clear(s.sales)
+		must(t, s.load())
+		if s.sales["a:1"].State != saleSold || s.sales["a:2"].State != saleOpen {
+			t.Errorf("after %q, the sales are %v, want a sold and an open one", content, s.sales)
+		}
+	}
+}
+
+func order(id string, price int) string { return fmt.Sprintf(`{"listing":%q,"price":%d}`, id, price) }
+
+func (c client) buy(id string, price, status int, code string) {
+	c.Helper()
+	c.want("POST /shop/purchases", order(id, price), status, code)
+}
+
+func (c client) deposit(user string, amount int) {
+	c.Helper()
+	body := fmt.Sprintf(transferJSON, "shop-cash", walletOf(user), amount)
+	c.with("Idempotency-Key", user).want("POST /pay/transfers", body, 201, "")
+}
+
+func (c client) wantBalance(user string, amount int) {
+	c.Helper()
+	c.want("GET /pay/accounts/"+walletOf(user), "", 200, fmt.Sprintf(`"amount":"%d"`, amount))
+}
