@@ -267,8 +267,8 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user 
 			if isStream || response.StatusCode == http.StatusSwitchingProtocols {
 				go g.watchStream(r, user, cancel)
 			}
-			// Only the response proves whose refresh it is. Withholding it stops further writes,
-			// because auth stores nothing when the client sends the same token again.
+			// Auth names the user of a successful refresh. A user over the limit does not get the
+			// new token, and auth stores nothing more when they retry with the old one.
 			owner := response.Header.Get("X-Auth-Request-User")
 			if g.isShop && r.URL.Path == "/auth/oauth2/token" && owner != "" && owner != g.admin {
 				return g.throttle(w, "refreshes by "+owner, maxWrites)

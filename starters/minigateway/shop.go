@@ -58,7 +58,7 @@ var errSold = problem{409, "listing-sold", "this listing is sold"}
 type sale struct {
 	Listing, Seller, Buyer string
 	Price                  int64
-	Key                    string
+	Key                    string // Never send it to a client.
 	State                  string
 	Rejection              problem `json:",omitzero"` // why pay canceled it
 }
@@ -189,8 +189,8 @@ func (s *shop) transfer(from, to string, amount int64, key string) error {
 
 func walletOf(user string) string { return "acct_" + user + ":" + currency }
 
-// openWallet opens a user's wallet, unless it exists. For the shop's own money, use a name such as
-// "Fees". No login has a capital letter, but any user can take an ID that is not a wallet's.
+// openWallet opens a user's wallet, unless it exists. Keep the shop's own money in wallets too,
+// because any user can take any other ID. A name such as "Fees" is safe, as logins are lowercase.
 func (s *shop) openWallet(user string) error {
 	body := fmt.Sprintf(`{"user":%q,"currency":%q}`, user, currency)
 	err := s.callAs(s.admin, "pay", "POST /accounts", "open:"+walletOf(user), body, nil)
@@ -244,6 +244,7 @@ func (g *gateway) addShop(mux *http.ServeMux) error {
 	}
 	s.log.Info("the shop is open", "cash_account", cash)
 
+	// Add routes that need no login here, such as a front end's files.
 	if s.isDemo {
 		return s.addDemo(mux, cash)
 	}
@@ -276,8 +277,9 @@ func (s *shop) openCash() (id string, err error) {
 	if err != nil || exists {
 		return id, err
 	}
+	// The demo of dongne 0.6.0 needs the key play-money, so it cannot start on a shop's data either.
 	body := fmt.Sprintf(`{"id":%q,"currency":%q,"kind":"asset"}`, id, currency)
-	return id, s.callAs(s.admin, "pay", "POST /accounts", rand.Text(), body, nil)
+	return id, s.callAs(s.admin, "pay", "POST /accounts", other, body, nil)
 }
 
 // findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken. Users cannot

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"dongne/internal/serve/servetest"
@@ -40,10 +42,10 @@ func (p demoTab) shows(selector, text string) {
 	p.waitFor(text, fmt.Sprintf(`document.querySelector('%s').innerText.includes(%s)`, selector, quoted(text)))
 }
 
-// press clicks a button, and waits until its work is done.
+// press clicks a button, confirms any question, and waits until its work is done.
 func (p demoTab) press(selector string) {
 	p.t.Helper()
-	p.runJS(fmt.Sprintf(`document.querySelector('%s').click()`, selector))
+	p.runJS(fmt.Sprintf(`confirm = () => true, document.querySelector('%s').click()`, selector))
 	p.waitFor("the end of the action", `!document.querySelector('[aria-busy]')`)
 }
 
@@ -69,10 +71,10 @@ const expireTokenJS = `sessionStorage.tokens =
 
 func TestMinigatewayPage(t *testing.T) {
 	t.Parallel()
-	browser, axe := newBrowser(t), loadAxe(t)
+	chromium, axe := newBrowser(t), loadAxe(t)
 	gateway := startMinigateway(t, "-demo")
-	seller := demoTab{newTab(t, browser, "anna", gateway.URL())}
-	buyer := demoTab{newTab(t, browser, "bo", gateway.URL())}
+	seller := demoTab{newTab(t, chromium, "anna", gateway.URL())}
+	buyer := demoTab{newTab(t, chromium, "bo", gateway.URL())}
 	seller.submit("#login", "login", "anna", "password", "short")
 	seller.shows("#status", "at least 15")
 	seller.checkAccessibility(axe, "entrance")
@@ -112,8 +114,8 @@ func TestMinigatewayPage(t *testing.T) {
 	gateway.Start(t)
 	buyer.shows("#messages", "at six")
 
-	buyer.press(pay)
-	buyer.press(pay)
+	buyer.press(pay) // Its first response is lost.
+	buyer.waitFor("no listings", `listings.children.length === 0`)
 	buyer.shows("#balance", "₩70,000")
 	seller.shows("#balance", "₩130,000")
 	for _, p := range []demoTab{seller, buyer} {
@@ -125,9 +127,9 @@ func TestMinigatewayPage(t *testing.T) {
 	// A rejected purchase succeeds once the buyer has the money.
 	buyer.submit("#sell", "item", "Lamp", "price", "51000")
 	buyer.shows("#listings", "Lamp")
-	for p, query := range map[demoTab]string{seller: "lamp", buyer: "piano"} {
+	for p, query := range map[demoTab]string{seller: "Lamp", buyer: "Piano"} {
 		p.submit("#search", "q", query)
-		p.waitFor("one listing", `listings.children.length === 1`)
+		p.shows("#listings li", query)
 	}
 	seller.press(pay)
 	buyer.press(pay)
@@ -139,4 +141,87 @@ func TestMinigatewayPage(t *testing.T) {
 	for _, p := range []demoTab{seller, buyer} {
 		p.waitFor("the login form", `entrance.checkVisibility()`)
 	}
+}
+
+// setPositionPermission answers the browser's question, and puts the user at 3° east and 1° north.
+func (p demoTab) setPositionPermission(setting browser.PermissionSetting) {
+	devTools(p.tab, emulation.SetGeolocationOverride, emulation.SetGeolocationOverrideParams{
+		Longitude: new(3.0), Latitude: new(1.0), Accuracy: new(10.0),
+	})
+	devTools(p.tab, browser.SetPermission, browser.SetPermissionParams{
+		Permission:       &browser.PermissionDescriptor{Name: "geolocation"},
+		Setting:          setting,
+		BrowserContextID: chromedp.FromContext(p.ctx).BrowserContextID,
+	})
+}
+
+func TestMinigatewayShopPage(t *testing.T) {
+	t.Parallel()
+	const password = "sunny day in seoul"
+	chromium, axe := newBrowser(t), loadAxe(t)
+	gateway := startMinigateway(t, "-shop", "ADMIN_PASSWORD="+password)
+	session := gateway.Client(t).Post("/auth/login", `{"login":"admin","password":"`+password+`"}`)
+	admin := gateway.Client(t).Bearer(servetest.Decode[map[string]any](session)["access_token"].(string))
+	signUp := func(name string, position browser.PermissionSetting) demoTab {
+		p := demoTab{newTab(t, chromium, name, gateway.URL())}
+		p.setPositionPermission(position)
+		p.submit("#login", "login", name, "password", password)
+		p.shows("#balance", "₩0")
+		deposit := `{"from":"shop-cash","to":"acct_` + name + `:KRW",
+			"amount":{"amount":"900","currency":"KRW"}}`
+		admin.Post("/pay/transfers", deposit, "Idempotency-Key", name).Want(201)
+		return p
+	}
+
+	anna := signUp("anna", browser.PermissionSettingDenied)
+	anna.shows("#status", "Allow this site to use your location")
+	anna.setPositionPermission(browser.PermissionSettingGranted)
+	anna.submit("#search")
+	anna.shows("#status", "upload borders")
+	admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true", `{"type":"FeatureCollection",
+		"features":[{"type":"Feature","properties":{"id":"w","name":"West"},
+		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}}]}`).Want(202)
+	for _, item := range []string{"Lamp", "Sofa", "Bike", "Mistake"} {
+		anna.submit("#sell", "item", item, "price", "500")
+		anna.shows("#listings li", item) // the first row
+	}
+	const lastButton = "#listings button:last-of-type"
+	anna.press(lastButton)
+	anna.shows("#listings li", "Bike")
+
+	// Both buyers see the bike, and the slower one keeps their money.
+	bo, cy := signUp("bo", browser.PermissionSettingGranted), signUp("cy", browser.PermissionSettingGranted)
+	bo.shows("#listings li", "Bike")
+	cy.shows("#listings li", "Bike")
+	cy.runJS(`confirm = () => false, document.querySelector('` + lastButton + `').click()`)
+	cy.waitFor("the end of the action", `!document.querySelector('[aria-busy]')`)
+	bo.press(lastButton)
+	cy.press(lastButton)
+	bo.shows("#status", "You have bought Bike")
+	cy.shows("#status", "is sold")
+	cy.shows("#listings li", "Sofa")
+	anna.shows("#balance", "₩1,400")
+	anna.shows("#listings li", "Sofa")
+	anna.checkAccessibility(axe, "shop")
+
+	// Eight tabs share a login and six connections.
+	anna.runJS(`window.tabs = Array.from({ length: 7 }, () => open('/'))`)
+	allTabsShow := func(text string) {
+		anna.waitFor(text, `tabs.every((tab) => tab.document.body?.innerText.includes(`+quoted(text)+`))`)
+	}
+	allTabsShow("I paid")
+	bo.submit("#send", "text", "See you at six.")
+	allTabsShow("at six")
+	anna.runJS(`tabs[0].logout.click()`)
+	anna.waitFor("the login form", `entrance.checkVisibility()`)
+
+	issued := admin.Post("/auth/users/anna/reset-code", "{}").Want(201)
+	anna.press("summary")
+	anna.checkAccessibility(axe, "reset")
+	code := servetest.Decode[struct{ Code string }](issued).Code
+	anna.submit("#recover", "login", "anna", "code", code, "password", "rainy night in busan")
+	anna.shows("#balance", "₩1,400")
+
+	admin.Put("/auth/users/bo/disabled", nil).Want(204)
+	bo.waitFor("the login form", `entrance.checkVisibility()`)
 }

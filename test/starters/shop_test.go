@@ -1,0 +1,196 @@
+//go:build system
+
+package starters
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
+)
+
+const shopBike = `{"title":"bike","region":"r","price":1000}`
+
+func startShop(t *testing.T, env ...string) *servetest.Process {
+	p := installMinigateway(t, append(env, "ADMIN_PASSWORD="+authPassword)...)
+	p.Args = []string{"-shop"}
+	p.Start(t)
+	return p
+}
+
+// shopBlocks returns the code blocks in one language under a heading of minigateway's README.
+func shopBlocks(t *testing.T, heading, language string) (code string) {
+	readme, err := os.ReadFile("../../starters/minigateway/README.md")
+	testcheck.NoError(t, err)
+	_, section, _ := strings.Cut(string(readme), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		code += match[1]
+	}
+	return code
+}
+
+func TestShopSurvivesKill(t *testing.T) {
+	p := startShop(t)
+	c := p.Client(t)
+	token := gatewayToken(c, "admin") // This buyer has no limit.
+	admin := c.Bearer(token)
+	const listings = 300
+	for n := range listings {
+		admin.Put(fmt.Sprint("/search/documents/anna:", n), shopBike).Want(200)
+	}
+	admin.Post("/shop/wallet", nil).Want(204)
+	const deposit = `{"from":"shop-cash","to":"acct_admin:KRW",
+		"amount":{"amount":"1000000","currency":"KRW"}}`
+	admin.Post("/pay/transfers", deposit, "Idempotency-Key", "1").Want(201)
+
+	buy := func(c servetest.Client, n int) (*servetest.Reply, error) {
+		order := fmt.Sprintf(`{"listing":"anna:%d","price":1000}`, n%listings)
+		reply, err := c.Bearer(token).Try("POST", "/shop/purchases", order)
+		if reply.Status == 502 { // A service was killed just before the gateway.
+			err = io.EOF
+		}
+		return reply, err
+	}
+	for _, minPurchases := range []int{20, 100, 200} {
+		acknowledged := killUnderLoad(t, p, minPurchases, buy)
+		admin = p.Client(t).Bearer(token)
+		sold := 0
+		for n := range listings {
+			if admin.Get(fmt.Sprint("/search/documents/anna:", n)).Status == 404 {
+				sold++
+			} else if acknowledged[n] != nil {
+				t.Errorf("anna:%d was bought, but is still listed", n)
+			}
+		}
+		admin.Get("/pay/accounts/acct_anna:KRW").WantText(fmt.Sprintf(`"%d"`, sold*1000))
+	}
+}
+
+func TestShopWorksWhileLogsHangs(t *testing.T) {
+	p := startShop(t)
+	logs := childPids(t, p)["logs"]
+	testcheck.NoError(t, syscall.Kill(logs, syscall.SIGSTOP))
+	defer syscall.Kill(logs, syscall.SIGCONT)
+	p.Client(t).Bearer(gatewayToken(p.Client(t), "anna")).Put("/shop/listings/1", shopBike).Want(204)
+	p.AwaitLog(t, "logs did not confirm a line")
+}
+
+func TestReleasedDemoStaysADemo(t *testing.T) {
+	p := installMinigateway(t)
+	current := p.Binary
+	released := buildReleasedStarter(t, "gateway", release060)
+	for _, name := range gatewayServices {
+		target := filepath.Join(filepath.Dir(released), "mini"+name)
+		testcheck.NoError(t, os.Rename(buildReleasedStarter(t, name, release060), target))
+	}
+	for _, binary := range []string{released, current, released} {
+		p.Binary = binary
+		p.Args = []string{"-demo"}
+		p.Start(t)
+		anna := p.Client(t).Bearer(gatewayToken(p.Client(t), "anna"))
+		anna.Post("/demo/wallet", nil).Want(204)
+		anna.Put("/demo/listings/1", shopBike).Want(204)
+		anna.Get("/pay/accounts/acct_anna:KRW").WantText(`"100000"`)
+		p.End(t)
+
+		shop := &servetest.Process{Binary: current, Dir: p.Dir, Env: p.Env}
+		if got := shop.Run(t, "-shop"); got.Code != 1 || !strings.Contains(got.Stderr, "another DATA_DIR") {
+			t.Errorf("-shop = %+v, want it to reject the demo's data", got)
+		}
+	}
+
+	p = startShop(t)
+	p.End(t)
+	p.Binary = released
+	if got := p.Run(t, "-demo"); got.Code != 1 {
+		t.Errorf("the released -demo = %+v, want it to fail on a shop's data", got)
+	}
+}
+
+func TestShopAdministrationInREADME(t *testing.T) {
+	p := startShop(t)
+	c := p.Client(t)
+	admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
+	anna.Post("/shop/wallet", nil).Want(204)
+	anna.Put("/shop/listings/k1", shopBike).Want(204)
+	stream := anna.Stream("/chat/stream")
+	const borders = `{"type":"FeatureCollection","features":[{"type":"Feature",
+		"properties":{"code":"w","name":"West"},
+		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}}]}`
+	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "borders.geojson"), []byte(borders), 0o600))
+
+	shell := &servetest.Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
+	script := strings.ReplaceAll(shopBlocks(t, "Administer", "sh"), "localhost:8080", p.Addr)
+	if got := shell.MustRun(t, "-ec", script); !strings.Contains(got, `"code":"reset_`) {
+		t.Errorf("the commands printed %s, want a reset code", got)
+	}
+	stream.Rest()
+	anna.Get("/chat/rooms").Want(401)
+	admin.Get("/geo/lookup?lon=3&lat=1").WantText("West")
+	admin.Get("/pay/accounts/acct_anna:KRW").WantText(`"50000"`)
+	admin.Get("/search/documents/anna:k1").Want(404)
+}
+
+func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
+	if _, err := exec.LookPath("caddy"); err != nil {
+		t.Skipf("install the package caddy: %v", err)
+	}
+	p := startShop(t, "TRUSTED_PROXIES=127.0.0.1")
+	site := "http://127.0.0.1" + reserveProxyPort(t)
+	edits := strings.NewReplacer("shop.example.com", site, "127.0.0.1:8080", p.Addr)
+	config := "{\nadmin off\n}\n" + edits.Replace(shopBlocks(t, "Deploy", "caddyfile"))
+	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "Caddyfile"), []byte(config), 0o600))
+	env := []string{"XDG_DATA_HOME=" + p.Dir, "XDG_CONFIG_HOME=" + p.Dir}
+	caddy := &servetest.Process{Binary: "caddy", Args: []string{"run"}, Dir: p.Dir, Env: env}
+	caddy.Launch(t)
+
+	logInFrom := func(address string) (status int) {
+		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
+		client := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}}
+		response, err := client.Post(site+"/auth/login", "application/json", strings.NewReader("{}"))
+		if err != nil {
+			return 0
+		}
+		response.Body.Close()
+		return response.StatusCode
+	}
+	testwait.Eventually(t, "one client is throttled", func() bool { return logInFrom("127.0.0.2") == 429 })
+	if got := logInFrom("127.0.0.3"); got != 401 {
+		t.Errorf("another client's empty login = %d, want 401", got)
+	}
+}
+
+// The shop's own tests, which interrupt sales at each step, must pass with the README's fee.
+func TestShopFeeInREADME(t *testing.T) {
+	dir := t.TempDir()
+	dongne := &servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: dir}
+	dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop/v2", "-from", "all")
+	replace := func(name, old, text string) {
+		source, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil || strings.Count(string(source), old) != 1 {
+			t.Fatalf("%s does not have %q exactly once (%v)", name, old, err)
+		}
+		changed := strings.Replace(string(source), old, text, 1)
+		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(changed), 0o600))
+	}
+	for _, hunk := range regexp.MustCompile(`@@.*\n`).Split(shopBlocks(t, "Change the shop", "diff"), -1) {
+		before := regexp.MustCompile(`(?m)^(\+.*\n|.)`).ReplaceAllString(hunk, "")
+		after := regexp.MustCompile(`(?m)^(-.*\n|.)`).ReplaceAllString(hunk, "")
+		replace("shop.go", before, after)
+	}
+	replace("shop_test.go", "sellerGets = 1000", "sellerGets = 950")
+	tester := &servetest.Process{Binary: "go", Dir: dir, Env: []string{"GOWORK=off"}}
+	tester.MustRun(t, "test", "-run=TestSystem/(sales|failures|recovery|demo$)", ".")
+}
