@@ -158,6 +158,9 @@ func (s *splitter) cutContainerName(text []byte, start int) (name, rest []byte, 
 	// differs from that by a dot or by further columns, and Ansible's host by an arrow.
 	isOwnFormat := bytes.Contains(name, []byte(".")) ||
 		bytes.Contains(message, []byte(" | ")) || bytes.HasSuffix(message, []byte("=> {"))
+	if bytes.HasPrefix(rest, []byte(resetColor)) && !bytes.Contains(padded, []byte(resetColor)) {
+		isOwnFormat = false // Compose gives the name and the bar one color.
+	}
 	return name, rest, bytes.HasSuffix(padded, []byte(" ")) || bytes.ContainsAny(name, "-_") && !isOwnFormat
 }
 
@@ -166,6 +169,9 @@ func (s *splitter) cutContainerName(text []byte, start int) (name, rest []byte, 
 func (s *splitter) continuesNamed(previous *stream, text []byte) bool {
 	e := previous.event
 	if previous.name == "" || e == nil || e.lastLineTime != 0 || !s.isOpen(e) {
+		return false
+	}
+	if composeStatus.Match(text) && !hasAnyPrefix(text[1:], framePrefixes) {
 		return false
 	}
 	if line.StartsCrash(text) {
@@ -184,6 +190,10 @@ var (
 	// numberedName matches a name with the number of a Compose replica or of a pm2 process.
 	numberedName = regexp.MustCompile(`^(?:[a-z][\w.-]*[-_]\d{1,3}|\d{1,3}\|[\w.-]+)$`)
 	plainName    = regexp.MustCompile(`^[a-z][\w.-]*$`)
+
+	// composeStatus matches Compose's own lines, which have one space of indentation. It excludes
+	// the arrow before an inner exception of .NET.
+	composeStatus = regexp.MustCompile(`^ [^\s-]`)
 )
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

@@ -120,3 +120,24 @@ func TestLoggerNameKeepsItsTrace(t *testing.T) {
 		}
 	}
 }
+
+func TestComposeIsNotALogger(t *testing.T) {
+	const (
+		message = "2026-12-21 10:00:01,123 | ERROR | boom"
+		status  = " Container shop-db-1  Stopping\n Container shop-db-1  Stopped"
+		dotnet  = "\nSystem.Exception: a\n ---> System.IO.IOException: b\n at A.B()"
+		logger  = "\x1b[36morder_worker\x1b[0m | " + message // The bar has no color.
+	)
+	for file, want := range map[string][]string{
+		"web-1  | " + message + "\n" + status:        {"web-1 " + message, status},
+		"web-1  | " + message + "\n ✔ db Pulled":     {"web-1 " + message, " ✔ db Pulled"},
+		"web-1  | " + message + dotnet:               {"web-1 " + message + dotnet},
+		"\x1b[36morder_worker |\x1b[0m " + message:   {"order_worker " + message},
+		"\x1b[36mshop.my-worker |\x1b[0m " + message: {"shop.my-worker " + message},
+		logger: {logger},
+	} {
+		if diff := cmp.Diff(want, describeEvents(file)); diff != "" {
+			t.Errorf("events of %q (-want +got):\n%s", file, diff)
+		}
+	}
+}
