@@ -45,9 +45,13 @@ func ReadMiniauth(path string) (map[string]string, error) {
 }
 
 func readMiniauthLine(line string, hashes map[string]string) error {
+	line = strings.Trim(line, " \t\uFEFF") // The operator may have removed users with an editor.
+	if line == "" {
+		return nil
+	}
 	checksum, data, _ := strings.Cut(line, " ")
 	if checksum != fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(data))) {
-		return errors.New("wrong checksum; use an unedited journal, " +
+		return errors.New("wrong checksum; remove only entire lines, " +
 			"and if miniauth crashed, start and stop it first")
 	}
 	var record struct {

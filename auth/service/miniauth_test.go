@@ -47,7 +47,7 @@ func TestMiniauthUsersKeepIDsAndPasswords(t *testing.T) {
 		"u_1":                   strings.Repeat("\u1100\u1161", 8), // NFD
 		strings.Repeat("x", 64): strings.Repeat("\U0001D160", 256), // NFC triples its length
 	}
-	lines := []string{miniauthLine("a", "the replaced password")}
+	lines := []string{"\uFEFF", miniauthLine("a", "the replaced password"), "\n", " \r\n"}
 	for login, password := range passwords {
 		lines = append(lines, miniauthLine(login, password))
 	}

@@ -72,6 +72,7 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 	_, coordinates, _ := strings.Cut(country, "[[[")
 	corner, _, _ := strings.Cut(strings.TrimLeft(coordinates, "["), "]")
 	wantRun(t, corner+"\n0,0\n", "lookup -in a.geo -", terminal.ExitIncomplete, corner+"\t", "\t0.0 m\n0,0\t-\t-\t")
+	wantRun(t, "\uFEFF\r\n \n"+corner+"\r\n\n", "lookup -in a.geo -", terminal.ExitIncomplete, corner+"\t")
 }
 
 // TestFileOrderDoesNotMatter passes two levels as arguments and with -in, in different orders.

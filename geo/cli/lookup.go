@@ -53,7 +53,11 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 	}
 	code := terminal.ExitOK
 	for lines.Scan() {
-		lon, lat, err := parsePoint(lines.Text())
+		text := strings.TrimPrefix(lines.Text(), "\uFEFF")
+		if points[0] == "-" && strings.TrimSpace(text) == "" {
+			continue
+		}
+		lon, lat, err := parsePoint(text)
 		if err != nil {
 			return terminal.ExitFailed, err
 		}
@@ -64,7 +68,7 @@ func lookup(ctx context.Context, c *terminal.Command, args []string) (int, error
 		if len(result.Regions) == 0 {
 			code = terminal.ExitIncomplete
 		}
-		if _, err := fmt.Fprintln(c.Stdout, result.format(lines.Text())); err != nil {
+		if _, err := fmt.Fprintln(c.Stdout, result.format(text)); err != nil {
 			return terminal.ExitFailed, err
 		}
 	}
