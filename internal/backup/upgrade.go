@@ -5,6 +5,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
+	"slices"
 
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
@@ -23,14 +25,19 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 	}
 	var errs []error
 	candidates, found := 0, 0
-	for _, service := range p.services {
-		format := store.NewestFormat(service)
-		if format == 1 { // the service has only ever had one format
+	formats := store.NewestFormats()
+	for _, service := range slices.Sorted(maps.Keys(formats)) {
+		if !slices.Contains(p.services, service) {
+			if p.service == "" {
+				fmt.Fprintf(c.Stdout, "%s: skipped, because it is not part of this program; "+
+					"if you run it, use its own confirm-upgrade\n", service)
+			}
 			continue
 		}
 		candidates++
 		changed, err := p.confirmFormat(ctx, service)
 		if errors.Is(err, store.ErrNoData) {
+			fmt.Fprintf(c.Stdout, "%s: skipped, because it has no data here\n", service)
 			continue
 		}
 		found++
@@ -41,7 +48,7 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 			errs = append(errs, fmt.Errorf("%s: %w", service, err))
 		case changed:
 			fmt.Fprintf(c.Stdout, "%s: confirmed format %d; stop any older process that is still running, "+
-				"because it can crash on new entries\n", service, format)
+				"because it can crash on new entries\n", service, formats[service])
 		default:
 			fmt.Fprintf(c.Stdout, "%s: nothing to confirm\n", service)
 		}

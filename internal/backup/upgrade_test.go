@@ -25,3 +25,19 @@ func TestConfirmUpgradeErrorNamesServiceOnce(t *testing.T) {
 	useEnvironment(t, "file", dir)
 	runCommand(t, testGateway("pay"), nil, store.ConfirmCommand).wantFailure(t, "dongne: pay: STORE: ")
 }
+
+func TestConfirmUpgradeNamesSkippedServices(t *testing.T) {
+	useEnvironment(t, "file", t.TempDir())
+	got := runCommand(t, testGateway("pay"), nil, store.ConfirmCommand).stdout
+	for _, want := range []string{
+		"pay: skipped, because it has no data", "market: skipped", "desk: skipped", "photos: skipped",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the gateway printed %q, want %q", got, want)
+		}
+	}
+	got = runCommand(t, standalone("pay"), nil, store.ConfirmCommand).stdout
+	if strings.Contains(got, "market") {
+		t.Errorf("pay printed %q, want no other service", got)
+	}
+}

@@ -22,20 +22,21 @@ import (
 // ConfirmCommand is the command that calls [Store.ConfirmFormat].
 const ConfirmCommand = "confirm-upgrade"
 
-// NewestFormat returns the newest format that this program can read and write for the given
-// service. docs/upgrade.md lists what each format adds, and CONTRIBUTING.md explains how to add
-// one.
-func NewestFormat(service string) int {
-	switch service {
-	case "market":
-		return 5
-	case "auth":
-		return 3
-	case "chat", "pay", "desk", "photos":
-		return 2
+// NewestFormats returns the newest format of each service that has more than one. CONTRIBUTING.md
+// explains how to add a format.
+func NewestFormats() map[string]int {
+	return map[string]int{
+		"auth":   3, // since 0.4.0
+		"chat":   2, // since 0.3.0
+		"desk":   2, // since 0.5.0
+		"market": 5, // since 0.6.0
+		"pay":    2, // since 0.3.0
+		"photos": 2, // since 0.5.0
 	}
-	return 1
 }
+
+// NewestFormat returns the newest format that this program can read and write for a service.
+func NewestFormat(service string) int { return max(1, NewestFormats()[service]) }
 
 // formatSetting returns the name of the setting that allows a format. The name includes the
 // service, because several services may share a prefix.
