@@ -133,6 +133,7 @@ paths:
           in: query
           description: |
             Return only this user's accounts. Name them as in the field `to_user` of a transfer.
+            With `pay:read`, a stored `owner` comes before a login.
             Without `pay:read`, specifying another user returns 403 `scope-missing`.
             If you have `pay:read` and omit this parameter, the list also includes the ledger's system accounts, whose
             IDs start with `@`.
@@ -619,7 +620,7 @@ paths:
         any item is malformed, the entire batch is rejected.
 
         An item names users only by ID. An `@login` is malformed. An item with a login without `@` fails with 400
-        `request-invalid`, together with its chain, and does not use up its key.
+        `request-invalid`, together with its chain, and does not use up its key. Remove it before you retry.
 
         Use `linked` to form a chain of items that succeed or fail together. If one item in a chain is rejected, the
         rest get the final rejection 409 `linked-failed`. All accounts in a chain must be in the same shard, or the
@@ -1007,6 +1008,8 @@ paths:
         - `reset`, if your cursor is not valid for this ledger. Its data has a `reason`, and the stream continues with
           new events.
         - `bye`, when the service shuts down or your token expires or is revoked.
+
+        Ignore events with other names.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - name: after
@@ -1455,7 +1458,7 @@ components:
         - 404 `user-unknown`: No user has this public login, or the user is disabled or deleted.
         - 409 `upgrade-unconfirmed`: The operator has not confirmed an upgrade yet.
         - 429 `too-many-lookups`
-        - 503 `auth-away`
+        - 503 `auth-away`, also if auth takes over five seconds for a value without `@` that has no wallet
       pattern: "^([A-Za-z0-9._-]{0,64}|@[A-Za-z0-9._+-]{1,64})$"
     AccountKind:
       type: string

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
@@ -17,13 +18,9 @@ func (h handlers) listAccounts(w http.ResponseWriter, r *http.Request, caller se
 		return err
 	}
 	params := r.URL.Query()
-	owner := params.Get("owner")
-	if owner != caller.User {
-		person, err := h.findPerson(r, owner)
-		if err != nil {
-			return err
-		}
-		owner = person.ID
+	owner, err := h.findOwner(r, caller, params.Get("owner"))
+	if err != nil {
+		return err
 	}
 	if owner != "" && owner != caller.User && !mayReadAll(caller) {
 		return serve.ScopeMissing(ScopeRead)
@@ -62,6 +59,12 @@ func (h handlers) resolveWalletOwner(r *http.Request, req *ledger.Request, body 
 	_, nameErr := h.resolver().StrictID(r, body.User)
 	if nameErr == nil {
 		return nil
+	}
+	if errors.Is(nameErr, context.DeadlineExceeded) {
+		wallets, err := h.node.UserAccounts(r.Context(), body.User)
+		if err != nil || len(wallets) > 0 {
+			return err
+		}
 	}
 	isRetry, err := h.node.KeyUsed(r.Context(), req)
 	if err != nil || isRetry {

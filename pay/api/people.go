@@ -57,7 +57,7 @@ func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Ident
 // resolver returns the resolver for references. A wallet that a back end has opened does not prove
 // that its owner exists, because the back end might have sent a login.
 func (h handlers) resolver() naming.Resolver {
-	return naming.Resolver{People: h.People, HasActed: func(id string) bool {
+	return naming.Resolver{People: h.People, WaitForAuth: true, HasActed: func(id string) bool {
 		_, confirmed := h.confirmedIDs.Load(id)
 		return confirmed || h.node.HasOpenedAccount(id)
 	}}
@@ -100,6 +100,20 @@ func (h handlers) findPerson(r *http.Request, reference string) (people.Person, 
 		"%q is the login of the user %q, but the wallet %s is not theirs; "+
 			"send %q for the user, or the wallet's ID for that wallet",
 		reference, person.ID, wallets[0].ID, "@"+reference)
+}
+
+// findOwner returns the ID that the filter ?owner= selects. A stored owner comes before a login.
+func (h handlers) findOwner(r *http.Request, caller serve.Identity, name string) (string, error) {
+	if name == caller.User || h.resolver().IsID(name) {
+		return name, nil
+	}
+	if mayReadAll(caller) {
+		accounts, _, err := h.view(caller).Accounts(r.Context(), "", name, 1)
+		if err != nil || len(accounts) > 0 {
+			return name, err
+		}
+	}
+	return h.resolver().ID(r, name)
 }
 
 // findPayee is like findPerson, but a disabled or deleted user can be named only by ID.

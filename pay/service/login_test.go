@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -234,6 +235,10 @@ func TestWalletWithoutOwner(t *testing.T) {
 		} {
 			reply.WantProblem(400, "request-invalid").WantText("u_2")
 		}
+		shop.Get("/accounts?owner=bora").Want(200).WantText("acct_bora:KRW")
+		shop.Get("/accounts?owner=@bora").Want(200).WantText("acct_u_2:KRW")
+		p.as("u_2").Get("/accounts?owner=bora").Want(200).WantText("acct_u_2:KRW")
+		ana.Get("/accounts?owner=bora").WantProblem(403, "scope-missing")
 
 		shop.Post("/transfers", object{"from": "acct_bora:KRW", "to_user": "@bora", "amount": won(3)}).Want(201)
 		shop.Patch("/accounts/acct_bora:KRW", object{"closed": true}).Want(200)
@@ -280,4 +285,29 @@ func TestLoginFailsOnlyItsChainInABatch(t *testing.T) {
 		}
 	}
 	p.as("u_2").wantPostedHeldAvailable("acct_u_2:KRW", "9 0 9")
+}
+
+type timeoutTransport struct{}
+
+func (timeoutTransport) RoundTrip(*http.Request) (*http.Response, error) {
+	return nil, context.DeadlineExceeded
+}
+
+func TestLookupTimesOut(t *testing.T) {
+	p, ana, _ := startWithLogins(t, "1")
+	p.as("shop", "pay:write").Post("/accounts", object{"user": "c17", "currency": "KRW"}).Want(201)
+	payment := claimableBody("ana", "sujin", 1)
+	ana.Post("/transfers", payment, "Idempotency-Key", "k").Want(201)
+	p.people = people.NewClient(&url.URL{}, &http.Client{Transport: timeoutTransport{}})
+	p.restart(p.now)
+	p.client.AwaitReady()
+
+	ana, shop := p.as("ana"), p.as("shop", "pay:write")
+	ana.Post("/transfers", payment).WantProblem(503, "auth-away")
+	ana.Post("/transfers:batch", object{"items": []object{payment, toUser("c17", 1)}}).
+		WantText("auth-away", `"status":201`)
+	shop.Post("/accounts", object{"user": "sujin", "currency": "KRW"}).WantProblem(503, "auth-away")
+	ana.Post("/transfers", payment, "Idempotency-Key", "k").Want(201)
+	ana.transfer(toUser("c17", 1))
+	shop.Post("/accounts", object{"user": "c17", "currency": "USD"}).Want(201)
 }

@@ -37,6 +37,9 @@ type Resolver struct {
 	// HasActed reports whether the service has seen someone act under an ID. It must be false for a
 	// name that others have only mentioned. It may be nil.
 	HasActed func(id string) bool
+	// WaitForAuth keeps a slow auth from counting as down. A lookup then gets the client's entire
+	// timeout, and fails after it.
+	WaitForAuth bool
 }
 
 // IsLogin reports whether a name is marked as a login.
@@ -90,18 +93,22 @@ func (n Resolver) Find(r *http.Request, names ...string) (map[string]people.Pers
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), idLookupTimeout)
 	defer cancel()
+	if n.WaitForAuth {
+		ctx = r.Context()
+	}
 	bare := slices.DeleteFunc(slices.Clone(names), IsLogin)
 	users, err := n.People.ByIDs(ctx, r.Header.Get("Authorization"), bare)
 	for _, person := range users {
 		found[person.ID] = person
 	}
+	timedOut := n.WaitForAuth && errors.Is(err, context.DeadlineExceeded)
 	var logins []string
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		switch {
 		case found[name].ID != "" || n.IsID(name):
 		case IsLogin(name) || err == nil:
 			logins = append(logins, name)
-		case errors.Is(err, people.ErrThrottled): // auth is not down, so do not guess
+		case timedOut || errors.Is(err, people.ErrThrottled): // auth is not down, so do not guess
 			return nil, lookupProblem(name, err)
 		}
 	}
@@ -146,7 +153,7 @@ func lookupProblem(name string, err error) error {
 			"cannot resolve %.80q: %v; use the user's ID", name, err)
 	case errors.Is(err, people.ErrThrottled):
 		problem := serve.Problem(http.StatusTooManyRequests, "too-many-lookups", "%v", err)
-		return problem.RetryAfter(10 * time.Second)
+		return problem.RetryAfter(10 * time.Second).Because(err)
 	}
 	problem := serve.Problem(http.StatusServiceUnavailable, "auth-away",
 		"auth could not look up %.80q; try again, or use the user's ID", name)
