@@ -2,15 +2,20 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 
 	"dongne/chat/room"
+	"dongne/internal/people"
 	"dongne/internal/people/naming"
 	"dongne/internal/serve"
 )
 
-const maxLoginsPerRequest = 20 // each login costs a request to auth
+const (
+	maxLoginsPerRequest = 20  // each login costs a request to auth
+	maxRetryableNames   = 500 // more names can exceed a user's entire budget for lookups in auth
+)
 
 // resolver returns the resolver for the names in a request. With ?exact=true, it treats every name
 // without "@" as an ID.
@@ -80,14 +85,25 @@ func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room
 		return room.Result{}, err
 	}
 	users, err := resolver.Find(r, names...)
+	if errors.Is(err, people.ErrThrottled) && len(names) > maxRetryableNames {
+		err = serve.Problem(http.StatusBadRequest, "request-invalid",
+			"%d members are too many to look up; send only IDs, with ?exact=true", len(names))
+	}
 	if err != nil {
 		return room.Result{}, err
 	}
 	ids := make(map[string]string)
-	for name, person := range users {
-		isStoredLogin := name != person.ID && h.removes(r.Context(), &e, name)
-		if isStoredLogin && !h.removes(r.Context(), &e, person.ID) {
-			continue // the name was stored before anyone had that login, and must stay removable
+	for _, name := range names {
+		person, found := users[name]
+		if found && name != person.ID {
+			if h.isAmbiguous(r.Context(), &e, name, person.ID) {
+				return room.Result{}, serve.Problem(http.StatusBadRequest, "request-invalid",
+					"%q is both a stored ID and the login of the user %q; "+
+						"add ?exact=true for the stored ID, or send %q for the user", name, person.ID, "@"+name)
+			}
+			if h.removes(r.Context(), &e, name) {
+				continue // the name was stored before anyone had that login, and must stay removable
+			}
 		}
 		ids[name] = person.ID
 		if person.Gone {
@@ -114,13 +130,23 @@ func checkLoginCount(names []string) error {
 	return nil
 }
 
-// removes reports whether an event would remove a member or a block if its target were the given ID.
+// isAmbiguous reports whether the caller could mean a stored ID by a name that is also the login of
+// the user with the given ID. Other users' rooms do not count, or anyone could make a name fail.
+func (h handlers) isAmbiguous(ctx context.Context, e *room.Event, name, id string) bool {
+	if e.Kind == room.Left || e.Kind == room.Unblocked {
+		return h.removes(ctx, e, name) && h.removes(ctx, e, id)
+	}
+	return h.node.SharesRoom(name, e.By)
+}
+
+// removes reports whether an event would expel a member or remove a block if its target were
+// the given ID.
 func (h handlers) removes(ctx context.Context, e *room.Event, id string) bool {
 	switch e.Kind {
 	case room.Left:
 		_ = h.node.Refresh(ctx, e.Room) // the write reports an unreachable store
-		_, err := h.node.Room(e.Room, id)
-		return err == nil
+		view, err := h.node.Room(e.Room, id)
+		return err == nil && view.Kind != room.Direct && (e.Admin || view.Owner == e.By)
 	case room.Unblocked:
 		blocked, _ := h.node.IsBlocking(ctx, e.By, id)
 		return blocked

@@ -135,6 +135,13 @@ func (n *Node) HasActed(name string) bool {
 	return n.state.HasActed(name)
 }
 
+// SharesRoom reports whether two users are members of the same room.
+func (n *Node) SharesRoom(name, other string) bool {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.state.SharesRoom(name, other)
+}
+
 // IsBlocking reports whether the first user blocks the second. With a shared store, the result
 // reflects every write that any node acknowledged before the call. If the store does not confirm
 // that in time, IsBlocking fails with ErrStoreUnavailable.

@@ -81,3 +81,9 @@ func (s *State) HasActed(name string) bool {
 		return r.creator == name || r.reads.has(u.number)
 	})
 }
+
+// SharesRoom reports whether two users are members of the same room.
+func (s *State) SharesRoom(name, other string) bool {
+	u := s.users[name]
+	return u != nil && slices.ContainsFunc(u.rooms, func(r *room) bool { return s.isMember(r, other) })
+}

@@ -205,21 +205,71 @@ func TestMentionedNameIsNotAUser(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		ana, directory := withPeople(t, c)
 		group := "/rooms/" + ana.createRoom("group", "dami")
+		ana.Post("/rooms", groupWith("dami"), "Idempotency-Key", "k").Want(201)
 		ana.Put("/blocks/dami", nil).Want(204)
 		ana.Delete("/users/dami/messages").Want(204)
 		directory.set(200, people.Person{ID: "u_2", Login: "dami"})
-		ana.Post(group+"/members", `{"user":"dami"}`).Want(204)
-		ana.Put("/blocks/dami", nil).Want(204)
+		bo := c.as("bo", "n1")
+		bo.Post("/rooms", groupWith("dami")).Want(201).WantText(`["bo","u_2"]`)
+		wantAmbiguous(ana.Post("/rooms", `{"kind":"direct","members":["dami"]}`))
+		wantAmbiguous(ana.Post(group+"/members", `{"user":"dami"}`))
+		wantAmbiguous(ana.Put("/blocks/dami", nil))
+		wantAmbiguous(ana.Put("/users/dami/silence", `{"days":1}`))
+		ana.Post("/rooms?exact=true", groupWith("dami")).Want(201).WantText(`["ana","dami"]`)
+		ana.Post("/rooms", groupWith("@dami")).Want(201).WantText(`["ana","u_2"]`)
+		ana.Post("/rooms", groupWith("dami"), "Idempotency-Key", "k").Want(201).WantText(`["ana","dami"]`)
+	})
+}
 
-		// A removal affects the user first, and then the name that is left over.
-		for _, want := range []struct{ members, blocks string }{
-			{`["ana","dami","u_2"]`, `["dami","u_2"]`}, {`["ana","dami"]`, `["dami"]`}, {`["ana"]`, `[]`},
-		} {
-			ana.Get(group).WantText(want.members)
-			ana.Get("/blocks").WantText(want.blocks)
+func wantAmbiguous(reply *servetest.Reply) {
+	reply.WantProblem(400, "request-invalid").WantText("?exact=true", "@dami", "u_2")
+}
+
+// A list has both the entry dami and the user with that login.
+func TestRemovalWithTwoMeanings(t *testing.T) {
+	onEachLog(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		directory.set(200, people.Person{ID: "u_2", Login: "dami"})
+		createGroup := func() string {
+			reply := ana.Post("/rooms?exact=true", groupWith("bo", "dami", "u_2")).Want(201)
+			return "/rooms/" + servetest.Decode[roomJSON](reply).ID
+		}
+		for name, remaining := range map[string]string{"@dami": `"dami"]`, "dami?exact=true": `"u_2"]`} {
+			group := createGroup()
+			ana.Put("/blocks/dami?exact=true", nil).Want(204)
+			ana.Put("/blocks/u_2", nil).Want(204)
+			for _, list := range []string{group + "/members/", "/blocks/"} {
+				wantAmbiguous(ana.Delete(list + "dami"))
+				ana.Delete(list + name).Want(204)
+			}
+			ana.Get(group).WantText(`["ana","bo",` + remaining)
+			ana.Get("/blocks").WantText(`[` + remaining)
 			ana.Delete(group + "/members/dami").Want(204)
 			ana.Delete("/blocks/dami").Want(204)
+			ana.Get(group).WantText(`["ana","bo"]`)
+			ana.Get("/blocks").WantText(`[]`)
 		}
+
+		// These callers cannot remove the entry, and a stranger must not learn who is a member.
+		group := createGroup()
+		c.as("eve", "n1").Delete(group+"/members/dami").WantProblem(403, "not-a-member")
+		c.as("bo", "n1").Delete(group + "/members/dami").Want(403)
+		c.as("u_2", "n1").Delete(group + "/members/dami").Want(204)
+		ana.Get(group).WantText(`["ana","bo","dami"]`)
+	})
+}
+
+func TestTooManyNamesToLookUp(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		ana, directory := withPeople(t, c)
+		var members []string
+		for i := range 700 {
+			members = append(members, fmt.Sprint("guest", i))
+		}
+		directory.set(429)
+		ana.Post("/rooms", groupWith(members...)).
+			WantProblem(400, "request-invalid").WantText("?exact=true").WantHeader("Retry-After", "")
+		ana.Post("/rooms?exact=true", groupWith(members...)).Want(201)
 	})
 }
 
