@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,11 +20,33 @@ const (
 	lookupInterval    = 10 * time.Millisecond
 	unknownLookupCost = 100
 	lookupBurst       = 600 * unknownLookupCost
+	maxPaidNames      = 20_000 // of all callers together
 )
 
 type lookupLimit struct {
-	mu    sync.Mutex
-	users limit.Keyed // guarded by mu
+	mu    sync.Mutex // guards the other fields
+	users limit.Keyed
+	paid  map[string]bool // by caller and name
+}
+
+// charge counts a lookup against its caller's budget. Services try an unknown ID as a login next, so
+// the charge for the ID also pays for one such lookup.
+func (l *lookupLimit) charge(req Lookup, found []people.Person) {
+	if l.paid == nil || len(l.paid) >= maxPaidNames {
+		l.paid = make(map[string]bool)
+	}
+	for _, id := range req.IDs {
+		isKnown := slices.ContainsFunc(found, func(p people.Person) bool { return p.ID == id })
+		if !isKnown && len(id) <= realm.MaxLoginBytes {
+			l.paid[req.Caller+" "+id] = true
+		}
+	}
+	unknown := max(len(req.IDs), 1) - len(found) // a lookup by login asks for one user
+	if key := req.Caller + " " + req.Login; l.paid[key] {
+		delete(l.paid, key)
+		unknown = 0
+	}
+	l.users.Charge(req.Caller, len(found)+unknown*unknownLookupCost)
 }
 
 // A Lookup is a query for public profiles. It has either IDs or a login.
@@ -53,8 +76,7 @@ func (n *Node) People(ctx context.Context, req Lookup) ([]people.Person, error) 
 		return nil, &ThrottledError{Wait: n.lookups.users.Wait(req.Caller, now)}
 	}
 	found := n.findPeople(req)
-	unknown := max(len(req.IDs), 1) - len(found) // a lookup by login asks for one user
-	n.lookups.users.Charge(req.Caller, len(found)+unknown*unknownLookupCost)
+	n.lookups.charge(req, found)
 	return found, nil
 }
 
