@@ -1011,7 +1011,7 @@ paths:
 
         Each user can look up 600 unknown IDs or logins in a burst, and then one per second. Each request and each
         user that is found also count, as 1/100 of an unknown ID. Service tokens and callers with one of the five
-        scopes above have no limit.
+        scopes above have no limit. An unknown ID that you then try as a login counts once.
 
         Errors: 400 `query-invalid`; 403 `not-a-session`; 429 `throttled`.
       parameters:
@@ -1068,7 +1068,7 @@ paths:
       summary: Stream changes of account status
       description: |
         Streams an event whenever a user is disabled, enabled again or deleted. Requires the scope `auth:departures` or
-        `admin`. A sign-up has no event.
+        `admin`. A sign-up has no event. Ignore events whose names are not listed here.
 
         | message | meaning |
         | --- | --- |
@@ -2654,7 +2654,8 @@ components:
       required: true
       description: |
         The user's ID (`sub`), or `@` followed by their login. A value without `@` is also tried as a login, unless it is
-        the ID of a user, a deleted user or a client in `CLIENTS`.
+        the ID of a user, a deleted user or a client in `CLIENTS`. If both `bob` and `@bob` are logins, `@bob` fails
+        with 400 `request-invalid`, which gives both IDs.
       schema:
         type: string
       example: junho

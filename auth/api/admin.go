@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
@@ -21,7 +22,21 @@ func (h Handlers) userID(name string) (string, error) {
 		return "", serve.Problem(http.StatusNotFound, realm.UserUnknown.String(),
 			"the user does not exist; send a user ID, or @ followed by a login")
 	}
-	return id, nil
+	return id, h.checkUnambiguous(name)
+}
+
+// checkUnambiguous rejects a name such as "@bob" if both "bob" and "@bob" are logins. The second one
+// is private, so check the caller's scope first.
+func (h Handlers) checkUnambiguous(name string) error {
+	if !strings.HasPrefix(name, "@") {
+		return nil
+	}
+	id, other := h.Node.UserID(name), h.Node.UserID("@"+name)
+	if id == "" || other == "" {
+		return nil
+	}
+	return serve.Problem(http.StatusBadRequest, "request-invalid",
+		"two users match; send the ID %q for the login %q, or %q for %q", id, name[1:], other, name)
 }
 
 // User handles GET /users/{user}.

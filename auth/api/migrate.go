@@ -71,6 +71,9 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 			continue
 		}
 		row, err := parseLegacyToken(lines.Bytes())
+		if err == nil && !row.Revoked {
+			err = h.checkUnambiguous(row.User)
+		}
 		if err != nil {
 			return lineProblem(err)
 		}

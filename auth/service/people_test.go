@@ -182,6 +182,49 @@ func TestLoginsThatContainAnAt(t *testing.T) {
 	}
 }
 
+func TestNameThatMatchesTwoLogins(t *testing.T) {
+	a := startAuth(t)
+	root := a.clientOf("root")
+	a.signUp("@ana").Want(202)
+	other := a.node.UserID("@@ana")
+	for _, reply := range []*servetest.Reply{
+		root.Put("/users/@ana/disabled", nil),
+		root.Post("/users/@ANA/reset-code", object{}),
+		root.Get("/events?user=@ana"),
+		root.Post("/migrate", `{"token":"t","user":"@ana","expires_at":"2200-01-01T00:00:00Z"}`),
+		root.Delete("/users/@ana"),
+	} {
+		reply.Want(400).WantText(`ID \"ana\"`, other)
+	}
+	a.clientOf("bo").Get("/users/@ana").Want(403)
+	a.clientOf("bo").Get("/events?user=@ana").Want(403)
+	root.Get("/users/ana").Want(200)
+	root.Get("/users/" + other).Want(200)
+	root.Delete("/users/@@ana").Want(204)
+	root.Get("/users/@ana").Want(200)
+}
+
+func TestUnknownNameIsChargedOnce(t *testing.T) {
+	for _, test := range []struct {
+		queries    []string
+		wantRounds int
+	}{
+		{[]string{"login=a"}, 595},
+		{[]string{"ids=a", "login=a"}, 588},
+		{[]string{"ids=a", "login=b"}, 297},
+		{[]string{"ids=a", "login=a", "login=a"}, 296},
+	} {
+		bo := startAuth(t).clientOf("bo")
+		sent := 0
+		for sent < 2000 && bo.Get("/people?"+test.queries[sent%len(test.queries)]).Status == 200 {
+			sent++
+		}
+		if got := sent / len(test.queries); got != test.wantRounds {
+			t.Errorf("the budget allows %v %d times, want %d", test.queries, got, test.wantRounds)
+		}
+	}
+}
+
 // nextEvent returns the next event that has data. It skips the heartbeats, which have only a
 // position.
 func nextEvent(stream *servetest.Stream) sse.Event {
