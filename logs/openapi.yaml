@@ -230,7 +230,7 @@ paths:
 
         A `reset` event means that lines were skipped because the position is too old. A `bye` event means that the
         service is shutting down, or that the token has expired or was revoked. An EventSource gets its first position
-        as a `ready` event, and other clients as an ID without data.
+        as a `ready` event, and other clients as an ID without data. Ignore events with other names.
       parameters:
         - $ref: "#/components/parameters/Query"
         - name: Last-Event-ID
