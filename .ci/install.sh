@@ -35,7 +35,7 @@ install_for() {
 		fi
 		;;
 	sql)
-		install_with_apt postgresql-15 curl jq
+		install_with_apt postgresql-15 pgbouncer curl jq
 		;;
 	race)
 		install_with_apt gcc etcd-server

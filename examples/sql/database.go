@@ -56,7 +56,8 @@ func openDatabase(ctx context.Context, url string) (*database, error) {
 		return nil, fmt.Errorf("DATABASE_URL: %w", err)
 	}
 	config.ConnConfig.ConnectTimeout = databaseTimeout
-	if err := migrate(ctx, config.ConnConfig.Copy(), migrationFiles); err != nil {
+	config.PingTimeout = time.Second // or a dead connection uses up a request's time
+	if err := migrate(ctx, config.ConnConfig, migrationFiles); err != nil {
 		return nil, fmt.Errorf("migrate the database in DATABASE_URL: %w", err)
 	}
 	pool, err := pgxpool.NewWithConfig(ctx, config)
@@ -69,8 +70,6 @@ func openDatabase(ctx context.Context, url string) (*database, error) {
 // migrate applies each new file in migrations, in its own transaction. If another process is
 // already doing that, migrate waits for up to five minutes.
 func migrate(ctx context.Context, config *pgx.ConnConfig, embedded fs.FS) error {
-	// While a migration waits for a table, all later requests for that table wait too.
-	config.RuntimeParams["lock_timeout"] = "2s"
 	files, err := fs.Sub(embedded, "migrations")
 	if err != nil {
 		return err
@@ -80,7 +79,12 @@ func migrate(ctx context.Context, config *pgx.ConnConfig, embedded fs.FS) error 
 	if err != nil {
 		return err
 	}
-	db := stdlib.OpenDB(*config)
+	// While a migration waits for a table, all later requests for that table wait too.
+	limitWait := func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, `SET lock_timeout = '2s'`) // PgBouncer rejects it at startup
+		return err
+	}
+	db := stdlib.OpenDB(*config, stdlib.OptionAfterConnect(limitWait))
 	defer db.Close()
 	provider, err := goose.NewProvider(goose.DialectPostgres, db, files,
 		goose.WithSessionLocker(locker))
@@ -113,15 +117,26 @@ func (db *database) transact(ctx context.Context, f func(context.Context, pgx.Tx
 	err := pgx.BeginTxFunc(ctx, db.pool, pgx.TxOptions{BeginQuery: beginQuery}, func(tx pgx.Tx) error {
 		return f(ctx, tx)
 	})
+	if hasCode(err, readOnlyCodes) {
+		db.pool.Reset() // open sessions can stay read-only
+	}
 	switch {
 	case hasCode(err, invalidTextCodes):
 		return serve.Problem(http.StatusBadRequest, "text-invalid",
 			"text must be valid UTF-8 without the character U+0000").Because(err)
-	case hasCode(err, unavailableCodes), isConnectionError(err):
+	case hasCode(err, unavailableCodes), hasCode(err, readOnlyCodes), isConnectionError(err):
 		// The server may have committed before the connection failed.
 		return serve.Problem(http.StatusServiceUnavailable, "store-unavailable",
 			"the database is unavailable").Outcome("unknown").RetryAfter(time.Second).Because(err)
 	}
+	return err
+}
+
+// awaitStandby commits, and waits until any synchronous standby has all that tx has read. Call it
+// before you acknowledge a retry, because a commit that timed out is visible without being
+// replicated. Only a commit that follows a write waits, hence the empty message.
+func awaitStandby(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Exec(ctx, `SELECT pg_logical_emit_message(true, 'retry', ''); COMMIT AND CHAIN`)
 	return err
 }
 
@@ -131,12 +146,14 @@ var (
 		"22021", // character_not_in_repertoire
 		"22P05", // untranslatable_character
 	}
+	readOnlyCodes    = []string{"25006"}
 	unavailableCodes = []string{
 		"08",    // connection exception
-		"25006", // read_only_sql_transaction, as on a standby
 		"25P03", // idle_in_transaction_session_timeout
+		"25P04", // transaction_timeout
 		"40",    // transaction rollback, as after a deadlock
 		"53",    // insufficient resources
+		"55P03", // lock_not_available
 		"57",    // operator intervention, such as a shutdown
 	}
 )

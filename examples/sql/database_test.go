@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -30,6 +32,38 @@ func TestMigrationNeitherBlocksNorIsSkipped(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("migrate(%s) = %v, want an error with %q", name, err, want)
 		}
+	}
+}
+
+func TestWritesResumeAfterReadOnly(t *testing.T) {
+	url := databaseFor(t, t.TempDir())
+	_, client := startAt(t, url)
+	alter := `ALTER DATABASE ` + path.Base(url) + ` SET default_transaction_read_only = `
+	runSQL(t, testServer.URL(), alter+"on")
+	client.Get("/items").Want(200)
+	client.As("minji").Post("/items", hello).WantProblem(503, "store-unavailable")
+	runSQL(t, testServer.URL(), alter+"off")
+	client.As("minji").Post("/items", hello).Want(201)
+}
+
+func TestTimeouts(t *testing.T) {
+	url := databaseFor(t, t.TempDir())
+	db, client := startAt(t, url+"?lock_timeout=1")
+	locker, err := db.pool.BeginTx(t.Context(), pgx.TxOptions{BeginQuery: "BEGIN; LOCK items"})
+	testcheck.NoError(t, err)
+	defer locker.Rollback(t.Context())
+	client.Get("/items").WantProblem(503, "store-unavailable")
+
+	// PostgreSQL has transaction_timeout only since version 17.
+	err = db.transact(t.Context(), func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `DO $$ BEGIN RAISE SQLSTATE '25P04'; END $$`)
+		return err
+	})
+	if !strings.Contains(fmt.Sprint(err), "store-unavailable") {
+		t.Errorf("a transaction_timeout returned %v, want store-unavailable", err)
+	}
+	if got := db.pool.Config().PingTimeout; got <= 0 || got >= databaseTimeout {
+		t.Errorf("PingTimeout = %v, want a limit that leaves time for another connection", got)
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -93,10 +94,14 @@ func (db *database) update(ctx context.Context, i item) (updated item, err error
 // delete removes an item, if the user owns it.
 func (db *database) delete(ctx context.Context, id uint64, user string) error {
 	return db.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		if err := lockOwnedItem(ctx, tx, id, user); err != nil {
+		err := lockOwnedItem(ctx, tx, id, user)
+		if errors.Is(err, pgx.ErrNoRows) { // a 404 acknowledges a retry
+			return cmp.Or(awaitStandby(ctx, tx), err)
+		}
+		if err != nil {
 			return err
 		}
-		_, err := tx.Exec(ctx, `DELETE FROM items WHERE id = $1`, id)
+		_, err = tx.Exec(ctx, `DELETE FROM items WHERE id = $1`, id)
 		return err
 	})
 }
@@ -150,7 +155,9 @@ func insertItem(ctx context.Context, tx pgx.Tx, i item) (item, error) {
 func replay(ctx context.Context, tx pgx.Tx, user, key string, digest []byte) (item, bool, error) {
 	var id uint64
 	var firstDigest []byte
-	err := tx.QueryRow(ctx, `SELECT item_id, digest FROM idempotency_keys WHERE owner = $1 AND key = $2`,
+	// FOR UPDATE fails on a standby, which cannot acknowledge a write.
+	err := tx.QueryRow(ctx,
+		`SELECT item_id, digest FROM idempotency_keys WHERE owner = $1 AND key = $2 FOR UPDATE`,
 		user, key).Scan(&id, &firstDigest)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return item{}, false, nil
@@ -164,10 +171,12 @@ func replay(ctx context.Context, tx pgx.Tx, user, key string, digest []byte) (it
 	}
 	i, err := selectItem(ctx, tx, id)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return item{}, false, serve.Problem(http.StatusGone, "item-deleted",
+		err = serve.Problem(http.StatusGone, "item-deleted",
 			"this Idempotency-Key created item %d, which has since been deleted", id)
+	} else if err != nil {
+		return item{}, false, err
 	}
-	return i, true, err
+	return i, true, cmp.Or(awaitStandby(ctx, tx), err)
 }
 
 // rememberKey records the key that created i. If the owner then has too many, it forgets the oldest.
@@ -206,5 +215,6 @@ func (db *database) expireKeys(ctx context.Context) error {
 }
 
 func itemUnknown(id uint64) error {
-	return serve.Problem(http.StatusNotFound, "item-unknown", "item %d does not exist", id)
+	return serve.Problem(http.StatusNotFound, "item-unknown", "item %d does not exist", id).
+		Because(pgx.ErrNoRows)
 }

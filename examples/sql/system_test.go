@@ -165,6 +165,77 @@ func TestDatabaseHangs(t *testing.T) {
 	awaitCreated(t, minji, "/items", "k").WantBody(first.Body)
 }
 
+func TestPgBouncerInSessionMode(t *testing.T) {
+	t.Parallel()
+	pooler := postgrestest.StartPooler(t, testServer, "pool_mode=session")
+	url := strings.Replace(databaseFor(t, t.TempDir()), testServer.Addr(), pooler.Addr(), 1)
+	db, client := startAt(t, url)
+	for range 2 {
+		awaitCreated(t, client.As("minji"), "/items", "k").WantHeader("Location", "items/1")
+	}
+	var timeout string
+	testcheck.NoError(t, db.pool.QueryRow(t.Context(), `SHOW lock_timeout`).Scan(&timeout))
+	if timeout != "0" {
+		t.Errorf("requests have the lock_timeout %s, want it only for migrations", timeout)
+	}
+}
+
+func TestRetriesWaitForTheStandby(t *testing.T) {
+	t.Parallel()
+	primary := postgrestest.Start(t)
+	url := primary.URL()
+	_, client := startAt(t, url+"?pool_max_conns=10")
+	fill(t, url, 3, 1)
+	standby := postgrestest.StartReplica(t, primary)
+	_, onStandby := startAt(t, standby.URL())
+	onStandby.As("user0").Post("/items", hello, "Idempotency-Key", "1").Want(503)
+	onStandby.As("user0").Delete("/items/9").Want(503)
+	postgrestest.SQL(t, primary,
+		`ALTER SYSTEM SET synchronous_standby_names = '*'`, `SELECT pg_reload_conf()`)
+	testwait.Eventually(t, "the standby is synchronous", func() bool {
+		return postgrestest.SQL(t, primary, `SELECT sync_state FROM pg_stat_replication`) == "sync"
+	})
+	postgrestest.SQL(t, primary, `CHECKPOINT`) // the checkpointer activates the setting
+	testcheck.NoError(t, standby.Stop())
+
+	// Like commits that have timed out, these are visible but not replicated.
+	runSQL(t, url, `SET synchronous_commit = local`,
+		`DELETE FROM items WHERE id IN (1, 2)`,
+		`UPDATE items SET text = 'hello'`,
+		`INSERT INTO items (owner, text) VALUES ('minji', 'hello')`,
+		`INSERT INTO idempotency_keys VALUES ('minji', '4', sha256('`+hello+`'), 4)`)
+	retries := []struct {
+		user, method, path, key string
+		want                    int
+	}{
+		{"user0", "DELETE", "/items/1", "1", 404},
+		{"user1", "POST", "/items", "2", 410},
+		{"user2", "PUT", "/items/3", "3", 200},
+		{"minji", "POST", "/items", "4", 201},
+	}
+	var requests sync.WaitGroup
+	for _, r := range retries {
+		requests.Go(func() {
+			reply, err := client.As(r.user).Try(r.method, r.path, hello, "Idempotency-Key", r.key)
+			if err != nil || reply.Status != 503 {
+				t.Errorf("%v without the standby returned %d, %v; want 503", r, reply.Status, err)
+			}
+		})
+	}
+	requests.Wait()
+	client.Get("/items/3").Want(200)
+	client.Get("/items/9").Want(404)
+
+	testcheck.NoError(t, standby.Restart(t.Context()))
+	awaitCreated(t, client.As("minji"), "/items", "4")
+	for _, r := range retries {
+		client.As(r.user).Do(r.method, r.path, hello, "Idempotency-Key", r.key).Want(r.want)
+	}
+	testcheck.NoError(t, primary.Kill())
+	testcheck.NoError(t, standby.Promote(t.Context()))
+	wantRows(t, standby.URL(), `SELECT id, text FROM items ORDER BY id`, "3|hello\n4|hello")
+}
+
 // listenRelay forwards connections to the address that target returns, until the test ends.
 func listenRelay(t *testing.T, target func() string) *relay.Relay {
 	r, err := relay.Listen(func(ctx context.Context) (net.Conn, error) {
