@@ -61,7 +61,7 @@ type Report struct {
 type Case struct {
 	Report
 	// Copies is the evidence. It holds each reported resource, such as a listing, as it was at the
-	// time of the report. The key is the name of the form field.
+	// time of the report. The key is the name of the form field, or "@" and an account's ID.
 	Copies map[string]json.RawMessage `json:"copies"`
 	Trail  []Step                     `json:"trail"`
 }
@@ -93,7 +93,8 @@ func (s Step) idempotencyKey() string {
 // effect.
 type change struct {
 	Step
-	Report *Case `json:"report,omitempty"` // the new case, in a stepReport
+	// Report is the new case in a stepReport. In other steps, it has only copies to add.
+	Report *Case `json:"report,omitempty"`
 	// PerDay is the report limit at the time of a stepReport. It is stored in the entry so that a
 	// replay gives the same state after REPORTS_PER_DAY has changed.
 	PerDay int `json:"per_day,omitempty"`
@@ -141,6 +142,11 @@ func (s *state) apply(at time.Time, ch change) (*Case, error) {
 		return s.openCase(at, ch)
 	}
 	c := *s.Cases[ch.Case-1]
+	if ch.Report != nil && c.State != stateDecided {
+		copies := maps.Clone(ch.Report.Copies)
+		maps.Copy(copies, c.Copies)
+		c.Copies = copies
+	}
 	lastActionStep := c.lastStep(ch.Action)
 	switch ch.Do {
 	case stepTake:

@@ -54,20 +54,31 @@ func (d *desk) followDeletions(ctx context.Context, c servicetoken.Credentials, 
 	}.Run(ctx)
 }
 
-// markForErasure makes the decision of an anonymous report erase its values, if its field "login" is
-// not a user's ID. Deletions name only IDs, so nothing would ever erase the reporter's contact details.
-//
-// The mark is the deletion of a user who cannot exist, so it has no effect on older releases.
-func (d *desk) markForErasure(r *http.Request, c *Case) error {
+// copyAccount returns a change.Report with the account, if any, that an anonymous report names.
+// It returns nil and false if the login is the account's ID, or if auth is down.
+func (d *desk) copyAccount(r *http.Request, c *Case) (account *Case, needsMark bool) {
 	login := c.author()
 	if !c.isAnonymous() || login == "" || c.State == stateDecided {
-		return nil
+		return nil, false
 	}
 	id, err := d.names.ID(r, "@"+login)
-	lookupFailed := err != nil && problemStatus(err) != http.StatusNotFound
-	if id == login || lookupFailed { // an erasure cannot be undone, but the decision can be repeated
-		return nil
+	if problemStatus(err) == http.StatusNotFound { // only administrators find a private login
+		user, _ := d.callService(r, http.MethodGet, "/auth/users/@"+escapeURL(login), "", "")
+		id = lookupJSON(user, "sub")
+		login = "" // it may be a contact detail
+	} else if err != nil || id == login {
+		return nil, false
 	}
+	if id == "" {
+		return nil, true
+	}
+	user, _ := json.Marshal(map[string]string{"user": id, "login": login}) // strings always encode
+	return &Case{Copies: map[string]json.RawMessage{"@" + id: user}}, true
+}
+
+// markForErasure makes the decision of a case erase its values. The mark is the deletion of a user
+// who cannot exist, so it has no effect on older releases.
+func (d *desk) markForErasure(r *http.Request, c *Case) error {
 	allowed, err := d.db.AllowsFormat(r.Context(), erasureFormat)
 	if !allowed {
 		return err

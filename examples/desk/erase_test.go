@@ -95,6 +95,7 @@ func TestDecisionErasesAnonymousReport(t *testing.T) {
 	auth := servetest.NewAuth(t) // it knows no logins
 	for authURL, want := range map[string]string{"": "010-5555", auth.URL: `"values":{}`} {
 		settings := map[string]string{"DATA_DIR": t.TempDir(), "AUTH_URL": authURL}
+		settings["GATEWAY_URL"] = newFakeServices(t).URL
 		open := func() (testDesk, servetest.Client) {
 			s := start(t, settings)
 			s.AwaitReady()
@@ -112,6 +113,51 @@ func TestDecisionErasesAnonymousReport(t *testing.T) {
 		admin.Get("/cases/1").WantText(want)
 		admin.Get("/cases/2").WantText("010-6666")
 	}
+}
+
+func TestDecidedCaseNamesTheAccount(t *testing.T) {
+	fake := newFakeServices(t)
+	giveLoginTo := func(id string) {
+		fake.mu.Lock()
+		defer fake.mu.Unlock()
+		fake.resources["/people?ids=hana"] = `{"items":[]}`
+		fake.resources["/people?login=hana"] = `{"items":[{"id":"` + id + `"}]}`
+	}
+	fake.resources["/people?login=010-5555"] = `{"items":[]}` // a private login
+	fake.resources["/auth/users/@010-5555"] = `{"sub":"u_3"}`
+	settings := map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": fake.URL}
+	s := start(t, settings)
+	authURL := &url.URL{Scheme: "http", Host: fake.Listener.Addr().String()}
+	s.desk.names.People = people.NewClient(authURL, &s.desk.client)
+	admin := s.As("admin")
+	report := func(login string) {
+		s.Post("/cases", `{"kind":"lost_account","values":{"login":"`+login+`","contact":"x"}}`).Want(200)
+	}
+	const decide = `{"do":"decide","note":"Sent."}`
+	const first = `"copies":{"@u_1":{"login":"hana","user":"u_1"}}`
+	const second = `"copies":{"@u_2":{"login":"hana","user":"u_2"}}`
+
+	giveLoginTo("u_1")
+	report("hana")
+	admin.Post("/cases/1/actions/code", `{}`).Want(200)
+	giveLoginTo("u_2")
+	admin.Post("/cases/1/steps", decide).WantText(`"values":{}`, first)
+	admin.Post("/cases/1/actions/enable", `{}`).WantProblem(404, "action-unknown")
+	admin.Get("/cases?about=u_1").WantText(`"id":1`)
+	admin.Get("/cases?about=hana").WantText(`"items":[]`)
+	report("hana")
+	admin.Post("/cases/2/steps", decide).WantText(`"values":{}`, second)
+	admin.Get("/cases?about=hana").WantText(`"id":2`)
+	report("010-5555")
+	admin.Post("/cases/3/steps", decide).WantText(`"values":{}`, `{"login":"","user":"u_3"}`)
+
+	s.desk.db.Close()
+	s = start(t, settings)
+	if _, err := s.desk.db.Propose(t.Context(), change{Erase: "u_1"}); err != nil {
+		t.Fatal(err)
+	}
+	s.As("admin").Get("/cases/1").WantText(`"copies":{}`)
+	s.As("admin").Get("/cases/2").WantText(second)
 }
 
 func TestDecisionErasesNothingWhileAuthIsDown(t *testing.T) {

@@ -241,7 +241,8 @@ func (d *desk) listCases(r *http.Request) (any, error) {
 		}
 		if query.Has("about") && !query.Has("mine") {
 			values := append(slices.Collect(maps.Values(c.Values)), row.Columns...)
-			if !slices.Contains(values, about) && !slices.Contains(values, aboutID) {
+			hasAccount := c.Copies["@"+aboutID] != nil
+			if !hasAccount && !slices.Contains(values, about) && !slices.Contains(values, aboutID) {
 				continue
 			}
 		}
@@ -306,7 +307,9 @@ func (d *desk) runAction(r *http.Request, user string, c *Case, k kind) (any, er
 	// run twice if another operator retried it, so only the operator who started a POST action may
 	// retry it.
 	step := Step{By: user, Case: c.ID, Do: stepBegin, Action: action.Name}
-	c, err := d.db.Propose(ctx, change{Step: step, Exclusive: method == http.MethodPost})
+	begin := change{Step: step, Exclusive: method == http.MethodPost}
+	begin.Report, _ = d.copyAccount(r, c) // the login can change before the decision
+	c, err := d.db.Propose(ctx, begin)
 	if err != nil {
 		return nil, err
 	}
@@ -360,12 +363,19 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 		}
 		step.Note = roomID
 	}
+	ch := change{Step: step}
 	if step.Do == stepDecide {
-		if err := d.markForErasure(r, c); err != nil {
-			return nil, err
+		account, needsMark := d.copyAccount(r, c)
+		if len(c.Copies) == 0 {
+			ch.Report = account
+		}
+		if needsMark { // deletions name only IDs, so none would erase the contact details
+			if err := d.markForErasure(r, c); err != nil {
+				return nil, err
+			}
 		}
 	}
-	c, err := d.db.Propose(r.Context(), change{Step: step})
+	c, err := d.db.Propose(r.Context(), ch)
 	if err != nil {
 		return nil, err
 	}

@@ -309,7 +309,7 @@ components:
         decision: { type: string }
         copies:
           type: object
-          description: Each reported resource as the reporter saw it at the time of the report, by field name. A decided case loses the copies of deleted users.
+          description: Each reported resource as the reporter saw it at the time of the report, by field name. The account that an anonymous report names is under `@ID`. A decided case loses the copies of deleted users.
           additionalProperties: { description: The JSON response of the service that owns the resource. }
         trail: { type: array, items: { $ref: "#/components/schemas/Step" } }
         notified:
