@@ -1,9 +1,14 @@
 package text
 
+import (
+	"bytes"
+	"unicode/utf8"
+)
+
 // Mode is how closely a word must match a pattern.
 type Mode uint8
 
-// The modes, starting with the strictest.
+// The modes. Nodes exchange their numbers, so add new ones at the end.
 const (
 	// Whole matches only the word itself, in the same spelling.
 	Whole Mode = iota
@@ -14,7 +19,7 @@ const (
 	//   - the word with another Korean particle
 	//   - words with the typed initial consonants, and partly typed syllables
 	//
-	// In this mode and the following ones, a word with accents does not match a word with different
+	// In this mode and the next two, a word with accents does not match a word with different
 	// accents.
 	Parts
 	// Prefix matches words that start with the word, in any spelling.
@@ -22,6 +27,10 @@ const (
 	// Similar is like Parts, and also matches words with one wrong, missing or extra letter, or
 	// with two adjacent letters swapped.
 	Similar
+	// AfterHangul is like Whole, but a Korean word may be attached in front: 12 matches 프로12.
+	AfterHangul
+	// BeforeHangul is like Whole, but a Korean word may be attached at the end: 9 matches 9인치.
+	BeforeHangul
 )
 
 // Class is how well a word matches a pattern.
@@ -35,7 +44,7 @@ const (
 	Part                   // the pattern is part of the word
 	Plural                 // one is the plural of the other
 	Respelled              // they differ only in accents, ae/oe/ue spellings or the kind of kana
-	Inflected              // they differ by a particle, or all initial consonants are the same
+	Inflected              // they differ by a particle or an attached word, or have the same initials
 	Exact
 )
 
@@ -70,6 +79,11 @@ func Compile(word string, mode Mode) *Pattern {
 		return p // a dictionary looks up the word itself, so it needs no keys
 	}
 	query := []byte(word)
+	if mode >= AfterHangul {
+		p.query = query
+		p.keys = literalForm([]rune(word)).keys(mode == BeforeHangul)
+		return p
+	}
 	if mode != Prefix {
 		query = stem(query)
 	}
@@ -118,6 +132,9 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 	if string(word) == p.Word {
 		return Exact, 0, len(word)
 	}
+	if p.Mode >= AfterHangul && p.hasAttachedHangul(word) {
+		return Inflected, 0, len(word)
+	}
 	if p.variants != nil {
 		class, start, end = p.findVariant(word)
 	}
@@ -133,6 +150,16 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 		}
 	}
 	return class, start, end
+}
+
+// hasAttachedHangul reports whether a word is p.Word with Hangul on the side that p.Mode allows.
+func (p *Pattern) hasAttachedHangul(word []byte) bool {
+	if p.Mode == BeforeHangul {
+		return bytes.HasPrefix(word, p.query) && isSyllable(firstRune(word[len(p.query):]))
+	}
+	before, found := bytes.CutSuffix(word, p.query)
+	last, _ := utf8.DecodeLastRune(before)
+	return found && isSyllable(last)
 }
 
 // endsWithParticle reports whether rest is a Korean particle that can follow a match. matchLength

@@ -172,7 +172,7 @@ func TestTooManyMatchingWords(t *testing.T) {
 	}
 	parsed, err := query.Parse(strings.Repeat("part* ", query.MaxPatterns), text.Parts)
 	testcheck.NoError(t, err)
-	_, err = translateQuery(interpret.Query{Parsed: parsed}, vocabularyOf(counts), true)
+	_, err = translateQuery(interpret.Query{Parsed: parsed}, vocabularyOf(counts), maxPhraseForms, true)
 	if !errors.Is(err, segment.ErrTooExpensive) {
 		t.Errorf("translateQuery() = %v, want %v", err, segment.ErrTooExpensive)
 	}

@@ -55,6 +55,7 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.SearchResult, 
 		q.Scoring.Now, q.Scoring.IgnorePrice = time.Now().UnixMilli(), s.IgnorePrice
 	}
 	p := pager{engine: e, snapshot: current, search: &s, filter: filter}
+	p.maxForms = maxPhraseForms / max(len(parsed.Patterns), 1)
 	readPage := interpret.FirstPage[*searchResponse]
 	if s.Cursor != "" {
 		c, err := p.decodeCursor(s.Cursor)
@@ -113,6 +114,7 @@ type pager struct {
 	snapshot *snapshot
 	search   *node.Search
 	filter   query.Filter
+	maxForms int               // the same for matches and guesses, so that they do not overlap
 	after    []json.RawMessage // the sort values of the previous page's last hit
 }
 
@@ -120,7 +122,7 @@ type pager struct {
 func (p *pager) run(ctx context.Context, q interpret.Query) (result, error) {
 	s := p.search
 	ranked := s.Sort == segment.Relevance && !q.CountOnly
-	clause, err := translateQuery(q, p.snapshot.words, ranked)
+	clause, err := translateQuery(q, p.snapshot.words, p.maxForms, ranked)
 	if err != nil {
 		return result{}, err
 	}

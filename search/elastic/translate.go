@@ -22,6 +22,9 @@ const (
 	// maxClauses is the default of the cluster's setting indices.query.bool.max_clause_count, minus
 	// the number of clauses that a filter can need.
 	maxClauses = 1024 - 2*query.MaxConditions
+	// maxPhraseForms, divided by the number of typed words, limits the forms of a phrase's word, such
+	// as 9인치 for 12.9. Each form needs a clause for each field, and guesses repeat the phrase.
+	maxPhraseForms = 200
 
 	// bodyShare is the fraction of the body's score that is added if the title matches too.
 	bodyShare = 0.3
@@ -42,12 +45,15 @@ type translator struct {
 	// weight is in eighths, as text.Class.Eighths returns it.
 	matches []map[int][]string
 	clauses int // the number of leaf clauses so far
+
+	words    vocabulary
+	maxForms int // for each word of a phrase
 }
 
-// translateQuery returns a clause that matches exactly the listings that q matches. If ranked is
+// translateQuery returns a clause that matches the listings that q matches. If ranked is
 // set, the clause's score approximates the score that package rank would compute. translateQuery
 // fails with segment.ErrTooExpensive if the patterns match too many words.
-func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, error) {
+func translateQuery(q interpret.Query, words vocabulary, maxForms int, ranked bool) (object, error) {
 	root := q.Parsed.Root
 	if root == nil {
 		return object{"bool": object{"filter": isListing()}}, nil
@@ -57,7 +63,7 @@ func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, e
 	// listings, so that the average length is 1. translator.score also passes a length of 1.
 	scoring := q.Scoring
 	scoring.Words = [rank.Fields]int64{scoring.Documents, scoring.Documents}
-	t := translator{scorer: rank.New(scoring)}
+	t := translator{scorer: rank.New(scoring), words: words, maxForms: maxForms}
 	total := 0
 	for _, p := range q.Parsed.Patterns {
 		matches, count := expandPattern(p, words)
@@ -68,7 +74,9 @@ func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, e
 		return nil, segment.ErrTooExpensive
 	}
 	clause := t.translateNode(root, ranked)
-	if t.clauses > maxClauses { // fall back to a less exact score, which needs fewer clauses
+	// To need fewer clauses, fall back to a less exact score, and then to fewer forms.
+	for ; t.clauses > maxClauses && t.maxForms > 0; t.maxForms /= 2 {
+		t.clauses = 0
 		clause = t.translateNode(root, false)
 	}
 	if q.Scoring.Now != 0 {
@@ -133,22 +141,38 @@ func (t *translator) translateWord(pattern int) object {
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
 }
 
-// translatePhrase returns a clause that matches adjacent words in one field. Each word of a phrase
-// must match exactly.
+// translatePhrase returns a clause that matches adjacent words in one field. It ignores
+// leaf.Separator, because the cluster indexes no punctuation. See
+// https://elastic.co/docs/reference/query-languages/query-dsl/query-dsl-span-near-query.
 func (t *translator) translatePhrase(leaf *query.Leaf) object {
 	var fields []object
 	for field, name := range fieldNames {
-		var words []string
+		var spans []object
 		score := 0.0
 		for i, p := range leaf.Patterns {
-			words = append(words, p.Word)
+			spans = append(spans, t.matchForms(name, p))
 			score += t.score(leaf.First+i, field, text.Exact.Eighths())
 		}
-		t.clauses += len(words)
-		phrase := object{"match_phrase": object{name: strings.Join(words, " ")}}
+		phrase := object{"span_near": object{"clauses": spans, "slop": 0, "in_order": true}}
 		fields = append(fields, weighLength(constantScore(phrase, score), name, text.Exact.Eighths()))
 	}
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
+}
+
+// matchForms returns a span clause for a word of a phrase and its most frequent forms.
+func (t *translator) matchForms(field string, p *text.Pattern) object {
+	forms := t.words.Suggest(p, t.maxForms)
+	if p.Mode == text.Prefix { // 12.9* must find everything that 12.9 finds
+		forms = append(forms, t.words.Suggest(text.Compile(p.Word, text.BeforeHangul), t.maxForms)...)
+	}
+	terms := []object{{"span_term": object{field: p.Word}}}
+	for _, form := range forms {
+		if form.Value != p.Word {
+			terms = append(terms, object{"span_term": object{field: form.Value}})
+		}
+	}
+	t.clauses += len(terms)
+	return object{"span_or": object{"clauses": terms}}
 }
 
 func (t *translator) allMatches(pattern int) []string {

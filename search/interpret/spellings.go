@@ -1,7 +1,6 @@
 package interpret
 
 import (
-	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -16,10 +15,6 @@ const (
 	maxSpellings = 6 // the number of other spellings that are searched for one word
 	maxCompounds = 8 // the number of words that are examined for one short spelling
 	minLongRunes = 5 // in a shorter word, another syllable changes the meaning: 스마트폰, 스마트키
-
-	// maxAttachedWords limits all attached phrases of a query. The query for guesses has them twice,
-	// and must stay within the limit of query.ParseReworded.
-	maxAttachedWords = 100
 )
 
 // equivalents returns queries for the synonyms of a word and for its other spellings.
@@ -39,7 +34,6 @@ var notOneWord = regexp.MustCompile(`\d\pP\d|[.,/:+&~]`)
 // respellJoined adds alternatives for each phrase in the subtree n whose words are joined by
 // punctuation, such as t-shirts. It also handles negated phrases. The alternatives are:
 //
-//   - the phrase with an attached Korean word ("12 9인치")
 //   - the phrase as one word (tshirts)
 //   - the phrase with another spelling, the singular or the plural of its last word ("t shirt")
 func (r *rewriter) respellJoined(n *query.Node) {
@@ -49,50 +43,14 @@ func (r *rewriter) respellJoined(n *query.Node) {
 	for _, child := range n.Children {
 		r.respellJoined(child)
 	}
-	if n.Op != query.Match || n.Leaf.Joined == "" {
+	if n.Op != query.Match || n.Leaf.Joined == "" || notOneWord.MatchString(n.Leaf.Joined) {
 		return
 	}
-	var words []string
-	for _, p := range n.Leaf.Patterns {
-		words = append(words, p.Word)
-	}
-	alternatives := r.attachedPhrases(words)
-	if !notOneWord.MatchString(n.Leaf.Joined) {
-		alternatives = append(alternatives, r.respelledPhrases(words)...)
-	}
-	r.joined[n.Leaf.First] = anyOf(n.Leaf.Joined, alternatives)
-}
-
-// attachedPhrases returns the phrase with Korean words attached to its end or its start, the most
-// frequent first. Sellers write no space before a unit or a noun, as in 프로12.9인치 and USB-C타입.
-func (r *rewriter) attachedPhrases(words []string) (phrases []string) {
-	middle := strings.Join(words[1:len(words)-1], " ")
-	lasts := r.attachedForms(words[len(words)-1], `^%s[가-힣]`)
-	for _, first := range r.attachedForms(words[0], `[가-힣]%s$`) {
-		for _, last := range lasts {
-			if len(phrases) > maxAttachedWords/len(r.typed.Parsed.Patterns) {
-				break
-			}
-			phrases = append(phrases, `"`+first+" "+middle+" "+last+`"`)
-		}
-	}
-	return phrases[1:] // The first one is the typed phrase.
-}
-
-// attachedForms returns a word, and then the listings' words that match a format with that word.
-func (r *rewriter) attachedForms(word, format string) []string {
-	forms := []string{word}
-	attached := regexp.MustCompile(fmt.Sprintf(format, regexp.QuoteMeta(word)))
-	for _, other := range r.Words.Suggest(text.Compile(word, text.Parts), math.MaxInt) {
-		if attached.MatchString(other.Value) {
-			forms = append(forms, other.Value)
-		}
-	}
-	return forms
-}
-
-func (r *rewriter) respelledPhrases(words []string) []string {
+	typed, words := n.String(), n.Leaf.Words()
 	alternatives := []string{strings.Join(words, "")}
+	if strings.HasSuffix(typed, "*") {
+		alternatives = append(alternatives, alternatives[0]+"*")
+	}
 	last := text.Compile(words[len(words)-1], text.Parts)
 	for _, other := range r.Words.Suggest(last, math.MaxInt) {
 		class := last.Match([]byte(other.Value))
@@ -101,7 +59,7 @@ func (r *rewriter) respelledPhrases(words []string) []string {
 			alternatives = append(alternatives, `"`+strings.Join(words, " ")+`"`)
 		}
 	}
-	return alternatives
+	r.joined[n.Leaf.First] = anyOf(typed, alternatives)
 }
 
 // spellings returns queries for the other spellings of a loanword that occur in listings.

@@ -30,8 +30,8 @@ const FuzzySuffix = "\ue000"
 
 const listSeparators = ",;/·、" // these separate words, except between two digits
 
-// Parse parses a query. It compiles words in the given mode, except that words in phrases must
-// match exactly. Its errors are of type *Error.
+// Parse parses a query. It compiles words in the given mode, except that words in phrases have
+// the modes that Leaf describes. Its errors are of type *Error.
 func Parse(input string, mode text.Mode) (*Query, error) {
 	return parse(input, mode, MaxQueryBytes, MaxPatterns)
 }
@@ -247,7 +247,7 @@ func (p *parser) parseOperand() (*Node, error) {
 
 // nextToken returns the prefix of s up to the first character that ends a word.
 func nextToken(s string) string {
-	isDigitAt := func(at int) bool { return at >= 0 && at < len(s) && s[at] >= '0' && s[at] <= '9' }
+	isDigitAt := func(at int) bool { return at >= 0 && at < len(s) && isDigit(s[at]) }
 	for i, r := range s {
 		switch {
 		case r == '"' && isDigitAt(i-1): // an inch mark
@@ -273,23 +273,34 @@ func (p *parser) leaf(offset int, typed string, mode text.Mode) (*Node, error) {
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
 		words = append(words, strings.Clone(folded[start:end]))
 	}
-	first, joined := len(p.patterns), ""
+	leaf := &Leaf{First: len(p.patterns)}
+	modes, last := make([]text.Mode, len(words)), len(words)-1 // the zero value is text.Whole
 	switch {
 	case len(words) == 0:
 		return nil, nil
-	case first+len(words) > p.maxPatterns:
+	case leaf.First+len(words) > p.maxPatterns:
 		return nil, p.fail(offset, "the query exceeds the limit of %d words", p.maxPatterns)
-	case len(words) > 1:
+	case len(words) == 1:
+		modes[0] = mode
+	default:
 		m := joinedWords.FindStringSubmatch(folded)
 		isNewer := func(r rune) bool { return !unicode15.IsPrint(r) } // \pL depends on the Go version
 		isJoined := m != nil && !strings.ContainsFunc(folded, isNewer)
 		if isJoined && p.mode == text.Parts && mode != text.Whole && nextToken(m[1]) == m[1] {
-			joined = m[1]
+			leaf.Joined = m[1]
+			modes[0], modes[last] = text.AfterHangul, text.BeforeHangul
 		}
-		mode = text.Whole
+		if mode == text.Prefix && strings.HasSuffix(typed, "*") {
+			modes[last] = text.Prefix
+		}
+		pair := numberPair.FindStringSubmatch(leaf.Joined)
+		if pair != nil && !dateOrPhone.MatchString(leaf.Joined) {
+			leaf.Separator = numberSeparators[pair[1]]
+		}
 	}
-	for _, word := range words {
-		p.patterns = append(p.patterns, text.Compile(word, mode))
+	for i, word := range words {
+		p.patterns = append(p.patterns, text.Compile(word, modes[i]))
 	}
-	return &Node{Op: Match, Leaf: &Leaf{p.patterns[first:], first, joined}}, nil
+	leaf.Patterns = p.patterns[leaf.First:]
+	return &Node{Op: Match, Leaf: leaf}, nil
 }

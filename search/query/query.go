@@ -31,7 +31,9 @@
 package query
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -67,6 +69,8 @@ type Node struct {
 }
 
 // A Leaf is a word or a phrase. The words of a phrase must be adjacent in one field of a listing.
+// They must match exactly, except that an asterisk makes the last one a prefix, and that a Joined
+// phrase may have a Korean word attached to each end, as in 프로12.9인치.
 type Leaf struct {
 	Patterns []*text.Pattern // one for each word
 	First    int             // the index of the first pattern in Query.Patterns
@@ -75,6 +79,18 @@ type Leaf struct {
 	// phrase was typed without quotes, and the match mode is text.Parts. Package interpret uses it
 	// to add the phrase's other spellings.
 	Joined string
+
+	// Separator, if set, must match the listing's text between two digits of the phrase, so that
+	// 1.2 does not find 1~2.
+	Separator *regexp.Regexp
+}
+
+// Words returns the words of the leaf's patterns.
+func (l *Leaf) Words() (words []string) {
+	for _, p := range l.Patterns {
+		words = append(words, p.Word)
+	}
+	return words
 }
 
 // A Query is a parsed query. It is immutable.
@@ -104,7 +120,7 @@ func (n *Node) appendWanted(indexes []int) []int {
 // Plain reports whether the query is only a list of words, without quotes, OR or negation.
 func (q *Query) Plain() bool {
 	hasOperator := func(n *Node) bool {
-		isQuoted := n.Op == Match && n.Leaf.Patterns[0].Mode == text.Whole && n.Leaf.Joined == ""
+		isQuoted := n.Op == Match && n.Leaf.Patterns[0].Mode == text.Whole
 		return n.Op == Or || n.Op == Not || isQuoted
 	}
 	return q.Root != nil && !hasOperator(q.Root) && !slices.ContainsFunc(q.Root.Children, hasOperator)
@@ -162,23 +178,19 @@ func (n *Node) writeOperand(b *strings.Builder, parent Op, replacements map[int]
 }
 
 func (l *Leaf) write(b *strings.Builder, replacements map[int]string) {
-	first := l.Patterns[0]
+	last := l.Patterns[len(l.Patterns)-1]
 	switch {
 	case replacements[l.First] != "":
 		b.WriteString(replacements[l.First])
+	case last.Mode == text.Prefix: // an underscore forms a phrase that is not Joined
+		b.WriteString(cmp.Or(l.Joined, strings.Join(l.Words(), "_")) + "*")
 	case l.Joined != "":
 		b.WriteString(l.Joined)
-	case len(l.Patterns) > 1 || first.Mode == text.Whole:
-		words := make([]string, len(l.Patterns))
-		for i, p := range l.Patterns {
-			words[i] = p.Word
-		}
-		b.WriteString(`"` + strings.Join(words, " ") + `"`)
-	case first.Mode == text.Prefix:
-		b.WriteString(first.Word + "*")
-	case first.Mode == text.Similar:
-		b.WriteString(first.Word + FuzzySuffix)
+	case last.Mode == text.Whole:
+		b.WriteString(`"` + strings.Join(l.Words(), " ") + `"`)
+	case last.Mode == text.Similar:
+		b.WriteString(last.Word + FuzzySuffix)
 	default:
-		b.WriteString(first.Word)
+		b.WriteString(last.Word)
 	}
 }

@@ -119,7 +119,7 @@ func TestPatternModesWantedAndReworded(t *testing.T) {
 	}
 	want := map[string]text.Mode{
 		"한": text.Parts, "두": text.Prefix, "세": text.Whole, "네": text.Whole,
-		"다": text.Whole, "여섯": text.Whole, "일곱": text.Whole, "여덟": text.Parts,
+		"다": text.Whole, "여섯": text.AfterHangul, "일곱": text.BeforeHangul, "여덟": text.Parts,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("modes (-want +got):\n%s", diff)

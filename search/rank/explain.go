@@ -28,7 +28,8 @@ type Document struct {
 // Explain scores a listing without an index. It returns whether the listing matches the query, its
 // fixed-point score (see Unit), and the parts of that score.
 func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64, parts []Part) {
-	e := explainer{Scorer: r, words: [Fields][][]byte{splitWords(d.Title), splitWords(d.Body)}}
+	e := explainer{Scorer: r, folded: d.fold()}
+	e.words = [Fields][][]byte{splitWords(e.folded[Title]), splitWords(e.folded[Body])}
 	if q.Root == nil {
 		return true, 0, nil
 	}
@@ -51,18 +52,22 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 
 // Matcher returns a function that reports whether a listing matches a query, without scoring it.
 func Matcher(d Document) func(*query.Query) bool {
-	e := explainer{words: [Fields][][]byte{splitWords(d.Title), splitWords(d.Body)}}
+	e := explainer{folded: d.fold()}
 	return func(q *query.Query) bool { return q.Root == nil || e.matches(q.Root) }
 }
 
 type explainer struct {
 	*Scorer
-	words [Fields][][]byte
-	parts []Part
+	folded [][]byte // by field
+	words  [Fields][][]byte
+	parts  []Part
 }
 
-func splitWords(s string) (words [][]byte) {
-	folded := text.Fold(nil, s)
+func (d Document) fold() [][]byte {
+	return [][]byte{Title: text.Fold(nil, d.Title), Body: text.Fold(nil, d.Body)}
+}
+
+func splitWords(folded []byte) (words [][]byte) {
 	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
 		words = append(words, folded[start:end])
 	}
@@ -72,7 +77,7 @@ func splitWords(s string) (words [][]byte) {
 func (e *explainer) matches(n *query.Node) bool {
 	switch n.Op {
 	case query.Match:
-		return e.matchesPhrase(n.Leaf.Patterns)
+		return slices.ContainsFunc(e.folded, n.Leaf.MatchesText)
 	case query.Not:
 		return !e.matches(n.Children[0])
 	case query.Or:
@@ -107,7 +112,7 @@ func (e *explainer) scoreNode(n *query.Node) (matches bool, score int64) {
 }
 
 func (e *explainer) scoreLeaf(l *query.Leaf) (bool, int64) {
-	if len(l.Patterns) > 1 && !e.matchesPhrase(l.Patterns) {
+	if len(l.Patterns) > 1 && !slices.ContainsFunc(e.folded, l.MatchesText) {
 		return false, 0
 	}
 	score := int64(0)
@@ -140,20 +145,4 @@ func (e *explainer) scoreLeaf(l *query.Leaf) (bool, int64) {
 		})
 	}
 	return true, score
-}
-
-// matchesPhrase reports whether the patterns match adjacent words in one field.
-func (e *explainer) matchesPhrase(patterns []*text.Pattern) bool {
-	for _, words := range e.words {
-	starts:
-		for start := range max(0, len(words)-len(patterns)+1) {
-			for i, p := range patterns {
-				if p.Match(words[start+i]) == text.None {
-					continue starts
-				}
-			}
-			return true
-		}
-	}
-	return false
 }

@@ -70,7 +70,7 @@ func (r *search) leafIterator(l *query.Leaf) iterator {
 	if len(words) == 1 {
 		return words[0]
 	}
-	return newPhrase(words)
+	return newPhrase(r, l, words)
 }
 
 // patternIterator returns an iterator over the documents with a word that matches p. The argument

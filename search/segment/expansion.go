@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"encoding/binary"
 	"slices"
 	"sync"
 
@@ -22,6 +23,8 @@ type expansion struct {
 	weight  int // weight of an occurrence in longest, in eighths; 0 if no word matches
 	rest    mergedPostings
 	bits    bitset // the documents of longest and rest; nil if there are only a few
+
+	occurrences []docPosition // sorted; set only by findOccurrences, which sets nothing else
 }
 
 // An expansionCache holds recent expansions. Users often search for the same words, repeat a search
@@ -33,7 +36,7 @@ type expansionCache struct {
 }
 
 type patternKey struct {
-	word string // a word, or a field with its values (see search.keywordIterator)
+	word string // a word, or a key from search.keywordIterator or newPhrase
 	mode text.Mode
 }
 
@@ -55,6 +58,7 @@ func (c *expansionCache) get(s *Segment, key patternKey, build func() *expansion
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size := expansionOverheadBytes + len(key.word) + 8*len(built.rest.docs) + 8*len(built.bits)
+	size += 8 * len(built.occurrences)
 	c.size += size
 	maxBytes := expansionBytesPerDoc*s.Len() + 64*expansionOverheadBytes
 	if c.entries == nil || c.size > maxBytes {
@@ -107,6 +111,28 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 		e.rest.impact.add(e.rest.freqs[i].eighths(), toInts(s.lengths[doc]))
 	}
 	return e
+}
+
+// findOccurrences returns the positions of all words that match p, which merged postings lack.
+func (s *Segment) findOccurrences(p *text.Pattern) *expansion {
+	var all []docPosition
+	for _, match := range s.dictionary.appendMatches(nil, p, s.words) {
+		l := s.postingList(match.term)
+		data := l.positions
+		for doc, counts := range l.all() {
+			for field, count := range counts {
+				at := docPosition(doc)<<32 | docPosition(field)*inBody
+				for range count {
+					gap, size := binary.Uvarint(data)
+					data = data[size:]
+					at += docPosition(gap)
+					all = append(all, at)
+				}
+			}
+		}
+	}
+	slices.Sort(all)
+	return &expansion{occurrences: all}
 }
 
 // mergePostings returns the union of the lists. The element weights[i] is the weight of one

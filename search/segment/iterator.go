@@ -3,6 +3,9 @@ package segment
 import (
 	"cmp"
 	"slices"
+
+	"dongne/internal/text"
+	"dongne/search/query"
 )
 
 // An iterator visits the documents that match one part of a query in ascending order, and scores
@@ -31,6 +34,8 @@ type wordIterator struct {
 	first  cursor
 	second *cursor // nil if the first cursor covers all matches
 	bits   bitset  // the documents of both cursors; nil if there are only a few
+
+	occurrences []docPosition // of both cursors; set only in a phrase, and if there are two
 }
 
 // open positions the iterator at the first posting of l.
@@ -107,6 +112,23 @@ func (w *wordIterator) size() int {
 		n += w.second.size()
 	}
 	return n
+}
+
+// positions is like cursor.positions, for all words that match the pattern.
+func (w *wordIterator) positions(buf []uint32) (title, body []uint32) {
+	if w.second == nil {
+		return w.first.positions(buf)
+	}
+	doc := docPosition(w.doc())
+	i, _ := slices.BinarySearch(w.occurrences, doc<<32)
+	for ; i < len(w.occurrences) && w.occurrences[i]>>32 == doc; i++ {
+		if at := uint32(w.occurrences[i]); at < inBody {
+			title = append(title, at)
+		} else {
+			body = append(body, at-inBody)
+		}
+	}
+	return title, body
 }
 
 // An allIterator visits every document before end.
@@ -232,14 +254,25 @@ func (a *andIterator) size() int { return a.children[0].size() }
 type phraseIterator struct {
 	iterator // the documents that contain all of the words
 	words    []*wordIterator
+	leaf     *query.Leaf
+	search   *search
+	reader   documentReader
+	folded   []byte // a reused buffer
 }
 
-func newPhrase(words []*wordIterator) *phraseIterator {
+func newPhrase(r *search, leaf *query.Leaf, words []*wordIterator) *phraseIterator {
 	children := make([]iterator, len(words))
 	for i, w := range words {
 		children[i] = w
+		if w.second != nil {
+			pattern := leaf.Patterns[i]
+			key := patternKey{`"` + pattern.Word, pattern.Mode} // no word has a quote
+			build := func() *expansion { return r.findOccurrences(pattern) }
+			w.occurrences = r.expansions.get(r.Segment, key, build).occurrences
+		}
 	}
-	p := &phraseIterator{iterator: newAnd(children), words: words}
+	p := &phraseIterator{iterator: newAnd(children), words: words, leaf: leaf, search: r}
+	p.reader.Segment = r.Segment
 	p.skipToMatch()
 	return p
 }
@@ -254,22 +287,43 @@ func (p *phraseIterator) seek(target uint32) uint32 {
 
 // skipToMatch advances until the current document contains the phrase, and returns that document.
 func (p *phraseIterator) skipToMatch() uint32 {
-	for p.doc() != noDoc && !p.wordsAreAdjacent() {
+	for p.doc() != noDoc && !(p.wordsAreAdjacent() && p.separatorMatches()) {
 		p.iterator.seek(p.doc() + 1)
 	}
 	return p.doc()
 }
 
-// wordsAreAdjacent reports whether the current document contains the phrase.
+// separatorMatches reports whether the current document has the phrase with the right separator.
+// Separators are not indexed, so it reads the document. A read error ends the search.
+func (p *phraseIterator) separatorMatches() bool {
+	if p.leaf.Separator == nil {
+		return true
+	}
+	if p.search.err != nil || !p.search.accepts(p.doc()) {
+		return false
+	}
+	var v Version
+	v, p.search.err = p.reader.version(p.doc())
+	for _, field := range []string{v.Document.Title, v.Document.Body} {
+		p.search.countSteps(len(field) / 8) // about one step for each word
+		p.folded = text.Fold(p.folded[:0], field)
+		if p.leaf.MatchesText(p.folded) {
+			return true
+		}
+	}
+	return false
+}
+
+// wordsAreAdjacent reports whether the current document has the phrase's words in sequence.
 func (p *phraseIterator) wordsAreAdjacent() bool {
 	var starts [2][]uint32 // for each field, the positions at which the words so far occur in sequence
 	for i, w := range p.words {
 		var fields [2][]uint32
 		if i == 0 {
-			starts[0], starts[1] = w.first.positions(w.first.search.phraseBuffers[0][:])
+			starts[0], starts[1] = w.positions(p.search.phraseBuffers[0][:])
 			continue
 		}
-		fields[0], fields[1] = w.first.positions(w.first.search.phraseBuffers[1][:])
+		fields[0], fields[1] = w.positions(p.search.phraseBuffers[1][:])
 		for f := range starts {
 			starts[f] = keepFollowed(starts[f], fields[f], uint32(i))
 		}

@@ -118,10 +118,7 @@ func randomNode(rng *rand.Rand, q *query.Query, depth int) *query.Node {
 		}
 		l := &query.Leaf{First: len(q.Patterns)}
 		for range words {
-			mode := text.Whole
-			if words == 1 {
-				mode = []text.Mode{text.Whole, text.Parts, text.Prefix, text.Similar}[rng.IntN(4)]
-			}
+			mode := text.Mode(rng.IntN(int(text.BeforeHangul) + 1))
 			folded := text.Fold(nil, vocabulary[rng.IntN(len(vocabulary))])
 			p := text.Compile(string(folded), mode)
 			l.Patterns, q.Patterns = append(l.Patterns, p), append(q.Patterns, p)

@@ -1,5 +1,7 @@
 package service
 
+import "fmt"
+
 // Each want field lists the IDs of the expected hits. "a > b" means that a ranks before b.
 
 // testSpellings covers the spellings in "Latin script and Japanese" in docs/search.md.
@@ -109,7 +111,7 @@ func testAttachedUnits(s *subject) {
 	)
 	s.check([]searchCase{
 		{q: "12.9", want: "unit bare both"},
-		{q: "12.9*", want: "unit bare both"},
+		{q: "12.9*", want: "unit bare both longer"},
 		{q: "12.9", params: "sort=cheapest", want: "unit bare both"},
 		{q: "12.9인치", want: "unit both"},
 		{q: "12.9 인치 -접시", want: "unit both"},
@@ -119,6 +121,38 @@ func testAttachedUnits(s *subject) {
 		{q: "usb-c", want: "cable"},
 		{q: "1.5kg", want: "weight"},
 		{q: "10,000 1+1", want: "coupon"},
+	}...)
+}
+
+// testRareUnits checks a unit that is rarer than 60 other words that start with its digit.
+func testRareUnits(s *subject) {
+	lines := []string{titled("mac", "맥북 에어 13.3인치"), titled("buds", "이어폰 블루투스5.3")}
+	for i := range 120 {
+		lines = append(lines, titled(fmt.Sprint(i), fmt.Sprintf("상품 3%c", '가'+i/2*28)))
+	}
+	// These words would need more clauses than a cluster allows.
+	for i := range 300 {
+		lines = append(lines, titled(fmt.Sprint("x", i), fmt.Sprintf("7%c 물건 %[1]c7", '가'+i*28)))
+	}
+	s.load(lines...)
+	s.check([]searchCase{
+		{q: "13.3", want: "mac"},
+		{q: "5.3", want: "buds"},
+		{q: "맥북 13.3", want: "mac"},
+		{q: "맥북 -13.3", want: ""},
+		{q: "7.7* 7-7* 7+7 7/7 7:7", want: ""},
+	}...)
+}
+
+func testJoinedPrefixes(s *subject) {
+	s.load(titled("a", "프린터 SL-M2030"), titled("b", "프린터 SLM2070"), titled("c", "프린터 M2030 SL"))
+	s.check([]searchCase{
+		{q: "sl-m20*", want: "a b"},
+		{q: "sl-m20*", params: "match=words", want: "a"},
+		{q: "sl_m20*", want: "a"},
+		{q: "프린터 -sl-m20*", want: "c"},
+		{q: "sl-m20", want: ""},
+		{q: `"sl-m20*"`, want: ""},
 	}...)
 }
 

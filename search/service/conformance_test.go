@@ -38,6 +38,8 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"Accents":          testAccents,
 		"Punctuation":      testHyphensAndApostrophes,
 		"AttachedUnits":    testAttachedUnits,
+		"RareUnits":        testRareUnits,
+		"JoinedPrefixes":   testJoinedPrefixes,
 		"LongPlaceNames":   testLongPlaceNames,
 		"Spellings":        testSpellings,
 		"Plurals":          testPluralsAndCompounds,
