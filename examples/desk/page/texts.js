@@ -46,7 +46,7 @@ const t = translator({
   event: ['Event', '내용'],
   note: ['Note', '메모'],
   details: ['Report details', '신고 내용'],
-  copies: ['Copy from the time of the report', '신고 당시 내용'],
+  copies: ['Copy stored with the case', '보관된 내용'],
   photo: ['Reported photo', '신고된 사진'],
   photoGone: ['Photo deleted or unavailable', '삭제되었거나 불러올 수 없는 사진'],
   take: ['Assign to me', '내가 담당하기'],
