@@ -23,7 +23,7 @@ func (j *judge) addRunConditions(ops *operations) {
 	}
 	timeouts := 0
 	for _, op := range ops.ClientOps() {
-		if op.Error.Name == timedOut {
+		if op.Error.Name == timedOut && op.Error.Text == "" { // a text names another cause
 			timeouts++
 		}
 	}

@@ -178,7 +178,7 @@ func (c *cluster) open() error {
 // startNodes starts all nodes. It returns early if the run is interrupted or ctx is canceled.
 func (c *cluster) startNodes(ctx context.Context) error {
 	started := make(chan error, 1)
-	c.background.Go(func() { started <- c.startAll(c.Nodes) })
+	c.background.Go(func() { started <- c.startAll(c.resetDownNodes()) })
 	select {
 	case err := <-started:
 		return err
@@ -343,8 +343,12 @@ func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.F
 			panic("cluster: " + err.Error()) // a client and its node are always in the network
 		}
 	case a.Fault != nil:
+		var down []string
+		if a.Fault.F == "start" {
+			down = c.resetDownNodes() // in the goroutine, this could discard the next request
+		}
 		c.background.Go(func() {
-			c.applyFault(a.Fault)
+			c.applyFault(a.Fault, down)
 			done <- a.Fault
 		})
 	}

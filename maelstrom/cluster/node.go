@@ -44,15 +44,24 @@ type node struct {
 	unanswered unanswered
 }
 
-// startAll starts the nodes concurrently, and waits until each has replied to init. Once a node has
-// failed to start, startAll starts no more nodes.
-func (c *cluster) startAll(names []string) error {
+// resetDownNodes gives each node that is down an empty queue, and returns their names. From then on,
+// messages to these nodes wait for their next process.
+func (c *cluster) resetDownNodes() (down []string) {
 	c.mu.Lock()
-	for _, name := range names { // open all endpoints first, because a fast node may send to the others
-		c.Network.Start(name)
-		c.nodes[name].muted = false
+	defer c.mu.Unlock()
+	for _, name := range c.Nodes {
+		if n := c.nodes[name]; n.proc == nil {
+			c.Network.Start(name)
+			n.muted = false
+			down = append(down, name)
+		}
 	}
-	c.mu.Unlock()
+	return down
+}
+
+// startAll concurrently starts the nodes that resetDownNodes returned, and waits until each has
+// replied to init. Once a node has failed to start, startAll starts no more nodes.
+func (c *cluster) startAll(names []string) error {
 	var starting sync.WaitGroup
 	var failed atomic.Bool
 	errs := make([]error, len(names))
@@ -277,8 +286,8 @@ func (c *cluster) countExit() {
 }
 
 // applyFault starts or ends a fault. Requests that get no reply during a fault are not evidence
-// that a node is stuck.
-func (c *cluster) applyFault(f *interpreter.Fault) {
+// that a node is stuck. If f ends a kill, down lists the nodes to restart.
+func (c *cluster) applyFault(f *interpreter.Fault, down []string) {
 	// The fault counts as active until applyFault returns, even if f ends it. Afterward it is
 	// active only if f started it.
 	c.setFaultActive(f.Kind, true)
@@ -293,7 +302,7 @@ func (c *cluster) applyFault(f *interpreter.Fault) {
 			}
 		}
 	case "start":
-		c.restartNodes()
+		c.restartNodes(down)
 	case "pause":
 		c.signalNodes(f.Nodes, subprocess.Stop)
 	case "resume":
@@ -312,16 +321,7 @@ func (c *cluster) swapCut(kind string, cut sim.Cut) sim.Cut {
 }
 
 // restartNodes starts the nodes that are down, and records a finding if one fails to start.
-func (c *cluster) restartNodes() {
-	var down []string
-	c.mu.Lock()
-	for _, name := range c.Nodes {
-		if c.nodes[name].proc == nil {
-			down = append(down, name)
-		}
-	}
-	c.mu.Unlock()
-
+func (c *cluster) restartNodes(down []string) {
 	// A node may need a store to reply to init. The interpreter applies one fault at a time, so it
 	// cannot end a store partition before that reply.
 	suspended := c.swapCut("store-partition", nil)

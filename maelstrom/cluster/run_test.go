@@ -157,6 +157,32 @@ func TestRestartSuspendsStorePartition(t *testing.T) {
 	}
 }
 
+// The second request is sent as the restart begins, and must reach the new process.
+func TestRequestWaitsForRestart(t *testing.T) {
+	c, _ := echoConfig(t, nodeProgram(t), "echo")
+	c.Interpreter.TimeLimit, c.Interpreter.Timeout = time.Hour, time.Minute
+	echo := interpreter.ScriptedOp{F: "echo", Value: json.RawMessage(`"hello"`)}
+	kill := interpreter.Fault{F: "kill", Kind: "kill", Begin: true, Nodes: []string{"n0"}}
+	c.Interpreter.Script = &interpreter.Script{
+		Faults: []interpreter.ScriptedFault{{Fault: kill, For: 1}},
+		Ops:    []interpreter.ScriptedOp{echo, echo},
+	}
+	interrupt := make(chan struct{})
+	c.Interrupt = interrupt
+	c.Fault = func(_ time.Duration, f *interpreter.Fault) {
+		if f.F == "start" {
+			close(interrupt)
+		}
+	}
+	r, err := Run(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if countOps(r.Ops, history.OK) == 0 {
+		t.Errorf("the history is %+v, want a successful request", r.Ops)
+	}
+}
+
 func TestScriptWithoutShebangRunsInShell(t *testing.T) {
 	c, _ := echoConfig(t, writeScript(t, "exec "+nodeProgram(t)+" $1"), "echo")
 	r, err := Run(t.Context(), c)

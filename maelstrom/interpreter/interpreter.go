@@ -112,6 +112,7 @@ type worker struct {
 	msgID        int64
 	timedOutIDs  []int64 // msg_ids of the client's requests that timed out
 	busy         bool
+	nodeKilled   bool // the nemesis has killed the node, and has not restarted it yet
 	invocation   workload.Invocation
 	replyShape   workload.Shape
 	final        bool
@@ -646,8 +647,28 @@ func (p *Interpreter) injectFault(now time.Duration, f Fault) {
 	}
 	p.faultInProgress = true
 	p.recordFault(now-p.mainStart, f)
+	if f.Kind == "kill" {
+		p.reconnectWorkers(now, f)
+	}
 	p.record(now, history.Op{Type: history.Info, Process: history.Nemesis, F: f.F})
 	p.actions = append(p.actions, Action{Fault: &f})
+}
+
+// reconnectWorkers tracks kills, and times out the requests to killed nodes when their restart
+// begins. Otherwise no client would observe a restarted node for up to Config.Timeout. The driver
+// must hold later requests for the new process.
+func (p *Interpreter) reconnectWorkers(now time.Duration, f Fault) {
+	for _, w := range p.workers {
+		if f.Begin {
+			w.nodeKilled = w.nodeKilled || slices.Contains(f.Nodes, w.node)
+			continue
+		}
+		if w.nodeKilled && w.busy {
+			w.busy = false
+			p.completeWithError(now, w, history.Error{Name: history.TimedOut, Text: "node restarted"}, 0)
+		}
+		w.nodeKilled = false
+	}
 }
 
 // FaultDone records that the driver has injected a fault, and starts the next queued one.

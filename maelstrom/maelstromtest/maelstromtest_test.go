@@ -199,6 +199,21 @@ func TestKilledOrPausedNodeNeedNotReply(t *testing.T) {
 	}
 }
 
+// The run is shorter than the timeout of a request that the first kill leaves unanswered.
+func TestClientsReturnToRestartedNode(t *testing.T) {
+	countsInMemory := func(n *maelstrom.Node) {
+		var count atomic.Int64
+		n.Handle("generate", func(m maelstrom.Message) error {
+			return n.Reply(m, map[string]any{"type": "generate_ok", "id": count.Add(1)})
+		})
+	}
+	_, err := Check(t, UniqueIDs, countsInMemory, Nodes(1), Rate(100), TimeLimit(4*time.Second),
+		Faults("kill"), FaultInterval(500*time.Millisecond), Store(t.TempDir()))
+	if err == nil || !strings.Contains(err.Error(), "the run is invalid") {
+		t.Errorf("Check() = %v, want an invalid run", err)
+	}
+}
+
 func TestReplyMayHaveHugeMsgID(t *testing.T) {
 	Run(t, Echo, func(n *maelstrom.Node) {
 		n.Handle("echo", func(m maelstrom.Message) error {
