@@ -110,6 +110,7 @@ const (
 		"module %s\n\ngo " + standaloneGo + ".0\n\nrequire " + adapterLibrary + "\n"
 	adapterSum = adapterLibrary + " h1:j2FpC/930Px9SWIn8lgzxEiEZOvaQ9EUs37+e1QCNLA=\n" +
 		adapterLibrary + "/go.mod h1:i6aVIs5AIOOaQF1lAisBm7DDeWM1Iopf+26UxjagsCU=\n"
+	adapterBuildArgs = "-modfile maelstrom.mod -o bin/node main.go maelstrom.go"
 )
 
 // adapterEdits changes an adapter and its README for a module that does not contain the harness.
@@ -117,11 +118,11 @@ const (
 var adapterEdits = strings.NewReplacer(
 	"//go:build maelstrom", "//go:build ignore",
 	"go build -tags maelstrom -o bin/node .",
-	"go build -modfile maelstrom.mod -o bin/node main.go maelstrom.go",
+	"go build "+adapterBuildArgs,
 	"go run ../../maelstrom", "maelstrom",
 	"## Check it under partitions\n", "## Check your copy under partitions\n\n"+
 		"Run `go install ./maelstrom` in a clone of dongne, and add `~/go/bin` to your `PATH`.\n"+
-		"Only this check downloads a library.\n",
+		"Only this check downloads a library. If you add Go files, list them here and in the CI workflow.\n",
 )
 
 // detachStarter makes the starter in dir work outside this repository. It changes the commands for
@@ -132,6 +133,9 @@ func (files fileSet) detachStarter(dir, modulePath string) {
 		files.put(adapter, adapterEdits.Replace(string(f.data)))
 		files.put(path.Join(dir, "maelstrom.mod"), fmt.Sprintf(adapterMod, modulePath))
 		files.put(path.Join(dir, "maelstrom.sum"), adapterSum)
+		const lastStep = "      - run: docker build"
+		build := "      - run: go build -C " + dir + " " + adapterBuildArgs + "\n"
+		files.replace(".github/workflows/ci.yml", lastStep, build+lastStep)
 	}
 	filter := &docFilter{
 		files:    files,

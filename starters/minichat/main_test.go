@@ -5,22 +5,28 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 )
+
+const secret = "0123456789abcdef"
 
 var discard = slog.New(slog.DiscardHandler)
 
@@ -285,6 +291,153 @@ func TestFollow(t *testing.T) {
 	})
 }
 
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// replaceNetwork gives all requests between peers to f until the test ends.
+func replaceNetwork(t *testing.T, f transportFunc) {
+	original := http.DefaultTransport
+	t.Cleanup(func() { http.DefaultTransport = original })
+	http.DefaultTransport = f
+}
+
+// TestRecoveryAfterOutage covers the HTTP client and route for peers, which the harness replaces.
+func TestRecoveryAfterOutage(t *testing.T) {
+	respond := func(status int, body string) transportFunc {
+		return func(*http.Request) (*http.Response, error) {
+			return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
+		}
+	}
+	for name, outage := range map[string]transportFunc{
+		"refused":   func(*http.Request) (*http.Response, error) { return nil, errors.New("refused") },
+		"failing":   respond(503, "[]"),
+		"truncated": respond(200, `[{"origin":"n3","number":1},`),
+		"newer":     respond(200, `[{"origin":"n3","number":1,"unknown":true}]`),
+		"silent": func(r *http.Request) (*http.Response, error) {
+			<-r.Context().Done()
+			return nil, r.Context().Err()
+		},
+		"silent after the header": func(r *http.Request) (*http.Response, error) {
+			body, writer := io.Pipe()
+			context.AfterFunc(r.Context(), func() { writer.CloseWithError(r.Context().Err()) })
+			return &http.Response{StatusCode: 200, Body: body}, nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { testRecovery(t, outage) })
+		})
+	}
+}
+
+func testRecovery(t *testing.T, outage transportFunc) {
+	dir := t.TempDir()
+	local, peer := open(t, dir), open(t, t.TempDir())
+	local.peerSecret, peer.peerSecret = secret, secret
+	healed := time.Now().Add(time.Hour)
+	var requests atomic.Int64
+	replaceNetwork(t, func(r *http.Request) (*http.Response, error) {
+		if requests.Add(1) > 40_000 {
+			t.Error("the node sends requests without a pause")
+			<-t.Context().Done()
+		}
+		if time.Now().Before(healed) {
+			return outage(r)
+		}
+		response := httptest.NewRecorder()
+		newMux(discard, peer.routes()).ServeHTTP(response, r)
+		if r.Context().Err() != nil && t.Context().Err() == nil {
+			t.Error("the node timed out before a healthy peer responded")
+		}
+		return response.Result(), nil
+	})
+	for i := range 20 * maxGossipEvents { // The peer has copied these from a third node.
+		peer.apply([]event{{Origin: "n3", Number: i + 1, Message: &message{ID: fmt.Sprint(i)}}})
+	}
+	go local.follow(t.Context(), local.pullFrom("http://localhost/gossip"), discard)
+	wantCopy := func(when string) {
+		synctest.Wait()
+		if got := open(t, dir).events; !reflect.DeepEqual(got, peer.events) {
+			t.Errorf("%s, the journal has %d events, want the peer's %d", when, len(got), len(peer.events))
+		}
+	}
+	time.Sleep(time.Until(healed) + 15*time.Second)
+	wantCopy("15 seconds after the outage")
+	time.Sleep(time.Minute)
+	publish(t, peer, event{Key: "a", Message: &message{Text: "hello"}})
+	wantCopy("immediately after a new message")
+}
+
+func TestRunFollowsEveryPeer(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	asked := make(chan string, 100)
+	replaceNetwork(t, func(r *http.Request) (*http.Response, error) {
+		asked <- r.URL.String() + " " + r.Header.Get("X-Peer-Secret")
+		if len(asked) == 2 {
+			cancel()
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	})
+	env := map[string]string{"PORT": "0", "DATA_DIR": t.TempDir(), "PEER_SECRET": secret,
+		"PEERS": "n2=http://localhost/a, n3=http://localhost/b"}
+	must(t, run(ctx, func(name string) string { return env[name] }, discard))
+	var got []string
+	for range len(asked) {
+		got = append(got, <-asked)
+	}
+	slices.Sort(got)
+	want := []string{"http://localhost/a/gossip " + secret, "http://localhost/b/gossip " + secret}
+	if !slices.Equal(got, want) {
+		t.Errorf("the node asked %q, want %q", got, want)
+	}
+}
+
+func TestGossipNeedsTheSecret(t *testing.T) {
+	a := open(t, t.TempDir())
+	a.peerSecret = secret
+	addRoom(t, a, "minji")
+	server := httptest.NewServer(newMux(discard, a.routes()))
+	defer server.Close()
+	for _, wrong := range []string{"", secret[:8], secret + "0", strings.ToUpper(secret)} {
+		pull := api{peerSecret: wrong}.pullFrom(server.URL + "/gossip")
+		if events, err := pull(t.Context(), vector{}); err == nil {
+			t.Errorf("the secret %q got %v, want an error", wrong, events)
+		}
+	}
+}
+
+func TestFailedWriteIsInvisible(t *testing.T) {
+	a := open(t, t.TempDir())
+	a.journal.file.Close()
+	for range 2 {
+		_, _, err := a.publish(event{Key: "a", Room: &room{}})
+		if err == nil || len(a.events)+len(a.have) > 0 {
+			t.Errorf("publish() = %v, and the node has %v, want only an error", err, a.have)
+		}
+	}
+}
+
+// A pipe accepts a write but no sync, which ends the process. This test therefore starts another one.
+func TestWritesAreSynced(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems can sync a pipe")
+	}
+	if os.Getenv("JOURNAL_IS_STDOUT") != "" {
+		a := open(t, t.TempDir())
+		a.journal.file = os.Stdout
+		addRoom(t, a, "minji")
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^TestWritesAreSynced$")
+	child.Env = append(os.Environ(), "JOURNAL_IS_STDOUT=1", "TMPDIR="+t.TempDir())
+	output, err := child.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "check the disk") {
+		t.Errorf("the process printed %s and ended with %v, want it to stop at the sync", output, err)
+	}
+}
+
 func TestHeadOfStreamReturns(t *testing.T) {
 	a := open(t, t.TempDir())
 	got := httptest.NewRecorder()
@@ -311,7 +464,7 @@ func TestStreamLimit(t *testing.T) {
 
 func TestPullsTheLargestBatch(t *testing.T) {
 	a := open(t, t.TempDir())
-	a.peerSecret = "0123456789abcdef"
+	a.peerSecret = secret
 	longest := &message{Text: strings.Repeat("a", maxTextBytes)}
 	for i := range maxGossipEvents {
 		a.apply([]event{{Origin: "n2", Number: i + 1, Message: longest}})
@@ -366,7 +519,7 @@ func TestRunFails(t *testing.T) {
 		"wrong checksum":  {"DATA_DIR": "damaged"},
 		"NODE_ID":         {"NODE_ID": "a/b"},
 		"PEER_SECRET":     {"PEER_SECRET": "short"},
-		"PEERS":           {"PEERS": "n2", "PEER_SECRET": "0123456789abcdef"},
+		"PEERS":           {"PEERS": "n2", "PEER_SECRET": secret},
 	} {
 		env["PORT"] = "0"
 		err := run(canceled(), func(name string) string { return env[name] }, discard)

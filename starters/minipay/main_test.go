@@ -10,7 +10,9 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"os"
+	"os/exec"
 	"reflect"
 	"runtime"
 	"slices"
@@ -138,6 +140,64 @@ func TestDataDirectory(t *testing.T) {
 	s = start(t, "admin")
 	s.check(t, []step{{"admin", "", "/accounts/cash", "", 200, `"amount":"0"`}})
 	s.check(t, setup)
+	s.stop()
+	start(t, "admin").check(t, []step{{"admin", "", "/accounts/cash", "", 200, `"amount":"100"`}})
+}
+
+// The harness replaces the journal, so only these tests cover it. A copy of the file after a
+// response has what a crash at that moment would leave.
+func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	for i, request := range setup {
+		s.check(t, []step{request, request}) // The retry must store nothing.
+		data, err := os.ReadFile("data/journal")
+		if err := cmp.Or(err, os.WriteFile("copy", data, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		var stored []record
+		j, err := openJournal("copy", slog.New(slog.DiscardHandler), func(rec record) {
+			stored = append(stored, rec)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		j.file.Close()
+		if len(stored) != i+1 || stored[i].ID != (requestID{request.user, request.key}) {
+			t.Fatalf("after %+v, the journal is\n%swant that request in line %d", request, data, i+1)
+		}
+	}
+}
+
+func TestFailedWriteIsInvisible(t *testing.T) {
+	file, err := os.CreateTemp(t.TempDir(), "")
+	if err := cmp.Or(err, file.Close()); err != nil {
+		t.Fatal(err)
+	}
+	l := newLedger(&fileLog{journal: &journal{file: file}}, "admin")
+	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{ledger: l}.routes()))
+	defer server.Close()
+	write := step{"admin", "a", "/accounts", setup[0].body, 503, "outcome-unknown"}
+	read := step{"admin", "", "/accounts/cash", "", 404, "account-unknown"}
+	testServer{url: server.URL}.check(t, []step{write, read, write})
+}
+
+// A pipe accepts a write but no sync, which ends the process. This test therefore starts another one.
+func TestWritesAreSynced(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems can sync a pipe")
+	}
+	if os.Getenv("JOURNAL_IS_STDOUT") != "" {
+		l := newLedger(&fileLog{journal: &journal{file: os.Stdout}}, "admin")
+		l.commit(requestID{"admin", "a"}, &openAccount{ID: "cash"})
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^TestWritesAreSynced$")
+	child.Env = append(os.Environ(), "JOURNAL_IS_STDOUT=1", "TMPDIR="+t.TempDir())
+	output, err := child.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "check the disk") {
+		t.Errorf("the process printed %s and ended with %v, want it to stop at the sync", output, err)
+	}
 }
 
 // memoryLog never fails. Like a disk, it lets other goroutines run during a write.

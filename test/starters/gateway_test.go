@@ -220,6 +220,8 @@ func TestTakenSystem(t *testing.T) {
 		t.Errorf("the checks printed %s, want two verdicts", got)
 	}
 
+	sh(`sed -n 's/.*run: go build/go build/p' .github/workflows/ci.yml | sh -e; ls chat/bin/node pay/bin/node`)
+
 	sh(find("README.md", "`(cp -r .*?)`"))
 	entry := find("README.md", "```go\n(.*)")
 	source := strings.Replace(sh("cat main.go"), `"search": {},`, `"search": {},`+entry, 1)
