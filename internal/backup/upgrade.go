@@ -26,6 +26,11 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 	var errs []error
 	candidates, found := 0, 0
 	formats := store.NewestFormats()
+	for _, service := range p.services {
+		if formats[service] == 0 && p.service == "" {
+			fmt.Fprintf(c.Stdout, "%s: skipped, because it has only one format\n", service)
+		}
+	}
 	for _, service := range slices.Sorted(maps.Keys(formats)) {
 		if !slices.Contains(p.services, service) {
 			if p.service == "" {

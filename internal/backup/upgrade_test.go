@@ -28,9 +28,10 @@ func TestConfirmUpgradeErrorNamesServiceOnce(t *testing.T) {
 
 func TestConfirmUpgradeNamesSkippedServices(t *testing.T) {
 	useEnvironment(t, "file", t.TempDir())
-	got := runCommand(t, testGateway("pay"), nil, store.ConfirmCommand).stdout
+	got := runCommand(t, testGateway("pay", "geo"), nil, store.ConfirmCommand).stdout
 	for _, want := range []string{
 		"pay: skipped, because it has no data", "market: skipped", "desk: skipped", "photos: skipped",
+		"geo: skipped",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the gateway printed %q, want %q", got, want)
