@@ -250,6 +250,16 @@ func TestConcurrentSpending(t *testing.T) {
 	}
 }
 
+func TestStaleLedgerDoesNotReopenAnAccount(t *testing.T) {
+	log := &memoryLog{}
+	for _, user := range []string{"minji", "junho"} {
+		rec, _, err := newLedger(log, "admin").commit(requestID{user, "a"}, &openAccount{ID: "shop"})
+		if err != nil || (rec.Account != nil) != (user == "minji") {
+			t.Errorf("%s got %+v, %v, want only the first user to get the account", user, rec, err)
+		}
+	}
+}
+
 // flakyLog has stale reads, and loses requests and their replies.
 type flakyLog struct {
 	random *rand.Rand
