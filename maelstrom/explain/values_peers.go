@@ -132,6 +132,7 @@ func (a *absence) explainReceived() (finding, bool) {
 
 // explainKill explains a value that the node lost because it was killed between from and to.
 // hadClause is the start of the explanation, and states the evidence that the node had the value.
+// evidence is the message with the value, if the node neither acknowledged nor returned it.
 func (a *absence) explainKill(hadClause string, from, to time.Duration, evidence ...int) (finding, bool) {
 	killedAt, _ := a.lastKill(a.node, from, to)
 	receivedAgain := slices.ContainsFunc(a.received, func(event int) bool {
@@ -143,7 +144,14 @@ func (a *absence) explainKill(hadClause string, from, to time.Duration, evidence
 	}
 	text := fmt.Sprintf("%s, was killed at %s, and did not return it after the restart.",
 		hadClause, seconds(killedAt))
-	return a.newFinding(ValueForgotten, text, advicePersist, evidence...), true
+	f := a.newFinding(ValueForgotten, text, advicePersist, evidence...)
+	if len(evidence) > 0 {
+		f.rank = 1 // prefer an example in which the node certainly had the value
+		f.advice = "Either the kill erased the value, or the node never stored it. Run again " +
+			"without kill. If that fails too, check how the nodes send and accept values. If it " +
+			"passes, store received values in MAELSTROM_NODE_DIR, or fetch them again after a restart."
+	}
+	return f, true
 }
 
 // explainLost explains a value that was sent to the node but dropped, and not resent in time.

@@ -370,3 +370,18 @@ func TestMoreCountsEachNodeAndValueOnce(t *testing.T) {
 		}
 	}
 }
+
+// Receiving a value does not prove that a node stored it.
+func TestKillIsBlamedOnlyIfTheNodeHadTheValue(t *testing.T) {
+	for script, want := range map[string]string{
+		received:                      "Run again without kill",
+		received + "14 n0 read [2]\n": advicePersist,
+		"10 n0 broadcast 2\n":         advicePersist,
+	} {
+		run := parseScript(t, "broadcast", prelude+script+"20 kill n0\n21 start\n500 n0 read []")
+		got := Causes(run, check.Results{Missing: []check.Missing{missingFromLastRead(run, "n0", "2")}})
+		if len(got) != 1 || !strings.Contains(got[0].Advice, want) {
+			t.Errorf("Causes(%q) = %+v, want the advice %q", script, got, want)
+		}
+	}
+}
