@@ -70,13 +70,13 @@ func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 
 // timeoutExcerpts returns excerpts from the logs of nodes that let requests time out. Such a log
 // might show that an exception ended the request's handler. A node is skipped if a finding already
-// has its output.
+// has its output, or if it is a bank's node and faults explain its timeouts.
 func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
 	_, nodes := findTimeouts(run)
 	for _, node := range nodes {
 		// The node's name becomes part of a file path, and the nodes of an imported history can
 		// have arbitrary names.
-		if network.ValidName(node) != nil {
+		if network.ValidName(node) != nil || run.Workload == "bank" && faultsExplainTimeouts(run, node) {
 			continue
 		}
 		hasTail := func(f history.Finding) bool { return f.Node == node && len(f.Tail) > 0 }
@@ -91,6 +91,21 @@ func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
 		}
 	}
 	return excerpts
+}
+
+// faultsExplainTimeouts reports whether each request that timed out on a node was open during a
+// fault. That is expected of a bank, which cannot be both consistent and available.
+func faultsExplainTimeouts(run *history.Run, node string) bool {
+	faults, partner := run.Faults(), history.Completions(run.Ops)
+	for i, op := range run.ClientOps() {
+		overlaps := func(f history.Fault) bool {
+			return partner[i] >= 0 && run.Ops[partner[i]].Time <= f.To && f.From <= op.Time
+		}
+		if op.Node == node && op.Error.Name == history.TimedOut && !slices.ContainsFunc(faults, overlaps) {
+			return false
+		}
+	}
+	return true
 }
 
 // preferStderr returns the lines from stderr, or all lines if there are none.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -110,6 +111,23 @@ func TestOtherVerdict(t *testing.T) {
 		got := OtherVerdict(c.run, check.Results{Upstream: check.True})
 		if (got != "") != c.want {
 			t.Errorf("OtherVerdict after %s = %q, want a sentence: %v", name, got, c.want)
+		}
+	}
+}
+
+func TestEvidenceOmitsBankTimeoutsDuringFaults(t *testing.T) {
+	dir := t.TempDir()
+	writeFixture(t, filepath.Join(dir, "node-logs", "n1.log"), "retrying\n")
+	for _, c := range []struct {
+		workload string
+		faultAt  time.Duration
+		wantLog  bool
+	}{{"bank", 0, false}, {"bank", time.Minute, true}, {"broadcast", 0, true}} {
+		fault := history.Op{Time: c.faultAt, Type: history.Info, Process: history.Nemesis, F: "start-partition"}
+		ops := append(failedOp(history.TimedOut, ""), fault, fault)
+		got := Evidence(dir, &history.Run{Workload: c.workload, Ops: ops, Elapsed: time.Hour})
+		if (len(got) > 0) != c.wantLog {
+			t.Errorf("Evidence(%+v) = %q", c, got)
 		}
 	}
 }
