@@ -46,10 +46,12 @@ func (b balances) total() (sum int64) {
 type bankRun struct {
 	*operations
 	moneyOps []*moneyOp // in order of their first invocation
+	requests []*moneyOp // also has those whose attempts all definitely failed
 	byID     map[string]*moneyOp
 	numHolds int
 	reads    []bankRead // the successful reads, in order of completion
 	repeats  int        // invocations that repeat an earlier request
+	steps    int        // the calls of canUndo so far
 }
 
 // A moneyOp is a request that moves or reserves money. It may be invoked several times, but it must
@@ -63,11 +65,13 @@ type moneyOp struct {
 	holdNumber   int      // holds are numbered from 0
 	postedAmount int64    // the amount that it moves from the payer to the payee
 	heldDelta    int64    // the change in the payer's held amount
+	suspect      bool     // it would explain the first wrong read
 
 	// The following integers are indexes in the history.
 	invoked    int // the first invocation that may have taken effect
 	done       int // the first completion with an outcome, or -1
 	rejected   bool
+	attempts   []int // all invocations
 	ackedAt    []int // the completions that acknowledged it
 	rejectedAt []int // the completions that rejected it
 }
@@ -112,6 +116,10 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 			b.checkSerializable(j)
 		}
 	}
+	// A hold that was settled twice is already named, and leaves no correct balances to compare with.
+	if j.verdict() == False && settledTwice.count == 0 {
+		b.findWrongRead(j)
+	}
 	ops.requireFinal(j, "read", "final read")
 	b.requireEvidence(j)
 	// Upstream has no bank workload, so our own verdict also serves as the upstream verdict.
@@ -135,13 +143,15 @@ func newBankRun(ops *operations) *bankRun {
 			if req == nil {
 				req = b.newMoneyOp(op.F, v)
 				b.byID[v.ID] = req
-				b.moneyOps = append(b.moneyOps, req)
+				b.requests = append(b.requests, req)
 			} else {
 				b.repeats++
 			}
 			b.addAttempt(req, i)
 		}
 	}
+	slices.SortFunc(b.requests, func(x, y *moneyOp) int { return x.attempts[0] - y.attempts[0] })
+	b.moneyOps = slices.Clone(b.requests)
 	// Drop the requests whose attempts all definitely failed.
 	b.moneyOps = slices.DeleteFunc(b.moneyOps, func(req *moneyOp) bool { return req.invoked < 0 })
 	slices.SortFunc(b.moneyOps, func(x, y *moneyOp) int { return cmp.Compare(x.invoked, y.invoked) })
@@ -186,6 +196,7 @@ func parseAccount(name string) int {
 // addAttempt records the invocation of req at index i, and its outcome. It ignores an attempt that
 // definitely failed before the bank made a decision.
 func (b *bankRun) addAttempt(req *moneyOp, i int) {
+	req.attempts = append(req.attempts, i)
 	done := b.partner[i]
 	var completion *history.Op
 	if done >= 0 {
@@ -346,42 +357,46 @@ func (req *moneyOp) effectOn(account int) (posted, held int64) {
 // checkFinalReads finds final reads with wrong balances. Correct balances result from applying each
 // acknowledged request once, and any subset of the requests whose outcome is unknown.
 func (b *bankRun) checkFinalReads(violations *rule) {
-	var posted, held [workload.BankAccounts]intervals
-	for i := range posted {
-		posted[i], held[i] = b.possibleFinalFunds(i)
-	}
 	for _, r := range b.reads {
 		if !r.final || r.total() != openingBalances().total() { // checkTotals reports a wrong total
 			continue
 		}
-		for i, f := range r.balances {
-			// Compare the posted balance first. If it is correct, compare the held amount.
-			got, field, want := f.Posted, "balance", posted[i]
-			if want.contains(got) {
-				got, field, want = f.Held, "held amount", held[i]
-			}
-			if !want.contains(got) {
-				b.recordOpViolation(violations, r.done, "final read",
-					"is wrong about account %d: its %s is %d, "+
-						"but the acknowledged requests result in %s",
-					i, field, got, want)
-				break // report each read only once
-			}
+		if _, problem := b.findWrongAccount(r.balances, len(b.Ops), len(b.Ops)); problem != "" {
+			b.recordOpViolation(violations, r.done, "final read", "%s", problem)
 		}
 	}
 }
 
-// possibleFinalFunds returns the sets of posted and held amounts that a correct bank could show for
-// an account at the end of the run.
-func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
+// findWrongAccount returns the first account with impossible funds in a read that lasted from the
+// index invoked to the index done. The problem is "" if there is no such account.
+func (b *bankRun) findWrongAccount(read balances, invoked, done int) (account int, problem string) {
+	for i, f := range read {
+		posted, held := b.possibleFunds(i, invoked, done)
+		// Compare the posted balance first. If it is correct, compare the held amount.
+		got, field, want := f.Posted, "balance", posted
+		if want.contains(got) {
+			got, field, want = f.Held, "held amount", held
+		}
+		if !want.contains(got) {
+			return i, fmt.Sprintf("is wrong about account %d: its %s is %d, "+
+				"but the acknowledged requests result in %s", i, field, got, want)
+		}
+	}
+	return 0, ""
+}
+
+// possibleFunds returns the sets of posted and held amounts that a correct bank could show for an
+// account between two indexes of the history.
+func (b *bankRun) possibleFunds(account, invoked, done int) (posted, held intervals) {
 	initial := openingBalances()[account]
 	posted, held = intervals{{initial.Posted, initial.Posted}}, intervals{{initial.Held, initial.Held}}
 	for _, req := range b.moneyOps {
 		postedChange, heldChange := req.effectOn(account)
 		switch {
-		case req.isAcked():
+		case req.rejected || req.invoked > done:
+		case req.isAcked() && req.done < invoked:
 			posted, held = posted.shifted(postedChange), held.shifted(heldChange)
-		case req.isUnknown() && (postedChange != 0 || heldChange != 0):
+		case postedChange != 0 || heldChange != 0:
 			posted, held = posted.unionShifted(postedChange), held.unionShifted(heldChange)
 		}
 	}

@@ -85,6 +85,8 @@ type Results struct {
 	// otherwise. Counter is nil unless the workload is a counter.
 	Outcomes Outcomes
 	Counter  *CounterSummary
+	// WrongRead is nil unless a bank returned balances that cannot result from the requests.
+	WrongRead *WrongRead
 }
 
 // Outcomes counts the clients' operations by how they ended.
@@ -175,6 +177,7 @@ func Check(run *history.Run, o Options) Results {
 		Broken:      j.brokenRules(),
 		Outcomes:    ops.countOutcomes(),
 		Counter:     j.counter,
+		WrongRead:   j.wrongRead,
 	}
 	aborted := abortReason(run)
 	if aborted != "" {

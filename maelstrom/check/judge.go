@@ -20,6 +20,7 @@ type judge struct {
 	missing        []Missing
 	attachments    []Attachment
 	counter        *CounterSummary
+	wrongRead      *WrongRead
 }
 
 // An Attachment is a file that a checker adds to the report to illustrate a failure.

@@ -1,12 +1,12 @@
 // Package explain finds the cause of a failed run in which a node exited, a node lacks a value, or
-// a counter is wrong. It does no I/O, and uses only the operations, faults and messages that the
-// harness recorded. The messages can have any format that the nodes chose.
+// a counter or a balance is wrong. It does no I/O, and uses only the operations, faults and messages
+// that the harness recorded. The messages can have any format that the nodes chose.
 //
 // A wrong explanation is worse than none. The comment on each [ID] lists the facts that must hold,
 // and the cause is reported only if the run shows all of them. mutants_test.go lists the true
 // causes for every mutant, and fails if any other cause is reported.
 //
-// Start with [Causes]. values.go explains missing values, and counter.go explains counters.
+// Start with [Causes]. values.go explains missing values, counter.go counters, and bank.go balances.
 package explain
 
 import (
@@ -36,7 +36,7 @@ const (
 	ValueDropped ID = "value-dropped"
 	// ValueForgotten means that the node had the value and was then killed. It neither received nor
 	// returned the value afterward. In addition, no node in the run lost a value without being
-	// killed.
+	// killed. If the node only received the value, the advice says that it may never have stored it.
 	ValueForgotten ID = "value-forgotten"
 	// ValueDiscarded means that the node returned the value in one read but not in the next, and
 	// was not killed in between.
@@ -100,6 +100,21 @@ const (
 	CounterPartialSum ID = "counter-partial-sum"
 )
 
+// These are the reasons why a bank's read can be wrong. Except for BankWrongRead, each means that
+// exactly one request accounts for all balances of the first wrong read. See [check.WrongRead].
+const (
+	// BankAppliedTwice means that the read includes the request twice.
+	BankAppliedTwice ID = "bank-applied-twice"
+	// BankMissing means that the read lacks a request that was acknowledged before it started.
+	BankMissing ID = "bank-missing"
+	// BankRejected means that the read includes a request that got a definite error.
+	BankRejected ID = "bank-rejected"
+	// BankOneLeg means that the read includes the request in only one of its two accounts.
+	BankOneLeg ID = "bank-one-leg"
+	// BankWrongRead means that several requests would explain the read, or that none was found.
+	BankWrongRead ID = "bank-wrong-read"
+)
+
 // A Cause is one reason why a run failed, illustrated by one example.
 type Cause struct {
 	ID     ID
@@ -141,6 +156,8 @@ func Causes(run *history.Run, results check.Results) []Cause {
 		return nil
 	}
 	switch {
+	case results.WrongRead != nil:
+		return []Cause{explainBank(results.WrongRead)}
 	case run.Workload == "g-counter", run.Workload == "pn-counter":
 		return groupFindings(newJournal(run).explainCounter(results.Missing), moreNodes)
 	case len(results.Missing) > 0:

@@ -21,6 +21,10 @@ import (
 // trueCauses lists the causes that follow from each mutant's bug. Each listed cause must be
 // reported for some seed, and no other cause may be reported for any seed.
 var trueCauses = map[string][]ID{
+	"bank-debit-first":         {BankOneLeg},
+	"bank-keyless":             {BankAppliedTwice},
+	"bank-old-reads":           {BankMissing, BankWrongRead},
+	"bank-reads-and-writes":    {BankMissing},
 	"broadcast-deaf-at-first":  {ValueNotReturned},
 	"broadcast-early":          {ValueForgotten},
 	"broadcast-forgetful":      {ValueDiscarded, ValueNotReturned},
@@ -65,10 +69,6 @@ var trueCauses = map[string][]ID{
 	"append-skewed-reads":   nil,
 	"append-snapshots":      nil,
 	"bank-captures-voided":  nil,
-	"bank-debit-first":      nil,
-	"bank-keyless":          nil,
-	"bank-old-reads":        nil,
-	"bank-reads-and-writes": nil,
 	"bank-refunds-twice":    nil,
 	"bank-spends-holds":     nil,
 	"broadcast-astray":      nil,
@@ -128,7 +128,7 @@ var trueCauses = map[string][]ID{
 }
 
 // explainedWorkloads are the workloads that have explanations other than NodeExited.
-var explainedWorkloads = []string{"broadcast", "g-set", "g-counter", "pn-counter"}
+var explainedWorkloads = []string{"broadcast", "g-set", "g-counter", "pn-counter", "bank"}
 
 // maxSeeds limits how many seeds the test tries until each true cause of a mutant has been
 // reported.
@@ -141,6 +141,10 @@ var rareCauses = map[string][]ID{
 	"broadcast-forgetful": {ValueForgotten}, // no read comes between forgetting a value and a kill
 	// The nodes fall idle before a value has reached any of the others, or all of them.
 	"broadcast-only-when-busy": {ValueNotSent, ValueNotForwarded},
+	// Several requests go wrong before the next read, or several fit.
+	"bank-debit-first":      {BankWrongRead},
+	"bank-keyless":          {BankWrongRead, BankRejected}, // a rejected request can succeed when it is repeated
+	"bank-reads-and-writes": {BankWrongRead},
 }
 
 // In the run with seed 12, the last write repeats an old value, and seq-kv applies that write to a
@@ -206,7 +210,8 @@ func TestMutants(t *testing.T) {
 
 // Together with TestMutants, this shows that some mutant produces every explanation.
 func TestEveryCauseHasAMutant(t *testing.T) {
-	covered := []ID{ValueWrongType} // no mutant changes a type, so TestWrongType covers it
+	// No mutant reliably produces these, so TestWrongType and TestBank cover them.
+	covered := []ID{ValueWrongType, BankRejected}
 	for _, m := range mutant.All() {
 		covered = append(covered, trueCauses[m.Name]...)
 	}

@@ -1,0 +1,65 @@
+package check
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestBankSuspects(t *testing.T) {
+	const transfer = "n1 transfer 1 0 3 5\n"
+	// The values list each suspect's ID and mistake.
+	for script, want := range map[string]string{
+		transfer + "n1 read 0-10 3+10":                "1{2 2}",
+		transfer + "n1 read":                          "1{0 0}",
+		transfer + "n1 read 0-5":                      "1{1 0}",
+		transfer + "n1 read 3+5":                      "1{0 1}",
+		"n1 refuse transfer 1 0 3 5\nn1 read 0-5 3+5": "1{1 1}",
+		"n1 away transfer 1 0 3 5\nn1 read 0-5 3+5":   "1{1 1}",
+		"n1 lose transfer 1 0 3 5\nn1 read 0-10 3+10": "1{2 2}",
+		"n1 hold 1 0 3 5\nn1 read":                    "1{0 0}",
+		// One request with an unknown outcome took effect, and one did not.
+		transfer + "n1 lose transfer 2 3 4 7\nn1 lose transfer 3 0 2 1\nn1 read 3-7 4+7": "1{0 0}",
+		// Two requests fit.
+		transfer + "n1 transfer 2 3 0 5\nn1 read 0-5 3+5": "2{0 0}1{2 2}",
+		// None fits: two are lost, an unknown one is reversed, or it was sent after the read.
+		transfer + "n1 transfer 2 1 2 4\nn1 read":   "",
+		"n1 lose transfer 1 0 3 5\nn1 read 0+5 3-5": "",
+		"n1 read 0-5 3+5\n" + transfer:              "",
+	} {
+		got := ""
+		for _, s := range Check(bankScript(script), Options{}).WrongRead.Suspects {
+			got += fmt.Sprint(strings.Fields(s.Request)[1], s.Mistake)
+		}
+		if got != want {
+			t.Errorf("suspects of %q = %q, want %q", script, got, want)
+		}
+	}
+}
+
+func TestBankTimeline(t *testing.T) {
+	run := bankScript(`n1 lose transfer 1 0 3 2
+		n1 transfer 2 0 3 1
+		n1 read 0-3 3+3
+		n2 transfer 1 0 3 2
+		n2 transfer 3 4 5 1
+		n2 read 0-5 3+5 4-1 5+1
+		n2 read`)
+	pause := parseScript("bank", "wait 15\n"+`nemesis pause ["paused",["n2"]]`)
+	run.Ops = append(run.Ops, pause.Ops...)
+	const want = `-2 transfer 1 (2, payer 0, payee 3)
+  sent to n1 at 0 s, timed out at 0.001 s; sent again to n2 at 0.03 s, open during a pause fault, acknowledged at 0.031 s
+
+last good read: balance 7, 0 held
+  sent to n1 at 0.02 s, returned at 0.021 s
+
+WRONG read: balance 5, 0 held
+  sent to n2 at 0.05 s, returned at 0.051 s
+
+`
+	if diff := cmp.Diff(want, string(Check(run, Options{}).Attachments[0].Content)); diff != "" {
+		t.Errorf("timeline mismatch (-want +got):\n%s", diff)
+	}
+}
