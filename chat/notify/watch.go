@@ -33,13 +33,18 @@ type queuedMessage struct {
 type watcher struct {
 	*Notifier
 	savedPos string // the position that is saved in the notifier's log
-	// readPos is the position after the last message that was read. Setting it to "" makes step
-	// restart from the saved position.
+	// readPos is the position after the last message that was read, or "" if a restart is due.
 	readPos string
 	queue   []queuedMessage // oldest first
 	lastEnd string          // Chat.End at the previous skipAhead; "" if the watcher is not skipping
 	savedAt time.Time       // when savedPos last changed
 }
+
+// restartFromSaved makes the next step drop the queue and read from the saved position.
+func (w *watcher) restartFromSaved() { w.readPos = "" }
+
+// needsRestart reports whether the watcher is new, or restartFromSaved has been called.
+func (w *watcher) needsRestart() bool { return w.readPos == "" }
 
 // watch runs a watcher until the Notifier is closed.
 func (n *Notifier) watch() {
@@ -58,7 +63,7 @@ func (w *watcher) step() error {
 	p := w.progress()
 	position, decidedBy := p.Position, p.DecidedBy
 	// Restart from the saved position if another process has advanced it, or after an error.
-	if position != w.savedPos || w.readPos == "" {
+	if position != w.savedPos || w.needsRestart() {
 		w.savedPos, w.readPos = position, position
 		w.queue = nil
 		w.savedAt = w.config.Now()
@@ -78,7 +83,7 @@ func (w *watcher) step() error {
 	if err := w.fillQueue(); err != nil {
 		return err
 	}
-	if w.readPos == "" {
+	if w.needsRestart() {
 		return nil // fillQueue could not resume, so the next step starts from the new position
 	}
 	now = w.config.Now()
@@ -91,7 +96,7 @@ func (w *watcher) step() error {
 	}
 	d, err := w.planNotifications(now.Add(-delay))
 	if err != nil {
-		w.readPos = "" // the next step reads the messages again
+		w.restartFromSaved() // the next step reads the messages again
 		return err
 	}
 	if len(d.events) == 0 && len(d.pushes) == 0 && now.Sub(w.savedAt) < interval {
@@ -127,7 +132,7 @@ func (w *watcher) fillQueue() error {
 			w.config.Logger.Warn(
 				"cannot resume notifications from the saved position; skipping to new messages",
 				"error", err)
-			w.readPos = ""
+			w.restartFromSaved()
 			return w.commitDecision(decision{position: w.config.Chat.End()})
 		}
 		if err != nil {
@@ -229,7 +234,7 @@ func (w *watcher) commitDecision(d decision) error {
 		return nil // the next step continues from the other process's position
 	}
 	if err != nil {
-		w.readPos = "" // the next step reads the dequeued messages again
+		w.restartFromSaved() // the next step reads the dequeued messages again
 		return err
 	}
 	w.savedPos, w.savedAt = d.position, w.config.Now()
