@@ -52,10 +52,11 @@ type route struct {
 	addedFields []string // other fields that the route adds
 	clashedHost string   // the name of the shipper's host field if the line has its own
 	carrier     string   // the field of a document that carries the line, if any
+	isPlain     bool     // the line is sent without a shipper's fields and timestamp
 }
 
 var matrixRoutes = []route{
-	{name: "ingest", send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
+	{name: "ingest", isPlain: true, send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 		c.Post("/ingest", s.text).Want(200)
 	}},
 	{name: "ingest in log", carrier: "log", send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
@@ -130,51 +131,62 @@ func TestRouteMatrix(t *testing.T) {
 		name, text  string
 		fields      map[string]string // the wanted fields, apart from the level, the text and the time
 		time, level string            // the wanted time if the shipper sends none, and the wanted level
+
+		hasZonedJSONTime bool
 	}{
-		{"JSON", `{"level":"error","order":{"id":17},"paid":false}`,
-			map[string]string{"order.id": "17", "paid": "false"}, "", "error"},
-		{"JSON with a time", `{"asctime":"2026-03-04 09:00:01,123","severity":"WARNING"}`,
-			map[string]string{"asctime": "2026-03-04 09:00:01,123", "severity": "WARNING"}, lineTime, "warn"},
-		{"JSON as a string", `{"msg":"{\"level\":50,\"order\":17}","stream":"stdout"}`,
-			map[string]string{"order": "17", "stream": "stdout"}, "", "error"},
-		{"logfmt", `level=warn order=17 user="Kim J"`,
-			map[string]string{"order": "17", "user": "Kim J"}, "", "warn"},
-		{"text with a time", `2026-03-04 09:00:01.123 [main] INFO shop.Till: paid`,
-			map[string]string{"thread": "main", "logger": "shop.Till"}, lineTime, "info"},
-		{"text with a zone", `2026-03-04T18:00:01.123+09:00 WARN no stock`,
-			map[string]string{}, lineTime, "warn"},
-		{"JSON with a zone", `{"ts":"2026-03-04T18:00:01.123+09:00","level":"warn"}`,
-			map[string]string{"ts": "2026-03-04T18:00:01.123+09:00"}, lineTime, "warn"},
-		{"logfmt in message", `{"message":"level=warn order=17"}`,
-			map[string]string{"order": "17"}, "", "warn"},
-		{"text without a time", `INFO the "till" is open`, map[string]string{}, "", "info"},
-		{"stack trace", "2026-03-04 09:00:01.123 ERROR order 17 failed\n" +
+		{name: "JSON", text: `{"level":"error","order":{"id":17},"paid":false}`,
+			fields: map[string]string{"order.id": "17", "paid": "false"},
+			level:  "error"},
+		{name: "JSON with a time", text: `{"asctime":"2026-03-04 09:00:01,123","severity":"WARNING"}`,
+			fields: map[string]string{"asctime": "2026-03-04 09:00:01,123", "severity": "WARNING"},
+			time:   lineTime, level: "warn"},
+		{name: "JSON as a string", text: `{"msg":"{\"level\":50,\"order\":17}","stream":"stdout"}`,
+			fields: map[string]string{"order": "17", "stream": "stdout"},
+			level:  "error"},
+		{name: "logfmt", text: `level=warn order=17 user="Kim J"`,
+			fields: map[string]string{"order": "17", "user": "Kim J"},
+			level:  "warn"},
+		{name: "text with a time", text: `2026-03-04 09:00:01.123 [main] INFO shop.Till: paid`,
+			fields: map[string]string{"thread": "main", "logger": "shop.Till"},
+			time:   lineTime, level: "info"},
+		{name: "text with a zone", text: `2026-03-04T18:00:01.123+09:00 WARN no stock`,
+			fields: map[string]string{}, time: lineTime, level: "warn"},
+		{name: "JSON with a zone", text: `{"ts":"2026-03-04T18:00:01.123+09:00","level":"warn"}`,
+			fields: map[string]string{"ts": "2026-03-04T18:00:01.123+09:00"},
+			time:   lineTime, level: "warn", hasZonedJSONTime: true},
+		{name: "logfmt in message", text: `{"message":"level=warn order=17"}`,
+			fields: map[string]string{"order": "17"}, level: "warn"},
+		{name: "text without a time", text: `INFO the "till" is open`,
+			fields: map[string]string{}, level: "info"},
+		{name: "stack trace", text: "2026-03-04 09:00:01.123 ERROR order 17 failed\n" +
 			"java.lang.IllegalStateException: no stock\n\tat shop.Till.pay(Till.java:9)",
-			map[string]string{}, lineTime, "error"},
-		{"JSON with a clash", `{"level":"debug","host":"shop"}`,
-			map[string]string{"host": "shop"}, "", "debug"},
-		{"logfmt with a clash", `level=debug host=shop`,
-			map[string]string{"host": "shop"}, "", "debug"},
+			fields: map[string]string{}, time: lineTime, level: "error"},
+		{name: "JSON with a clash", text: `{"level":"debug","host":"shop"}`,
+			fields: map[string]string{"host": "shop"}, level: "debug"},
+		{name: "logfmt with a clash", text: `level=debug host=shop`,
+			fields: map[string]string{"host": "shop"}, level: "debug"},
 	} {
-		c, m := newTestService(t)
 		for _, r := range matrixRoutes {
-			withoutTime := shippedLine{text: test.text}
-			withTime := shippedLine{text: test.text, time: shipperTime}
-			for _, s := range []shippedLine{withoutTime, withTime} {
-				want := storedLine{Text: test.text, Fields: r.wantFields(test.fields)}
-				want.Time, want.Level = test.time, test.level
-				// Plain /ingest cannot carry a shipper's timestamp. On the other routes, only a
-				// JSON time with a zone overrides it, and only if the line is not inside a
-				// document.
-				keepsOwnTime := r.name == "ingest" || test.name == "JSON with a zone" && r.carrier == ""
-				if !s.time.IsZero() && !keepsOwnTime {
-					want.Time = s.time.Format(time.RFC3339Nano)
+			t.Run(test.name+"/"+r.name, func(t *testing.T) {
+				c, m := newTestService(t)
+				withoutTime := shippedLine{text: test.text}
+				withTime := shippedLine{text: test.text, time: shipperTime}
+				for _, s := range []shippedLine{withoutTime, withTime} {
+					want := storedLine{Text: test.text, Fields: r.wantFields(test.fields)}
+					want.Time, want.Level = test.time, test.level
+					// Plain /ingest cannot carry a shipper's timestamp. On the other routes, only a
+					// JSON time with a zone overrides it, and only if the line is not inside a
+					// document.
+					keepsOwnTime := r.isPlain || test.hasZonedJSONTime && r.carrier == ""
+					if !s.time.IsZero() && !keepsOwnTime {
+						want.Time = s.time.Format(time.RFC3339Nano)
+					}
+					r.send(c, m, s)
+					if diff := cmp.Diff([]storedLine{want}, r.takeStored(t, m)); diff != "" {
+						t.Errorf("shipper's time %v (-want +got):\n%s", s.time, diff)
+					}
 				}
-				r.send(c, m, s)
-				if diff := cmp.Diff([]storedLine{want}, r.takeStored(t, m)); diff != "" {
-					t.Errorf("%s by %s at %v (-want +got):\n%s", test.name, r.name, s.time, diff)
-				}
-			}
+			})
 		}
 	}
 }
@@ -184,7 +196,7 @@ func (r route) wantFields(lineFields map[string]string) map[string]string {
 	fields := maps.Clone(lineFields)
 	host, clashes := lineFields["host"]
 	switch {
-	case r.name == "ingest": // no shipper adds a host
+	case r.isPlain: // no shipper adds a host
 	case !clashes:
 		fields["host"] = "node1"
 	case r.carrier != "": // a document is stored as it was sent

@@ -47,6 +47,8 @@ func TestOgenClients(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ogen := filepath.Join(dir, "ogen")
+	// Unlike go build, go run caches the linked program. With -exec cp, it copies that program
+	// instead of running it.
 	runIn(t, ".", nil, "go", "run", "-exec", "cp", "github.com/ogen-go/ogen/cmd/ogen", ogen)
 	specs := map[string]string{
 		"all":    filepath.Join(dir, "all.yaml"),
@@ -70,6 +72,8 @@ func TestOgenClients(t *testing.T) {
 		typeCheck(t, fset, imports, filepath.Join(dir, name))
 	}
 
+	// The example imports pay's client from this module, which has the client's dependencies. An
+	// overlay puts the generated files there without writing to the checkout.
 	files, err := filepath.Glob(filepath.Join(dir, "pay", "*.go"))
 	testcheck.NoError(t, err)
 	replace := map[string]string{}
