@@ -281,32 +281,3 @@ func TestNoPasswordMatchesDummyHash(t *testing.T) {
 		}
 	})
 }
-
-func BenchmarkHash(b *testing.B) {
-	for name, c := range map[string]Config{"plain": {}, "peppered": {Peppers: peppers, Pepper: "2026"}} {
-		b.Run(name, func(b *testing.B) {
-			h := must(New(c))
-			for b.Loop() {
-				must(h.Hash("a password of fair length"))
-			}
-		})
-	}
-}
-
-func BenchmarkVerify(b *testing.B) {
-	h := must(New(Config{}))
-	stored := must(h.Hash("a password of fair length"))
-	for name, work := range map[string]func() error{
-		"right":   func() error { _, err := h.Verify(stored, "a password of fair length"); return err },
-		"wrong":   func() error { _, err := h.Verify(stored, "a password of other length"); return err },
-		"unknown": func() error { _, err := h.Verify(h.dummyHash, "a password of fair length"); return err },
-	} {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				if err := work(); err != nil {
-					b.Fatal(err)
-				}
-			}
-		})
-	}
-}

@@ -183,11 +183,3 @@ func TestPassphrasesAreAccepted(t *testing.T) {
 		}
 	})
 }
-
-func BenchmarkCheck(b *testing.B) {
-	for b.Loop() {
-		if err := policy.Check("password", "minsu", "river cardboard window ladder", false); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

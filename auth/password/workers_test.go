@@ -203,13 +203,3 @@ func TestCloseFailsCallersAndWaitsForRunningJob(t *testing.T) {
 		t.Errorf("%d passwords were hashed, want 1", calls)
 	}
 }
-
-func BenchmarkWorkers(b *testing.B) {
-	w := NewWorkers(must(New(Config{Rounds: 1})), 0, 0)
-	b.Cleanup(w.Close)
-	for b.Loop() {
-		if err := w.VerifyUnknown(b.Context(), "pass"); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

@@ -508,13 +508,3 @@ func TestTableShrinks(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkAttempt(b *testing.B) {
-	th, now := New(), start
-	for n := 0; b.Loop(); n++ {
-		address := nthIPv4(n & 0xffff)
-		if th.Check("user", address, now) == 0 {
-			th.Succeeded("user", address, now)
-		}
-	}
-}

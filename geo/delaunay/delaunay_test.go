@@ -176,10 +176,3 @@ func TestCellsFillTheBox(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkNew(b *testing.B) {
-	points := randomPoints(rand.New(rand.NewPCG(1, 1)), 100_000, 10_000_000, 10_000_000)
-	for b.Loop() {
-		New(points)
-	}
-}

@@ -153,11 +153,3 @@ func TestEachFaultIsInjectedOnce(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkWrite(b *testing.B) {
-	for b.Loop() {
-		if err := Write(io.Discard, Options{Seed: 1, Regions: 3500}); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

@@ -107,15 +107,3 @@ func BenchmarkArrange(b *testing.B) {
 		})
 	}
 }
-
-func BenchmarkBorders(b *testing.B) {
-	a := mustArrange(b, gridCountry(59, 50, 0))
-	label := make([]int32, len(a.Faces))
-	for i := range label {
-		label[i] = int32(i) - 1
-	}
-	defer testsize.ReportCPU(b, testsize.CPUTime(b))
-	for b.Loop() {
-		a.Borders(label)
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/geo/tile"
 	"dongne/internal/testsize"
 )
 
@@ -22,14 +21,4 @@ func BenchmarkEncode(b *testing.B) {
 			b.ReportMetric(float64(size), "B/tile")
 		})
 	}
-}
-
-func BenchmarkGeoJSON(b *testing.B) {
-	c := testCountry(10, 5000)
-	var buf []byte
-	defer testsize.ReportCPU(b, testsize.CPUTime(b))
-	for b.Loop() {
-		buf = tile.GeoJSON(buf[:0], c, 0, 55, 15)
-	}
-	b.ReportMetric(float64(len(buf)), "B")
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -63,18 +62,5 @@ func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 	must(t, writer.Delete(t.Context(), "a"))
 	if got := get("a"); got != "" {
 		t.Errorf("Get after another process's Delete = %q, want no data", got)
-	}
-}
-
-func BenchmarkDirectoryGet(b *testing.B) {
-	d, err := Open("dir", b.TempDir(), nil)
-	must(b, err)
-	if _, err := d.Put(b.Context(), "splits/a", []byte(strings.Repeat("x", 1<<20)), When{}); err != nil {
-		b.Fatal(err)
-	}
-	for b.Loop() {
-		if _, _, err := d.Get(b.Context(), "splits/a", 1<<19, 4096); err != nil {
-			b.Fatal(err)
-		}
 	}
 }

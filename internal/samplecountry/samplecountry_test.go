@@ -81,9 +81,3 @@ func countComponents(places []Place) (n int) {
 	}
 	return n
 }
-
-func BenchmarkNew(b *testing.B) {
-	for b.Loop() {
-		New(1, DefaultRegions)
-	}
-}

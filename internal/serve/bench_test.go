@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"testing"
 )
 
@@ -84,44 +83,5 @@ func BenchmarkShell(b *testing.B) {
 				b.ReportMetric(withFramework-bare, "ns-more/op")
 			}
 		})
-	}
-}
-
-// BenchmarkShip measures the cost of shipping a log line to LOGS_URL, for a single Write and for an
-// entire request.
-func BenchmarkShip(b *testing.B) {
-	logs := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body)
-	}))
-	defer logs.Close()
-	base, err := url.Parse(logs.URL)
-	if err != nil {
-		b.Fatal(err)
-	}
-	s := Ship(base, "", "chat", io.Discard)
-	defer s.Close()
-	b.Run("line", func(b *testing.B) {
-		line := []byte(
-			`{"time":"2026-01-02T12:00:00.123456789Z","level":"INFO","msg":"request","method":"GET","route":"GET /rooms/{room}",` +
-				`"status":200,"bytes":11,"duration_ms":0.003,"trace_id":"0123456789abcdef0123456789abcdef","user":"minji"}` + "\n")
-		b.ReportAllocs()
-		for b.Loop() {
-			s.Write(line)
-		}
-	})
-	b.Run("request", func(b *testing.B) { inProcess(b, frameworkHandler(b, s)) })
-	b.ReportMetric(float64(s.dropped.Load()), "dropped")
-}
-
-func BenchmarkDecode(b *testing.B) {
-	body := []byte(
-		`{"text":"안녕하세요, 아직 판매 중인가요?","attachments":[{"url":"https://example.com/a.jpg","size":12345}],"labels":{"a":"b"}}`)
-	b.SetBytes(int64(len(body)))
-	b.ReportAllocs()
-	for range b.N {
-		var m message
-		if err := Unmarshal(body, &m); err != nil {
-			b.Fatal(err)
-		}
 	}
 }

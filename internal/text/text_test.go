@@ -224,10 +224,3 @@ func BenchmarkMatch(b *testing.B) {
 		})
 	}
 }
-
-func BenchmarkAppendKeys(b *testing.B) {
-	keys, word := make([]uint32, 0, 64), []byte("전기자전거")
-	for b.Loop() {
-		AppendKeys(keys, word)
-	}
-}

@@ -784,43 +784,6 @@ func differsOnlyInS(raw, original string) bool {
 	return len(raw) == len(original) && raw[:cut-1] == original[:cut-1]
 }
 
-func benchmarkVerify(b *testing.B, alg Alg) {
-	p := generate(b, alg, 1)
-	raw, keys := sign(b, p, exampleClaims()), Set{p.Key()}
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := Verify(raw, keys.Find, expect, validTime); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func BenchmarkVerifyES256(b *testing.B) { benchmarkVerify(b, ES256) }
-func BenchmarkVerifyEdDSA(b *testing.B) { benchmarkVerify(b, EdDSA) }
-
-func BenchmarkPeek(b *testing.B) {
-	raw := sign(b, generate(b, ES256, 1), exampleClaims())
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := Peek(raw, expect, validTime); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func benchmarkSign(b *testing.B, alg Alg) {
-	p, c := generate(b, alg, 1), exampleClaims()
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := p.Sign(c); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func BenchmarkSignES256(b *testing.B) { benchmarkSign(b, ES256) }
-func BenchmarkSignEdDSA(b *testing.B) { benchmarkSign(b, EdDSA) }
-
 func TestDERRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.OneOf(rapid.Just(byte(0)), rapid.Byte()), 64, 64).Draw(t, "r, s")

@@ -216,21 +216,3 @@ func TestLargeManifestRoundTrips(t *testing.T) {
 		t.Errorf("the manifest of 10,000 splits mismatches (-want +got):\n%s", diff)
 	}
 }
-
-// BenchmarkManifest measures writing and reading a manifest with 10,000 splits.
-func BenchmarkManifest(b *testing.B) {
-	m := largeManifest()
-	data, err := m.encode()
-	testcheck.NoError(b, err)
-	b.Run("encode", func(b *testing.B) {
-		for b.Loop() {
-			m.nextVersion(1).encode()
-		}
-		b.ReportMetric(float64(len(data)), "bytes")
-	})
-	b.Run("decode", func(b *testing.B) {
-		for b.Loop() {
-			decode(data)
-		}
-	})
-}

@@ -46,13 +46,3 @@ func BenchmarkMatch(b *testing.B) {
 		})
 	}
 }
-
-func BenchmarkParse(b *testing.B) {
-	b.ReportAllocs()
-	const text = `level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`
-	for b.Loop() {
-		if _, err := Parse(text); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

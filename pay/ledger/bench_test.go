@@ -62,53 +62,6 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkReplay measures looking up the result of a request whose key has already been used.
-func BenchmarkReplay(b *testing.B) {
-	s, ids := benchState(benchAccounts)
-	q := benchRequest(ids, 0, false)
-	s.Apply(sharedlog.Position{Slot: 1, Time: startTime}, []Request{q})
-	b.ResetTimer()
-	b.ReportAllocs()
-	for b.Loop() {
-		if result, known := s.Replay(&q); !known || result.Record == 0 {
-			b.Fatal("Replay did not find the transfer")
-		}
-	}
-}
-
-// BenchmarkBatch applies commands of 1,000 transfers, which are either independent or linked in one
-// chain. One operation is one transfer.
-func BenchmarkBatch(b *testing.B) {
-	for _, linked := range []bool{false, true} {
-		b.Run(fmt.Sprintf("linked=%v", linked), func(b *testing.B) {
-			s, ids := benchState(benchAccounts)
-			var commands [][]byte
-			for i := 0; i < b.N; i += MaxCallRequests {
-				requests := make([]Request, min(MaxCallRequests, b.N-i))
-				for k := range requests {
-					requests[k] = benchRequest(ids, i+k, false)
-					requests[k].Linked = linked && k < len(requests)-1
-				}
-				commands = append(commands, Encode(requests))
-			}
-			b.ResetTimer()
-			b.ReportAllocs()
-			for i, command := range commands {
-				requests, _ := Decode(command)
-				s.Apply(sharedlog.Position{Slot: uint64(i), Time: startTime}, requests)
-			}
-		})
-	}
-}
-
-// BenchmarkCapture copies and encodes the live state of many accounts, as each checkpoint does.
-func BenchmarkCapture(b *testing.B) {
-	s, _ := benchState(benchAccounts)
-	for b.Loop() {
-		s.Capture()()
-	}
-}
-
 var findTransfers = flag.Int("transfers", 100_000, "number of transfers that BenchmarkFind searches")
 
 // BenchmarkFind measures fetching a page of 50 transfers from a large ledger, with various filters.

@@ -92,11 +92,3 @@ func TestQueriesAreValidAndUseAllStyles(t *testing.T) {
 		t.Errorf("input styles = %v, want all five and at least 700 plain", styles)
 	}
 }
-
-func BenchmarkListings(b *testing.B) {
-	next := Listings(1, Regions(1, DefaultRegions))
-	b.ReportAllocs()
-	for b.Loop() {
-		next()
-	}
-}

@@ -59,16 +59,6 @@ func BenchmarkBuild(b *testing.B) {
 	b.ReportMetric(float64(titleBytes)/float64(len(versions)), "B/title")
 }
 
-func BenchmarkOpen(b *testing.B) {
-	m := sampleSegment()
-	defer measureCPU(b, "cpu-ns/document", benchDocuments)()
-	for b.Loop() {
-		if _, err := segment.Open(bytes.NewReader(m.data), int64(len(m.data))); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
 // BenchmarkSearch searches for the first two words of a random title.
 func BenchmarkSearch(b *testing.B) {
 	for _, c := range []struct {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -341,32 +340,4 @@ func TestCloseStopsWorkers(t *testing.T) {
 		}
 		s.Close()
 	})
-}
-
-// BenchmarkRequest measures the cost of shadowing a request with a 1 KB response, both when it is
-// compared and when it is dropped. The time includes creating the two responses.
-func BenchmarkRequest(b *testing.B) {
-	body := `{"text":"` + strings.Repeat("x", 1000) + `"}`
-	for _, full := range []bool{false, true} {
-		b.Run(map[bool]string{false: "compared", true: "dropped"}[full], func(b *testing.B) {
-			s := New(b.Context())
-			defer s.Close()
-			if full {
-				for s.Begin(newGET(hang)) != nil {
-				}
-			}
-			b.ReportAllocs()
-			b.ResetTimer()
-			for range b.N {
-				c := s.Begin(newGET(respondWith(200, body)))
-				r := newResponse(200, "application/json", body)
-				c.RecordPrimary(r)
-				io.Copy(io.Discard, r.Body)
-				r.Body.Close()
-				for !full && s.Running() > 0 {
-					runtime.Gosched()
-				}
-			}
-		})
-	}
 }

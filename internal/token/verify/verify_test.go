@@ -936,27 +936,3 @@ func BenchmarkVerifyCached(b *testing.B) {
 		}
 	})
 }
-
-func BenchmarkVerifyCachedParallel(b *testing.B) {
-	benchmarkCached(b, func(v *Verifier, tokens []string) {
-		b.RunParallel(func(pb *testing.PB) {
-			for i := 0; pb.Next(); i++ {
-				if _, err := v.Verify(tokens[i%len(tokens)]); err != nil {
-					b.Fatal(err)
-				}
-			}
-		})
-	})
-}
-
-func BenchmarkVerifyUncached(b *testing.B) {
-	signer := newKey(b, token.ES256, 1)
-	v := benchVerifier(b, signer)
-	raw := mint(b, signer, 0)
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := v.verifyAndCache(raw, 0); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
