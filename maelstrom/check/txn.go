@@ -202,8 +202,33 @@ func (t *txnRun) check(j *judge) upstreamResult {
 	if r.Reads == 0 && len(r.Bad) == 0 {
 		j.markUntested("no transaction read a value that another transaction had written")
 	}
+	if len(r.Bad) == 0 {
+		t.noteMissedOwnWrites(j)
+	}
 	t.noteMissingReplication(j)
 	return t.upstream()
+}
+
+// noteMissedOwnWrites counts the transactions that did not read their own latest write to a key.
+// Weak models allow that, so even a node that stores nothing can satisfy them.
+func (t *txnRun) noteMissedOwnWrites(j *judge) {
+	missed := 0
+	for _, txn := range t.txns {
+		written := map[int]int{}
+		for _, op := range txn.Ops {
+			value, wrote := written[op.Key]
+			if op.Write {
+				written[op.Key] = op.Value
+			} else if wrote && txn.Outcome == elle.OK && !slices.Contains(op.Found, value) {
+				missed++
+				break
+			}
+		}
+	}
+	if missed > 0 {
+		j.note("%d of %d transactions did not read their own writes, so the node may be losing writes. "+
+			"--consistency-models read-atomic forbids this", missed, len(t.txns))
+	}
 }
 
 func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {

@@ -265,6 +265,23 @@ func serialTxnRun(workloadName string, n int) *history.Run {
 	return run
 }
 
+func TestMissedOwnWritesAreNoted(t *testing.T) {
+	lines := []string{
+		`n1 [["w",1,1],["r",1,null]] [["w",1,1],["r",1,1]]`,
+		`n1 [["r",1,null],["w",1,2]] [["r",1,1],["w",1,2]]`,
+		`n2 [["w",2,1],["r",2,null]]`,
+	}
+	options := Options{Models: []string{"read-committed"}}
+	r := wantVerdict(t, txnScript("txn-rw-register", lines...), options, True, "")
+	if strings.Contains(notes(r), "own writes") {
+		t.Errorf("notes are %s, want none about own writes", notes(r))
+	}
+	const lost = `[["w",3,1],["r",3,null],["r",3,null]]`
+	lines = append(lines, "n1 "+lost+" "+lost)
+	r = wantVerdict(t, txnScript("txn-rw-register", lines...), options, True, "")
+	wantNote(t, r, "1 of 4 transactions did not read their own writes")
+}
+
 func TestSerialTransactionsAreValid(t *testing.T) {
 	for _, workloadName := range []string{"txn-list-append", "txn-rw-register"} {
 		run := serialTxnRun(workloadName, 3000)
