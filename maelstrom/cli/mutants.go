@@ -27,7 +27,7 @@ To inspect one seed:
 
   maelstrom sim --mutant broadcast-once --swarm=false --concurrency 2n --time-limit 20 --seed 7
 
-A few mutants get longer runs or more nodes; docs/maelstrom-simulator.md lists them.
+A few mutants get longer runs or more nodes; maelstrom/cli/mutants.go lists them.
 `
 
 // maxMissRate is the largest fraction of seeds in which the checkers are allowed to miss a mutant.
