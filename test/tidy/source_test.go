@@ -51,11 +51,12 @@ var (
 )
 
 // A plain "go test ./..." must not start other programs. A test that starts one must have the build
-// tag "system".
+// tag "system". The starters are exempt, because a copy of one has only this tier.
 func TestFirstTierStartsNoProcess(t *testing.T) {
 	inProcess := rule(func(f file) []string {
 		mayStart := strings.Contains(f.text, "os/exec") || strings.Contains(f.text, "servetest.")
-		if !mayStart || f.dir() == "test/tidy" || systemTag.MatchString(f.text) {
+		isExempt := f.dir() == "test/tidy" || strings.HasPrefix(f.name, "starters/")
+		if !mayStart || isExempt || systemTag.MatchString(f.text) {
 			return nil
 		}
 		if use := startsProcess.FindString(f.text); use != "" {
