@@ -41,6 +41,9 @@ func (b *bankRun) findWrongRead(j *judge) {
 	account, problem := b.findWrongAccount(r.balances, r.invoked, r.done)
 	var suspects []Suspect
 	for _, req := range slices.Backward(b.requests) {
+		if req.invoked < 0 && b.Ops[b.partner[req.attempts[0]]].Error.Name == "not-supported" {
+			continue // the node has no code that could have applied it
+		}
 		// The correct outcome is among these, but cannot fit a wrong read.
 		for _, m := range []Mistake{{2, 2}, {0, 0}, {1, 1}, {1, 0}, {0, 1}} {
 			without := r
@@ -142,7 +145,8 @@ func (b *bankRun) timeline(account, wrong int) []byte {
 	for i := max(wrong-1, 0); i <= wrong; i++ {
 		r, label := b.reads[i], "WRONG"
 		if i < wrong {
-			since, label = r.invoked, "last good"
+			since = min(r.invoked, b.reads[wrong].invoked) // the wrong read may have waited for long
+			label = "last good"
 		}
 		lines[r.done] = fmt.Appendf(nil, "%s read: balance %d, %d held\n  sent to %s at %s, returned at %s\n\n",
 			label, r.balances[account].Posted, r.balances[account].Held,

@@ -2,10 +2,13 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/maelstrom/history"
 )
 
 func TestBankSuspects(t *testing.T) {
@@ -61,5 +64,25 @@ WRONG read: balance 5, 0 held
 `
 	if diff := cmp.Diff(want, string(Check(run, Options{}).Attachments[0].Content)); diff != "" {
 		t.Errorf("timeline mismatch (-want +got):\n%s", diff)
+	}
+}
+
+func TestBankTimelineCoversASlowRead(t *testing.T) {
+	run := bankScript("n1 transfer 1 0 3 2\nn1 read 0-2 3+2\nn2 read 0-9 3+9")
+	i := len(run.Ops) - 2
+	invocation := run.Ops[i]
+	invocation.Time = 0
+	run.Ops = slices.Insert(slices.Delete(run.Ops, i, i+1), 0, invocation)
+	if got := string(Check(run, Options{}).Attachments[0].Content); !strings.Contains(got, "transfer 1") {
+		t.Errorf("the timeline is %q, want the transfer that happened during the wrong read", got)
+	}
+}
+
+func TestUnsupportedRequestIsNoSuspect(t *testing.T) {
+	run := bankScript("n1 transfer 1 0 3 2\nn1 read 0-2 3+2")
+	run.Ops[1].Type = history.Fail
+	run.Ops[1].Error = history.Error{Name: "not-supported"}
+	if got := Check(run, Options{}).WrongRead.Suspects; len(got) > 0 {
+		t.Errorf("the suspects are %v, want none", got)
 	}
 }
