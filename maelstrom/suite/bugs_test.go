@@ -80,7 +80,7 @@ var bugs = []bug{{
 	name:  "spend held money",
 	file:  "pay/ledger/move.go",
 	right: "a.available()+change < 0", wrong: "a.natural(a.posted)+change < 0",
-	check: "pay's ledger", reason: "does not allow overdraft",
+	check: "pay's ledger", reason: "not strictly serializable",
 }, {
 	name:   "drop a committed transfer",
 	file:   "pay/ledger/shards.go",

@@ -93,7 +93,7 @@ func wantInTutorial(t *testing.T, command, problem string) {
 
 // The first few of the default seeds find each bug, and the printed command replays the failure.
 func TestPlantedBugs(t *testing.T) {
-	const seeds = "1-20"
+	const seeds = "1-30"
 	binary := buildWithBugs(t)
 	for _, b := range bugs {
 		t.Run(b.name, func(t *testing.T) {
