@@ -66,6 +66,12 @@ func (b *bankRun) findWrongRead(j *judge) {
 	}
 	text := fmt.Sprintf("The first read that does not add up is %s's at %s. It %s.",
 		b.node(r.done), b.at(r.done), problem)
+	next := slices.IndexFunc(b.reads, func(other bankRead) bool {
+		return other.invoked > r.done && b.node(other.done) != b.node(r.done)
+	})
+	if next >= 0 && b.fits(b.reads[next], nil) {
+		text += " The next read on another node adds up."
+	}
 	j.wrongRead = &WrongRead{text, suspects}
 	j.attach("account.txt", fmt.Sprintf("Timeline of account %d", account), b.timeline(account, first))
 }
@@ -113,7 +119,7 @@ func (b *bankRun) canUndo(got balances, open []*moneyOp) bool {
 }
 
 func (req *moneyOp) String() string {
-	return fmt.Sprintf("%s %s (%d, payer %d, payee %d)", req.kind, req.id, req.amount, req.from, req.to)
+	return fmt.Sprintf("%s %s (amount %d, from %d to %d)", req.kind, req.id, req.amount, req.from, req.to)
 }
 
 // describeAttempts lists each attempt at a request, with a fault that it overlapped and its outcome.
@@ -124,7 +130,7 @@ func (b *bankRun) describeAttempts(req *moneyOp) (text string) {
 		verb = "; sent again"
 		for _, f := range b.faults {
 			if overlaps(f, b.Ops[i].Time, b.endTime(i)) {
-				text += "open during a " + f.Name + " fault, "
+				text += "in flight during a " + f.Name + " fault, "
 				break
 			}
 		}
@@ -137,20 +143,24 @@ func (b *bankRun) describeAttempts(req *moneyOp) (text string) {
 	return text
 }
 
-// timeline lists the read b.reads[wrong], the read before it, and the account's requests that are
-// suspects or may have taken effect in between. Requests are in the order of their first attempts.
+// timeline lists the read b.reads[wrong], its node's read before it, and the account's requests that
+// are suspects or may have taken effect in between. Requests are in the order of their first attempts.
 func (b *bankRun) timeline(account, wrong int) []byte {
 	lines := make([][]byte, len(b.Ops))
-	since := 0
-	for i := max(wrong-1, 0); i <= wrong; i++ {
-		r, label := b.reads[i], "WRONG"
-		if i < wrong {
-			since = min(r.invoked, b.reads[wrong].invoked) // the wrong read may have waited for long
-			label = "last good"
-		}
+	addRead := func(label string, r bankRead) {
 		lines[r.done] = fmt.Appendf(nil, "%s read: balance %d, %d held\n  sent to %s at %s, returned at %s\n\n",
 			label, r.balances[account].Posted, r.balances[account].Held,
 			b.node(r.done), b.at(r.invoked), b.at(r.done))
+	}
+	last := b.reads[wrong]
+	addRead("WRONG", last)
+	since := 0
+	for _, r := range slices.Backward(b.reads[:wrong]) {
+		if r.done < last.invoked && b.node(r.done) == b.node(last.done) {
+			addRead("this node's last good", r)
+			since = r.invoked
+			break
+		}
 	}
 	for _, req := range b.requests {
 		isRecent := req.invoked >= 0 && (req.isUnknown() || b.partner[slices.Max(req.attempts)] > since)
@@ -159,5 +169,5 @@ func (b *bankRun) timeline(account, wrong int) []byte {
 			lines[req.attempts[0]] = fmt.Appendf(nil, "%+d %s\n  %s\n\n", change, req, b.describeAttempts(req))
 		}
 	}
-	return slices.Concat(lines[:b.reads[wrong].done+1]...)
+	return slices.Concat(lines[:last.done+1]...)
 }

@@ -45,18 +45,18 @@ func TestBankSuspects(t *testing.T) {
 func TestBankTimeline(t *testing.T) {
 	run := bankScript(`n1 lose transfer 1 0 3 2
 		n1 transfer 2 0 3 1
-		n1 read 0-3 3+3
+		n2 read 0-3 3+3
 		n2 transfer 1 0 3 2
 		n2 transfer 3 4 5 1
 		n2 read 0-5 3+5 4-1 5+1
 		n2 read`)
 	pause := parseScript("bank", "wait 15\n"+`nemesis pause ["paused",["n2"]]`)
 	run.Ops = append(run.Ops, pause.Ops...)
-	const want = `-2 transfer 1 (2, payer 0, payee 3)
-  sent to n1 at 0 s, timed out at 0.001 s; sent again to n2 at 0.03 s, open during a pause fault, acknowledged at 0.031 s
+	const want = `-2 transfer 1 (amount 2, from 0 to 3)
+  sent to n1 at 0 s, timed out at 0.001 s; sent again to n2 at 0.03 s, in flight during a pause fault, acknowledged at 0.031 s
 
-last good read: balance 7, 0 held
-  sent to n1 at 0.02 s, returned at 0.021 s
+this node's last good read: balance 7, 0 held
+  sent to n2 at 0.02 s, returned at 0.021 s
 
 WRONG read: balance 5, 0 held
   sent to n2 at 0.05 s, returned at 0.051 s
@@ -72,6 +72,7 @@ func TestBankTimelineCoversASlowRead(t *testing.T) {
 	i := len(run.Ops) - 2
 	invocation := run.Ops[i]
 	invocation.Time = 0
+	run.Ops[2].Node, run.Ops[3].Node = "n2", "n2"
 	run.Ops = slices.Insert(slices.Delete(run.Ops, i, i+1), 0, invocation)
 	if got := string(Check(run, Options{}).Attachments[0].Content); !strings.Contains(got, "transfer 1") {
 		t.Errorf("the timeline is %q, want the transfer that happened during the wrong read", got)
@@ -84,5 +85,14 @@ func TestUnsupportedRequestIsNoSuspect(t *testing.T) {
 	run.Ops[1].Error = history.Error{Name: "not-supported"}
 	if got := Check(run, Options{}).WrongRead.Suspects; len(got) > 0 {
 		t.Errorf("the suspects are %v, want none", got)
+	}
+}
+
+func TestWrongReadSaysWhetherOtherNodesAreRight(t *testing.T) {
+	for next, want := range map[string]bool{"n2 read": true, "n2 read 0-5 3+5": false, "n1 read": false} {
+		got := Check(bankScript("n1 read 0-5 3+5\n"+next), Options{}).WrongRead.Text
+		if strings.Contains(got, "another node adds up") != want {
+			t.Errorf("before %q, the text is %q, want the remark to be %v", next, got, want)
+		}
 	}
 }

@@ -15,7 +15,9 @@ func explainBank(read *check.WrongRead) Cause {
 	switch n := len(read.Suspects); n {
 	case 0:
 		c.Text += " No single request was found that explains this."
-		c.Advice += " If it has no good read, check that \"open\" funds each account exactly once."
+		c.Advice += " If only one node is wrong, check that an error of the store makes it neither " +
+			"skip entries nor apply one that was not stored. If all are wrong from the start, check " +
+			"that \"open\" funds each account once."
 	case 1:
 		c.ID, _, c.Advice = describeMistake(read.Suspects[0].Mistake)
 	default:
