@@ -41,6 +41,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode/utf8"
@@ -58,6 +59,7 @@ const (
 	maxBodyBytes     = 8 << 10
 	maxUsers         = 100_000
 	maxSessions      = 20 // per user; one more revokes the least recently refreshed
+	maxVerified      = 50_000
 	accessLife       = 5 * time.Minute
 	resetLife        = time.Hour
 	idleLife         = 30 * 24 * time.Hour // of a session that is not refreshed
@@ -107,6 +109,9 @@ type service struct {
 	rounds  int // hashRounds, except in tests
 	key     ed25519.PrivateKey
 	hashing chan struct{} // a semaphore; see limitHashing
+
+	verified      sync.Map // claims, by the SHA-256 of their access token
+	verifications atomic.Int64
 
 	mu        sync.Mutex // guards the fields below
 	journal   *journal
@@ -210,6 +215,23 @@ func (s *service) verify(prefix, text string) (token claims, valid bool) {
 	}
 	err = json.NewDecoder(base64.NewDecoder(base64URL, strings.NewReader(body))).Decode(&token)
 	return token, err == nil
+}
+
+// verifyAccess is like verify, but checks each access token's signature only once, because that is
+// slow. The caller still checks the expiry and the session, so a logout takes effect immediately.
+func (s *service) verifyAccess(text string) (claims, bool) {
+	digest := sha256.Sum256([]byte(text)) // The time of a lookup then reveals nothing about a token.
+	if token, found := s.verified.Load(digest); found {
+		return token.(claims), true
+	}
+	token, valid := s.verify(accessPrefix, text)
+	if valid {
+		if s.verifications.Add(1)%maxVerified == 0 {
+			s.verified.Clear()
+		}
+		s.verified.Store(digest, token)
+	}
+	return token, valid
 }
 
 // newUser validates a login and a password, and hashes the password.
@@ -452,7 +474,7 @@ func (s *service) authenticate(w http.ResponseWriter, r *http.Request) (*session
 		w.Header().Set("WWW-Authenticate", challenge)
 		return nil, problemf(401, "unauthenticated", "send the header Authorization: Bearer TOKEN")
 	}
-	token, valid := s.verify(accessPrefix, text)
+	token, valid := s.verifyAccess(text)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -286,6 +286,29 @@ func TestCrashDuringReset(t *testing.T) {
 	reset(s, "anna", code, newPassword).want(t, 204)
 }
 
+func TestVerifiedTokenStillEnds(t *testing.T) {
+	for name, end := range map[string]func(*testing.T, *service){
+		"expiry": func(*testing.T, *service) { time.Sleep(accessLife) },
+		"reset":  func(t *testing.T, s *service) { reset(s, "anna", issueCode(t, s), newPassword) },
+		"ban": func(t *testing.T, s *service) {
+			send(s, "PUT /users/anna/disabled", logInAdmin(t, s), "")
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := open(t, t.TempDir())
+			token := logIn(t, s).Access
+			for range 2 {
+				send(s, "GET /userinfo", token, "").want(t, 200)
+				send(s, "GET /userinfo", token+"A", "").want(t, 401)
+			}
+			end(t, s)
+			if got := send(s, "GET /userinfo", token, ""); got.status != 401 {
+				t.Errorf("after the %s, the token got %d, want 401", name, got.status)
+			}
+		})
+	}
+}
+
 func TestSessionLimits(t *testing.T) {
 	s := open(t, t.TempDir())
 	active, idle := logIn(t, s), logIn(t, s)
