@@ -176,7 +176,7 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 		if r.URL.Path == "/logout" {
 			isLoggedOut.Store(true)
 		} else if isLoggedOut.Load() {
-			http.Error(w, `{"status":401}`, 401)
+			http.Error(w, `{"status":401}`, http.StatusUnauthorized)
 		}
 	}
 	listen := func(handler http.HandlerFunc) string {
