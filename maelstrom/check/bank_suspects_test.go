@@ -53,7 +53,8 @@ func TestBankTimeline(t *testing.T) {
 	pause := parseScript("bank", "wait 15\n"+`nemesis pause ["paused",["n2"]]`)
 	run.Ops = append(run.Ops, pause.Ops...)
 	const want = `-2 transfer 1 (amount 2, from 0 to 3)
-  sent to n1 at 0 s, timed out at 0.001 s; sent again to n2 at 0.03 s, in flight during a pause fault, acknowledged at 0.031 s
+  sent to n1 at 0 s, timed out at 0.001 s; sent again to n2 at 0.03 s, ` +
+		`in flight during a pause fault, acknowledged at 0.031 s
 
 this node's last good read: balance 7, 0 held
   sent to n2 at 0.02 s, returned at 0.021 s
@@ -69,10 +70,11 @@ WRONG read: balance 5, 0 held
 
 func TestBankTimelineCoversASlowRead(t *testing.T) {
 	run := bankScript("n1 transfer 1 0 3 2\nn1 read 0-2 3+2\nn2 read 0-9 3+9")
+	// Another client's good read goes to the same node, and the wrong read starts before everything.
+	run.Ops[2].Node, run.Ops[3].Node = "n2", "n2"
 	i := len(run.Ops) - 2
 	invocation := run.Ops[i]
 	invocation.Time = 0
-	run.Ops[2].Node, run.Ops[3].Node = "n2", "n2"
 	run.Ops = slices.Insert(slices.Delete(run.Ops, i, i+1), 0, invocation)
 	if got := string(Check(run, Options{}).Attachments[0].Content); !strings.Contains(got, "transfer 1") {
 		t.Errorf("the timeline is %q, want the transfer that happened during the wrong read", got)
