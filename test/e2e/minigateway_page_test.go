@@ -96,7 +96,7 @@ func TestMinigatewayPage(t *testing.T) {
 	buyer.press(pay)
 	buyer.shows("#status", "insufficient funds")
 	buyer.submit("#search", "q", "자전거")
-	buyer.shows("#listings", title)
+	buyer.shows("#listings li", title) // the first row, because an earlier update may list both
 
 	buyer.runJS(loseResponsesJS)
 	buyer.runJS(expireTokenJS)
@@ -197,12 +197,21 @@ func TestMinigatewayShopPage(t *testing.T) {
 	cy.runJS(`window.buyBike = document.querySelector('` + lastButton + `')`)
 	cy.runJS(`confirm = () => false, buyBike.click()`)
 	cy.waitFor("the end of the action", `!buyBike.ariaBusy`)
+	// The seller's next search still finds the bike, as if it ran between the payment and the deletion.
+	anna.runJS(`window.realFetch = fetch`)
+	anna.runJS(`realFetch('/search/search?region=w&sort=newest', {
+		headers: { Authorization: 'Bearer ' + JSON.parse(localStorage.tokens).access_token },
+	}).then((response) => { window.unsold = response })`)
+	anna.waitFor("the unsold listings", `window.unsold?.ok === true`)
+	anna.runJS(`fetch = (path, options) =>
+		path.startsWith('/search') && !unsold.bodyUsed ? unsold : realFetch(path, options)`)
 	bo.press(lastButton)
 	cy.runJS(`confirm = () => true, buyBike.click()`)
 	bo.shows("#status", "You have bought Bike")
 	cy.shows("#status", "is sold")
 	cy.shows("#listings li", "Sofa")
 	anna.shows("#balance", "₩1,400")
+	bo.submit("#send", "text", "Thank you.")
 	anna.shows("#listings li", "Sofa")
 	anna.checkAccessibility(axe, "shop")
 
