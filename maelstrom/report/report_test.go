@@ -255,18 +255,3 @@ func TestTextFormatting(t *testing.T) {
 		t.Errorf("escape = %q, want %q", got, want)
 	}
 }
-
-func BenchmarkWrite(b *testing.B) {
-	run := sampleRun(1, 1000)
-	for i := range 100_000 {
-		run.Ops = append(run.Ops, operation(100+i%100, "read", 100_000+i, 100_100+i, history.OK)...)
-	}
-	slices.SortStableFunc(run.Ops, func(a, b history.Op) int { return int(a.Time - b.Time) })
-	dir := b.TempDir()
-	for b.Loop() {
-		if err := Write(dir, run, sampleResults, Options{}); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.ReportMetric(float64(len(run.Ops)), "entries")
-}
