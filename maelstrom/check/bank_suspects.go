@@ -5,7 +5,8 @@
 // the requests that were open or have an unknown outcome. A request is a suspect if the read is
 // correct for all accounts once we assume that the bank mishandled only that request. For example,
 // if account 0 has 5 too little and account 3 has 5 too much, then a transfer of 5 from 0 to 3 may
-// have been applied twice, or one from 3 to 0 may be missing.
+// have been applied twice, or one from 3 to 0 may be missing. A capture may also be missing together
+// with its hold; without that case, a rejected refund would get the blame.
 
 package check
 
@@ -41,6 +42,9 @@ func (b *bankRun) findWrongRead(j *judge) {
 	account, problem := b.findWrongAccount(r.balances, r.invoked, r.done)
 	var suspects []Suspect
 	for _, req := range slices.Backward(b.requests) {
+		if req.attempts[0] > r.done {
+			continue
+		}
 		if req.invoked < 0 && b.Ops[b.partner[req.attempts[0]]].Error.Name == "not-supported" {
 			continue // the node has no code that could have applied it
 		}
@@ -48,8 +52,13 @@ func (b *bankRun) findWrongRead(j *judge) {
 		for _, m := range []Mistake{{2, 2}, {0, 0}, {1, 1}, {1, 0}, {0, 1}} {
 			without := r
 			without.undo(req, m)
-			if req.attempts[0] < r.done && b.fits(without, req) {
-				suspects = append(suspects, Suspect{req.String(), m, b.describeAttempts(req)})
+			name := req.String()
+			if req.kind == "capture" && m == (Mistake{}) && !b.fits(without, req) {
+				without.balances[req.from].Held += req.amount // as if the hold had been applied
+				name += ", together with its hold,"
+			}
+			if b.fits(without, req) {
+				suspects = append(suspects, Suspect{name, m, b.describeAttempts(req)})
 				req.suspect = true
 				if problem == "" {
 					account = req.from

@@ -13,6 +13,7 @@ import (
 
 func TestBankSuspects(t *testing.T) {
 	const transfer = "n1 transfer 1 0 3 5\n"
+	const captured = "n1 hold 1 0 3 5\nn1 capture 2 1\n"
 	// The values list each suspect's ID and mistake.
 	for script, want := range map[string]string{
 		transfer + "n1 read 0-10 3+10":                "1{2 2}",
@@ -27,6 +28,9 @@ func TestBankSuspects(t *testing.T) {
 		transfer + "n1 lose transfer 2 3 4 7\nn1 lose transfer 3 0 2 1\nn1 read 3-7 4+7": "1{0 0}",
 		// Two requests fit.
 		transfer + "n1 transfer 2 3 0 5\nn1 read 0-5 3+5": "2{0 0}1{2 2}",
+		// A capture that is lost with its hold has the same effect as a refund.
+		captured + "n1 read":                       "2{0 0}",
+		captured + "n1 refuse refund 3 1\nn1 read": "3{1 1}2{0 0}",
 		// None fits: two are lost, an unknown one is reversed, or it was sent after the read.
 		transfer + "n1 transfer 2 1 2 4\nn1 read":   "",
 		"n1 lose transfer 1 0 3 5\nn1 read 0+5 3-5": "",

@@ -20,6 +20,7 @@ func explainBank(read *check.WrongRead) Cause {
 			"that \"open\" funds each account once."
 	case 1:
 		c.ID, _, c.Advice = describeMistake(read.Suspects[0].Mistake)
+		c.Text += " One request would explain this, but several wrong ones can have the same effect."
 	default:
 		c.Text += fmt.Sprintf(" Any one of %d requests would explain this. The newest come first.", n)
 	}

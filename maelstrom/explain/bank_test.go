@@ -19,6 +19,7 @@ func TestBank(t *testing.T) {
 	}{
 		{nil, BankWrongRead, "No single request"},
 		{[]check.Suspect{suspect(2, 2)}, BankAppliedTwice, "transfer 1 was applied twice"},
+		{[]check.Suspect{suspect(2, 2)}, BankAppliedTwice, "several wrong ones can have the same effect"},
 		{[]check.Suspect{suspect(0, 0)}, BankMissing, "transfer 1 was lost"},
 		{[]check.Suspect{suspect(1, 1)}, BankRejected, "although it was rejected"},
 		{[]check.Suspect{suspect(1, 0)}, BankOneLeg, "only the payer's"},

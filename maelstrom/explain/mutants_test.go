@@ -145,6 +145,23 @@ var rareCauses = map[string][]ID{
 	"bank-debit-first":      {BankWrongRead},
 	"bank-keyless":          {BankWrongRead, BankRejected}, // a rejected request can succeed when it is repeated
 	"bank-reads-and-writes": {BankWrongRead},
+	// The capture times out, so only a read shows that it ignored the void.
+	"bank-captures-voided": {BankWrongRead},
+	// The node pays the second refund, and then rejects its own retry of it.
+	"bank-refunds-twice": {BankWrongRead},
+}
+
+// lookalikeCauses are not true, but fit the balances, and the report warns of that. For example, if
+// a capture and its refund are both lost, their hold seems to be applied twice.
+var lookalikeCauses = map[string][]ID{"bank-reads-and-writes": {BankAppliedTwice}}
+
+// In this run, capture 75 times out, and is paid after void 89 has released its hold.
+func TestUnacknowledgedCaptureIsTracedToTheIgnoredVoid(t *testing.T) {
+	m, _ := mutant.Find("bank-captures-voided")
+	causes := causesOf(t, m.Workload, m.Spec, 304264268, "pause")
+	if len(causes) != 1 || !strings.Contains(causes[0].Text, "All balances fit if void 89") {
+		t.Errorf("Causes() = %+v, want one cause that names void 89", causes)
+	}
 }
 
 // In the run with seed 12, the last write repeats an old value, and seq-kv applies that write to a
@@ -166,10 +183,11 @@ func TestMutants(t *testing.T) {
 			if !listed {
 				t.Fatalf("add %q to trueCauses, with nil if no explanation applies", m.Name)
 			}
+			allowed := slices.Concat(want, rareCauses[m.Name], lookalikeCauses[m.Name])
 			unseen := slices.Clone(want)
 			play := func(seed uint64, faults string) {
 				for _, cause := range causesOf(t, m.Workload, m.Spec, seed, faults) {
-					if !slices.Contains(want, cause.ID) && !slices.Contains(rareCauses[m.Name], cause.ID) {
+					if !slices.Contains(allowed, cause.ID) {
 						t.Errorf("seed %d, faults %q: wrong cause %s: %s",
 							seed, faults, cause.ID, cause.Text)
 					}
@@ -254,6 +272,9 @@ func causesOf(t *testing.T, workloadName string, spec node.Spec, seed uint64, fa
 		Latency: 10 * time.Millisecond, LatencyDistribution: network.Exponential, Disk: 500 * time.Microsecond,
 	}
 	outcome, err := s.Play(spec)
+	if err != nil && spec.Name == "bank-reads-and-writes" && strings.Contains(err.Error(), "open_ok") {
+		return nil // This mutant can damage its log during the setup, which leaves no history.
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
