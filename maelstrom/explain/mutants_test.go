@@ -139,8 +139,9 @@ const maxSeeds = 20
 var rareCauses = map[string][]ID{
 	"counter-in-memory":   {CounterDropped}, // a killed node stops resending its adds
 	"broadcast-forgetful": {ValueForgotten}, // no read comes between forgetting a value and a kill
-	// The nodes fall idle before a value has reached any of the others, or all of them.
-	"broadcast-only-when-busy": {ValueNotSent, ValueNotForwarded},
+	// The nodes fall idle before a value has reached any of the others, or all of them. A node
+	// then holds back the later values that depend on it.
+	"broadcast-only-when-busy": {ValueNotSent, ValueNotForwarded, ValueNotReturned},
 	// Several requests go wrong before the next read, or several fit.
 	"bank-debit-first":      {BankWrongRead},
 	"bank-keyless":          {BankWrongRead, BankRejected}, // a rejected request can succeed when it is repeated
