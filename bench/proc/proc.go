@@ -215,7 +215,7 @@ func (p *Process) forEachProcess(f func(dir string, fields []string) error) erro
 	return err
 }
 
-// FreeAddr returns a loopback address whose port was free a moment ago.
+// FreeAddr reserves a loopback address for about a minute.
 func FreeAddr() (string, error) {
 	addrs, _, err := FreeAddrs(1)
 	if err != nil {

@@ -73,10 +73,10 @@ func InstalledVersion(name, versionFlag string) (path, version string, err error
 	return path, version, nil
 }
 
-// FreeAddrs returns n loopback addresses whose ports were free a moment ago. It also returns the
-// port numbers separately.
+// FreeAddrs reserves n loopback addresses for about a minute. It also returns the port numbers
+// separately.
 func FreeAddrs(n int) (addrs, ports []string, err error) {
-	addrs, err = subprocess.FreeAddrs(n)
+	addrs, err = subprocess.ReserveAddrs(n)
 	for _, addr := range addrs {
 		ports = append(ports, addr[strings.LastIndexByte(addr, ':')+1:])
 	}

@@ -2,17 +2,38 @@ package subprocess
 
 import "net"
 
-// FreeAddrs returns n different loopback addresses whose ports were free a moment ago. It is for
-// programs that cannot choose a port themselves. Another program may take a port first, so be
-// prepared to try again.
-func FreeAddrs(n int) (addrs []string, err error) {
+// ReserveAddrs returns n different loopback addresses, for programs that cannot choose a port
+// themselves. The system gives these ports to no other socket for about a minute. A program can
+// still listen on them if it sets SO_REUSEADDR, as Go, Node.js and PostgreSQL do.
+func ReserveAddrs(n int) ([]string, error) {
+	var addrs []string
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		addr, err := reserveAddr()
 		if err != nil {
 			return nil, err
 		}
-		defer l.Close() // keep it open until the end, so that no port is chosen twice
-		addrs = append(addrs, l.Addr().String())
+		addrs = append(addrs, addr)
 	}
 	return addrs, nil
+}
+
+// reserveAddr leaves a free port in the state TIME-WAIT, which the end that closes a connection
+// first enters (RFC 9293, section 3.6). The technique is from Yelp's ephemeral-port-reserve.
+func reserveAddr() (string, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	defer listener.Close()
+	addr := listener.Addr().String()
+	client, err := net.Dial("tcp", addr)
+	if err != nil {
+		return "", err
+	}
+	defer client.Close()
+	server, err := listener.Accept()
+	if err != nil {
+		return "", err
+	}
+	return addr, server.Close()
 }

@@ -1,21 +1,35 @@
 package subprocess
 
 import (
+	"net"
 	"slices"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/internal/testutil/testcheck"
 )
 
-func TestFreeAddrsAreDistinct(t *testing.T) {
-	for range testsize.Fewer(100) {
-		addrs, err := FreeAddrs(64)
-		if err != nil {
-			t.Fatal(err)
+// Linux chooses among about 7,000 ports, so these listeners would get about 18 of 64 unreserved ones.
+func TestReservedAddrsGoToNoOtherListener(t *testing.T) {
+	addrs, err := ReserveAddrs(64)
+	testcheck.NoError(t, err)
+	for range 2000 {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		testcheck.NoError(t, err)
+		l.Close()
+		if slices.Contains(addrs, l.Addr().String()) {
+			t.Fatalf("a listener on port 0 got the reserved address %s", l.Addr())
 		}
-		slices.Sort(addrs)
-		if distinct := len(slices.Compact(addrs)); distinct != 64 {
-			t.Fatalf("FreeAddrs(64) returned %d distinct addresses, want 64", distinct)
-		}
+	}
+}
+
+func TestReservedAddrsCanAllBeUsed(t *testing.T) {
+	addrs, err := ReserveAddrs(64)
+	if len(addrs) != 64 || err != nil {
+		t.Fatalf("ReserveAddrs(64) = %v, %v, want 64 addresses", addrs, err)
+	}
+	for _, addr := range addrs {
+		l, err := net.Listen("tcp", addr)
+		testcheck.NoError(t, err)
+		defer l.Close()
 	}
 }

@@ -19,10 +19,7 @@ import (
 	"dongne/internal/testserver/daemon"
 )
 
-const (
-	maxStarts     = 5 // attempts to find a free port
-	healthTimeout = 500 * time.Millisecond
-)
+const healthTimeout = 500 * time.Millisecond
 
 // Find returns the path of dynalite, or an error that says how to get it.
 func Find() (string, error) {
@@ -58,12 +55,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 		Process: daemon.Process{Path: program, Output: config.Output},
 		client:  &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 	}
-	for range maxStarts {
-		err = s.startOnFreePort(ctx, filepath.Join(config.Dir, "dynalite"))
-		if !errors.Is(err, daemon.ErrPortTaken) {
-			break
-		}
-	}
+	err = s.startOnFreePort(ctx, filepath.Join(config.Dir, "dynalite"))
 	for _, table := range config.Tables {
 		if err == nil {
 			err = s.createTable(ctx, table)
@@ -76,7 +68,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 }
 
 func (s *Server) startOnFreePort(ctx context.Context, dir string) error {
-	addrs, err := subprocess.FreeAddrs(1) // dynalite cannot pick a port: it treats 0 as unset
+	addrs, err := subprocess.ReserveAddrs(1) // dynalite cannot pick a port: it treats 0 as unset
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,6 @@ import (
 const (
 	heartbeatMillis = 100                    // the interval of the leader's heartbeats
 	electionMillis  = 1000                   // an election starts after this long without a heartbeat
-	maxStarts       = 5                      // attempts to find free ports
 	statusTimeout   = 500 * time.Millisecond // for one status request to one server
 )
 
@@ -92,25 +91,9 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 		config.Program = path
 	}
 	output := &lockedWriter{w: cmp.Or(config.Output, io.Discard)}
-	var failures []error
-	for attempt := range maxStarts {
-		c, err := startOnFreePorts(ctx, config, attempt, output)
-		if err == nil {
-			return c, nil
-		}
-		failures = append(failures, err)
-		// Another attempt would call Advertise again, but Config promises only one call per link.
-		if !errors.Is(err, daemon.ErrPortTaken) || config.Advertise != nil {
-			break
-		}
-	}
-	return nil, fmt.Errorf("etcd: start: %w", errors.Join(failures...))
-}
-
-func startOnFreePorts(ctx context.Context, config Config, attempt int, output io.Writer) (*Cluster, error) {
 	c := &Cluster{}
 	// Etcd needs all peer addresses before any server starts.
-	addrs, err := subprocess.FreeAddrs(2 * config.Nodes)
+	addrs, err := subprocess.ReserveAddrs(2 * config.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +102,7 @@ func startOnFreePorts(ctx context.Context, config Config, attempt int, output io
 		if err != nil {
 			return nil, err
 		}
-		n.dir = filepath.Join(config.Dir, fmt.Sprintf("etcd%d.%d", i, attempt))
+		n.dir = filepath.Join(config.Dir, fmt.Sprintf("etcd%d", i))
 		c.nodes = append(c.nodes, n)
 	}
 	var members []string

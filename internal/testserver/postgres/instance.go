@@ -16,8 +16,6 @@ import (
 	"dongne/internal/testserver/daemon"
 )
 
-const maxStarts = 5 // attempts to find a free port
-
 // instance is what a Server and a Pooler have in common: a process with its own directory and port.
 type instance struct {
 	process daemon.Process
@@ -92,23 +90,17 @@ func (in *instance) runAsOwner(ctx context.Context, program string, args ...stri
 	return nil
 }
 
-// startOnFreePort chooses a port, passes it to configure, and starts the process. It tries another
-// port if some other program takes that one first.
+// startOnFreePort reserves a port, passes it to configure, and starts the process.
 func (in *instance) startOnFreePort(ctx context.Context, configure func(port string) error) error {
-	for attempt := 1; ; attempt++ {
-		addrs, err := subprocess.FreeAddrs(1)
-		if err != nil {
-			return err
-		}
-		in.addr = addrs[0]
-		if err := configure(in.port()); err != nil {
-			return err
-		}
-		err = in.launch(ctx)
-		if !errors.Is(err, daemon.ErrPortTaken) || attempt == maxStarts {
-			return err
-		}
+	addrs, err := subprocess.ReserveAddrs(1)
+	if err != nil {
+		return err
 	}
+	in.addr = addrs[0]
+	if err := configure(in.port()); err != nil {
+		return err
+	}
+	return in.launch(ctx)
 }
 
 // launch starts the process and waits until it is ready.
