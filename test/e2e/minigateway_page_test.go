@@ -186,6 +186,7 @@ func TestMinigatewayShopPage(t *testing.T) {
 		anna.shows("#listings li", item) // the first row
 	}
 	const lastButton = "#listings button:last-of-type"
+	anna.do(chromedp.SendKeys(chromedp.CSS("#search [name=q]"), "Pia")) // Updates must ignore this.
 	anna.press(lastButton)
 	anna.shows("#listings li", "Bike")
 
