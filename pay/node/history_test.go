@@ -331,6 +331,10 @@ func TestSharedCheckpoint(t *testing.T) {
 	first := openBank(t, conf)
 	ids := first.payBatch(0)
 	want := testwait.Receive(t, "a checkpoint is shared", sharedSlots)
+	// With the default SaveBytes, the next batch is too small to replace the shared checkpoint.
+	first.stop()
+	first.config.SaveBytes = 0
+	first.start()
 	first.payBatch(1)
 	first.stop()
 
