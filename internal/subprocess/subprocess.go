@@ -66,5 +66,6 @@ func (p *Process) Kill() error { return p.Signal(syscall.SIGKILL) }
 // User identifies a Unix user and its primary group.
 type User struct{ UID, GID int }
 
-// Start starts a command in its own process group. See [OwnGroup].
+// Start starts a command in its own process group. As with [Exec], the caller must stay locked to
+// its thread until the process has exited.
 func Start(cmd *exec.Cmd) (Group, error) { return StartAs(cmd, nil) }

@@ -75,6 +75,7 @@ func spawn(
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
+		defer runtime.UnlockOSThread()
 		err := start(path, args...)
 		if errors.Is(err, syscall.ENOEXEC) && isText(path) {
 			// Run a script without a #! line with the shell. execvp(3) does the same, and so does

@@ -80,6 +80,7 @@ func (p *Process) Launch(t testing.TB) {
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
+		defer runtime.UnlockOSThread()
 		defer close(r.exited)
 		var err error
 		r.group, err = subprocess.Start(r.cmd)

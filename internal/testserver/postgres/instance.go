@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 
 	"dongne/internal/subprocess"
@@ -77,6 +78,8 @@ func (in *instance) runAsOwner(ctx context.Context, program string, args ...stri
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Env = in.dir, in.process.Env
 	cmd.Stdout, cmd.Stderr = &output, &output
+	runtime.LockOSThread() // Linux kills the child when the thread that started it exits
+	defer runtime.UnlockOSThread()
 	_, err := subprocess.StartAs(cmd, in.process.User)
 	if errors.Is(err, os.ErrPermission) && in.process.User != nil {
 		return fmt.Errorf("%w; the user nobody must be able to run it and to enter %s", err, in.dir)
