@@ -22,7 +22,7 @@ const pocketBaseCollection = `{"name":%[1]q,"fields":[%[2]s],
 
 // startPocketBase turns the request log off, and its lists have indexes and skip the total count.
 func startPocketBase(b *testing.B) backend {
-	dir, addr := b.TempDir(), must(proc.FreeAddr())
+	dir := b.TempDir()
 	install := exec.Command("go", "install", pocketBase)
 	install.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=0")
 	if output, err := install.CombinedOutput(); err != nil {
@@ -30,6 +30,7 @@ func startPocketBase(b *testing.B) backend {
 	}
 	program, data := filepath.Join(dir, "base"), "--dir="+filepath.Join(dir, "data")
 	must(exec.Command(program, "superuser", "create", "admin@example.com", shopPassword, data).Output())
+	addr := must(proc.FreeAddr())
 	// In a temporary directory, it would otherwise start in development mode and print each query.
 	server := must(proc.Serve(b.Context(), addr, nil, program, "serve", "--http="+addr, "--dev=false", data))
 	b.Cleanup(server.Stop)

@@ -125,12 +125,13 @@ func stringField(body []byte, name string) string {
 }
 
 func startStarters(b *testing.B) backend {
-	dir, addr := b.TempDir(), must(proc.FreeAddr())
+	dir := b.TempDir()
 	for name := range strings.FieldsSeq("auth chat geo logs pay search gateway") {
 		program := must(proc.Build(b.Context(), dir, "dongne/starters/mini"+name))
 		must(0, os.Symlink(program, filepath.Join(dir, "mini"+name))) // The gateway needs these names.
 	}
 	gateway := filepath.Join(dir, "minigateway")
+	addr := must(proc.FreeAddr())
 	host, port, _ := strings.Cut(addr, ":")
 	env := []string{"HOST=" + host, "PORT=" + port, "DATA_DIR=" + dir, "TRUSTED_PROXIES=" + host,
 		"ADMIN=user0", "ADMIN_PASSWORD=" + shopPassword}
