@@ -4,7 +4,8 @@ package starters
 
 // The directory testdata/STARTER has two files for each release that introduced a stored format.
 // COMMIT.tar.gz is a data directory that the released starter wrote. COMMIT.json has the responses
-// that it gave with that data, just before it stopped.
+// that it gave with that data, just before it stopped. Minigateway's archive has the data of all
+// services, and its test has the responses.
 
 import (
 	"encoding/json"
@@ -23,6 +24,7 @@ import (
 const (
 	release050 = "c12b911c" // introduced the starters
 	release060 = "e72738e2" // added miniauth's password changes and minichat's idempotency keys
+	release070 = "5166247d" // added the shop's sales and miniauth's bans
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -212,4 +214,39 @@ func TestGeoStored(t *testing.T) {
 	p.Client(t).As("admin").Post("/datasets?id=id&name=name&activate=true&force=true", file).
 		Want(202).WantText(`"id":"3"`)
 	restart(t, p).Get("/lookup?lon=0.5&lat=0.5").WantText(`"id":"new"`)
+}
+
+// Junho had 50,000 KRW, and the journal has a sale in each state. They bought minji's bike for
+// 30,000, and could not afford the sofa. They also paid 5,000 for the lamp, but search failed, so
+// that sale is still open. The user spammer is banned.
+func TestShopStored(t *testing.T) {
+	p := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", release070))
+	c := p.Client(t)
+	adminToken := gatewayToken(c, "admin")
+	admin := c.Bearer(adminToken)
+	junho, minji := c.Bearer(gatewayToken(c, "junho")), c.Bearer(gatewayToken(c, "minji"))
+
+	junho.Get("/search/documents/minji:lamp").Want(404)
+	for _, order := range []string{
+		`{"listing":"minji:bike","price":30000}`, `{"listing":"minji:lamp","price":5000}`,
+	} {
+		junho.Post("/shop/purchases", order).Want(204)
+		admin.Post("/shop/purchases", order).Want(409).WantText("listing-sold")
+	}
+	junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"15000"`)
+	minji.Get("/pay/accounts/acct_minji:KRW").WantText(`"35000"`)
+	minji.Put("/shop/listings/bike", shopBike).Want(409)
+	admin.Get("/logs/search?q=user:minji").WantText("/shop/listings/lamp")
+
+	junho.Get("/search/documents/minji:sofa").WantText("소파")
+	minji.Put("/shop/listings/sofa", `{"title":"소파","region":"mapo","price":9000}`).Want(204)
+	junho.Post("/shop/purchases", `{"listing":"minji:sofa","price":9000}`).Want(204)
+
+	spammer := authCredentials("spammer", authPassword)
+	c.Post("/auth/login", spammer).Want(401)
+	admin.Delete("/auth/users/spammer/disabled").Want(204)
+
+	c = restart(t, p)
+	c.Post("/auth/login", spammer).Want(200)
+	c.Bearer(adminToken).Get("/pay/accounts/acct_minji:KRW").WantText(`"44000"`)
 }
