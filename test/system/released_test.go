@@ -70,11 +70,16 @@ func TestReleasedProblems(t *testing.T) {
 
 func TestReleasedMetrics(t *testing.T) {
 	commands := []string{
-		". geo GEO_URL=$AUTH AUTH_URL=$AUTH", "auth", "chat", "chat STORE=etcd://$ETCD", "geo", "logs",
-		"pay", "pay STORE=$POSTGRES", "search",
+		". geo GEO_URL=$AUTH AUTH_URL=$AUTH", "auth", "chat", "geo", "logs", "pay", "search",
 		"examples/desk", "examples/market GATEWAY_URL=$AUTH", "examples/photos",
 	}
 	checkPins(t, "metrics.txt", commands, listMetrics)
+}
+
+// The required run leaves this test out, because it needs etcd and PostgreSQL.
+func TestReleasedMetricsOnDatabases(t *testing.T) {
+	commands := []string{"chat STORE=etcd://$ETCD", "pay STORE=$POSTGRES"}
+	checkPins(t, "metrics-databases.txt", commands, listMetrics)
 }
 
 func TestReleasedAPI(t *testing.T) {
