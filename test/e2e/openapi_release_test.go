@@ -97,7 +97,7 @@ func (s releasedSpec) has(e servetest.Exchange) bool {
 
 // A client that was generated from a released spec can read today's responses, provided that it
 // ignores new fields.
-func TestResponsesMatchReleasedSpecs(t *testing.T) {
+func TestOpenAPIResponsesMatchReleases(t *testing.T) {
 	t.Parallel()
 	recordings := exchangesDir(t)
 	for _, dir := range append(serviceNames(t), exampleDirs...) {
@@ -127,7 +127,7 @@ func (s releasedSpec) checkAll(t *testing.T, exchanges []servetest.Exchange) {
 	}
 }
 
-func TestLastReleaseAllowsOnlyNewFields(t *testing.T) {
+func TestOpenAPILastReleaseAllowsOnlyNewFields(t *testing.T) {
 	spec := readReleasedSpec(t, testrelease.Last(t, root), "examples/photos")
 	const id = `"id":"0123456789abcdef0123456789abcdef"`
 	for body, wantValid := range map[string]bool{

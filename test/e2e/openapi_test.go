@@ -1,5 +1,8 @@
 package e2e
 
+// The required step specs of .ci/run has the tests whose names start with TestOpenAPI or TestYAML.
+// They must need only Go and git.
+
 import (
 	"bufio"
 	"context"
@@ -88,8 +91,8 @@ func gatewayOperations(t *testing.T) (ids []string) {
 	return ids
 }
 
-// TestSpecsAreValid also checks that the examples in each spec match their schemas.
-func TestSpecsAreValid(t *testing.T) {
+// TestOpenAPISpecsAreValid also checks that the examples in each spec match their schemas.
+func TestOpenAPISpecsAreValid(t *testing.T) {
 	files, _ := fs.Glob(os.DirFS(root), "examples/*/openapi.yaml") // the pattern is valid
 	files = append(files, "openapi.yaml", "internal/project/testdata/example/openapi.yaml")
 	for _, name := range serviceNames(t) {
@@ -107,9 +110,9 @@ func TestSpecsAreValid(t *testing.T) {
 	}
 }
 
-// TestMergedSpecHasAllOperations checks that the gateway's merged spec is valid and contains every
+// TestOpenAPIMergedSpecHasAllOperations checks that the gateway's merged spec is valid and contains every
 // operation of every service.
-func TestMergedSpecHasAllOperations(t *testing.T) {
+func TestOpenAPIMergedSpecHasAllOperations(t *testing.T) {
 	t.Parallel()
 	data := mergedSpec(t)
 	combined, err := loadSpec(data)
@@ -160,9 +163,9 @@ func mergedSpec(t *testing.T) []byte {
 // Some tests record thousands.
 const maxSimilarExchanges = 100
 
-// TestRecordedExchangesMatchSpecs validates recorded exchanges against each service's spec. An
+// TestOpenAPIRecordedExchanges validates recorded exchanges against each service's spec. An
 // exchange is a request with its response, and the services' own tests record them.
-func TestRecordedExchangesMatchSpecs(t *testing.T) {
+func TestOpenAPIRecordedExchanges(t *testing.T) {
 	t.Parallel() // Most other parallel tests are idle.
 	dir := exchangesDir(t)
 	for _, name := range serviceNames(t) {
@@ -474,9 +477,9 @@ func checkContent(e servetest.Exchange, responses *openapi3.Responses) error {
 	return nil
 }
 
-// TestMutants tests the validators. It starts from a valid exchange and introduces one violation at
+// TestOpenAPIValidatorsRejectMutants tests the validators. It starts from a valid exchange and introduces one violation at
 // a time, which must be rejected.
-func TestMutants(t *testing.T) {
+func TestOpenAPIValidatorsRejectMutants(t *testing.T) {
 	c := serviceSpec(t, "chat")
 	valid := func() servetest.Exchange {
 		return servetest.Exchange{

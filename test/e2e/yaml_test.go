@@ -119,7 +119,7 @@ func TestYAMLStrings(t *testing.T) {
 
 // The file merged.yaml is the result of merging an OpenAPI 3.0 spec that uses every feature. It
 // must be valid OpenAPI 3.1.
-func TestMergedSpecIsValid(t *testing.T) {
+func TestOpenAPIMergedSpecIsValid(t *testing.T) {
 	doc, err := openapi3.NewLoader().LoadFromFile("../../internal/openapi/testdata/merged.yaml")
 	if err != nil {
 		t.Fatal(err)
