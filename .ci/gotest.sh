@@ -1,4 +1,4 @@
-# Selects and runs Go tests for .ci/run, which sources this file.
+# Runs Go tests for .ci/run, which sources this file.
 
 # summarize_failures FILE prints each failed test with its first two messages, from the output of
 # go test -v. They are hard to find among the logs of the test's processes.
@@ -14,7 +14,7 @@ summarize_failures() {
 # go_test ARGUMENTS… runs go test, and shows the packages that passed or the tests that failed.
 # A skipped test is a failure. go vet has its own step.
 go_test() {
-	local out=$scratch/$step.out code=0
+	local out=$scratch/$step.out code=0 passed
 	go test -v -vet=off -count=1 "$@" >"$out" 2>&1 || code=$?
 	if [ "$code" -ne 0 ]; then
 		awk 'NR == FNR { if ($1 == "---") ended[$2 $3]; next } # the first pass notes how each test ended
@@ -24,60 +24,27 @@ go_test() {
 		return "$code"
 	fi
 	grep -aE '^ok' "$out"
-	echo "$(grep -acE '^ *--- PASS' "$out") tests passed"
+	passed=$(grep -acE '^ *--- PASS' "$out") # This fails if -run has selected no test.
+	echo "$passed tests passed"
 	if grep -aE '^ *--- SKIP' "$out"; then
 		echo "no test may be skipped in CI"
 		return 1
 	fi
 }
 
-# go_test_twice TESTS ARGUMENTS… is like go_test for the named tests, but repeats those that did not
-# pass. It notes them in $scratch/repeated.
-go_test_twice() {
-	local passed failed
-	if go_test -run="$(any_of $1)" "${@:2}"; then
-		return
-	fi
-	if grep -qaE '^ *--- SKIP' "$scratch/$step.out"; then
-		return 1
-	fi
-	passed=$(awk '/^--- PASS: / { print $3 }' "$scratch/$step.out")
-	failed=$(grep -vxF "$passed" <<<"$1") # the step fails here if no single test is to blame
-	echo "REPEATING after a failure:" $failed
-	go_test -run="$(any_of $failed)" "${@:2}"
-	echo $failed >>"$scratch/repeated"
+# race_test ARGUMENTS… is go_test with the race detector. It leaves regexp out, which is safe for
+# concurrent use, and very slow under the detector.
+race_test() {
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 go_test -race -gcflags=regexp/...=-race=false "$@"
 }
 
-# any_of NAME… prints a pattern for the flags -run and -skip that matches exactly these tests.
-any_of() {
-	local IFS='|'
-	echo "^($*)\$"
-}
-
-# omit PATTERN… prints a flag that makes go test leave out the matching tests, except in the long run.
-omit() {
-	local IFS='|'
-	if $long; then echo -skip=; else echo "-skip=$*"; fi
-}
-
-# tests_in FILE… prints the names of the tests in Go files.
-tests_in() {
-	grep -ohP '^func \KTest\w+(?=\(\w+ \*testing\.T\))' "$@" | sort -u
-}
-
-# packages_of FILE… prints the directories of the files. The reverse order starts the slow
-# test/system first.
-packages_of() {
-	dirname "$@" | sort -ru
-}
-
-# find_files PATTERN GLOB prints the matching files that have a matching line, in those packages of
-# the main module that have tests.
-find_files() {
-	local globs
-	globs=$(go list -tags=system -f "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}/$2{{end}}" ./...)
-	grep -lE "$1" ${globs//"$PWD"/.}
-}
+# test_and_record ARGUMENTS… is go_test with invalid settings. It records the tests' requests and
+# responses for the step specs.
+test_and_record() (
+	export_invalid_settings
+	mkdir -p "$scratch/exchanges"
+	DONGNE_EXCHANGES=$scratch/exchanges go_test "$@"
+)
 
 # export_invalid_settings gives every documented setting an invalid value, so that a test fails if it
 # uses the developer's settings; see internal/testutil/testenv. It leaves out HOME, and the variable

@@ -28,8 +28,8 @@ harness_end() {
 
 faults=(--nemesis "partition,kill,pause" --nemesis-interval 2)
 
-# step_harness runs check, real chat and pay processes with faults, and two mutants that the harness
-# must catch.
+# step_harness runs check, real chat and pay processes with faults, two mutants that the harness
+# must catch, the other workloads and the examples.
 step_harness() {
 	go build -ldflags='-s -w' -o "$scratch/maelstrom" ./maelstrom
 	harness 0 check
@@ -43,10 +43,8 @@ step_harness() {
 	harness 1 test -w bank --node-count 3 --time-limit 5 --rate 100 --seed 11 \
 		--bin "$scratch/maelstrom" -- node mutant bank-keyless
 	harness_end
-	if $long; then
-		workloads
-		challenges
-	fi
+	workloads
+	challenges
 }
 
 # workloads makes short runs and simulations of the workloads, and of the services on other stores.

@@ -7,42 +7,34 @@ PATH=$scratch/bin:$scratch/dynalite/node_modules/.bin:$PATH
 
 # install_for STEP installs the programs that a step needs.
 install_for() {
-	install_with_apt tzdata # without it, Go ignores TZ
+	[ -f "/usr/share/zoneinfo/$TZ" ] || install_with_apt tzdata # without it, Go ignores TZ
+	command -v gcc >/dev/null || install_with_apt gcc libc6-dev
 	case $1 in
-	pages)
-		install_with_apt chromium-headless-shell
-		install_node
-		;;
 	lint)
-		install_with_apt gcc # for the benchmarks' peers
 		GOFLAGS=$optimized_flags install_with_go honnef.co/go/tools/cmd/staticcheck@v0.8.2
+		install_with_go github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 		;;
-	othergo)
+	released | specs | othergo)
 		fetch_history
 		;;
 	harness)
 		install_with_apt etcd-server postgresql-15
 		;;
-	system | seeds)
-		install_with_apt etcd-server postgresql-15 pgbouncer nginx caddy curl jq perl zsh
+	system | seeds-*)
+		install_with_apt etcd-server postgresql-15 pgbouncer nginx caddy curl jq perl zsh \
+			haproxy prometheus gdal-bin libvips-tools
 		install_dynalite
+		install_versitygw
+		install_current_postgres
+		install_opensearch
 		fetch_history
-		if $long || [ "$1" = seeds ]; then
-			install_with_apt haproxy prometheus gdal-bin libvips-tools
-			install_versitygw
-			install_current_postgres
-			install_opensearch
-		fi
 		;;
 	sql)
 		install_with_apt postgresql-15 pgbouncer curl jq
 		;;
 	race)
-		install_with_apt gcc etcd-server
-		if $long; then # for maelstrom/services
-			install_with_apt postgresql-15
-			install_dynalite
-		fi
+		install_with_apt etcd-server postgresql-15
+		install_dynalite
 		;;
 	install)
 		command -v systemd-analyze >/dev/null || install_with_apt systemd
@@ -54,22 +46,20 @@ install_for() {
 		;;
 	e2e)
 		fetch_history
-		if $long; then
-			install_for pages
-			# Unlike apache2, apache2-bin has no service.
-			install_with_apt python3 curl openssl nginx caddy gdal-bin libvips-tools \
-				rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
-			install_with_conda traefik=3.7.1
-			install_with_conda oauth2-proxy=7.15.1
-			create_conda_prefix nodejs=22 # for eventsource 5
-			export DONGNE_NODE_CURRENT=$scratch/nodejs/bin/node
-		fi
+		install_node
+		# Unlike apache2, apache2-bin has no service.
+		install_with_apt chromium-headless-shell python3 curl openssl nginx caddy gdal-bin \
+			libvips-tools rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
+		install_with_conda traefik=3.7.1
+		install_with_conda oauth2-proxy=7.15.1
+		create_conda_prefix nodejs=22 # for eventsource 5
+		export DONGNE_NODE_CURRENT=$scratch/nodejs/bin/node
 		;;
 	opensearch)
 		install_opensearch
 		;;
 	bench)
-		install_with_apt gcc etcd-server postgresql-15 postgresql-15-postgis-3 nginx wrk \
+		install_with_apt etcd-server postgresql-15 postgresql-15-postgis-3 nginx wrk \
 			nats-server sqlite3 libvips-tools
 		install_node
 		install_versitygw
