@@ -118,6 +118,7 @@ func TestLoggedMessageHasStableAttributes(t *testing.T) {
 	var log bytes.Buffer
 	s := newTestSender(Config{Log: true, Logger: slog.New(slog.NewJSONHandler(&log, nil))})
 	s.Send(message)
+	s.deliveries.Wait() // Close waits only for closeTimeout
 	s.Close()
 	for _, want := range []string{`"event":"message-logged"`, `"to":"minji@example.com"`, `"code":"042137"`} {
 		if !strings.Contains(log.String(), want) {

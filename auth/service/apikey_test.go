@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -74,21 +75,23 @@ func TestAPIKeyLifecycle(t *testing.T) {
 // A verifier that does not support limited keys rejects them. Forward auth rejects them too, unless
 // the endpoint requires a group.
 func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
-	a := startAuth(t)
-	root := a.clientOf("root")
-	limited := createKey(root, object{"scope": []string{"pay:write"}, "limited": true}).Key
-	unlimited := createKey(root, object{"scope": []string{"pay:write"}}).Key
-	a.restart()
-	plainVerifier := a.startVerifier()
-	plainVerifier.wantValid("an unlimited key", unlimited, true)
-	a.Bearer(unlimited).Get("/authz/ext-authz/wiki").Want(200)
-	access := decodeTokens(a.refresh(limited)).Access
-	for _, credential := range []string{limited, access, a.upstreamToken(limited)} {
-		if _, err := plainVerifier.Verify(credential); !errors.Is(err, token.ErrAudience) {
-			t.Errorf("Verify by a verifier without support for limited keys = %v, want ErrAudience", err)
+	synctest.Test(t, func(t *testing.T) {
+		a := startVirtualAuth(t)
+		root := a.clientOf("root")
+		limited := createKey(root, object{"scope": []string{"pay:write"}, "limited": true}).Key
+		unlimited := createKey(root, object{"scope": []string{"pay:write"}}).Key
+		a.restart()
+		plainVerifier := a.startVerifier()
+		plainVerifier.wantValid("an unlimited key", unlimited, true)
+		a.Bearer(unlimited).Get("/authz/ext-authz/wiki").Want(200)
+		access := decodeTokens(a.refresh(limited)).Access
+		for _, credential := range []string{limited, access, a.upstreamToken(limited)} {
+			if _, err := plainVerifier.Verify(credential); !errors.Is(err, token.ErrAudience) {
+				t.Errorf("Verify by a verifier without support for limited keys = %v, want ErrAudience", err)
+			}
+			a.Bearer(credential).Get("/authz/ext-authz/wiki").WantProblem(403, "scope-missing")
 		}
-		a.Bearer(credential).Get("/authz/ext-authz/wiki").WantProblem(403, "scope-missing")
-	}
+	})
 }
 
 func TestAdminListsAndRevokesKeys(t *testing.T) {

@@ -18,10 +18,24 @@ import (
 	"dongne/internal/token/verify"
 )
 
+// A retryingVerifier retries after ErrUnavailable. A plain verifier waits only a second for a new
+// signing key and two for an API key, which may be too short on a busy machine.
+type retryingVerifier struct{ *verify.Verifier }
+
+func (v retryingVerifier) Verify(raw string) (*token.Claims, error) {
+	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		claims, err := v.Verifier.Verify(raw)
+		if !errors.Is(err, verify.ErrUnavailable) || time.Since(start) > testwait.Timeout {
+			return claims, err
+		}
+	}
+}
+
 // A remoteVerifier fetches keys and revocations over HTTP, as other services do.
 type remoteVerifier struct {
-	*verify.Verifier
+	retryingVerifier
 	t           testing.TB
+	transport   http.RoundTripper
 	mu          sync.RWMutex // held for reading by every request
 	partitioned bool         // requests to auth fail; guarded by mu
 }
@@ -40,12 +54,12 @@ func (v *remoteVerifier) RoundTrip(r *http.Request) (*http.Response, error) {
 	if v.partitioned {
 		return nil, errors.New("cut off")
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return v.transport.RoundTrip(r)
 }
 
 func (a *testServer) startVerifier() *remoteVerifier {
 	a.T.Helper()
-	v := &remoteVerifier{t: a.T}
+	v := &remoteVerifier{t: a.T, transport: a.HTTP.Transport}
 	v.Verifier = verify.Start(a.T.Context(), verify.HTTP(must(url.Parse(a.URL)), v),
 		verify.Options{Audience: "dongne", Now: a.now})
 	a.T.Cleanup(v.Close)
@@ -181,17 +195,6 @@ func TestRevocationListAndStream(t *testing.T) {
 	events.Rest() // waits for the stream to end
 }
 
-// verifyWithRetry calls Verify, and retries while that returns ErrUnavailable. Verify waits only a
-// second for a new key, which may be too short on a busy machine.
-func (v *remoteVerifier) verifyWithRetry(raw string) error {
-	for start := time.Now(); ; {
-		_, err := v.Verify(raw)
-		if !errors.Is(err, verify.ErrUnavailable) || time.Since(start) > testwait.Timeout {
-			return err
-		}
-	}
-}
-
 // No verification fails while keys are rotated and tokens are continuously issued and verified.
 func TestKeyRotationUnderLoad(t *testing.T) {
 	a := startAuth(t)
@@ -209,7 +212,7 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 				headers.Store(strings.SplitN(p.Access, ".", 2)[0], true)
 				for _, v := range verifiers {
 					for _, raw := range []string{p.Access, first.Access} {
-						if err := v.verifyWithRetry(raw); err != nil {
+						if _, err := v.Verify(raw); err != nil {
 							t.Errorf("a verification failed: %v", err)
 							return
 						}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/edge/session"
@@ -80,18 +81,20 @@ func TestForwardLoginPage(t *testing.T) {
 }
 
 func TestForwardGroups(t *testing.T) {
-	a := startAuth(t)
-	root, bo := a.clientOf("root"), a.clientOf("bo")
-	key := a.Bearer(createKey(root, object{"scope": []string{"admin"}, "limited": true}).Key)
-	root.Get("/authz/groups/staff,admin/ext-authz//a%2Fb").Want(200)
-	root.Get("/authz/groups/staff/ext-authz/").WantProblem(403, "group-missing")
-	bo.Get("/authz/groups/admin/ext-authz/?groups=").WantProblem(403, "group-missing")
-	bo.Get("/authz/groups/admin/ext-authz/", "Accept", "text/html").Want(403).
-		WantText(`<form method="post" action="` + a.URL + `/logout">`)
-	bo.Get("/authz/groups/admin/envoy").WantProblem(404, "dialect-unknown")
-	a.Get("/authz/groups/admin/ext-authz/").WantProblem(401, "unauthenticated")
-	key.Get("/authz/groups/admin/ext-authz/").Want(200).WantHeader("X-Auth-Request-Preferred-Username", "")
-	key.Get("/authz/ext-authz/").WantProblem(403, "scope-missing")
+	synctest.Test(t, func(t *testing.T) {
+		a := startVirtualAuth(t)
+		root, bo := a.clientOf("root"), a.clientOf("bo")
+		key := a.Bearer(createKey(root, object{"scope": []string{"admin"}, "limited": true}).Key)
+		root.Get("/authz/groups/staff,admin/ext-authz//a%2Fb").Want(200)
+		root.Get("/authz/groups/staff/ext-authz/").WantProblem(403, "group-missing")
+		bo.Get("/authz/groups/admin/ext-authz/?groups=").WantProblem(403, "group-missing")
+		bo.Get("/authz/groups/admin/ext-authz/", "Accept", "text/html").Want(403).
+			WantText(`<form method="post" action="` + a.URL + `/logout">`)
+		bo.Get("/authz/groups/admin/envoy").WantProblem(404, "dialect-unknown")
+		a.Get("/authz/groups/admin/ext-authz/").WantProblem(401, "unauthenticated")
+		key.Get("/authz/groups/admin/ext-authz/").Want(200).WantHeader("X-Auth-Request-Preferred-Username", "")
+		key.Get("/authz/ext-authz/").WantProblem(403, "scope-missing")
+	})
 }
 
 // forwardAuth sends a subrequest for /rooms in each dialect. It expects all of them to succeed, and

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -182,35 +183,37 @@ func TestLoginPromptCannotBeSkipped(t *testing.T) {
 
 // TestHintAfterKeyRotation uses an ID token whose key auth has deleted.
 func TestHintAfterKeyRotation(t *testing.T) {
-	a := startAuth(t, "CLIENTS", appClients)
-	bo := a.browserOf("bo")
-	to := bo.submitDialog("/consent", authQuery("shop", "scope", "openid offline_access"), "yes")
-	old := decodeTokens(a.redeem("shop", to.Query().Get("code"), ""))
-	for range 2 {
-		a.clientOf("root").Post("/keys/rotate", nil)
-		a.advance(time.Hour)
-	}
-	ana := a.browserOf("ana")
-	if hint, ok := a.node.ParseHint(old.ID); !ok || hint.Verified {
-		t.Fatalf("ParseHint = %+v, %t; want an unverified hint", hint, ok)
-	}
-	wantOutcome(t, bo.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "code")
-	wantOutcome(t, ana.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "login_required")
+	synctest.Test(t, func(t *testing.T) {
+		a := startVirtualAuth(t, "CLIENTS", appClients)
+		bo := a.browserOf("bo")
+		to := bo.submitDialog("/consent", authQuery("shop", "scope", "openid offline_access"), "yes")
+		old := decodeTokens(a.redeem("shop", to.Query().Get("code"), ""))
+		for range 2 {
+			a.clientOf("root").Post("/keys/rotate", nil)
+			a.advance(time.Hour)
+		}
+		ana := a.browserOf("ana")
+		if hint, ok := a.node.ParseHint(old.ID); !ok || hint.Verified {
+			t.Fatalf("ParseHint = %+v, %t; want an unverified hint", hint, ok)
+		}
+		wantOutcome(t, bo.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "code")
+		wantOutcome(t, ana.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "login_required")
 
-	// Anyone could have forged the hint. The app's session therefore survives a logout by an
-	// anonymous browser or by ana. It is revoked only when bo, whom the hint names, confirms the
-	// logout.
-	const home = "https://shop.example/"
-	request := form("id_token_hint", old.ID, "post_logout_redirect_uri", home).Encode()
-	a.browser().Get("/logout?"+request).Want(303).WantHeader("Location", home)
-	ana.submitDialog("/logout", request, "yes")
-	bo.Get("/logout?" + request).Want(200).WantText("Log out?")
-	refreshed := decodeTokens(a.refreshAs("shop", old.Refresh, ""))
-	if to := bo.submitDialog("/logout", request, "yes"); to.String() != home {
-		t.Errorf("redirected to %v, want %s", to, home)
-	}
-	wantOAuthError(a.refreshAs("shop", refreshed.Refresh, ""), "invalid_grant")
-	wantOutcome(t, bo.authorize("board"), "login")
+		// Anyone could have forged the hint. The app's session therefore survives a logout by an
+		// anonymous browser or by ana. It is revoked only when bo, whom the hint names, confirms the
+		// logout.
+		const home = "https://shop.example/"
+		request := form("id_token_hint", old.ID, "post_logout_redirect_uri", home).Encode()
+		a.browser().Get("/logout?"+request).Want(303).WantHeader("Location", home)
+		ana.submitDialog("/logout", request, "yes")
+		bo.Get("/logout?" + request).Want(200).WantText("Log out?")
+		refreshed := decodeTokens(a.refreshAs("shop", old.Refresh, ""))
+		if to := bo.submitDialog("/logout", request, "yes"); to.String() != home {
+			t.Errorf("redirected to %v, want %s", to, home)
+		}
+		wantOAuthError(a.refreshAs("shop", refreshed.Refresh, ""), "invalid_grant")
+		wantOutcome(t, bo.authorize("board"), "login")
+	})
 }
 
 func TestRevocationChecksClient(t *testing.T) {

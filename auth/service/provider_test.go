@@ -10,6 +10,7 @@ import (
 
 	"dongne/auth/node"
 	"dongne/auth/provider/providertest"
+	"dongne/internal/serve/servetest"
 )
 
 // startWithProvider starts auth with one social login provider, whose ID is "work".
@@ -166,7 +167,7 @@ func TestSocialLoginFailures(t *testing.T) {
 	} {
 		a.Get("/login/callback?"+query).WantHeader("Location", a.URL+want)
 	}
-	upstream.Close()
+	a.env["PROVIDERS"] = strings.ReplaceAll(a.env["PROVIDERS"], upstream.URL, "http://"+servetest.Nobody(t))
 	a.restart()
 	a.Post("/login/providers/work", object{}).WantProblem(502, "provider-away")
 }

@@ -24,6 +24,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sse"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/internal/testutil/testnet"
 	"dongne/internal/testutil/testwait"
 )
 
@@ -54,6 +55,23 @@ type testServer struct {
 // client mailer.
 func startAuth(t *testing.T, env ...string) *testServer {
 	t.Helper()
+	return startAuthOn(t, httptest.NewServer, env...)
+}
+
+// startVirtualAuth is like startAuth, but uses an in-memory network, as a synctest bubble requires.
+func startVirtualAuth(t *testing.T, env ...string) *testServer {
+	t.Helper()
+	return startAuthOn(t, func(handler http.Handler) *httptest.Server {
+		var network testnet.Network
+		server := &httptest.Server{Listener: network.Listen(), Config: &http.Server{Handler: handler}}
+		server.Start()
+		server.Client().Transport = &http.Transport{DialContext: network.Dial}
+		return server
+	}, env...)
+}
+
+func startAuthOn(t *testing.T, newServer func(http.Handler) *httptest.Server, env ...string) *testServer {
+	t.Helper()
 	seed := fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},
 		{"login":"bo","password":%[1]q,"email":"bo@example.com"},
 		{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, testPassword)
@@ -66,7 +84,7 @@ func startAuth(t *testing.T, env ...string) *testServer {
 	for i := 0; i < len(env); i += 2 {
 		a.env[env[i]] = env[i+1]
 	}
-	a.front = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	a.front = newServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a.mu.RLock()
 		defer a.mu.RUnlock()
 		if a.handler == nil {
@@ -106,7 +124,9 @@ func (a *testServer) open() {
 	}
 	a.node = must(node.Open(ctx, config))
 	testwait.Eventually(a.T, "the verifier is ready", func() bool { return a.node.Verifier().Ready() == nil })
-	server := must(serve.New(ctx, getenv(a.env), &a.logs, Describe(nil, a.node, config, proxies)))
+	service := Describe(nil, a.node, config, proxies)
+	service.Verifier = retryingVerifier{a.node.Verifier()}
+	server := must(serve.New(ctx, getenv(a.env), &a.logs, service))
 	a.setHandler(servetest.Record(a.T, "auth", server))
 	a.stop = func() {
 		cancel()
