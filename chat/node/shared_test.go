@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/sharedlog"
@@ -21,37 +22,39 @@ import (
 
 // A node with an empty disk starts from the checkpoint that another node has uploaded.
 func TestStartFromShared(t *testing.T) {
-	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	clock := &restartFixture{now: now}
-	open := func(name string, saveBytes int) (*Node, *logBuffer) {
-		logged := &logBuffer{}
-		config := testConfig(t.TempDir())
-		config.Name = name
-		config.Now = clock.tick
-		config.Store = etcd
-		config.Shards = 3
-		config.Logger = slog.New(slog.NewTextHandler(logged, nil))
-		config.saveBytes = saveBytes
-		return openWith(t, config), logged
-	}
-	first, _ := open("n1", 4<<10)
-	defer first.Close()
-	rng := rand.New(rand.NewPCG(1, 1))
-	remote := first.log.(*shardedLog).shared.Engines[0].(checkpoint.Remote)
-	testwait.Eventually(t, "a shared checkpoint", func() bool {
-		writeRandomEvents(t, first, rng, 10)
-		return remote.FetchCheckpoint(t.Context(), io.Discard) == nil
-	})
-	writeRandomEvents(t, first, rng, 30)
+	etcd := etcdtest.StartVirtual(t)
+	synctest.Test(t, func(t *testing.T) {
+		clock := &restartFixture{now: now}
+		open := func(name string, saveBytes int) (*Node, *logBuffer) {
+			logged := &logBuffer{}
+			config := testConfig(t.TempDir())
+			config.Name = name
+			config.Now = clock.tick
+			config.Store = etcd.Store
+			config.Shards = 3
+			config.Logger = slog.New(slog.NewTextHandler(logged, nil))
+			config.saveBytes = saveBytes
+			return openWith(t, config), logged
+		}
+		first, _ := open("n1", 4<<10)
+		defer first.Close()
+		rng := rand.New(rand.NewPCG(1, 1))
+		remote := first.log.(*shardedLog).shared.Engines[0].(checkpoint.Remote)
+		testwait.Eventually(t, "a shared checkpoint", func() bool {
+			writeRandomEvents(t, first, rng, 10)
+			return remote.FetchCheckpoint(t.Context(), io.Discard) == nil
+		})
+		writeRandomEvents(t, first, rng, 30)
 
-	second, logged := open("n2", 0)
-	defer second.Close()
-	if diff := cmp.Diff(visibleState(t, first), visibleState(t, second)); diff != "" {
-		t.Errorf("the new node differs (-want +got):\n%s", diff)
-	}
-	if !strings.Contains(logged.String(), "shared checkpoint loaded") {
-		t.Errorf("the new node did not load the shared checkpoint:\n%s", logged)
-	}
+		second, logged := open("n2", 0)
+		defer second.Close()
+		if diff := cmp.Diff(visibleState(t, first), visibleState(t, second)); diff != "" {
+			t.Errorf("the new node differs (-want +got):\n%s", diff)
+		}
+		if !strings.Contains(logged.String(), "shared checkpoint loaded") {
+			t.Errorf("the new node did not load the shared checkpoint:\n%s", logged)
+		}
+	})
 }
 
 // An outage of the store is reported in the node's own log, and not through slog.Default.

@@ -223,6 +223,10 @@ func (c peerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if cut, _ := c.cutLinks.Load([2]string{c.from, r.Header.Get("X-Peer-To")}); cut == true {
 		return nil, errCut
 	}
+	if !c.virtualTime {
+		// A typing event is sent only once, so a timeout on a busy machine would lose it.
+		r = r.WithContext(c.t.Context())
+	}
 	return c.nodes[c.from].client.HTTP.Transport.RoundTrip(r)
 }
 

@@ -30,9 +30,8 @@ func readStoredImport(t *testing.T) (stored storedImport) {
 	return stored
 }
 
-// write writes the content to a new store, and returns the value of STORE that selects that store.
-func (stored storedImport) write(t *testing.T) string {
-	location := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
+// write writes the content to the empty store that location selects.
+func (stored storedImport) write(t *testing.T, location string) {
 	s, err := store.Open(location, t.TempDir(), "chat")
 	testcheck.NoError(t, err)
 	for name, value := range stored.Settings {
@@ -48,31 +47,37 @@ func (stored storedImport) write(t *testing.T) string {
 		}
 		testcheck.NoError(t, log.Close())
 	}
-	return location
 }
 
 func TestStoredImport(t *testing.T) {
-	stored := readStoredImport(t)
-	c := newCluster(t)
-	c.env["STORE"] = stored.write(t)
-	c.env["SHARDS"] = "2"
-	junho := c.start("n1").as("junho", "n1")
-	junho.wantTexts(stored.Room, "first second third")
-	s := junho.stream(stored.Position)
-	if got := s.nextMessage().Text + " " + s.nextMessage().Text; got != "second third" {
-		t.Errorf("the resumed stream has the messages %q, want second and third", got)
-	}
+	etcd := etcdtest.StartVirtual(t)
+	simulate(t, func(t *testing.T, c *cluster) {
+		stored := readStoredImport(t)
+		stored.write(t, etcd.Store)
+		c.env["STORE"] = etcd.Store
+		c.env["SHARDS"] = "2"
+		junho := c.start("n1").as("junho", "n1")
+		junho.wantTexts(stored.Room, "first second third")
+		s := junho.stream(stored.Position)
+		if got := s.nextMessage().Text + " " + s.nextMessage().Text; got != "second third" {
+			t.Errorf("the resumed stream has the messages %q, want second and third", got)
+		}
+	})
 }
 
 // TestIncompleteImport checks that a node refuses to start if the log with the imported messages is
 // missing.
 func TestIncompleteImport(t *testing.T) {
-	stored := readStoredImport(t)
-	delete(stored.Logs, "imported")
-	env := map[string]string{"STORE": stored.write(t), "SHARDS": "2", "DATA_DIR": t.TempDir()}
-	config, err := ReadConfig(environment(env), io.Discard)
-	testcheck.NoError(t, err)
-	if _, err := Open(t.Context(), config); !errors.Is(err, sharedlog.ErrDamaged) {
-		t.Errorf("open returned the error %v, want ErrDamaged", err)
-	}
+	etcd := etcdtest.StartVirtual(t)
+	simulate(t, func(t *testing.T, _ *cluster) {
+		stored := readStoredImport(t)
+		delete(stored.Logs, "imported")
+		stored.write(t, etcd.Store)
+		env := map[string]string{"STORE": etcd.Store, "SHARDS": "2", "DATA_DIR": t.TempDir()}
+		config, err := ReadConfig(environment(env), io.Discard)
+		testcheck.NoError(t, err)
+		if _, err := Open(t.Context(), config); !errors.Is(err, sharedlog.ErrDamaged) {
+			t.Errorf("open returned the error %v, want ErrDamaged", err)
+		}
+	})
 }

@@ -28,8 +28,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// These tests use an in-memory etcd, while TestMoveCommand uses a real store. They run in real
-// time, because the store is reached through a socket.
+// These tests use an in-memory etcd, while TestMoveCommand uses a real store.
 
 // A destination is a value of STORE and of SHARDS.
 type destination struct {
@@ -40,13 +39,13 @@ type destination struct {
 var toFiles = destination{store: "file", shards: 4}
 
 // newStores starts an etcd, and returns a function that creates destinations in it. Each
-// destination has its own key prefix.
+// destination has its own key prefix. Call newStores outside the bubble.
 func newStores(t *testing.T) func(shards int) destination {
-	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
+	etcd := etcdtest.StartVirtual(t)
 	count := 0
 	return func(shards int) destination {
 		count++
-		return destination{fmt.Sprintf("etcd://%s/prefix%d", endpoint, count), shards}
+		return destination{fmt.Sprintf("%s/prefix%d", etcd.Store, count), shards}
 	}
 }
 
@@ -57,6 +56,7 @@ func (c *cluster) move(to destination) {
 	for _, n := range c.nodes {
 		n.stop()
 	}
+	time.Sleep(time.Millisecond) // for a new incarnation number, as in restart
 	t, getenv := c.t, c.getenv("n1")
 	move, err := store.PlanMove(t.Context(), getenv("STORE"), to.store, getenv("DATA_DIR"), "chat",
 		chatlayout.Convert)
@@ -103,41 +103,43 @@ type streamStart struct{ user, position string }
 func TestMoveDataPreservesResponses(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
-	w := &workload{cluster: newCluster(t), rng: rand.New(rand.NewPCG(testsize.Seed(t), 1))}
-	w.start(moveNodes...)
-	w.lobby = w.as("host", "n1").createRoom("group", moveUsers...)
-	for i, to := range []destination{newStore(3), newStore(3), toFiles, newStore(2), toFiles} {
-		w.flushAndSync()
-		// Record a stream position for two of the four users: the first two in even rounds, and the
-		// last two in odd rounds.
-		pair := i % 2
-		for _, user := range moveUsers[2*pair : 2*pair+2] {
-			w.streamStarts = append(w.streamStarts, streamStart{user, w.position("n1")})
-		}
-		w.sendRequests(30)
-		w.sendRequestsWhilePartitioned(30)
-		w.flushAndSync()
-		wantEvents := w.resumeStreams("n1")
-		w.flushAndSync()
-		wantResponses := w.collectResponses("n1")
+	simulate(t, func(t *testing.T, c *cluster) {
+		w := &workload{cluster: c, rng: rand.New(rand.NewPCG(testsize.Seed(t), 1))}
+		w.start(moveNodes...)
+		w.lobby = w.as("host", "n1").createRoom("group", moveUsers...)
+		for i, to := range []destination{newStore(3), newStore(3), toFiles, newStore(2), toFiles} {
+			w.flushAndSync()
+			// Record a stream position for two of the four users: the first two in even rounds, and the
+			// last two in odd rounds.
+			pair := i % 2
+			for _, user := range moveUsers[2*pair : 2*pair+2] {
+				w.streamStarts = append(w.streamStarts, streamStart{user, w.position("n1")})
+			}
+			w.sendRequests(30)
+			w.sendRequestsWhilePartitioned(30)
+			w.flushAndSync()
+			wantEvents := w.resumeStreams("n1")
+			w.flushAndSync()
+			wantResponses := w.collectResponses("n1")
 
-		// IDs contain the time. Set the clocks back, so that the existing IDs seem to be from the
-		// future.
-		offset := time.Duration(i+1) * -20 * time.Second
-		w.clockOffsets = map[string]time.Duration{"n1": offset, "n2": offset}
-		w.move(to)
-		w.awaitAgreement()
-		for _, name := range moveNodes {
-			if diff := cmp.Diff(wantResponses, w.collectResponses(name)); diff != "" {
-				t.Fatalf("move %d changed the responses of %s (-before +after):\n%s", i, name, diff)
+			// IDs contain the time. Set the clocks back, so that the existing IDs seem to be from the
+			// future.
+			offset := time.Duration(i+1) * -20 * time.Second
+			w.clockOffsets = map[string]time.Duration{"n1": offset, "n2": offset}
+			w.move(to)
+			w.awaitAgreement()
+			for _, name := range moveNodes {
+				if diff := cmp.Diff(wantResponses, w.collectResponses(name)); diff != "" {
+					t.Fatalf("move %d changed the responses of %s (-before +after):\n%s", i, name, diff)
+				}
+			}
+			for _, name := range moveNodes {
+				if diff := cmp.Diff(wantEvents, w.resumeStreams(name)); diff != "" {
+					t.Fatalf("move %d changed the streams of %s (-before +after):\n%s", i, name, diff)
+				}
 			}
 		}
-		for _, name := range moveNodes {
-			if diff := cmp.Diff(wantEvents, w.resumeStreams(name)); diff != "" {
-				t.Fatalf("move %d changed the streams of %s (-before +after):\n%s", i, name, diff)
-			}
-		}
-	}
+	})
 }
 
 // position returns the stream position of a node.
@@ -318,53 +320,54 @@ func (w *workload) resumeStreams(nodeName string) map[streamStart][]string {
 func TestMoveDataPreservesNotifications(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
-	c := newCluster(t)
-	browser := webpushtest.NewBrowser(1)
-	pushes, hooks := make(chan webpushtest.Push, 100), make(chan string, 100)
-	receiver := testhttp.ServeOn(t, &c.network, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/hook" {
-			hooks <- r.Header.Get("Webhook-Id")
-			return
+	simulate(t, func(t *testing.T, c *cluster) {
+		browser := webpushtest.NewBrowser(1)
+		pushes, hooks := make(chan webpushtest.Push, 100), make(chan string, 100)
+		receiver := testhttp.ServeOn(t, &c.network, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/hook" {
+				hooks <- r.Header.Get("Webhook-Id")
+				return
+			}
+			p, err := browser.Read(r, time.Now())
+			if err != nil {
+				t.Error(err)
+			}
+			pushes <- p
+		}))
+		c.start("n1")
+		minji, junho, admin := c.as("minji", "n1"), c.as("junho", "n1"), c.as("admin", "n1")
+		key := servetest.Decode[struct{ Key string }](junho.Get("/push/key").Want(200)).Key
+		junho.Post("/push/subscriptions", browser.Subscription(receiver.URL+"/push")).Want(201)
+		admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").Want(201)
+		id := minji.createRoom("direct", "junho")
+		delivered := 0 // webhooks that the current process has delivered
+		wantNotified := func(m messageJSON) {
+			t.Helper()
+			if p := testwait.Receive(t, "a push", pushes); !strings.Contains(p.Text, m.ID) || p.Key != key {
+				t.Fatalf("got the push %+v, want %+v with the key %s", p, m, key)
+			}
+			if got := testwait.Receive(t, "a webhook", hooks); got != m.ID {
+				t.Fatalf("got the webhook %s, want %+v", got, m)
+			}
+			delivered++
+			testwait.Eventually(t, "chat has the webhook's response", func() bool {
+				return admin.metric(`webhook_attempts_total{outcome="delivered"}`) == strconv.Itoa(delivered)
+			})
 		}
-		p, err := browser.Read(r, time.Now())
-		if err != nil {
-			t.Error(err)
+		for _, to := range []destination{newStore(2), toFiles, newStore(3)} {
+			wantNotified(minji.post(id, "before"))
+			// Delay notifications, so that the next message's notification is still pending during the
+			// move.
+			c.env["NOTIFY_AFTER"] = "30m"
+			c.restart("n1", nil)
+			pending := minji.post(id, "pending")
+			c.env["NOTIFY_AFTER"] = "10ms"
+			c.move(to)
+			delivered = 0
+			wantNotified(pending)
 		}
-		pushes <- p
-	}))
-	c.start("n1")
-	minji, junho, admin := c.as("minji", "n1"), c.as("junho", "n1"), c.as("admin", "n1")
-	key := servetest.Decode[struct{ Key string }](junho.Get("/push/key").Want(200)).Key
-	junho.Post("/push/subscriptions", browser.Subscription(receiver.URL+"/push")).Want(201)
-	admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").Want(201)
-	id := minji.createRoom("direct", "junho")
-	delivered := 0 // webhooks that the current process has delivered
-	wantNotified := func(m messageJSON) {
-		t.Helper()
-		if p := testwait.Receive(t, "a push", pushes); !strings.Contains(p.Text, m.ID) || p.Key != key {
-			t.Fatalf("got the push %+v, want %+v with the key %s", p, m, key)
-		}
-		if got := testwait.Receive(t, "a webhook", hooks); got != m.ID {
-			t.Fatalf("got the webhook %s, want %+v", got, m)
-		}
-		delivered++
-		testwait.Eventually(t, "chat has the webhook's response", func() bool {
-			return admin.metric(`webhook_attempts_total{outcome="delivered"}`) == strconv.Itoa(delivered)
-		})
-	}
-	for _, to := range []destination{newStore(2), toFiles, newStore(3)} {
-		wantNotified(minji.post(id, "before"))
-		// Delay notifications, so that the next message's notification is still pending during the
-		// move.
-		c.env["NOTIFY_AFTER"] = "30m"
-		c.restart("n1", nil)
-		pending := minji.post(id, "pending")
-		c.env["NOTIFY_AFTER"] = "10ms"
-		c.move(to)
-		delivered = 0
-		wantNotified(pending)
-	}
-	wantNotified(minji.post(id, "after"))
+		wantNotified(minji.post(id, "after"))
+	})
 }
 
 // TestMoveDataOfReleases moves the data directories of the released versions.
@@ -377,12 +380,13 @@ func TestMoveDataOfReleases(t *testing.T) {
 			"round trip": {newStore(4), toFiles},
 		} {
 			t.Run(version+" "+name, func(t *testing.T) {
-				c := newCluster(t)
-				want := c.startStored(version, nil)
-				for _, to := range route {
-					c.move(to)
-				}
-				want.check(t, c)
+				simulate(t, func(t *testing.T, c *cluster) {
+					want := c.startStored(version, nil)
+					for _, to := range route {
+						c.move(to)
+					}
+					want.check(t, c)
+				})
 			})
 		}
 	}
@@ -392,33 +396,35 @@ func TestMoveDataOfReleases(t *testing.T) {
 func TestMoveDataToErase(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
-	c := newCluster(t).start("n1")
-	minji := c.as("minji", "n1")
-	id := minji.createRoom("group", "junho")
-	imported := minji.post(id, "secret in files")
-	minji.post(id, "kept")
-	c.move(newStore(2))
-	minji.deleteMessage(imported)
-	minji.deleteMessage(minji.post(id, "secret in a shard"))
-	c.move(toFiles)
-	c.restart("n1", erase)
-	c.nodes["n1"].stop()
-	dir := os.DirFS(c.nodes["n1"].dir)
-	kept := false
-	err := fs.WalkDir(dir, ".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("n1")
+		minji := c.as("minji", "n1")
+		id := minji.createRoom("group", "junho")
+		imported := minji.post(id, "secret in files")
+		minji.post(id, "kept")
+		c.move(newStore(2))
+		minji.deleteMessage(imported)
+		minji.deleteMessage(minji.post(id, "secret in a shard"))
+		c.move(toFiles)
+		c.restart("n1", erase)
+		c.nodes["n1"].stop()
+		dir := os.DirFS(c.nodes["n1"].dir)
+		kept := false
+		err := fs.WalkDir(dir, ".", func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+			data, err := fs.ReadFile(dir, path)
+			if strings.Contains(string(data), "secret in") {
+				t.Errorf("%s still has an erased text", path)
+			}
+			kept = kept || strings.Contains(string(data), "kept")
 			return err
+		})
+		if err != nil || !kept {
+			t.Fatalf("cannot find the remaining message on disk: %v", err)
 		}
-		data, err := fs.ReadFile(dir, path)
-		if strings.Contains(string(data), "secret in") {
-			t.Errorf("%s still has an erased text", path)
-		}
-		kept = kept || strings.Contains(string(data), "kept")
-		return err
+		c.move(newStore(2))
+		minji.wantTexts(id, "kept")
 	})
-	if err != nil || !kept {
-		t.Fatalf("cannot find the remaining message on disk: %v", err)
-	}
-	c.move(newStore(2))
-	minji.wantTexts(id, "kept")
 }

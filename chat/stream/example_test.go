@@ -13,7 +13,10 @@ import (
 )
 
 func Example() {
-	hub := stream.New(context.Background(), stream.Config{ShutdownFrame: sse.Append(nil, "", "bye", []byte("soon"))})
+	hub := stream.New(context.Background(), stream.Config{
+		ShutdownFrame: sse.Append(nil, "", "bye", []byte("soon")),
+		Drain:         time.Minute,
+	})
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c, err := hub.Accept(w, r, nil)
 		if err != nil {
