@@ -374,26 +374,28 @@ func TestTail(t *testing.T) {
 // A response without lines explains how the query was parsed, and suggests the most similar query
 // that has matches.
 func TestEmptyResultSuggestsQuery(t *testing.T) {
-	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}}
-	client := open(t, e, nil)
-	// matchingQuery is the only query for which the engine finds a line. want is the value of the
-	// response's field "nothing".
-	for _, c := range []struct{ matchingQuery, path, want string }{
-		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
-		{"*x*", "?q=x",
-			`{"read":"the text \"x\" in any field","nearest":{"q":"*x*","time":"1970-01-01T00:00:00.000000005Z"}}`},
-		{"x", "?q=x&from=-1h",
-			`{"read":"the text \"x\" in any field","nearest":{"q":"x","time":"1970-01-01T00:00:00.000000005Z"}}`},
-		{`"Level:x"~0`, "?q=Level:x",
-			`{"read":"the text \"level:x\" in any field","nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
-		{"x", "?q=x&cursor=c", ``},
-	} {
-		e.matchingQuery = c.matchingQuery
-		got := servetest.Decode[struct{ Nothing json.RawMessage }](client.Get("/search" + c.path))
-		if string(got.Nothing) != c.want {
-			t.Errorf("GET /search%s: nothing = %s; want %s", c.path, got.Nothing, c.want)
+	synctest.Test(t, func(t *testing.T) {
+		e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}}
+		client := open(t, e, nil)
+		// matchingQuery is the only query for which the engine finds a line. want is the value of the
+		// response's field "nothing".
+		for _, c := range []struct{ matchingQuery, path, want string }{
+			{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
+			{"*x*", "?q=x",
+				`{"read":"the text \"x\" in any field","nearest":{"q":"*x*","time":"1970-01-01T00:00:00.000000005Z"}}`},
+			{"x", "?q=x&from=-1h",
+				`{"read":"the text \"x\" in any field","nearest":{"q":"x","time":"1970-01-01T00:00:00.000000005Z"}}`},
+			{`"Level:x"~0`, "?q=Level:x",
+				`{"read":"the text \"level:x\" in any field","nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
+			{"x", "?q=x&cursor=c", ``},
+		} {
+			e.matchingQuery = c.matchingQuery
+			got := servetest.Decode[struct{ Nothing json.RawMessage }](client.Get("/search" + c.path))
+			if string(got.Nothing) != c.want {
+				t.Errorf("GET /search%s: nothing = %s; want %s", c.path, got.Nothing, c.want)
+			}
 		}
-	}
+	})
 }
 
 // singleQueryEngine finds a line only for matchingQuery, and only if the search has no start time

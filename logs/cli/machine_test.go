@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -34,7 +35,9 @@ type machine struct {
 func newMachine(t *testing.T) *machine {
 	m := &machine{fakeService: &fakeService{}, t: t, dir: t.TempDir(), positionsDir: t.TempDir()}
 	m.now = time.Now()
-	server := httptest.NewServer(m.fakeService)
+	server := httptest.NewUnstartedServer(m.fakeService)
+	server.Config.SetKeepAlivesEnabled(false) // a connection must not outlive the bubble in run
+	server.Start()
 	t.Cleanup(server.Close)
 	t.Chdir(m.dir)
 	m.url = server.URL
@@ -90,7 +93,13 @@ func (m *machine) run(onSleep func(), args ...string) (code int, output string) 
 		return ctx.Err()
 	}
 	args = append([]string{"-positions", m.positionsDir, "-time-zone", "UTC"}, args...)
-	code, err := ingestFiles(ctx, c, args)
+	var err error
+	if slices.Contains(args, "-") {
+		// Timers split standard input into batches, and they do not use the fake clock.
+		synctest.Test(m.t, func(t *testing.T) { code, err = ingestFiles(t.Context(), c, args) })
+	} else {
+		code, err = ingestFiles(ctx, c, args)
+	}
 	if err != nil {
 		fmt.Fprintln(&stderr, err)
 	}

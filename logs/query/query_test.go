@@ -611,7 +611,7 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 	}
 	colored := append([]byte("b \x1b[0m"), manyWords...)
 	near := mustParse(t, `"a b"~1`).Root.Leaf
-	allocs := testing.AllocsPerRun(1, func() { near.Match(line.String, colored[:2000]) })
+	allocs := testing.AllocsPerRun(100, func() { near.Match(line.String, colored[:2000]) })
 	if allocs > 1 {
 		t.Errorf("Match() made %v allocations to remove color codes, want at most 1", allocs)
 	}

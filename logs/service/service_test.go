@@ -156,6 +156,7 @@ func TestTailResumesAfterDisconnect(t *testing.T) {
 func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 	authority := servetest.NewAuth(t)
 	c := start(t, "AUTH_URL", authority.URL, "INGEST_KEYS", "0123456789abcdef")
+	c.AwaitReady()
 	basic := func(key string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte("any:"+key)) }
 	for _, test := range []struct {
 		method, path, authorization string
@@ -177,6 +178,7 @@ func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 func TestLokiQueryByPost(t *testing.T) {
 	authority := servetest.NewAuth(t)
 	c := start(t, "AUTH_URL", authority.URL).With("Content-Type", "application/x-www-form-urlencoded")
+	c.AwaitReady()
 	for scope, status := range map[string]int{"logs:read": 200, "logs:write": 403} {
 		c.Bearer(authority.LimitedKey("kim", scope)).Post("/loki/api/v1/query", "query=vector(1)").Want(status)
 	}
