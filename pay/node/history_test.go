@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dongne/internal/backup"
 	"dongne/internal/history"
@@ -320,31 +321,33 @@ func TestDamageWhileRunning(t *testing.T) {
 // TestSharedCheckpoint starts a new process from the checkpoint that another one has uploaded.
 func TestSharedCheckpoint(t *testing.T) {
 	t.Parallel()
-	cluster := etcdtest.Start(t, 1)
-	sharedSlots := make(chan uint64, 100)
-	conf := config(t.TempDir(), 1)
-	conf.Store = "etcd://" + cluster.Endpoints()[0]
-	conf.SaveBytes = 4096
-	conf.Logger = slog.New(logRecorder{"checkpoint shared", func(attributes map[string]any) {
-		sharedSlots <- attributes["slot"].(uint64)
-	}})
-	first := openBank(t, conf)
-	ids := first.payBatch(0)
-	want := testwait.Receive(t, "a checkpoint is shared", sharedSlots)
-	// With the default SaveBytes, the next batch is too small to replace the shared checkpoint.
-	first.stop()
-	first.config.SaveBytes = 0
-	first.start()
-	first.payBatch(1)
-	first.stop()
+	etcd := etcdtest.StartVirtual(t)
+	synctest.Test(t, func(t *testing.T) {
+		sharedSlots := make(chan uint64, 100)
+		conf := config(t.TempDir(), 1)
+		conf.Store = etcd.Store
+		conf.SaveBytes = 4096
+		conf.Logger = slog.New(logRecorder{"checkpoint shared", func(attributes map[string]any) {
+			sharedSlots <- attributes["slot"].(uint64)
+		}})
+		first := openBank(t, conf)
+		ids := first.payBatch(0)
+		want := testwait.Receive(t, "a checkpoint is shared", sharedSlots)
+		// With the default SaveBytes, the next batch is too small to replace the shared checkpoint.
+		first.stop()
+		first.config.SaveBytes = 0
+		first.start()
+		first.payBatch(1)
+		first.stop()
 
-	second := &client{t: t, config: conf}
-	second.config.Dir = t.TempDir()
-	if slot := second.startAndGetCheckpointSlot(); slot != want {
-		t.Errorf("started from a checkpoint at slot %d, want %d", slot, want)
-	}
-	second.wantPaid(ids, "200")
-	second.verify()
+		second := &client{t: t, config: conf}
+		second.config.Dir = t.TempDir()
+		if slot := second.startAndGetCheckpointSlot(); slot != want {
+			t.Errorf("started from a checkpoint at slot %d, want %d", slot, want)
+		}
+		second.wantPaid(ids, "200")
+		second.verify()
+	})
 }
 
 // TestOfflineCommandsLeaveNoFiles runs Verify and Export with and without a temporary directory.

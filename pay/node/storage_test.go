@@ -10,6 +10,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/pay/ledger"
 )
 
@@ -17,7 +18,7 @@ import (
 func openWithHold(t *testing.T) *Node {
 	t.Helper()
 	n, err := Open(t.Context(), Config{Store: "file", Dir: t.TempDir(), Shards: 1, Now: time.Now,
-		Rand: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler)})
+		Rand: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler), Timeout: testwait.Timeout})
 	testcheck.NoError(t, err)
 	n.StopLoops()
 	krw := ledger.Currency{'K', 'R', 'W'}

@@ -43,6 +43,13 @@ func (d *directory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	serve.List(w, found, "")
 }
 
+// RoundTrip calls ServeHTTP directly, so that a lookup cannot time out on a busy machine.
+func (d *directory) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	d.ServeHTTP(w, r.Clone(r.Context()))
+	return w.Result(), nil
+}
+
 // set adds or replaces users, and sets the error status of all later lookups. With status 0,
 // lookups succeed.
 func (d *directory) set(status int, users ...people.Person) {
@@ -65,13 +72,9 @@ func (d *directory) lookupCount() int {
 func startWithLogins(t *testing.T, shards string) (p *serviceWithAuth, ana userClient, d *directory) {
 	d = &directory{users: map[string]people.Person{}}
 	d.set(0, people.Person{ID: "u_1", Login: "sujin", Name: "수진"}, people.Person{ID: "u_2"})
-	server := httptest.NewServer(d)
-	t.Cleanup(server.Close)
-	address, err := url.Parse(server.URL)
-	must(t, err)
 
 	p = startWithAuth(t, "SHARDS", shards)
-	p.people = people.NewClient(address, server.Client())
+	p.people = people.NewClient(&url.URL{Scheme: "http", Host: "auth.test"}, &http.Client{Transport: d})
 	p.restart(p.now)
 	p.client.AwaitReady()
 	ana = p.as("ana")

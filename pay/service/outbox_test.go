@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testwait"
@@ -494,21 +496,33 @@ func TestPlainWebhookIDs(t *testing.T) {
 // shard 0. Another user skips that event, resends it and lists the delivery attempts.
 func TestWebhookSkipAndResend(t *testing.T) {
 	deliveries := make(chan string, 100)
-	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	receiver := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, _, _ := strings.Cut(r.Header.Get("webhook-id"), "_")
 		if id == "0-2" {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 		}
 		deliveries <- id
 	}))
+	receiver.Config.SetKeepAlivesEnabled(false) // an idle connection would stop virtual time
+	receiver.Start()
 	defer receiver.Close()
+	synctest.Test(t, func(t *testing.T) { testSkipAndResend(t, receiver.URL, deliveries) })
+}
+
+func testSkipAndResend(t *testing.T, receiverURL string, deliveries <-chan string) {
 	wantDelivery := func(want string) {
 		t.Helper()
-		if id := testwait.Receive(t, "a delivery", deliveries); id != want {
+		// The channel is from outside the bubble, so blocking on it would stop virtual time.
+		testwait.Eventually(t, "a delivery arrives", func() bool { return len(deliveries) > 0 })
+		if id := <-deliveries; id != want {
 			t.Errorf("the webhook received %s, want %s", id, want)
 		}
 	}
 	p := start(t)
+	p.client.Check = func(r *servetest.Reply) {
+		checkProblem(r)
+		time.Sleep(time.Millisecond) // attempts are listed by time, so give each a distinct one
+	}
 	ana, bo := p.as("ana"), p.as("bo")
 	type hook struct {
 		ID      string
@@ -519,7 +533,7 @@ func TestWebhookSkipAndResend(t *testing.T) {
 		Status int
 		Error  string
 	}
-	path := "/webhooks/" + servetest.Decode[hook](ana.Post("/webhooks", object{"url": receiver.URL}).Want(201)).ID
+	path := "/webhooks/" + servetest.Decode[hook](ana.Post("/webhooks", object{"url": receiverURL}).Want(201)).ID
 	for _, id := range []string{"a", "b", "c"} {
 		ana.openAccount(id, 0)
 	}
