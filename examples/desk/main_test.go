@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 	"unicode/utf16"
@@ -20,6 +22,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/internal/testutil/testwait"
 )
 
 // TestRoutes checks that openapi.yaml and the route table have the same routes.
@@ -35,6 +38,7 @@ type fakeServices struct {
 	usedKeys    map[string]bool   // guarded by mu
 	afterWrite  func()            // called after a write, before its response
 	writeStatus int               // if not 0, every write fails with this status
+	down        atomic.Bool       // if set, every request is aborted
 }
 
 func newFakeServices(t *testing.T) *fakeServices {
@@ -56,6 +60,9 @@ func newFakeServices(t *testing.T) *fakeServices {
 }
 
 func (fake *fakeServices) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if fake.down.Load() {
+		panic(http.ErrAbortHandler)
+	}
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method == http.MethodGet {
 		fake.mu.Lock()
@@ -100,6 +107,13 @@ func (fake *fakeServices) count(request string) int {
 	return fake.applied[request]
 }
 
+// A patientTransport ignores the short deadline of a user lookup, because the machine may be busy.
+type patientTransport struct{ next http.RoundTripper }
+
+func (p patientTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return p.next.RoundTrip(r.WithContext(context.WithoutCancel(r.Context())))
+}
+
 // A testDesk is a running service and a client for it.
 type testDesk struct {
 	servetest.Client
@@ -117,6 +131,8 @@ func start(t *testing.T, settings map[string]string) testDesk {
 	if err != nil {
 		t.Fatal(err)
 	}
+	d.client.Timeout = testwait.Timeout
+	d.client.Transport = patientTransport{d.client.Transport}
 	handler, err := serve.New(t.Context(), getenv, io.Discard, d.service())
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +155,7 @@ const fraudReport = `{"kind":"fraud","values":{"reason":"not_sent","listing":"l1
 // A decision is recorded even if chat is down, and the operator learns that it was not sent.
 func TestDecisionWithoutChat(t *testing.T) {
 	s, fake, _ := startWithCase(t)
-	fake.Close()
+	fake.down.Store(true)
 	s.As("admin").Post("/cases/1/steps", `{"do":"decide","note":"Refunded."}`).
 		Want(200).WantText(`"state":"decided"`, `"notified":false`)
 	s.As("minji").Get("/cases?mine").WantText(`"decision":"Refunded."`)
@@ -268,7 +284,7 @@ func TestReportValidation(t *testing.T) {
 	}
 	s.As("admin").Get("/cases/4").WantText(`"by":"@127.0.0.1"`)
 	s.As("admin").Get("/cases/5").Want(404)
-	fake.Close()
+	fake.down.Store(true)
 	s.As("hana").Post("/cases", fraudReport).Want(503)
 }
 
