@@ -4,6 +4,9 @@ package etcdtest
 
 import (
 	"context"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"testing"
 
 	"dongne/internal/testserver/etcd"
@@ -33,4 +36,10 @@ func StartWith(t testing.TB, config etcd.Config) *etcd.Cluster {
 		}
 	})
 	return cluster
+}
+
+// newHandler starts a real server, and returns a proxy for its API.
+func newHandler(t testing.TB) http.Handler {
+	target := &url.URL{Scheme: "http", Host: Start(t, 1).Endpoints()[0]}
+	return httputil.NewSingleHostReverseProxy(target)
 }

@@ -1,9 +1,8 @@
 package etcdtest
 
 import (
+	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,14 +21,15 @@ type Virtual struct {
 // StartVirtual starts a Virtual that ends with the test. Call it outside the bubble.
 func StartVirtual(t testing.TB) *Virtual {
 	v := &Virtual{}
-	target := &url.URL{Scheme: "http", Host: Start(t, 1).Endpoints()[0]}
-	server := httptest.NewUnstartedServer(&httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) {
-			v.requests.Add(1)
-			r.SetURL(target)
-		},
-	})
+	handler := newHandler(t)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		v.requests.Add(1)
+		handler.ServeHTTP(w, r)
+	}))
 	server.Config.SetKeepAlivesEnabled(false)
+	// A request that is canceled while it dials leaves an unused connection, which would block the
+	// bubble forever.
+	server.Config.ReadHeaderTimeout = 20 * time.Second
 	server.Start()
 	t.Cleanup(server.Close)
 	v.Store = "etcd://" + server.Listener.Addr().String()
@@ -51,4 +51,11 @@ func (v *Virtual) WantIdleRate(t testing.TB, perSecond float64) {
 	if got > perSecond {
 		t.Errorf("an idle process sends %.2f requests per second, want at most %v", got, perSecond)
 	}
+}
+
+// RunVirtual starts a Virtual and runs test in a bubble, where a slow machine cannot make a request
+// time out. storeURL is the value for STORE.
+func RunVirtual(t *testing.T, test func(t *testing.T, storeURL string)) {
+	v := StartVirtual(t)
+	synctest.Test(t, func(t *testing.T) { test(t, v.Store) })
 }
