@@ -39,6 +39,11 @@ func open(t testing.TB, config dynamolog.Config, name string) *dynamolog.Log {
 	return log
 }
 
+// newBubbleClient returns a client without idle connections, which would stop a bubble's clock.
+func newBubbleClient() *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+}
+
 func wantCreate(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want sharedlog.Outcome) {
 	t.Helper()
 	if got, err := log.Create(t.Context(), slot, data); got != want {
@@ -48,11 +53,11 @@ func wantCreate(t *testing.T, log *dynamolog.Log, slot uint64, data []byte, want
 
 func TestEngineSuite(t *testing.T) {
 	logCount, endpoint := 0, dynamodbtest.Start(t)
-	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
+	enginetest.RunVirtual(t, func(*testing.T) func(*testing.T) live.Engine {
 		logCount++
 		name := fmt.Sprint("suite/", logCount)
 		return func(t *testing.T) live.Engine {
-			return open(t, dynamolog.Config{Endpoint: endpoint, Timeout: time.Minute}, name)
+			return open(t, dynamolog.Config{Endpoint: endpoint, Client: newBubbleClient()}, name)
 		}
 	})
 }
@@ -85,7 +90,9 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 
 // The stored items have the format that the package comment documents. Nothing remains of a large
 // slot that lost a race, or of trimmed slots.
-func TestStoredItems(t *testing.T) {
+func TestStoredItems(t *testing.T) { synctest.Test(t, testStoredItems) }
+
+func testStoredItems(t *testing.T) {
 	f := newFake()
 	a, b := f.log(t), f.log(t)
 	large := func(writer string) []byte { return bytes.Repeat([]byte(writer), 500<<10) }
@@ -128,7 +135,9 @@ func TestStoredItems(t *testing.T) {
 // If the table has lost a running writer's slots, or another writer has replaced them, the first
 // writer must stop writing. The items that the first writer leaves behind must not block other
 // writers. A trimmed slot does not count as lost.
-func TestWriterStopsAfterLostSlots(t *testing.T) {
+func TestWriterStopsAfterLostSlots(t *testing.T) { synctest.Test(t, testWriterStopsAfterLostSlots) }
+
+func testWriterStopsAfterLostSlots(t *testing.T) {
 	const slots = 6
 	data := func(slot uint64, writer string) []byte { return fmt.Append(nil, writer, " ", slot) }
 	for name, c := range map[string]struct {
@@ -195,7 +204,9 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 // A DynamoDB backup is not atomic, so its tail can be out of step with its other items. After a
 // restore, slots that are newer than the tail are overwritten. Reading a slot that the backup lacks
 // returns an error with the slot's number.
-func TestRestoreOfNonAtomicBackup(t *testing.T) {
+func TestRestoreOfNonAtomicBackup(t *testing.T) { synctest.Test(t, testRestoreOfNonAtomicBackup) }
+
+func testRestoreOfNonAtomicBackup(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
 	var oldTail dynamodbtest.Item
@@ -229,7 +240,9 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 
 // Reading many consecutive slots takes few requests. A writer that is far behind and tries to
 // create each slot also needs few requests. A poll that finds no new slot takes one request.
-func TestReadsAhead(t *testing.T) {
+func TestReadsAhead(t *testing.T) { synctest.Test(t, testReadsAhead) }
+
+func testReadsAhead(t *testing.T) {
 	f := newFake()
 	writer := f.log(t)
 	const slots = 300
@@ -342,6 +355,10 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 
 // A refused connection proves that nothing was sent.
 func TestRefusedConnectionIsNotApplied(t *testing.T) {
+	synctest.Test(t, testRefusedConnectionIsNotApplied)
+}
+
+func testRefusedConnectionIsNotApplied(t *testing.T) {
 	log := open(t, dynamolog.Config{Endpoint: "http://" + servetest.Nobody(t)}, "p")
 	if o, err := log.Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
 		t.Errorf("Create() = %v, %v; want not_applied", o, err)
@@ -382,18 +399,20 @@ func TestPermanentErrors(t *testing.T) {
 	} {
 		s := httptest.NewServer(c.server)
 		t.Cleanup(s.Close)
-		log := open(t, dynamolog.Config{Endpoint: s.URL, Timeout: time.Minute}, "p")
-		o, err := log.Create(t.Context(), 1, []byte("x"))
-		_, getErr := log.Get(t.Context(), 1)
-		for _, err := range []error{err, getErr} {
-			hasCredentials := strings.Contains(fmt.Sprint(err), "hush") ||
-				strings.Contains(fmt.Sprint(err), keys.ID)
-			isExpected := errors.Is(err, c.want) && strings.Contains(err.Error(), c.message)
-			if o != sharedlog.NotApplied || !isExpected || hasCredentials {
-				t.Errorf("%s: got outcome %v and error %v, want not_applied and %q without credentials",
-					name, o, err, c.message)
+		synctest.Test(t, func(t *testing.T) {
+			log := open(t, dynamolog.Config{Endpoint: s.URL, Client: newBubbleClient()}, "p")
+			o, err := log.Create(t.Context(), 1, []byte("x"))
+			_, getErr := log.Get(t.Context(), 1)
+			for _, err := range []error{err, getErr} {
+				hasCredentials := strings.Contains(fmt.Sprint(err), "hush") ||
+					strings.Contains(fmt.Sprint(err), keys.ID)
+				isExpected := errors.Is(err, c.want) && strings.Contains(err.Error(), c.message)
+				if o != sharedlog.NotApplied || !isExpected || hasCredentials {
+					t.Errorf("%s: got outcome %v and error %v, want not_applied and %q without credentials",
+						name, o, err, c.message)
+				}
 			}
-		}
+		})
 	}
 }
 

@@ -53,7 +53,9 @@ const emptyPage = `{"Items":[],"LastEvaluatedKey":{"log":{"S":"p"},"item":{"S":"
 
 // The engine must handle a server that starts every query with an empty page, and marks the last
 // page with an empty LastEvaluatedKey instead of omitting it.
-func TestUnusualPages(t *testing.T) {
+func TestUnusualPages(t *testing.T) { synctest.Test(t, testUnusualPages) }
+
+func testUnusualPages(t *testing.T) {
 	memory := dynamodbtest.NewMemory()
 	queries := 0
 	server := responder(func(operation string, body []byte) (int, string) {
@@ -127,6 +129,7 @@ func TestReplicatedWriteConflict(t *testing.T) {
 
 func TestRoleDenied(t *testing.T) {
 	sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Connection", "close") // an idle connection would block the bubble
 		w.WriteHeader(http.StatusForbidden)
 		io.WriteString(w, "<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>")
 	}))
@@ -136,10 +139,12 @@ func TestRoleDenied(t *testing.T) {
 	env := map[string]string{
 		"AWS_WEB_IDENTITY_TOKEN_FILE": file, "AWS_ROLE_ARN": "arn:role", "AWS_ENDPOINT_URL_STS": sts.URL,
 	}
-	credentials, err := aws.Environment(func(name string) string { return env[name] })
-	must(t, err)
-	objects := responder(dynamodbtest.NewMemory().Do).table(t, credentials).Objects("p")
-	if _, err := objects.Get(t.Context(), "a"); !errors.Is(err, sharedlog.ErrRefused) {
-		t.Errorf("Get() with a role that STS denies = %v, want %v", err, sharedlog.ErrRefused)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		credentials, err := aws.Environment(func(name string) string { return env[name] })
+		must(t, err)
+		objects := responder(dynamodbtest.NewMemory().Do).table(t, credentials).Objects("p")
+		if _, err := objects.Get(t.Context(), "a"); !errors.Is(err, sharedlog.ErrRefused) {
+			t.Errorf("Get() with a role that STS denies = %v, want %v", err, sharedlog.ErrRefused)
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -46,6 +47,17 @@ type Trimmer interface {
 // Run closes all engines that implement io.Closer when the test ends. It closes a live.Exclusive
 // engine earlier, before it opens the same log again.
 func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.Engine)) {
+	runSuite(t, newLog, func(t *testing.T, test func(*testing.T)) { test(t) })
+}
+
+// RunVirtual is like [Run], but runs each test in a testing/synctest bubble. It is for engines with
+// fixed timeouts, which a slow machine could exceed.
+func RunVirtual(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.Engine)) {
+	runSuite(t, newLog, synctest.Test)
+}
+
+func runSuite(t *testing.T, newLog func(*testing.T) func(*testing.T) live.Engine,
+	runTest func(*testing.T, func(*testing.T))) {
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *fixture)
@@ -62,9 +74,11 @@ func Run(t *testing.T, newLog func(t *testing.T) (open func(t *testing.T) live.E
 		{"ConcurrentProposals", testConcurrentProposals},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			fx := &fixture{opener: newLog(t)}
-			t.Cleanup(func() { fx.close(t) })
-			test.run(t, fx)
+			runTest(t, func(t *testing.T) {
+				fx := &fixture{opener: newLog(t)}
+				t.Cleanup(func() { fx.close(t) })
+				test.run(t, fx)
+			})
 		})
 	}
 }

@@ -25,8 +25,8 @@ type Damageable struct {
 }
 
 // RunGaps tests that a log with missing slots cannot be opened, even if a snapshot covers those
-// slots so that a replay would not read them. newLog returns an empty log.
-func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
+// slots so that a replay would not read them. withLog must call test with an empty log.
+func RunGaps(t *testing.T, withLog func(t *testing.T, test func(*testing.T, Damageable))) {
 	for _, test := range []struct {
 		name        string
 		snapshot    uint64 // the slot of the log's snapshot, or 0 for none
@@ -37,8 +37,7 @@ func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
 		{name: "IncludesSnapshot", snapshot: 50, first: 41, last: 60},
 		{name: "BelowSnapshot", snapshot: 110, first: 21, last: 30},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			log := newLog(t)
+		check := func(t *testing.T, log Damageable) {
 			engine, err := log.Open()
 			testcheck.NoError(t, err)
 			for slot := uint64(1); slot <= gapTestSlots; slot++ {
@@ -59,6 +58,7 @@ func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
 			if !errors.Is(err, sharedlog.ErrDamaged) || !firstSlot.MatchString(err.Error()) {
 				t.Errorf("Open() = %v, want %v with slot %d", err, sharedlog.ErrDamaged, test.first)
 			}
-		})
+		}
+		t.Run(test.name, func(t *testing.T) { withLog(t, check) })
 	}
 }

@@ -48,7 +48,9 @@ func scriptedConn(t *testing.T, script string) *conn {
 	return c
 }
 
-func TestExchange(t *testing.T) {
+func TestExchange(t *testing.T) { synctest.Test(t, testExchange) }
+
+func testExchange(t *testing.T) {
 	// row returns a complete response with one DataRow. Its body has a 16-bit column count, and
 	// then a 32-bit length and the data for each column. The length -1 means NULL.
 	row := func(body string) string { return message('D', body) + completed + ready }
@@ -119,7 +121,9 @@ func TestSilentServer(t *testing.T) {
 
 // A connection pooler can reassign an open connection to a standby. Run must then fail and close
 // the connection.
-func TestServerBecomesStandby(t *testing.T) {
+func TestServerBecomesStandby(t *testing.T) { synctest.Test(t, testServerBecomesStandby) }
+
+func testServerBecomesStandby(t *testing.T) {
 	// This row of the preamble has one column with the value true, for pg_is_in_recovery().
 	inRecovery := message('D', "\x00\x01\x00\x00\x00\x01\x01")
 	p := NewPool(&Config{})
@@ -131,6 +135,10 @@ func TestServerBecomesStandby(t *testing.T) {
 
 // A transaction whose prepared statement is missing is repeated only after a confirmed rollback.
 func TestMissingStatementWithoutRollback(t *testing.T) {
+	synctest.Test(t, testMissingStatementWithoutRollback)
+}
+
+func testMissingStatementWithoutRollback(t *testing.T) {
 	missing := message('E', "C"+unknownStatement+"\x00\x00")
 	success := strings.Repeat(completed, len(preamble)+1) + ready
 	for status, want := range map[string]error{"I": nil, "E": ErrInDoubt} {

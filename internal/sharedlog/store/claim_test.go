@@ -3,11 +3,13 @@ package store_test
 import (
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
@@ -38,10 +40,30 @@ func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() storeURL
 		if e.start == nil {
 			continue
 		}
-		t.Run(e.name, func(t *testing.T) {
-			test(t, func() storeURLFunc { return e.start(t) })
-		})
+		t.Run(e.name, func(t *testing.T) { e.run(t, test) })
 	}
+}
+
+// run is like runClients, but lets the test start any number of empty stores.
+func (e engine) run(t *testing.T, test func(t *testing.T, newCluster func() storeURLFunc)) {
+	if realServers {
+		test(t, func() storeURLFunc { return e.start(t) })
+		return
+	}
+	// A listener in the bubble would stop its clock, so a goroutine outside starts the servers.
+	requests, clusters := make(chan struct{}), make(chan storeURLFunc)
+	defer close(requests)
+	go func() {
+		for range requests {
+			clusters <- e.start(t)
+		}
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		test(t, func() storeURLFunc {
+			requests <- struct{}{}
+			return <-clusters
+		})
+	})
 }
 
 // startService opens the store as a service does at startup, and returns the error of Await. where
@@ -126,6 +148,9 @@ func firstSlot(t *testing.T, s *store.Store, name string) string {
 }
 
 func TestChangedStoreIsRejected(t *testing.T) {
+	// The first lookup creates the resolver's global channels, which must not belong to a bubble.
+	_, err := net.LookupHost("localhost")
+	must(t, err)
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL, emptyStoreURL, otherStoreURL := newCluster(), newCluster(), newCluster()
 		fileDir, sharedDir := t.TempDir(), t.TempDir()

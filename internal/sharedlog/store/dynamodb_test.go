@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"log/slog"
-	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
@@ -31,7 +31,9 @@ func TestStoredInTable(t *testing.T) {
 	stored := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	endpoint := dynamodbtest.Start(t)
 	replayRequests(t, endpoint, filepath.Join(stored, "dynamodb.jsonl"))
-	checkStored(t, dynamoURL(endpoint, ""), t.TempDir())
+	runClients(t, func(t *testing.T) {
+		checkStored(t, dynamoURL(endpoint, ""), t.TempDir())
+	})
 }
 
 // whereFromEnv calls store.Where with the given environment variables.
@@ -52,25 +54,26 @@ func dynamoURL(endpoint, prefix string) string {
 
 func TestDynamoDBPrefixAndSchema(t *testing.T) {
 	memory := dynamodbtest.NewMemory()
-	server := httptest.NewServer(memory)
-	t.Cleanup(server.Close)
+	server := startStub(t, memory)
 	logged := &bytes.Buffer{}
 	for _, prefix := range []string{"", "/some/prefix/"} {
-		s := open(t, dynamoURL(server.URL, prefix), t.TempDir())
-		must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(logged, nil))))
-		log, report := openLog(t, s, "log")
-		memory.Replace("", nil) // delete the markers
-		enginetest.MustCreate(t, log, 1, []byte("1"))
-		want := strings.Trim(prefix, "/")
-		if want == "" {
-			want = "pay"
-		}
-		// The item "tail" records the end of a log. Its attribute "log" is the partition key.
-		if got := memory.Items()["tail"]["log"].S; got != want+"/log" {
-			t.Errorf("the log's key is %q, want %s/log", got, want)
-		}
-		memory.Replace("", nil)
-		logged.WriteString(report)
+		synctest.Test(t, func(t *testing.T) {
+			s := open(t, dynamoURL(server.URL, prefix), t.TempDir())
+			must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(logged, nil))))
+			log, report := openLog(t, s, "log")
+			memory.Replace("", nil) // delete the markers
+			enginetest.MustCreate(t, log, 1, []byte("1"))
+			want := strings.Trim(prefix, "/")
+			if want == "" {
+				want = "pay"
+			}
+			// The item "tail" records the end of a log. Its attribute "log" is the partition key.
+			if got := memory.Items()["tail"]["log"].S; got != want+"/log" {
+				t.Errorf("the log's key is %q, want %s/log", got, want)
+			}
+			memory.Replace("", nil)
+			logged.WriteString(report)
+		})
 	}
 	text := logged.String()
 	hasCredentials := strings.Contains(text, "hush") || strings.Contains(text, "AKID")
@@ -78,12 +81,13 @@ func TestDynamoDBPrefixAndSchema(t *testing.T) {
 		t.Errorf("the output is %s, want the endpoint and no credentials", text)
 	}
 	// This table has the key attributes "id" and "at" instead of "log" and "item".
-	other := httptest.NewServer(dynamodbtest.NewMemory("id", "at"))
-	t.Cleanup(other.Close)
-	err := open(t, dynamoURL(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
-	if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), `"dongne" has the wrong keys`) {
-		t.Errorf("Await() on a table with other keys = %v, want ErrRefused", err)
-	}
+	other := startStub(t, dynamodbtest.NewMemory("id", "at"))
+	synctest.Test(t, func(t *testing.T) {
+		err := open(t, dynamoURL(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
+		if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), `"dongne" has the wrong keys`) {
+			t.Errorf("Await() on a table with other keys = %v, want ErrRefused", err)
+		}
+	})
 }
 
 // Each URL maps to a part of the expected error. No error may contain the secret "hush".
@@ -129,25 +133,28 @@ func TestDynamoDBEndpointVariables(t *testing.T) {
 
 func TestMissingTailItem(t *testing.T) {
 	where := dynamoURL(dynamodbtest.Start(t), "")
-	g := gapStore{Store: open(t, where, ""), where: where}
-	g.fill(t, "shard-0", 5)
-	// Delete the item "tail", which is the only name between "t" and "u".
-	must(t, g.ObjectsAt(g.Path("shard-0")).Delete(t.Context(), "t", "u"))
-	wantRejected(t, where, t.TempDir(), "pay", "log damaged: pay/shard-0 lacks its last slot")
+	runClients(t, func(t *testing.T) {
+		g := gapStore{Store: open(t, where, ""), where: where}
+		g.fill(t, "shard-0", 5)
+		// Delete the item "tail", which is the only name between "t" and "u".
+		must(t, g.ObjectsAt(g.Path("shard-0")).Delete(t.Context(), "t", "u"))
+		wantRejected(t, where, t.TempDir(), "pay", "log damaged: pay/shard-0 lacks its last slot")
+	})
 }
 
 // In DynamoDB, the check for gaps examines only the newest 64 MB of a log. This test writes slots
 // of 32 KiB, so the check covers about the newest 2,048 of them.
 func TestCountInTableIsLimited(t *testing.T) {
-	server := httptest.NewServer(dynamodbtest.NewMemory())
-	t.Cleanup(server.Close)
+	server := startStub(t, dynamodbtest.NewMemory())
 	where := dynamoURL(server.URL, "")
-	g := gapStore{Store: open(t, where, ""), where: where}
-	g.fill(t, "shard-0", 0)
-	must(t, g.Append(t.Context(), "shard-0", slices.Repeat([][]byte{make([]byte, 32<<10)}, 2100)))
-	// Slot 20 is too old to be counted, but slot 100 is not.
-	deleteSlotObjects(t, where, "pay/shard-0", 20, 20)
-	mustStart(t, where, t.TempDir(), "pay")
-	deleteSlotObjects(t, where, "pay/shard-0", 100, 100)
-	wantRejected(t, where, t.TempDir(), "pay", "slot 100. ")
+	synctest.Test(t, func(t *testing.T) {
+		g := gapStore{Store: open(t, where, ""), where: where}
+		g.fill(t, "shard-0", 0)
+		must(t, g.Append(t.Context(), "shard-0", slices.Repeat([][]byte{make([]byte, 32<<10)}, 2100)))
+		// Slot 20 is too old to be counted, but slot 100 is not.
+		deleteSlotObjects(t, where, "pay/shard-0", 20, 20)
+		mustStart(t, where, t.TempDir(), "pay")
+		deleteSlotObjects(t, where, "pay/shard-0", 100, 100)
+		wantRejected(t, where, t.TempDir(), "pay", "slot 100. ")
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/internal/testutil/testwait"
 )
 
 var etcdEngine = engine{
@@ -41,14 +41,16 @@ var etcdEngine = engine{
 
 func TestStoredInEtcd(t *testing.T) {
 	stored := servetest.Stored(t, "testdata/69627d4.tar.gz")
-	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
+	endpoint := strings.TrimPrefix(newEtcd(t), "etcd://")
 	replayRequests(t, "http://"+endpoint, filepath.Join(stored, "etcd.jsonl"))
-	checkStored(t, "etcd://"+endpoint, t.TempDir())
-	checkStored(t, "etcd://"+endpoint, filepath.Join(stored, "etcd"))
+	runClients(t, func(t *testing.T) {
+		checkStored(t, "etcd://"+endpoint, t.TempDir())
+		checkStored(t, "etcd://"+endpoint, filepath.Join(stored, "etcd"))
+	})
 }
 
 // newEtcd starts an etcd and returns the value of STORE for it.
-func newEtcd(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
+func newEtcd(t *testing.T) string { return etcdtest.StartVirtual(t).Store }
 
 func TestOpen(t *testing.T) {
 	for _, c := range []struct {
@@ -114,9 +116,11 @@ func TestAwait(t *testing.T) {
 	if err := open(t, "file", t.TempDir()).Await(t.Context(), logger); err != nil {
 		t.Errorf("Await() for files = %v, want nil", err)
 	}
-	if err := open(t, newEtcd(t), t.TempDir()).Await(t.Context(), logger); err != nil {
-		t.Errorf("Await() for a running etcd = %v, want nil", err)
-	}
+	etcdtest.RunVirtual(t, func(t *testing.T, where string) {
+		if err := open(t, where, t.TempDir()).Await(t.Context(), logger); err != nil {
+			t.Errorf("Await() for a running etcd = %v, want nil", err)
+		}
+	})
 	logged.Reset() // a slow start of that etcd may have caused warnings
 	closedPort := servetest.Nobody(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -136,8 +140,10 @@ func TestAwait(t *testing.T) {
 
 // A log in etcd starts from the snapshot on the local disk. If that snapshot is damaged, the start
 // logs its path and replaces it. An unfinished snapshot file is removed.
-func TestSnapshotFile(t *testing.T) {
-	where, dir := newEtcd(t), t.TempDir()
+func TestSnapshotFile(t *testing.T) { etcdtest.RunVirtual(t, testSnapshotFile) }
+
+func testSnapshotFile(t *testing.T, where string) {
+	dir := t.TempDir()
 	engine, _ := openLog(t, open(t, where, dir), "shard-0")
 	writeWithSnapshot(t, engine)
 	must(t, engine.Close())
@@ -179,8 +185,9 @@ func (r *restoreCounter) RestoreFrom(state io.Reader, bytes int64) error {
 }
 
 // A service finds the same journal whether STORE has no prefix or spells out the default prefix.
-func TestJournalName(t *testing.T) {
-	where := newEtcd(t)
+func TestJournalName(t *testing.T) { etcdtest.RunVirtual(t, testJournalName) }
+
+func testJournalName(t *testing.T, where string) {
 	writeUnmarked(t, where, "desk", map[string]string{"journal": "desk"})
 	for _, c := range []struct{ prefix, service, want string }{
 		{prefix: "", service: "desk", want: "journal"},
@@ -202,7 +209,7 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 	memory.Keys["dongne/auth/realm/slot/00000000000000000001"] = etcdtest.Value{Data: []byte("users"), Created: 1}
 	memory.Full = true
 	var mu sync.Mutex
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := startStub(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		mu.Lock()
 		defer mu.Unlock()
@@ -210,11 +217,12 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 		w.WriteHeader(status)
 		io.WriteString(w, response)
 	}))
-	defer server.Close()
-	s := mustStart(t, "etcd://"+server.Listener.Addr().String(), directoryWith(t, "realm/"), "auth")
-	if got := firstSlot(t, s, "realm"); got != "users" {
-		t.Errorf("slot 1 is %q, want users", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := mustStart(t, "etcd://"+server.Listener.Addr().String(), directoryWith(t, "realm/"), "auth")
+		if got := firstSlot(t, s, "realm"); got != "users" {
+			t.Errorf("slot 1 is %q, want users", got)
+		}
+	})
 }
 
 // A snapshot is shared only if etcd then stays below 80% of its quota.
@@ -251,8 +259,8 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 		"both copies":              {damageShared: true, check: wantRebuilt},
 		"both copies, log trimmed": {trim: true, damageShared: true, check: wantUnrecoverable},
 	} {
-		t.Run(name, func(t *testing.T) {
-			where, dir := newEtcd(t), t.TempDir()
+		test := func(t *testing.T, where string) {
+			dir := t.TempDir()
 			s := open(t, where, dir)
 			engine, _ := openLog(t, s, "shard-0")
 			defer engine.Close()
@@ -275,7 +283,8 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 				c.check(t, where, t.TempDir()) // a new process has only the shared copy
 			}
 			c.check(t, where, dir)
-		})
+		}
+		t.Run(name, func(t *testing.T) { etcdtest.RunVirtual(t, test) })
 	}
 }
 
@@ -294,7 +303,7 @@ func runWatch(t *testing.T, endpoints ...string) (logged, metrics string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	lines, ended := make(lineChannel, 1), make(chan struct{})
 	go func() { s.Watch(ctx, slog.New(slog.NewTextHandler(lines, nil))); close(ended) }()
-	logged = <-lines
+	logged = testwait.Receive(t, "a log line", lines)
 	cancel()
 	<-ended
 	var b bytes.Buffer
@@ -304,15 +313,16 @@ func runWatch(t *testing.T, endpoints ...string) (logged, metrics string) {
 
 func TestWatchReportsFullestServer(t *testing.T) {
 	server := func(bytes, quota string) string {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		s := startStub(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, "# TYPE etcd_mvcc_db_total_size_in_bytes gauge\netcd_mvcc_db_total_size_in_bytes %s\n"+
 				"etcd_mvcc_db_total_size_in_use_in_bytes 4096\netcd_server_quota_backend_bytes %s\n", bytes, quota)
 		}))
-		t.Cleanup(s.Close)
 		return strings.TrimPrefix(s.URL, "http://")
 	}
 	// The second server is the fullest, with 1.7 GB of a 2 GB quota.
-	logged, metrics := runWatch(t, server("1.9e+09", "8e+09"), server("1.7e+09", "2e+09"), server("0", "1"))
+	endpoints := []string{server("1.9e+09", "8e+09"), server("1.7e+09", "2e+09"), server("0", "1")}
+	var logged, metrics string
+	synctest.Test(t, func(t *testing.T) { logged, metrics = runWatch(t, endpoints...) })
 	if !strings.Contains(logged, "etcd is almost full") ||
 		!strings.Contains(logged, "bytes=1700000000 in_use=4096 quota=2000000000") {
 		t.Errorf("Watch logged %s, want a warning with the size of the second server", logged)

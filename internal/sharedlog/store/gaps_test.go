@@ -35,16 +35,19 @@ func eachGapStore(t *testing.T, test func(t *testing.T, newStore func(*testing.T
 			continue
 		}
 		t.Run(e.name, func(t *testing.T) {
-			test(t, func(t *testing.T) gapStore {
-				where := e.start(t)("")
-				s := open(t, where, "")
-				deleteSlots := func(log string, first, last uint64) {
-					e.deleteSlots(t, where, s.Path(log), first, last)
-				}
-				return gapStore{Store: s, where: where, deleteSlots: deleteSlots}
+			e.run(t, func(t *testing.T, newCluster func() storeURLFunc) {
+				test(t, func(t *testing.T) gapStore { return e.openGapStore(t, newCluster()("")) })
 			})
 		})
 	}
+}
+
+func (e engine) openGapStore(t *testing.T, where string) gapStore {
+	s := open(t, where, "")
+	deleteSlots := func(log string, first, last uint64) {
+		e.deleteSlots(t, where, s.Path(log), first, last)
+	}
+	return gapStore{Store: s, where: where, deleteSlots: deleteSlots}
 }
 
 // fill creates a log with count slots. The content of each slot is its own number.
@@ -59,27 +62,33 @@ func (g gapStore) fill(t *testing.T, name string, count int) {
 }
 
 func TestGapsInSharedStores(t *testing.T) {
-	eachGapStore(t, func(t *testing.T, newStore func(*testing.T) gapStore) {
-		enginetest.RunGaps(t, func(t *testing.T) enginetest.Damageable {
-			g, dir := newStore(t), t.TempDir()
-			return enginetest.Damageable{
-				Open: func() (live.Engine, error) {
-					log, _, err := open(t, g.where, dir).Log(t.Context(), "shard-0")
-					return log, err
-				},
-				Delete: func(first, last uint64) { g.deleteSlots("shard-0", first, last) },
-			}
+	for _, e := range engines {
+		if e.start != nil {
+			t.Run(e.name, func(t *testing.T) { enginetest.RunGaps(t, e.withDamageable) })
+		}
+	}
+}
+
+func (e engine) withDamageable(t *testing.T, test func(*testing.T, enginetest.Damageable)) {
+	e.run(t, func(t *testing.T, newCluster func() storeURLFunc) {
+		g, dir := e.openGapStore(t, newCluster()("")), t.TempDir()
+		test(t, enginetest.Damageable{
+			Open: func() (live.Engine, error) {
+				log, _, err := open(t, g.where, dir).Log(t.Context(), "shard-0")
+				return log, err
+			},
+			Delete: func(first, last uint64) { g.deleteSlots("shard-0", first, last) },
 		})
 	})
 }
 
 func TestGapsInFiles(t *testing.T) {
 	const segmentSlots = 10
-	enginetest.RunGaps(t, func(t *testing.T) enginetest.Damageable {
+	enginetest.RunGaps(t, func(t *testing.T, test func(*testing.T, enginetest.Damageable)) {
 		dir := t.TempDir()
 		// A segment has a header of 64 bytes, and each of these small slots takes 24 bytes.
 		options := filelog.Options{Lazy: true, SegmentBytes: 64 + segmentSlots*24}
-		return enginetest.Damageable{
+		test(t, enginetest.Damageable{
 			Open: func() (live.Engine, error) {
 				log, _, err := filelog.Open(dir, options)
 				return log, err
@@ -89,7 +98,7 @@ func TestGapsInFiles(t *testing.T) {
 					must(t, os.Remove(filepath.Join(dir, fmt.Sprintf("%020d.log", slot))))
 				}
 			},
-		}
+		})
 	})
 }
 

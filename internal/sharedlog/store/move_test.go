@@ -164,7 +164,7 @@ func TestMoveBetweenAllStores(t *testing.T) {
 			if fromName == "file" && toName == "file" {
 				continue
 			}
-			t.Run(fromName+" to "+toName, func(t *testing.T) {
+			test := func(t *testing.T) {
 				from, to := source("/to-"+toName), target("/from-"+fromName)
 				dir := writeNotes(t, from)
 				m := runMove(t, from, to, dir, allSteps)
@@ -185,7 +185,8 @@ func TestMoveBetweenAllStores(t *testing.T) {
 					must(t, os.Link(filepath.Join(dir, "photo"), filepath.Join(m.Retired(), "photo")))
 					wantNotes(t, from, m.Retired())
 				}
-			})
+			}
+			t.Run(fromName+" to "+toName, func(t *testing.T) { runClients(t, test) })
 		}
 	}
 }

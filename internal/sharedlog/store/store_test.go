@@ -3,10 +3,14 @@ package store_test
 import (
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
@@ -30,6 +34,27 @@ func openLog(t *testing.T, s *store.Store, name string) (store.Log, string) {
 		t.Cleanup(func() { log.Close() }) // a late record would race with the removal of the directory
 	}
 	return log, report
+}
+
+// runClients runs the part of a test that uses servers, which must already be running. With fakes,
+// it uses virtual time, because a slow machine could exceed the engines' fixed timeouts. Real
+// servers need real time, because their idle connections would stop a bubble's clock.
+func runClients(t *testing.T, test func(*testing.T)) {
+	if realServers {
+		test(t)
+		return
+	}
+	synctest.Test(t, test)
+}
+
+// startStub starts a server for clients in a bubble. Call it outside the bubble.
+func startStub(t *testing.T, handler http.Handler) *httptest.Server {
+	server := httptest.NewUnstartedServer(handler)
+	server.Config.SetKeepAlivesEnabled(false)
+	server.Config.ReadHeaderTimeout = 20 * time.Second // a canceled request can leave an unused connection
+	server.Start()
+	t.Cleanup(server.Close)
+	return server
 }
 
 // eachStore runs a test with each kind of store. newStore opens the store as another process would.
