@@ -12,15 +12,17 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// startEtcd starts an etcd, and returns a function that creates the environment for one more
-// process on it.
-func startEtcd(t *testing.T) func() env {
-	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	return func() env { return newFileEnv(t).with("STORE", where) }
+// withEtcd runs a test in virtual time with a new etcd. newProcessEnv creates the environment for
+// one more process on it.
+func withEtcd(t *testing.T, test func(t *testing.T, newProcessEnv func() env)) {
+	etcdtest.RunVirtual(t, func(t *testing.T, where string) {
+		test(t, func() env { return newFileEnv(t).with("STORE", where) })
+	})
 }
 
-func TestProcessesAgreeAfterPanics(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+func TestProcessesAgreeAfterPanics(t *testing.T) { withEtcd(t, testProcessesAgreeAfterPanics) }
+
+func testProcessesAgreeAfterPanics(t *testing.T, newProcessEnv func() env) {
 	dbs := []*notesDB{open(t, newProcessEnv(), buggyConfig()), open(t, newProcessEnv(), buggyConfig())}
 	var writers sync.WaitGroup
 	var acknowledged sync.Map // ID to text
@@ -55,7 +57,10 @@ func TestProcessesAgreeAfterPanics(t *testing.T) {
 // The writer's Apply has a bug, so it panics and withdraws the entry. Another process, whose Apply
 // is correct, may apply the entry before it sees the withdrawal, and must then undo it.
 func TestFixedProcessUndoesAWithdrawnEntry(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+	withEtcd(t, testFixedProcessUndoesAWithdrawnEntry)
+}
+
+func testFixedProcessUndoesAWithdrawnEntry(t *testing.T, newProcessEnv func() env) {
 	fixed, old := open(t, newProcessEnv(), correctConfig()), open(t, newProcessEnv(), buggyConfig())
 	addNotes(t, old, "a")
 	_, err := old.Propose(t.Context(), edit{Add: &note{Text: "boom"}})
@@ -68,7 +73,10 @@ func TestFixedProcessUndoesAWithdrawnEntry(t *testing.T) {
 // A correct process has acknowledged an entry that makes the buggy process panic. The buggy process
 // must stop instead of discarding the entry.
 func TestBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+	withEtcd(t, testBuggyProcessKeepsAnAcknowledgedEntry)
+}
+
+func testBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T, newProcessEnv func() env) {
 	newerEnv := newProcessEnv()
 	old, newer := open(t, newProcessEnv(), correctConfig()), open(t, newerEnv, buggyConfig())
 	addNotes(t, old, "boom", "a")
@@ -101,6 +109,7 @@ func writeAfter(t *testing.T, e env, slot uint64, command string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	time.Sleep(time.Millisecond) // in virtual time; a slot must be later than the previous one
 	b := sharedlog.Batch{Slot: slot + 1, Time: time.Now().UnixNano(), Prev: sharedlog.Sum(previous),
 		Commands: []sharedlog.Command{{Data: []byte(command)}}}
 	if _, err := log.Create(t.Context(), b.Slot, b.Encode()); err != nil {
@@ -109,7 +118,10 @@ func writeAfter(t *testing.T, e env, slot uint64, command string) {
 }
 
 func TestStartIgnoresASnapshotWithASkippedEntry(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+	withEtcd(t, testStartIgnoresASnapshotWithASkippedEntry)
+}
+
+func testStartIgnoresASnapshotWithASkippedEntry(t *testing.T, newProcessEnv func() env) {
 	writerEnv := newProcessEnv()
 	writer := open(t, writerEnv, correctConfig())
 	addNotes(t, writer, "a", "boom", "b")
@@ -123,7 +135,10 @@ func TestStartIgnoresASnapshotWithASkippedEntry(t *testing.T) {
 }
 
 func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+	withEtcd(t, testOlderProcessStopsAtANewerEntry)
+}
+
+func testOlderProcessStopsAtANewerEntry(t *testing.T, newProcessEnv func() env) {
 	older := open(t, newProcessEnv(), shelfConfig[reviewV1](0, nil))
 	newer := open(t, newProcessEnv(), shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))
 	propose(t, older, reviewV1{By: author{"v1"}})
@@ -142,7 +157,10 @@ func TestOlderProcessStopsAtANewerEntry(t *testing.T) {
 }
 
 func TestOpenOnASharedStoreSkipsAWithdrawnEntry(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+	withEtcd(t, testOpenOnASharedStoreSkipsAWithdrawnEntry)
+}
+
+func testOpenOnASharedStoreSkipsAWithdrawnEntry(t *testing.T, newProcessEnv func() env) {
 	captureDefaultLog(t)
 	var journals [2]*journal.Journal[string, string]
 	for i := range journals {

@@ -232,7 +232,9 @@ func advisedSkipValue(t *testing.T, message string) string {
 	return match[1]
 }
 
-func TestStateSurvivesRestart(t *testing.T) {
+func TestStateSurvivesRestart(t *testing.T) { synctest.Test(t, testStateSurvivesRestart) }
+
+func testStateSurvivesRestart(t *testing.T) {
 	e := newFileEnv(t)
 	db := open(t, e, correctConfig())
 	addNotes(t, db, "a", "bb")
@@ -248,7 +250,9 @@ func TestStateSurvivesRestart(t *testing.T) {
 	wantNotes(t, open(t, e.copyAfterCrash(t), correctConfig()), "1:a 2:bb 3:c (4)")
 }
 
-func TestInvalidChangeIsNotWritten(t *testing.T) {
+func TestInvalidChangeIsNotWritten(t *testing.T) { synctest.Test(t, testInvalidChangeIsNotWritten) }
+
+func testInvalidChangeIsNotWritten(t *testing.T) {
 	e := newFileEnv(t)
 	db := open(t, e, correctConfig())
 	for _, test := range []struct {
@@ -285,7 +289,9 @@ func TestChangeThatDoesNotDecodeIsNotWritten(t *testing.T) {
 	}
 }
 
-func TestPanicFailsOneRequest(t *testing.T) {
+func TestPanicFailsOneRequest(t *testing.T) { synctest.Test(t, testPanicFailsOneRequest) }
+
+func testPanicFailsOneRequest(t *testing.T) {
 	e := newFileEnv(t)
 	var logged bytes.Buffer
 	config := buggyConfig()
@@ -367,6 +373,10 @@ func TestRepeatedPanicsFailNoOtherRequest(t *testing.T) {
 }
 
 func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
+	synctest.Test(t, testAcknowledgedEntryThatPanicsStopsTheStart)
+}
+
+func testAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 	for _, texts := range [][]string{{"a", "boom"}, {"a", "boom", "b"}} {
 		e := newFileEnv(t)
 		addNotes(t, open(t, e, correctConfig()), texts...)
@@ -391,7 +401,9 @@ func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 	}
 }
 
-func TestAdviceSkipsSeveralEntries(t *testing.T) {
+func TestAdviceSkipsSeveralEntries(t *testing.T) { synctest.Test(t, testAdviceSkipsSeveralEntries) }
+
+func testAdviceSkipsSeveralEntries(t *testing.T) {
 	e := newFileEnv(t)
 	addNotes(t, open(t, e, correctConfig()), "boom", "boom", "a")
 	e = e.copyAfterCrash(t)
@@ -453,7 +465,9 @@ func TestStartAppliesOnlyRecentChanges(t *testing.T) {
 	})
 }
 
-func TestDamagedSnapshot(t *testing.T) {
+func TestDamagedSnapshot(t *testing.T) { synctest.Test(t, testDamagedSnapshot) }
+
+func testDamagedSnapshot(t *testing.T) {
 	e := newFileEnv(t)
 	db := open(t, e, correctConfig())
 	addNotes(t, db, "a")
@@ -514,6 +528,10 @@ func TestStateThatWouldBeLostIsRejected(t *testing.T) {
 // If a snapshot would not reproduce the state exactly, the journal keeps its entries instead of
 // compacting them.
 func TestStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
+	synctest.Test(t, testStateThatCannotBeSavedIsNotCompacted)
+}
+
+func testStateThatCannotBeSavedIsNotCompacted(t *testing.T) {
 	type state struct {
 		Notes []*note
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -200,10 +201,19 @@ func drawItem(t *rapid.T, release int) modelItem {
 	return item
 }
 
+// checkInBubble is rapid.Check for a test in virtual time. It hides the method Deadline from rapid,
+// because that method panics in a bubble.
+func checkInBubble(t *testing.T, property func(*rapid.T)) {
+	t.Helper()
+	rapid.Check(struct{ testing.TB }{t}, property)
+}
+
 // The state depends only on the writes. It does not depend on snapshots, crashes, skipped releases,
 // rollbacks or omitted zero values.
-func TestReleasesAgreeWithModel(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+func TestReleasesAgreeWithModel(t *testing.T) { synctest.Test(t, testReleasesAgreeWithModel) }
+
+func testReleasesAgreeWithModel(t *testing.T) {
+	checkInBubble(t, func(rt *rapid.T) {
 		releases := []bookRelease{newBookRelease[item1, int](1), newBookRelease[item2, int](1),
 			newBookRelease[item3, string](2), newBookRelease[item4, string](2), newBookRelease[item5, string](3)}
 		if rapid.Bool().Draw(rt, "omitempty") {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/serve/servetest"
@@ -73,7 +74,9 @@ func propose[C any](t *testing.T, db *journal.DB[shelf[C], C, string], change C)
 	return state
 }
 
-func TestMigrations(t *testing.T) {
+func TestMigrations(t *testing.T) { synctest.Test(t, testMigrations) }
+
+func testMigrations(t *testing.T) {
 	e := newFileEnv(t)
 	v1 := open(t, e, shelfConfig[reviewV1](0, nil))
 	// The number of stars is too large for a float64, so a migration must not round it.
@@ -103,7 +106,9 @@ func TestMigrations(t *testing.T) {
 	}
 }
 
-func TestConvertKeepsLargeIntegers(t *testing.T) {
+func TestConvertKeepsLargeIntegers(t *testing.T) { synctest.Test(t, testConvertKeepsLargeIntegers) }
+
+func testConvertKeepsLargeIntegers(t *testing.T) {
 	e := newFileEnv(t)
 	want := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{Stars: 1<<62 + 1})
 	keep := journal.Convert("", func(old map[string]any) (map[string]any, error) { return old, nil })
@@ -120,7 +125,9 @@ func TestConvertKeepsLargeIntegers(t *testing.T) {
 	}
 }
 
-func TestStoredDataThatDoesNotFit(t *testing.T) {
+func TestStoredDataThatDoesNotFit(t *testing.T) { synctest.Test(t, testStoredDataThatDoesNotFit) }
+
+func testStoredDataThatDoesNotFit(t *testing.T) {
 	inSnapshot := newFileEnv(t)
 	db := open(t, inSnapshot, shelfConfig[reviewV1](0, nil))
 	propose(t, db, reviewV1{By: author{"minji"}, Stars: 5})
@@ -181,7 +188,9 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 //   - a snapshot of version 1, and the filler slot that compaction writes
 //   - entries of versions 1 and 2
 //   - an entry that was withdrawn after a panic
-func TestStoredDB(t *testing.T) {
+func TestStoredDB(t *testing.T) { synctest.Test(t, testStoredDB) }
+
+func testStoredDB(t *testing.T) {
 	e := env{"DATA_DIR": servetest.Stored(t, "testdata/33e86fe.tar.gz")}
 	db := open(t, e, shelfConfig[reviewV2](2, map[int]journal.Migration{2: toV2}))
 	const want = "[{{in snapshot} 1} {{v1} 2} {{v2} 3} {{new} 4}]"

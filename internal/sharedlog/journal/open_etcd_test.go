@@ -10,7 +10,11 @@ import (
 
 // Services that use the same prefix in an etcd do not read each other's changes.
 func TestServicesWithOnePrefixAreSeparate(t *testing.T) {
-	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
+	etcdtest.RunVirtual(t, testServicesWithOnePrefixAreSeparate)
+}
+
+func testServicesWithOnePrefixAreSeparate(t *testing.T, etcd string) {
+	where := etcd + "/town"
 	for _, service := range []string{"market", "desk"} {
 		apply := func(_ time.Time, writer string) bool {
 			if writer != service {

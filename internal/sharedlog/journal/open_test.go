@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/serve/servetest"
@@ -105,7 +106,9 @@ func TestOpenSurvivesAPanic(t *testing.T) {
 	}
 }
 
-func TestFromOpenToOpenDB(t *testing.T) {
+func TestFromOpenToOpenDB(t *testing.T) { synctest.Test(t, testFromOpenToOpenDB) }
+
+func testFromOpenToOpenDB(t *testing.T) {
 	type state struct{ Stars []int }
 	config := journal.Config[state, int, int]{Service: "stars"}
 	config.Apply = func(s *state, _ time.Time, stars int) (int, error) {

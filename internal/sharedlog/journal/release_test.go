@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/serve/servetest"
@@ -23,7 +24,10 @@ type countingShelf struct {
 // The new release has a state field that only its Apply sets. The old release therefore sees no
 // unknown field in the changes, but must still not save a snapshot, which would drop the field.
 func TestOldReleaseKeepsAFieldOfTheState(t *testing.T) {
-	newProcessEnv := startEtcd(t)
+	withEtcd(t, testOldReleaseKeepsAFieldOfTheState)
+}
+
+func testOldReleaseKeepsAFieldOfTheState(t *testing.T, newProcessEnv func() env) {
 	var logged bytes.Buffer
 	oldEnv, oldConfig := newProcessEnv(), shelfConfig[item1](0, nil)
 	oldConfig.Logger = slog.New(slog.NewTextHandler(&logged, nil))
@@ -47,7 +51,9 @@ func TestOldReleaseKeepsAFieldOfTheState(t *testing.T) {
 	}
 }
 
-func TestRemovedFieldIsNoticed(t *testing.T) {
+func TestRemovedFieldIsNoticed(t *testing.T) { synctest.Test(t, testRemovedFieldIsNoticed) }
+
+func testRemovedFieldIsNoticed(t *testing.T) {
 	withStars, without := shelfConfig[item2Omitting](0, nil), shelfConfig[item1](0, nil)
 	writeStars := func(e env) {
 		db := open(t, e, withStars)
@@ -82,6 +88,10 @@ func TestRemovedFieldIsNoticed(t *testing.T) {
 }
 
 func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
+	synctest.Test(t, testRenameIsNoticedAfterAStartWithoutData)
+}
+
+func testRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 	type renamed struct {
 		Body string `json:"body"`
 	}
@@ -97,6 +107,10 @@ func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 // snapshot. In version2, release 0.3.0 has migrated that item without converting the missing
 // field, and has added another item.
 func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
+	synctest.Test(t, testStateMigratedByOldReleaseIsUnchanged)
+}
+
+func testStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 	type review struct {
 		Text  string `json:"text"`
 		Stars string `json:"stars"`
@@ -122,7 +136,9 @@ func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 // In the data of release 0.4.0, a service stored one item, and then added the field "stars". It
 // wrote one item with stars to the snapshot, and another to the log. The stored list of the
 // service's releases must still allow a rollback.
-func TestStoredReleaseList(t *testing.T) {
+func TestStoredReleaseList(t *testing.T) { synctest.Test(t, testStoredReleaseList) }
+
+func testStoredReleaseList(t *testing.T) {
 	e := env{"DATA_DIR": servetest.Stored(t, "testdata/52a2603a.tar.gz")}
 	old := open(t, e, shelfConfig[item1](0, nil))
 	if got, want := propose(t, old, item1{"a"}), "[{first} {snapshot} {log} {a}]"; got != want {
@@ -137,7 +153,9 @@ func TestStoredReleaseList(t *testing.T) {
 
 // In the data of release 0.5.0, the snapshot has the notes 1 and 2. The log deletes note 1, fails to
 // delete note 9, and adds note 3. Its outcome records must stop a program that decides otherwise.
-func TestStoredOutcomes(t *testing.T) {
+func TestStoredOutcomes(t *testing.T) { synctest.Test(t, testStoredOutcomes) }
+
+func testStoredOutcomes(t *testing.T) {
 	stored := func() env { return env{"DATA_DIR": servetest.Stored(t, "testdata/c12b911c.tar.gz")} }
 	for want, result := range map[string]error{
 		"was accepted, but this program rejects it": errNoNote,
@@ -160,7 +178,9 @@ func TestStoredOutcomes(t *testing.T) {
 	})
 }
 
-func TestConvertOfAMissingValue(t *testing.T) {
+func TestConvertOfAMissingValue(t *testing.T) { synctest.Test(t, testConvertOfAMissingValue) }
+
+func testConvertOfAMissingValue(t *testing.T) {
 	type (
 		before struct {
 			Stars  int            `json:"stars,omitempty"`

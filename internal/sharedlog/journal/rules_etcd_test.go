@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -34,7 +37,9 @@ func limitedConfig(limit int) notesConfig {
 	return config
 }
 
-func TestChangedRuleAfterACrash(t *testing.T) {
+func TestChangedRuleAfterACrash(t *testing.T) { synctest.Test(t, testChangedRuleAfterACrash) }
+
+func testChangedRuleAfterACrash(t *testing.T) {
 	e := newFileEnv(t)
 	db := open(t, e, limitedConfig(2))
 	addNotes(t, db, "a", "b")
@@ -179,8 +184,16 @@ func (in *installation) step(rt *rapid.T) {
 // Releases with different rules start, crash, run together and are restored, in any order. Each has
 // exactly the acknowledged data, or stops with advice that works.
 func TestChangedRulesAgreeWithModel(t *testing.T) {
-	etcd, prefixes := startEtcd(t)()["STORE"], 0
-	rapid.Check(t, func(rt *rapid.T) {
+	// The backup commands catch signals. The first use of os/signal starts goroutines that never
+	// exit, so it must happen outside the bubble.
+	_, stop := signal.NotifyContext(t.Context(), os.Interrupt)
+	stop()
+	withEtcd(t, testChangedRulesAgreeWithModel)
+}
+
+func testChangedRulesAgreeWithModel(t *testing.T, newProcessEnv func() env) {
+	etcd, prefixes := newProcessEnv()["STORE"], 0
+	checkInBubble(t, func(rt *rapid.T) {
 		in := installation{t: t, running: map[int]*notesDB{}, limits: map[int]int{}}
 		in.model.Items = map[int]note{}
 		in.newEnv = func() env {
@@ -198,6 +211,10 @@ func TestChangedRulesAgreeWithModel(t *testing.T) {
 
 // A field that holds no values can be removed again, and a rule can still change after that.
 func TestSnapshotsContinueAfterAFieldWasTried(t *testing.T) {
+	withEtcd(t, testSnapshotsContinueAfterAFieldWasTried)
+}
+
+func testSnapshotsContinueAfterAFieldWasTried(t *testing.T, newProcessEnv func() env) {
 	type tried struct {
 		item1
 		Stars int       `json:"stars"`
@@ -206,7 +223,7 @@ func TestSnapshotsContinueAfterAFieldWasTried(t *testing.T) {
 	}
 	without, strict := shelfConfig[item1](0, nil), shelfConfig[item1](0, nil)
 	strict.Apply = func(*shelf[item1], time.Time, item1) (string, error) { return "", errTooMany }
-	for _, e := range []env{newFileEnv(t), startEtcd(t)()} {
+	for _, e := range []env{newFileEnv(t), newProcessEnv()} {
 		mustClose(t, open(t, e, without))
 		experiment := open(t, e, shelfConfig[tried](0, nil))
 		propose(t, experiment, tried{item1: item1{"a"}})
@@ -219,6 +236,10 @@ func TestSnapshotsContinueAfterAFieldWasTried(t *testing.T) {
 }
 
 func TestPointerToZeroSurvivesARollback(t *testing.T) {
+	synctest.Test(t, testPointerToZeroSurvivesARollback)
+}
+
+func testPointerToZeroSurvivesARollback(t *testing.T) {
 	type priced struct {
 		item1
 		Price *int `json:"price"`
