@@ -10,14 +10,17 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
+	"dongne/internal/testserver/etcd/etcdtest"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestMoveArguments(t *testing.T) {
+func TestMoveArguments(t *testing.T) { etcdtest.RunVirtual(t, testMoveArguments) }
+
+func testMoveArguments(t *testing.T, etcd string) {
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
-	pay, etcd := standalone("pay"), newEtcd(t)
+	pay := standalone("pay")
 	runCommand(t, pay, nil, "move").wantFailure(t, "needs the new store")
 	runCommand(t, pay, nil, "move", "").wantFailure(t, "needs the new store")
 	runCommand(t, pay, nil, "move", "file").wantFailure(t, "already selects the new store")
@@ -45,8 +48,10 @@ func TestMoveArguments(t *testing.T) {
 
 // The gateway moves every service that uses STORE, even one that its executable does not contain.
 // It leaves all other files alone.
-func TestMoveInstallation(t *testing.T) {
-	etcd := newEtcd(t) + "/town"
+func TestMoveInstallation(t *testing.T) { etcdtest.RunVirtual(t, testMoveInstallation) }
+
+func testMoveInstallation(t *testing.T, etcd string) {
+	etcd += "/town"
 	dir := tempDirWith(t, map[string]string{
 		"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}",
 	})
@@ -94,8 +99,10 @@ func TestMoveInstallation(t *testing.T) {
 }
 
 // A move between two prefixes is interrupted at each of its writes in turn.
-func TestInterruptedMoveCommand(t *testing.T) {
-	etcd, services := newEtcd(t), []string{"auth", "pay"}
+func TestInterruptedMoveCommand(t *testing.T) { etcdtest.RunVirtual(t, testInterruptedMoveCommand) }
+
+func testInterruptedMoveCommand(t *testing.T, etcd string) {
+	services := []string{"auth", "pay"}
 	for write := int64(1); ; write++ {
 		from, dir := "/from"+strings.Repeat("x", int(write)), t.TempDir()
 		to := strings.Replace(from, "from", "to", 1)
