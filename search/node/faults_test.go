@@ -330,7 +330,7 @@ func TestDisconnectedNodeCatchesUpFromSharedBase(t *testing.T) {
 		m.writeTimes(t, n, 50)
 		now.advance(21 * time.Minute)
 		m.write(t, n)
-		now.await(compacted)
+		now.await(t, compacted)
 	}
 	if first := firstSlot(t, "etcd://"+etcd); first < 50 {
 		t.Errorf("the log starts at slot %d, want at least 50", first)

@@ -28,7 +28,7 @@ func TestSeparatorsBetweenDigits(t *testing.T) {
 		{"26.12.31", "26-12-31|26. 12. 31.|26/12/31까지", "26.12.30"},
 		{"2026.05", "2026-05", "2026-06"},
 	}
-	n := open(t, node.Config{Dir: t.TempDir(), Shards: 1})
+	n := startNode(t, node.Config{Shards: 1})
 	for _, c := range cases {
 		var listings []segment.Document
 		for title := range strings.SplitSeq(c.found+"|"+c.missed, "|") {
@@ -57,7 +57,7 @@ func TestJoinedPhrasesEqualScan(t *testing.T) {
 		d.Body = pick("", number()+" "+number())
 		all = append(all, d)
 	}
-	n := open(t, node.Config{Dir: t.TempDir(), Shards: 4})
+	n := startNode(t, node.Config{Shards: 4})
 	writeCounted(t, n, all...)
 	fresh := listing("fresh", "r0", "맥북 에어13.3센티미터")
 	all = append(all, fresh)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testutil/testcheck"
 	"dongne/internal/testutil/testwait"
 	"dongne/internal/wait"
@@ -57,21 +58,23 @@ func (w *logWatcher) Write(p []byte) (int, error) {
 // starts from another node's snapshot.
 func TestNodeWithEmptyDiskRebuildsFromStore(t *testing.T) {
 	t.Parallel()
-	shared, logger := watchLog("snapshot shared")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Logger: logger}
-	m := newModel(1, regions(10))
-	for i := range 2 {
-		n := open(t, config)
-		m.writeTimes(t, n, 20)
-		if i > 0 { // the second run shares the snapshot that the first run wrote on closing
-			testwait.Receive(t, "the shared snapshot", shared.seen)
+	etcdtest.RunVirtual(t, func(t *testing.T, storeURL string) {
+		shared, logger := watchLog("snapshot shared")
+		config := node.Config{Dir: t.TempDir(), Shards: 3, Store: storeURL, Logger: logger}
+		m := newModel(1, regions(10))
+		for i := range 2 {
+			n := open(t, config)
+			m.writeTimes(t, n, 20)
+			if i > 0 { // the second run shares the snapshot that the first run wrote on closing
+				testwait.Receive(t, "the shared snapshot", shared.seen)
+			}
+			testcheck.NoError(t, n.Close())
 		}
+		config.Dir = t.TempDir()
+		n := open(t, config)
+		m.check(t, n)
+		m.write(t, n)
+		m.check(t, n)
 		testcheck.NoError(t, n.Close())
-	}
-	config.Dir = t.TempDir()
-	n := open(t, config)
-	m.check(t, n)
-	m.write(t, n)
-	m.check(t, n)
-	testcheck.NoError(t, n.Close())
+	})
 }

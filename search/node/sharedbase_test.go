@@ -8,11 +8,13 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testserver/etcd/etcdtest"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 	"dongne/search/node"
 )
 
-// A clock is the real time plus an offset that the test advances.
+// A clock is time.Now plus an offset that the test advances.
 type clock struct{ offset atomic.Int64 }
 
 func (c *clock) now() time.Time             { return time.Now().Add(time.Duration(c.offset.Load())) }
@@ -31,8 +33,12 @@ func (c *clock) pollOrAdvance(watcher *logWatcher) bool {
 }
 
 // await advances the clock until the watcher sees its log line.
-func (c *clock) await(watcher *logWatcher) {
-	for !c.pollOrAdvance(watcher) {
+func (c *clock) await(t *testing.T, watcher *logWatcher) {
+	t.Helper()
+	for start := time.Now(); !c.pollOrAdvance(watcher); {
+		if time.Since(start) > testwait.Timeout {
+			t.Fatalf("timed out waiting for the log line %q", watcher.text)
+		}
 	}
 }
 
@@ -40,75 +46,79 @@ func (c *clock) await(watcher *logWatcher) {
 // from an empty disk, and from disks that are older than the log's first slot.
 func TestSharedCompactionLosesNoListings(t *testing.T) {
 	t.Parallel()
-	var now clock
-	compacted, logger := watchLog("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Store: startEtcd(t), Now: now.now,
-		Logger: logger}.WithMinCompactBytes(1)
-	m := newModel(1, regions(10))
-	n := open(t, config)
-	testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
-	var disks []string
-	for range 4 {
-		m.writeTimes(t, n, 50)
-		disks = append(disks, copyDir(t, config.Dir))
-		now.advance(21 * time.Minute)
-		m.write(t, n)
-		now.await(compacted)
-	}
-	m.check(t, n)
-	testcheck.NoError(t, n.Close())
-	if first := firstSlot(t, config.Store); first < 100 {
-		t.Errorf("the log starts at slot %d, want at least 100", first)
-	}
-	for _, config.Dir = range append(disks, t.TempDir()) {
+	etcdtest.RunVirtual(t, func(t *testing.T, storeURL string) {
+		var now clock
+		compacted, logger := watchLog("log compacted")
+		config := node.Config{Dir: t.TempDir(), Shards: 3, Store: storeURL, Now: now.now,
+			Logger: logger}.WithMinCompactBytes(1)
+		m := newModel(1, regions(10))
 		n := open(t, config)
-		m.check(t, n)
-		m.write(t, n)
+		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
+		var disks []string
+		for range 4 {
+			m.writeTimes(t, n, 50)
+			disks = append(disks, copyDir(t, config.Dir))
+			now.advance(21 * time.Minute)
+			m.write(t, n)
+			now.await(t, compacted)
+		}
 		m.check(t, n)
 		testcheck.NoError(t, n.Close())
-	}
+		if first := firstSlot(t, config.Store); first < 100 {
+			t.Errorf("the log starts at slot %d, want at least 100", first)
+		}
+		for _, config.Dir = range append(disks, t.TempDir()) {
+			n := open(t, config)
+			m.check(t, n)
+			m.write(t, n)
+			m.check(t, n)
+			testcheck.NoError(t, n.Close())
+		}
+	})
 }
 
 // TestBaseMovedFromFiles moves a compacted log from files to a shared store. The log must still
 // have all listings, and must be compacted again in the new store.
 func TestBaseMovedFromFiles(t *testing.T) {
 	t.Parallel()
-	var now clock
-	compacted, logger := watchLog("log compacted")
-	config := node.Config{Dir: t.TempDir(), Shards: 3, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
-	m := newModel(1, regions(10))
-	n := open(t, config)
-	testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
-	m.writeTimes(t, n, 20)
-	now.advance(21 * time.Minute)
-	m.write(t, n)
-	testcheck.NoError(t, n.Close())
-	n = open(t, config)
-	now.await(compacted)
-	testcheck.NoError(t, n.Close())
-
-	config.Store = startEtcd(t)
-	moveToStore(t, config.Dir, config.Store)
-	firstMovedSlot := firstSlot(t, config.Store)
-	if firstMovedSlot < 20 {
-		t.Fatalf("the moved log starts at slot %d, want at least 20", firstMovedSlot)
-	}
-	checkEmptyDisk := func() {
-		other := open(t, node.Config{Dir: t.TempDir(), Store: config.Store, Now: now.now})
-		m.check(t, other)
-		testcheck.NoError(t, other.Close())
-	}
-	checkEmptyDisk()
-	n = open(t, config) // the indexes exist, so only compaction needs the base
-	for range 2 {
-		m.writeTimes(t, n, 10)
+	etcdtest.RunVirtual(t, func(t *testing.T, storeURL string) {
+		var now clock
+		compacted, logger := watchLog("log compacted")
+		config := node.Config{Dir: t.TempDir(), Shards: 3, Now: now.now, Logger: logger}.WithMinCompactBytes(1)
+		m := newModel(1, regions(10))
+		n := open(t, config)
+		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
+		m.writeTimes(t, n, 20)
 		now.advance(21 * time.Minute)
 		m.write(t, n)
-		now.await(compacted)
-	}
-	m.check(t, n)
-	testcheck.NoError(t, n.Close())
-	checkEmptyDisk()
+		testcheck.NoError(t, n.Close())
+		n = open(t, config)
+		now.await(t, compacted)
+		testcheck.NoError(t, n.Close())
+
+		config.Store = storeURL
+		moveToStore(t, config.Dir, config.Store)
+		firstMovedSlot := firstSlot(t, config.Store)
+		if firstMovedSlot < 20 {
+			t.Fatalf("the moved log starts at slot %d, want at least 20", firstMovedSlot)
+		}
+		checkEmptyDisk := func() {
+			other := open(t, node.Config{Dir: t.TempDir(), Store: config.Store, Now: now.now})
+			m.check(t, other)
+			testcheck.NoError(t, other.Close())
+		}
+		checkEmptyDisk()
+		n = open(t, config) // the indexes exist, so only compaction needs the base
+		for range 2 {
+			m.writeTimes(t, n, 10)
+			now.advance(21 * time.Minute)
+			m.write(t, n)
+			now.await(t, compacted)
+		}
+		m.check(t, n)
+		testcheck.NoError(t, n.Close())
+		checkEmptyDisk()
+	})
 }
 
 // moveToStore moves a node's log from files to a store, like the move command.

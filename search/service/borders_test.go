@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	geoapi "dongne/geo/api"
@@ -45,6 +47,16 @@ func startGeo(t *testing.T) *httptest.Server {
 	return server
 }
 
+// A geoLink is search's transport to geo. It ignores timeouts, because the machine may be busy.
+type geoLink struct{ cut atomic.Bool }
+
+func (l *geoLink) RoundTrip(r *http.Request) (*http.Response, error) {
+	if l.cut.Load() {
+		return nil, errors.New("cut off")
+	}
+	return http.DefaultTransport.RoundTrip(r.WithContext(context.WithoutCancel(r.Context())))
+}
+
 // activateSquares activates a dataset of adjacent square regions with the given IDs, from west to
 // east. They start at longitude 127, and each is 0.1 degrees wide.
 func activateSquares(t *testing.T, geoURL string, ids ...string) {
@@ -72,10 +84,8 @@ func activateSquares(t *testing.T, geoURL string, ids ...string) {
 // its region from geo, and moves to the new region when the borders change.
 func TestDerivedRegionsFollowBorderChanges(t *testing.T) {
 	geoServer, dir, listingJSON := startGeo(t), t.TempDir(), ""
-	geoURL, err := url.Parse(geoServer.URL)
-	testcheck.NoError(t, err)
 	t.Run("with geo", func(t *testing.T) {
-		listingJSON = testBorders(t, geoServer, geo.New(geoURL, http.DefaultClient), dir)
+		listingJSON = testBorders(t, geoServer, dir)
 	})
 	_, c := start(t, dir, nil) // replaying the log does not need geo
 	c.Get("/search?region=b3&count=true").Want(200).WantText(`"total":2`)
@@ -86,9 +96,11 @@ func TestDerivedRegionsFollowBorderChanges(t *testing.T) {
 
 // testBorders runs the part of the test that needs geo. It returns the JSON of a listing with a
 // derived region.
-func testBorders(
-	t *testing.T, geoServer *httptest.Server, geoClient *geo.Service, dir string,
-) (listingJSON string) {
+func testBorders(t *testing.T, geoServer *httptest.Server, dir string) (listingJSON string) {
+	geoURL, err := url.Parse(geoServer.URL)
+	testcheck.NoError(t, err)
+	link := &geoLink{}
+	geoClient := geo.New(geoURL, &http.Client{Transport: link})
 	n, c := start(t, dir, geoClient)
 	const table = "id,title,lon,lat,region\n" +
 		"1,의자,127.05,37.05,\n" + // in the first square
@@ -134,7 +146,7 @@ func testBorders(
 	activateSquares(t, geoServer.URL, "a", "b3")
 	syncUntilMoved("b3")
 
-	geoServer.Close()
+	link.cut.Store(true)
 	c.Put("/documents/7", `{"title":"문","lon":127.15,"lat":37.05}`).Want(503).WantText(`"geo-away"`)
 	c.Put("/documents/7", `{"title":"문","lon":127.15,"lat":37.05,"region":"a"}`).Want(200).WantText(`"position"`)
 	return listingJSON
