@@ -139,21 +139,23 @@ func TestChangePassword(t *testing.T) {
 }
 
 func TestLoginsDuringPasswordChange(t *testing.T) {
-	for range 20 {
-		s := open(t, t.TempDir())
-		anna := logIn(t, s)
-		var group sync.WaitGroup
-		group.Go(func() {
-			for range maxGuesses {
-				send(s, "POST /login", "", credentials("anna", password))
+	synctest.Test(t, func(t *testing.T) {
+		for range 20 {
+			s := open(t, t.TempDir())
+			anna := logIn(t, s)
+			var group sync.WaitGroup
+			group.Go(func() {
+				for range maxGuesses {
+					send(s, "POST /login", "", credentials("anna", password))
+				}
+			})
+			send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 204)
+			group.Wait()
+			if got := len(s.sessions["anna"]); got != 1 {
+				t.Fatalf("%d sessions remain, want only the one that changed the password", got)
 			}
-		})
-		send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 204)
-		group.Wait()
-		if got := len(s.sessions["anna"]); got != 1 {
-			t.Fatalf("%d sessions remain, want only the one that changed the password", got)
 		}
-	}
+	})
 }
 
 func TestReset(t *testing.T) {
@@ -324,31 +326,33 @@ func TestSessionLimits(t *testing.T) {
 }
 
 func TestConcurrentGuesses(t *testing.T) {
-	s := open(t, t.TempDir())
-	for _, login := range []string{"unknown", "anna"} {
-		anna := logIn(t, s)
-		var checked atomic.Int32
-		var group sync.WaitGroup
-		for range 10 * maxGuesses {
-			group.Go(func() {
-				if send(s, "POST /login", "", credentials(login, "wrong")).status != 429 {
-					checked.Add(1)
-				}
-			})
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		for _, login := range []string{"unknown", "anna"} {
+			anna := logIn(t, s)
+			var checked atomic.Int32
+			var group sync.WaitGroup
+			for range 10 * maxGuesses {
+				group.Go(func() {
+					if send(s, "POST /login", "", credentials(login, "wrong")).status != 429 {
+						checked.Add(1)
+					}
+				})
+			}
+			group.Wait()
+			if checked.Load() != maxGuesses {
+				t.Errorf("%s: checked %d guesses, want %d", login, checked.Load(), maxGuesses)
+			}
+			send(s, "POST /login", "", credentials(login, password)).want(t, 429)
+			send(s, "POST /oauth2/token", "", grant+anna.Refresh).want(t, 200)
 		}
-		group.Wait()
-		if checked.Load() != maxGuesses {
-			t.Errorf("%s: checked %d guesses, want %d", login, checked.Load(), maxGuesses)
-		}
-		send(s, "POST /login", "", credentials(login, password)).want(t, 429)
-		send(s, "POST /oauth2/token", "", grant+anna.Refresh).want(t, 200)
-	}
 
-	s.windowEnd = time.Time{}
-	logIn(t, s)
-	if len(s.guesses) != 1 {
-		t.Errorf("guesses in the next window = %v, want only anna", s.guesses)
-	}
+		s.windowEnd = time.Time{}
+		logIn(t, s)
+		if len(s.guesses) != 1 {
+			t.Errorf("guesses in the next window = %v, want only anna", s.guesses)
+		}
+	})
 }
 
 func TestHashingIsLimited(t *testing.T) {

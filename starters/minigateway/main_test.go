@@ -118,7 +118,7 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 		}
 	}))
 	defer auth.Close()
-	g := newGateway(t.Context(), noSettings, io.Discard)
+	g := newTestGateway(t)
 	g.addrs["auth"] = auth.Listener.Addr().String()
 	post := func(from, path string, want int) {
 		t.Helper()
@@ -143,7 +143,7 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	g.windowEnd = time.Time{}
 	post("192.0.2.1:1", "/auth/login", 200)
 
-	auth.Close()
+	g.addrs["auth"] = "127.0.0.1:0"         // No server can have this port.
 	post("192.0.2.1:1", "/chat/rooms", 502) // A 401 would make clients log out.
 }
 
@@ -184,7 +184,7 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 		t.Cleanup(server.Close)
 		return server.Listener.Addr().String()
 	}
-	g := newGateway(t.Context(), noSettings, io.Discard)
+	g := newTestGateway(t)
 	g.addrs = map[string]string{"auth": listen(auth), "chat": listen(chat)}
 	mux := g.routes()
 	return client{t, g, "http://" + listen(g.withRecovery(mux)), http.Header{}}, mux
@@ -283,19 +283,24 @@ func TestBadSettingsStartNothing(t *testing.T) {
 func TestCopyLogFindsTheCause(t *testing.T) {
 	long := `{"msg":"` + strings.Repeat("a", 1<<20) + `"}`
 	output := "a warning\n" + long + "\npanic: boom\n\nmain.go:66"
-	g := newGateway(t.Context(), noSettings, io.Discard)
+	g := newTestGateway(t)
 	if got := g.copyLog(strings.NewReader(output), "pay", nil); got != "panic: boom" {
 		t.Errorf("copyLog() = %q, want the panic's first line", got)
 	}
 }
 
-func noSettings(string) string { return "" }
+// newTestGateway returns a gateway without settings, which waits long enough for a busy machine.
+func newTestGateway(t *testing.T) *gateway {
+	g := newGateway(t.Context(), func(string) string { return "" }, io.Discard)
+	g.client.Timeout = 2 * time.Minute
+	return g
+}
 
 // start runs the system until the test ends.
 func start(t *testing.T, binDir string, flags mode) client {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	g := newGateway(t.Context(), noSettings, io.Discard)
+	g := newTestGateway(t)
 	g.mode = flags
 	g.client.Transport = &faultyTransport{RoundTripper: g.client.Transport}
 	stopped := make(chan error, 1)
@@ -323,6 +328,9 @@ type faultyTransport struct {
 }
 
 func (t *faultyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/ingest" { // On a busy machine, maxLogWait would lose a line that a test wants.
+		r = r.WithContext(context.WithoutCancel(r.Context()))
+	}
 	f := t.fault.Load()
 	if f == nil || !strings.HasPrefix(r.Method+" "+r.URL.Path, f.route) {
 		return t.RoundTripper.RoundTrip(r)

@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -236,7 +235,7 @@ func wantNoStart(t *testing.T, binDir string, flags mode) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	listener.Close() // A gateway that does start then stops with another error.
-	g := newGateway(t.Context(), noSettings, io.Discard)
+	g := newTestGateway(t)
 	g.mode = flags
 	if err := g.serve(listener, binDir); !strings.Contains(err.Error(), "choose another DATA_DIR") {
 		t.Errorf("serve(%+v) = %v, want it to reject the data", flags, err)
