@@ -67,16 +67,19 @@ func startTLS(t *testing.T) (*testServer, *tls.Config) {
 }
 
 func TestHTTP1OverTLSIsScanned(t *testing.T) {
-	srv, config := startTLS(t)
-	for _, protos := range [][]string{nil, {"http/1.1"}} {
-		config.NextProtos = protos
-		conn := tls.Client(srv.dial(t, ""), config)
-		io.WriteString(conn, firstRequest+"GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n"+lastRequest)
-		codes, _, body := readResponses(t, conn)
-		if diff := cmp.Diff([]int{200, 400}, codes); diff != "" || body != "duplicate-host\n" {
-			t.Errorf("ALPN %v: last body %q, statuses mismatch (-want +got):\n%s", protos, body, diff)
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Minute) // lets the server close its connections
+		srv, config := startTLS(t)
+		for _, protos := range [][]string{nil, {"http/1.1"}} {
+			config.NextProtos = protos
+			conn := tls.Client(srv.dial(t, ""), config)
+			io.WriteString(conn, firstRequest+"GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n"+lastRequest)
+			codes, _, body := readResponses(t, conn)
+			if diff := cmp.Diff([]int{200, 400}, codes); diff != "" || body != "duplicate-host\n" {
+				t.Errorf("ALPN %v: last body %q, statuses mismatch (-want +got):\n%s", protos, body, diff)
+			}
 		}
-	}
+	})
 }
 
 // A client that does not finish its handshake is disconnected. Such slow clients delay other
@@ -104,11 +107,14 @@ func TestSlowHandshakesTimeOut(t *testing.T) {
 }
 
 func TestPlainHTTPOnTLSPortGets400(t *testing.T) {
-	srv, _ := startTLS(t)
-	response := readAll(t, srv.dial(t, lastRequest))
-	if !strings.HasPrefix(response, "HTTP/1.0 400 ") || !strings.Contains(response, "only HTTPS") {
-		t.Errorf("response = %q, want a 400 that mentions HTTPS", response)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Minute) // lets the server close its connections
+		srv, _ := startTLS(t)
+		response := readAll(t, srv.dial(t, lastRequest))
+		if !strings.HasPrefix(response, "HTTP/1.0 400 ") || !strings.Contains(response, "only HTTPS") {
+			t.Errorf("response = %q, want a 400 that mentions HTTPS", response)
+		}
+	})
 }
 
 // errListener is a listener whose Accept fails.

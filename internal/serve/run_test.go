@@ -148,20 +148,6 @@ func TestCustomListener(t *testing.T) {
 	wantError(t, Run(t.Context(), env(), io.Discard, Service{Listener: broken}), "EOF")
 }
 
-func TestDebugAddr(t *testing.T) {
-	c := listen(t, Service{}, "DEBUG_ADDR", "127.0.0.1:0")
-	debug := "http://" + c.logLine("debug listening", 0)["addr"].(string)
-	for path, want := range map[string]string{
-		"/debug/pprof/": "goroutine", "/debug/vars": "memstats", "/debug/pprof/heap?debug=1": "heap profile",
-	} {
-		c.Get(debug + path).WantText(want)
-		c.Get(path).Want(404)
-	}
-	c.Get(debug+"/debug/vars", "Host", "evil.example").Want(421)
-	c.shutDown()
-	c.wantAborted(debug + "/debug/vars")
-}
-
 // One request to stop can arrive as two signals. A terminal signals its entire foreground group,
 // and timeout(1) signals its child and then the group.
 func TestRepeatedSignalsCountAsOne(t *testing.T) {

@@ -1,4 +1,8 @@
+//go:build system
+
 package subprocess
+
+// These tests depend on real time, because a reservation lasts only about a minute.
 
 import (
 	"net"

@@ -122,7 +122,9 @@ func TestConnectionClosedWhileIdleIsNotReused(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	c := testhttp.NewClient(t, server.URL)
-	c.HTTP.Transport = &Pool{Dial: new(net.Dialer).DialContext}
+	c.HTTP.Transport = &Pool{Dial: func(_ context.Context, network, addr string) (net.Conn, error) {
+		return net.Dial(network, addr) // without dialTimeout, which a busy machine could exceed
+	}}
 	for range 3 {
 		c.Post("/", "x").Want(404)
 		server.CloseClientConnections()
