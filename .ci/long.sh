@@ -96,7 +96,9 @@ step_seeds-services() {
 }
 
 step_seeds-other() {
-	test_seeds . ./{deploy,examples,internal,starters,test}/...
+	local packages
+	packages=$(go list -tags=system ./...)
+	test_seeds $(grep -vE '^dongne/(maelstrom|auth|chat|geo|logs|pay|search)(/|$)' <<<"$packages")
 }
 
 step_opensearch() {

@@ -188,7 +188,7 @@ func TestOnDynamoDB(t *testing.T) {
 
 // TestPostgresFaults checks that the faults really pause, crash and shut down the database server,
 // and that the server keeps its data. It does not run chat or pay under these faults, because
-// ".ci/run long harness" does that.
+// ".ci/run harness" does that.
 func TestPostgresFaults(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -1,7 +1,7 @@
 // Package collector tests the OpenTelemetry Collector configurations in docs/logs-kubernetes.md and
 // docs/logs-clients.md. The tests read them from those pages, and replace only paths and addresses.
 //
-// The first build of the Collector takes minutes, so only ".ci/run long" runs these tests.
+// The first build of the Collector takes minutes, so only ".ci/run collector" runs these tests.
 package collector
 
 import (
