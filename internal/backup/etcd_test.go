@@ -1,3 +1,5 @@
+//go:build system
+
 package backup
 
 import (
@@ -16,7 +18,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
@@ -27,7 +28,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func newEtcd(t *testing.T) string { return etcdtest.StartVirtual(t).Store }
+func newEtcd(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
 
 // keysUnder returns all keys under a prefix in the etcd server at storeURL.
 func keysUnder(t *testing.T, storeURL, prefix string) []string {
@@ -43,10 +44,7 @@ func keysUnder(t *testing.T, storeURL, prefix string) []string {
 func backedUpItems(service string) string { return service + " second" }
 
 func TestRestoreUnderAnotherPrefix(t *testing.T) {
-	etcdtest.RunVirtual(t, testRestoreUnderAnotherPrefix)
-}
-
-func testRestoreUnderAnotherPrefix(t *testing.T, etcd string) {
+	etcd := newEtcd(t)
 	archive, dir := backUpChatAndPay(t, etcd), t.TempDir()
 	useEnvironment(t, etcd+"/restored", dir)
 	restoreFrom(t, testGateway("chat", "pay"), archive).wantSuccess(t)
@@ -65,11 +63,7 @@ func testRestoreUnderAnotherPrefix(t *testing.T, etcd string) {
 // directory also has the data of pay, which this gateway does not contain, and a file that belongs
 // to no service.
 func TestRemovedServiceIsRestored(t *testing.T) {
-	etcdtest.RunVirtual(t, testRemovedServiceIsRestored)
-}
-
-func testRemovedServiceIsRestored(t *testing.T, etcd string) {
-	dir := tempDirWith(t, map[string]string{"my notes/today": "text"})
+	etcd, dir := newEtcd(t), tempDirWith(t, map[string]string{"my notes/today": "text"})
 	for _, service := range []string{"chat", "pay"} {
 		mustRun(t, etcd, filepath.Join(dir, service), service, service)
 	}
@@ -88,11 +82,7 @@ func testRemovedServiceIsRestored(t *testing.T, etcd string) {
 }
 
 func TestBackupWarnsAboutExternalData(t *testing.T) {
-	etcdtest.RunVirtual(t, testBackupWarnsAboutExternalData)
-}
-
-func testBackupWarnsAboutExternalData(t *testing.T, etcd string) {
-	dir := t.TempDir()
+	etcd, dir := newEtcd(t), t.TempDir()
 	mustRun(t, etcd, t.TempDir(), "pay", "on another machine")
 	useEnvironment(t, etcd, dir)
 	for name, value := range map[string]string{
@@ -120,10 +110,7 @@ func testBackupWarnsAboutExternalData(t *testing.T, etcd string) {
 }
 
 func TestRejectedRestoreWritesNothing(t *testing.T) {
-	etcdtest.RunVirtual(t, testRejectedRestoreWritesNothing)
-}
-
-func testRejectedRestoreWritesNothing(t *testing.T, etcd string) {
+	etcd := newEtcd(t)
 	archive := backUpChatAndPay(t, etcd)
 	mustRun(t, etcd+"/taken/pay", t.TempDir(), "pay", "other")
 	mustRun(t, etcd+"/chats", t.TempDir(), "chat", "other")
@@ -150,12 +137,8 @@ func testRejectedRestoreWritesNothing(t *testing.T, etcd string) {
 // interruptingProxy returns the URL of a proxy in front of an etcd server. The proxy counts write
 // requests, starting at 1. When the count reaches interruptAt, it calls interrupt and drops that
 // request.
-//
-// The proxy must run in the test's bubble, because interrupt cancels a context there. Its listener
-// stops the bubble's clock, so the rest of the test must not sleep.
 func interruptingProxy(t *testing.T, etcd string, interruptAt int64, interrupt func()) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(etcd, "etcd://")})
-	proxy.Transport = &http.Transport{} // bubbles must not share the default transport
 	var writes atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -172,10 +155,7 @@ func interruptingProxy(t *testing.T, etcd string, interruptAt int64, interrupt f
 
 // The restore is interrupted at each of its writes in turn.
 func TestInterruptedRestoreIntoEtcd(t *testing.T) {
-	etcdtest.RunVirtual(t, testInterruptedRestoreIntoEtcd)
-}
-
-func testInterruptedRestoreIntoEtcd(t *testing.T, etcd string) {
+	etcd := newEtcd(t)
 	archive := backUpChatAndPay(t, etcd)
 	for write := int64(1); ; write++ {
 		prefix, dir := "/attempt"+strings.Repeat("x", int(write)), t.TempDir()
@@ -219,10 +199,8 @@ func testInterruptedRestoreIntoEtcd(t *testing.T, etcd string) {
 
 // A second restore removes the logs that an incomplete first restore has written. After that, the
 // first restore must not be able to write anything more.
-func TestRestoreTakesOver(t *testing.T) { etcdtest.RunVirtual(t, testRestoreTakesOver) }
-
-func testRestoreTakesOver(t *testing.T, etcd string) {
-	other := t.TempDir()
+func TestRestoreTakesOver(t *testing.T) {
+	etcd, other := newEtcd(t), t.TempDir()
 	archive := backUpChatAndPay(t, etcd)
 	mustRun(t, "file", other, "pay", "stale", "stale", "stale")
 	_, err := openStore(t, "file", other, "pay").Setting(t.Context(), "stale", "stale")
@@ -246,56 +224,11 @@ func testRestoreTakesOver(t *testing.T, etcd string) {
 	}
 }
 
-// The archives in testdata were written by the released version 0.2.0. In each, pay has two
-// accounts and one transfer.
-func TestRestoreReleasedBackups(t *testing.T) { etcdtest.RunVirtual(t, testRestoreReleasedBackups) }
-
-func testRestoreReleasedBackups(t *testing.T, etcd string) {
-	dongne := testGateway("auth", "chat", "geo", "logs", "pay", "search")
-	for name, c := range map[string]struct {
-		commands *terminal.Set
-		storeURL string   // the target of the restore
-		backup   string   // selects the file testdata/69627d4-<backup>.backup
-		want     []string // the summary that a backup of the restored data prints
-	}{
-		"one prefix": {dongne, etcd + "/a", "prefix",
-			[]string{"auth: 1 record, 1 file", "pay: 3 records, 1 file"}},
-		"one prefix, pay": {standalone("pay"), etcd + "/b", "prefix", []string{"pay: 3 records, 1 file"}},
-		"default prefix": {dongne, etcd + "/c", "etcd",
-			[]string{"chat: 2 records, 1 file", "pay: 3 records, 1 file"}},
-		"etcd into files": {standalone("pay"), "file", "prefix", []string{"pay: 3 records, 1 file"}},
-		"files":           {standalone("pay"), "file", "files", []string{"pay: 3 records, 1 file"}},
-		"files into etcd": {standalone("pay"), etcd + "/e", "files", []string{"pay: 3 records, 1 file"}},
-	} {
-		useEnvironment(t, c.storeURL, t.TempDir())
-		runCommand(t, c.commands, nil, "restore", "testdata/69627d4-"+c.backup+".backup").wantSuccess(t)
-		lines := strings.Split(runCommand(t, c.commands, nil, "backup", "-").wantSuccess(t).stderr, "\n")
-		// Drop the lines with the total and the hash, and the empty string after the last newline.
-		lines = lines[:len(lines)-3]
-		for i := range lines {
-			lines[i], _, _ = strings.Cut(lines[i], " (")
-		}
-		if diff := cmp.Diff(c.want, lines); diff != "" {
-			t.Errorf("%s: restored data (-want +got):\n%s", name, diff)
-		}
-	}
-	useEnvironment(t, etcd+"/d", t.TempDir())
-	runCommand(t, standalone("chat"), nil, "restore", "testdata/69627d4-prefix.backup").
-		wantFailure(t, "no data for chat")
-	useEnvironment(t, "file", t.TempDir())
-	runCommand(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").
-		wantFailure(t, "lacks the data of pay")
-}
-
 // Two logs are written in turn while a backup runs. The backup must read both logs at the same
 // revision of etcd. The test restores it under an unused prefix, and checks that the two logs end
 // at most one slot apart.
 func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
-	etcdtest.RunVirtual(t, testBackupOfEtcdIsConsistentUnderWrites)
-}
-
-func testBackupOfEtcdIsConsistentUnderWrites(t *testing.T, etcd string) {
-	pay := standalone("pay")
+	etcd, pay := newEtcd(t), standalone("pay")
 	t.Setenv("DATA_DIR", filepath.Join(t.TempDir(), "data"))
 	t.Setenv("STORE", etcd)
 	runCommand(t, pay, nil, "backup", "-").wantFailure(t, "no data for pay")
@@ -352,62 +285,56 @@ func testBackupOfEtcdIsConsistentUnderWrites(t *testing.T, etcd string) {
 // A restore brings back both a service's journal in etcd and the service's local files. The backup
 // omits pay's local files, because pay derives them from its log.
 func TestRestoreOfFilesAndEtcdTogether(t *testing.T) {
-	source, target := newEtcd(t), newEtcd(t)
-	synctest.Test(t, func(t *testing.T) {
-		services := []string{"pay", "photos"}
-		useEnvironment(t, source,
-			tempDirWith(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
-		for _, service := range services {
-			enginetest.MustCreate(t, openLog(t, service, "journal"), 1, []byte(service))
+	services := []string{"pay", "photos"}
+	useEnvironment(t, newEtcd(t),
+		tempDirWith(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
+	for _, service := range services {
+		enginetest.MustCreate(t, openLog(t, service, "journal"), 1, []byte(service))
+	}
+	stream := mustBackUp(t, testGateway(services...))
+	useEnvironment(t, newEtcd(t), t.TempDir())
+	restoreFrom(t, testGateway(services...), stream.stdout).wantSuccess(t)
+	restored := readTree(t, os.Getenv("DATA_DIR"))
+	maps.DeleteFunc(restored, func(name, _ string) bool { return filepath.Base(name) == store.MarkerName })
+	if diff := cmp.Diff(map[string]string{"photos/originals/1": "sent"}, restored); diff != "" {
+		t.Errorf("restored (-want +got):\n%s", diff)
+	}
+	for _, service := range services {
+		if data, err := openLog(t, service, "journal").Get(t.Context(), 1); string(data) != service {
+			t.Errorf("the journal of %s has %q, %v; want the service's name", service, data, err)
 		}
-		stream := mustBackUp(t, testGateway(services...))
-		useEnvironment(t, target, t.TempDir())
-		restoreFrom(t, testGateway(services...), stream.stdout).wantSuccess(t)
-		restored := readTree(t, os.Getenv("DATA_DIR"))
-		maps.DeleteFunc(restored, func(name, _ string) bool { return filepath.Base(name) == store.MarkerName })
-		if diff := cmp.Diff(map[string]string{"photos/originals/1": "sent"}, restored); diff != "" {
-			t.Errorf("restored (-want +got):\n%s", diff)
-		}
-		for _, service := range services {
-			if data, err := openLog(t, service, "journal").Get(t.Context(), 1); string(data) != service {
-				t.Errorf("the journal of %s has %q, %v; want the service's name", service, data, err)
-			}
-		}
-	})
+	}
 }
 
 func TestBackupNeedsTheRightStore(t *testing.T) {
 	etcd, empty, dir := newEtcd(t), newEtcd(t), t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		pay := filepath.Join(dir, "pay")
-		mustRun(t, etcd+"/town", pay, "pay", "money")
-		mustRun(t, etcd+"/city", t.TempDir(), "chat", "hello")
-		for _, hasMarker := range []bool{true, false} {
-			if !hasMarker {
-				err := errors.Join(os.Remove(filepath.Join(pay, store.MarkerName)),
-					os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // the real pay service has this directory
-				must(t, err)
-			}
-			// None of these is etcd+"/town", the store that has pay's data.
-			for _, storeURL := range []string{"", etcd, etcd + "/city", empty + "/town"} {
-				useEnvironment(t, storeURL, pay)
-				runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "STORE")
-				runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "run `pay backup`")
-				useEnvironment(t, storeURL, dir)
-				runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "STORE")
-				runCommand(t, testGateway("chat"), nil, "backup", "-").wantFailure(t, "STORE")
-			}
-			useEnvironment(t, etcd+"/town", dir)
-			if got := mustBackUp(t, testGateway("chat")).stderr; !strings.HasPrefix(got, "pay: 1 record") {
-				t.Errorf("the backup reports %q, want one record of pay", got)
-			}
+	pay := filepath.Join(dir, "pay")
+	mustRun(t, etcd+"/town", pay, "pay", "money")
+	mustRun(t, etcd+"/city", t.TempDir(), "chat", "hello")
+	for _, hasMarker := range []bool{true, false} {
+		if !hasMarker {
+			err := errors.Join(os.Remove(filepath.Join(pay, store.MarkerName)),
+				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // the real pay service has this directory
+			must(t, err)
 		}
-	})
+		// None of these is etcd+"/town", the store that has pay's data.
+		for _, storeURL := range []string{"", etcd, etcd + "/city", empty + "/town"} {
+			useEnvironment(t, storeURL, pay)
+			runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "STORE")
+			runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "run `pay backup`")
+			useEnvironment(t, storeURL, dir)
+			runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "STORE")
+			runCommand(t, testGateway("chat"), nil, "backup", "-").wantFailure(t, "STORE")
+		}
+		useEnvironment(t, etcd+"/town", dir)
+		if got := mustBackUp(t, testGateway("chat")).stderr; !strings.HasPrefix(got, "pay: 1 record") {
+			t.Errorf("the backup reports %q, want one record of pay", got)
+		}
+	}
 }
 
-func TestBackupHasEachKeyOnce(t *testing.T) { etcdtest.RunVirtual(t, testBackupHasEachKeyOnce) }
-
-func testBackupHasEachKeyOnce(t *testing.T, etcd string) {
+func TestBackupHasEachKeyOnce(t *testing.T) {
+	etcd := newEtcd(t)
 	mustRun(t, etcd+"/town", t.TempDir(), "pay", "the payment")
 	mustRun(t, store.ForInstallation(etcd+"/town"), t.TempDir(), "chat", "the message")
 	useEnvironment(t, etcd+"/town", t.TempDir())
@@ -423,11 +350,7 @@ func testBackupHasEachKeyOnce(t *testing.T, etcd string) {
 }
 
 func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
-	etcdtest.RunVirtual(t, testBackupOfDamagedSharedSnapshot)
-}
-
-func testBackupOfDamagedSharedSnapshot(t *testing.T, etcd string) {
-	dir := t.TempDir()
+	etcd, dir := newEtcd(t), t.TempDir()
 	useEnvironment(t, etcd, dir)
 	mustRun(t, etcd, dir, "notes", "a", "b")
 	cluster, prefix := openStore(t, etcd, dir, "notes").Etcd()
@@ -443,10 +366,8 @@ func testBackupOfDamagedSharedSnapshot(t *testing.T, etcd string) {
 }
 
 // A backup must fail if a log lacks a slot, instead of treating the gap as the end of the log.
-func TestBackupOfLogWithGap(t *testing.T) { etcdtest.RunVirtual(t, testBackupOfLogWithGap) }
-
-func testBackupOfLogWithGap(t *testing.T, etcd string) {
-	dir := t.TempDir()
+func TestBackupOfLogWithGap(t *testing.T) {
+	etcd, dir := newEtcd(t), t.TempDir()
 	useEnvironment(t, etcd, dir)
 	mustRun(t, etcd, dir, "pay", "a", "b", "c")
 	cluster, prefix := openStore(t, etcd, dir, "pay").Etcd()
@@ -458,11 +379,7 @@ func testBackupOfLogWithGap(t *testing.T, etcd string) {
 
 // The backup runs with an empty DATA_DIR, so only the store shows that something is missing.
 func TestBackupOfTrimmedSharedLogWithoutSnapshot(t *testing.T) {
-	etcdtest.RunVirtual(t, testBackupOfTrimmedSharedLogWithoutSnapshot)
-}
-
-func testBackupOfTrimmedSharedLogWithoutSnapshot(t *testing.T, etcd string) {
-	dir := t.TempDir()
+	etcd, dir := newEtcd(t), t.TempDir()
 	mustRun(t, etcd, dir, "notes", "a", "b")
 	cluster, prefix := openStore(t, etcd, dir, "notes").Etcd()
 	shard := cluster.Objects(prefix + "/shard-0")

@@ -1,3 +1,5 @@
+//go:build system
+
 package backup
 
 import (
@@ -10,17 +12,14 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
-	"dongne/internal/testserver/etcd/etcdtest"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestMoveArguments(t *testing.T) { etcdtest.RunVirtual(t, testMoveArguments) }
-
-func testMoveArguments(t *testing.T, etcd string) {
+func TestMoveArguments(t *testing.T) {
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
-	pay := standalone("pay")
+	pay, etcd := standalone("pay"), newEtcd(t)
 	runCommand(t, pay, nil, "move").wantFailure(t, "needs the new store")
 	runCommand(t, pay, nil, "move", "").wantFailure(t, "needs the new store")
 	runCommand(t, pay, nil, "move", "file").wantFailure(t, "already selects the new store")
@@ -48,10 +47,8 @@ func testMoveArguments(t *testing.T, etcd string) {
 
 // The gateway moves every service that uses STORE, even one that its executable does not contain.
 // It leaves all other files alone.
-func TestMoveInstallation(t *testing.T) { etcdtest.RunVirtual(t, testMoveInstallation) }
-
-func testMoveInstallation(t *testing.T, etcd string) {
-	etcd += "/town"
+func TestMoveInstallation(t *testing.T) {
+	etcd := newEtcd(t) + "/town"
 	dir := tempDirWith(t, map[string]string{
 		"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}",
 	})
@@ -99,10 +96,8 @@ func testMoveInstallation(t *testing.T, etcd string) {
 }
 
 // A move between two prefixes is interrupted at each of its writes in turn.
-func TestInterruptedMoveCommand(t *testing.T) { etcdtest.RunVirtual(t, testInterruptedMoveCommand) }
-
-func testInterruptedMoveCommand(t *testing.T, etcd string) {
-	services := []string{"auth", "pay"}
+func TestInterruptedMoveCommand(t *testing.T) {
+	etcd, services := newEtcd(t), []string{"auth", "pay"}
 	for write := int64(1); ; write++ {
 		from, dir := "/from"+strings.Repeat("x", int(write)), t.TempDir()
 		to := strings.Replace(from, "from", "to", 1)

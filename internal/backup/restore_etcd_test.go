@@ -1,3 +1,5 @@
+//go:build system
+
 package backup
 
 import (
@@ -17,7 +19,6 @@ import (
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/terminal"
-	"dongne/internal/testserver/etcd/etcdtest"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -57,11 +58,8 @@ func writeSlot(t *testing.T, dir, service, name string, data []byte) {
 	enginetest.MustCreate(t, log, 1, data)
 }
 
-func TestRestoreFilesIntoEtcd(t *testing.T) { etcdtest.RunVirtual(t, testRestoreFilesIntoEtcd) }
-
-func testRestoreFilesIntoEtcd(t *testing.T, etcd string) {
-	etcd += "/town"
-	dir := tempDirWith(t, map[string]string{"photos/originals/1": "sent"})
+func TestRestoreFilesIntoEtcd(t *testing.T) {
+	etcd, dir := newEtcd(t)+"/town", tempDirWith(t, map[string]string{"photos/originals/1": "sent"})
 	writeTrimmed(t, filepath.Join(dir, "pay"), 3)
 	_, err := openStore(t, "file", filepath.Join(dir, "pay"), "pay").Setting(t.Context(), "shards", "1")
 	must(t, err)
@@ -110,10 +108,7 @@ func testRestoreFilesIntoEtcd(t *testing.T, etcd string) {
 }
 
 func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
-	etcdtest.RunVirtual(t, testRejectedRestoreOfFilesWritesNothing)
-}
-
-func testRejectedRestoreOfFilesWritesNothing(t *testing.T, etcd string) {
+	etcd := newEtcd(t)
 	// Each key is a part of the expected error, and its function prepares the data that causes it.
 	for want, prepare := range map[string]func(dir string){
 		"journal of reviews: slot 1 has 2097152 bytes": func(dir string) {
@@ -142,11 +137,7 @@ func testRejectedRestoreOfFilesWritesNothing(t *testing.T, etcd string) {
 
 // The restore is interrupted at each of its writes in turn.
 func TestInterruptedRestoreOfFiles(t *testing.T) {
-	etcdtest.RunVirtual(t, testInterruptedRestoreOfFiles)
-}
-
-func testInterruptedRestoreOfFiles(t *testing.T, etcd string) {
-	dir := t.TempDir()
+	etcd, dir := newEtcd(t), t.TempDir()
 	writeTrimmed(t, filepath.Join(dir, "pay"), 3)
 	archive := backUpFiles(t, dir)
 	for write := int64(1); ; write++ {

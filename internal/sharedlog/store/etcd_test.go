@@ -50,7 +50,12 @@ func TestStoredInEtcd(t *testing.T) {
 }
 
 // newEtcd starts an etcd and returns the value of STORE for it.
-func newEtcd(t *testing.T) string { return etcdtest.StartVirtual(t).Store }
+func newEtcd(t *testing.T) string {
+	if realServers {
+		return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
+	}
+	return etcdtest.StartVirtual(t).Store
+}
 
 func TestOpen(t *testing.T) {
 	for _, c := range []struct {
