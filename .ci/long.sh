@@ -38,7 +38,7 @@ step_sql() {
 
 step_race() {
 	race_test -timeout=30m ./...
-	# The concurrent code of these packages runs mostly in their system tests.
+	# Some concurrent code of these packages runs only in their system tests.
 	race_test -tags=system -parallel=4 ./search/node ./maelstrom/{cluster,services} ./internal/backup
 	race_test -tags=system -run='^Test(ChangedRulesAgreeWithModel|InterruptedMove|DebugAddr)$' \
 		./internal/sharedlog/{journal,store} ./internal/serve
