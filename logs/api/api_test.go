@@ -386,7 +386,8 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 			{"x", "?q=x&from=-1h",
 				`{"read":"the text \"x\" in any field","nearest":{"q":"x","time":"1970-01-01T00:00:00.000000005Z"}}`},
 			{`"Level:x"~0`, "?q=Level:x",
-				`{"read":"the text \"level:x\" in any field","nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
+				`{"read":"the text \"level:x\" in any field",` +
+					`"nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
 			{"x", "?q=x&cursor=c", ``},
 		} {
 			e.matchingQuery = c.matchingQuery

@@ -216,8 +216,8 @@ func (r exampleResponse) check(t *testing.T, want string) {
 	}
 }
 
-// TestWrongExamplesAreRejected checks that loadSpec, on which TestOpenAPISpecsAreValid relies, rejects an
-// example that does not match its schema.
+// TestWrongExamplesAreRejected checks that loadSpec, on which TestOpenAPISpecsAreValid relies,
+// rejects an example that does not match its schema.
 func TestWrongExamplesAreRejected(t *testing.T) {
 	for _, mutant := range []struct{ service, right, wrong string }{
 		{"chat", "kind: direct\n", "kind: secret\n"},

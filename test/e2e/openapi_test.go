@@ -110,8 +110,8 @@ func TestOpenAPISpecsAreValid(t *testing.T) {
 	}
 }
 
-// TestOpenAPIMergedSpecHasAllOperations checks that the gateway's merged spec is valid and contains every
-// operation of every service.
+// TestOpenAPIMergedSpecHasAllOperations checks that the gateway's merged spec is valid and contains
+// every operation of every service.
 func TestOpenAPIMergedSpecHasAllOperations(t *testing.T) {
 	t.Parallel()
 	data := mergedSpec(t)
@@ -477,8 +477,8 @@ func checkContent(e servetest.Exchange, responses *openapi3.Responses) error {
 	return nil
 }
 
-// TestOpenAPIValidatorsRejectMutants tests the validators. It starts from a valid exchange and introduces one violation at
-// a time, which must be rejected.
+// TestOpenAPIValidatorsRejectMutants tests the validators. It starts from a valid exchange and
+// introduces one violation at a time, which must be rejected.
 func TestOpenAPIValidatorsRejectMutants(t *testing.T) {
 	c := serviceSpec(t, "chat")
 	valid := func() servetest.Exchange {
