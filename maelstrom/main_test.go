@@ -106,6 +106,11 @@ func TestRunsWithRealProcesses(t *testing.T) {
 			wantTexts: []string{"store-partition", " loses re"},
 		},
 		{
+			args:      "-w g-counter --nemesis lost-reply --nemesis-interval 0.3 --nemesis-seed 1",
+			wantCode:  valid,
+			wantTexts: []string{"× lost-reply", "lost 0 requests and "},
+		},
+		{
 			args:      "-w bank" + pauses,
 			wantCode:  valid,
 			wantTexts: []string{"bank  ", " committed, ", "× pause"},

@@ -183,6 +183,9 @@ func checkFaultExposure(ops *operations, faultsRequested bool, j *judge) edn.Map
 		j.note("no operation was in progress during a fault, so the faults tested little")
 	case dropped == 0 && slices.ContainsFunc(ops.faults, isPartition):
 		j.note("the partitions dropped no messages, so they had no effect on the nodes")
+	case ops.StoreLosses != nil && ops.StoreLosses.Acks == 0:
+		j.note("no acknowledgment from a store was lost, so a write that is applied twice " +
+			"could go unnoticed. Run longer, with --nemesis lost-reply")
 	}
 	return edn.Of(
 		"faults", len(ops.faults),

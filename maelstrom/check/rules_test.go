@@ -546,6 +546,15 @@ func TestFaultExposureIsCounted(t *testing.T) {
 		"no operation was in progress during a fault")
 }
 
+func TestStoreFaultsWithoutLostAckGetNote(t *testing.T) {
+	run := parseScript("unique-ids", partition+"\nn1 generate 1\nn2 generate 2\n"+heal)
+	run.Journal.Dropped = 5
+	run.StoreLosses = &history.StoreLosses{Requests: 4}
+	wantNote(t, wantVerdict(t, run, Options{}, True, ""), "no acknowledgment from a store was lost")
+	run.StoreLosses.Acks = 1
+	wantNoNote(t, wantVerdict(t, run, Options{}, True, ""))
+}
+
 // Each violated rule has one reason, which gives the number of violations and their nodes.
 func TestOneCauseHasOneLine(t *testing.T) {
 	lines := "n1 broadcast 0\n"

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/units"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
@@ -20,6 +21,10 @@ func summarize(run *history.Run, results check.Results) (lines []string) {
 	add("errors", report.ErrorReplies(run)...)
 	add("timeouts", report.Timeouts(run))
 	add("messages", describeMessages(run, results))
+	if lost := run.StoreLosses; lost != nil {
+		add("store", fmt.Sprintf("lost %s and %s of writes",
+			units.Count(lost.Requests, "request"), units.Count(lost.Acks, "acknowledgment")))
+	}
 	add("faults", countFaults(run.Faults()))
 	add("propagation", describePropagation(results))
 	add("counter", describeCounter(results.Counter, workload))

@@ -28,7 +28,8 @@ func testCommand(ctx context.Context, inv invocation) (int, error) {
 	var f rawFlags
 	var count int
 	set := flag.NewFlagSet("test", flag.ContinueOnError)
-	o.declareFlags(&f, set, time.Minute, "partition", "kill", "pause", "store-partition")
+	o.declareFlags(&f, set, time.Minute,
+		"partition", "kill", "pause", "store-partition", "lost-reply")
 	set.StringVar(&o.bin, "bin", "", "`PATH` of the node program (default: the workload's built-in node)")
 	set.IntVar(&count, "test-count", 1, "run the test `N` times, and stop at the first run that is not valid")
 	set.Uint64Var(&o.Seed, "seed", 0, "random `SEED` for operations and faults (default: based on the clock)")

@@ -236,6 +236,10 @@ func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration)
 	r.Started = c.startTime.Add(elapsed - r.Elapsed) // the start of the main phase
 	r.Lag = c.Network.LagStats()
 	r.Lag.Timeout = c.Interpreter.Timeout
+	kinds := c.Interpreter.Kinds
+	if slices.Contains(kinds, "store-partition") || slices.Contains(kinds, "lost-reply") {
+		r.StoreLosses = &c.Network.StoreLosses
+	}
 	slices.SortFunc(r.Findings, func(a, b history.Finding) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), strings.Compare(a.Node, b.Node))
 	})

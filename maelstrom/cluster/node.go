@@ -295,6 +295,8 @@ func (c *cluster) applyFault(f *interpreter.Fault, down []string) {
 	switch f.F {
 	case "start-partition", "stop-partition", "start-store-partition", "stop-store-partition":
 		c.swapCut(f.Kind, f.Cut)
+	case "start-lost-reply", "stop-lost-reply":
+		c.swapAckLoss(f.Probability)
 	case "kill":
 		for _, p := range c.detachProcesses(f.Nodes) {
 			if err := p.kill(); err != nil {
@@ -320,12 +322,23 @@ func (c *cluster) swapCut(kind string, cut sim.Cut) sim.Cut {
 	return previous
 }
 
+// swapAckLoss replaces the probability of the fault lost-reply, and returns the previous one.
+func (c *cluster) swapAckLoss(probability float64) float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	previous := c.Network.AckLoss
+	c.Network.AckLoss = probability
+	return previous
+}
+
 // restartNodes starts the nodes that are down, and records a finding if one fails to start.
 func (c *cluster) restartNodes(down []string) {
 	// A node may need a store to reply to init. The interpreter applies one fault at a time, so it
-	// cannot end a store partition before that reply.
+	// cannot end a store fault before that reply.
 	suspended := c.swapCut("store-partition", nil)
 	defer c.swapCut("store-partition", suspended)
+	ackLoss := c.swapAckLoss(0)
+	defer c.swapAckLoss(ackLoss)
 	if err := c.startAll(down); err != nil {
 		c.addFinding(history.Finding{
 			Kind: history.NotAnswering,

@@ -137,6 +137,8 @@ type Run struct {
 	Findings  []Finding
 	Elapsed   time.Duration // from the start of the first operation to the end of the last
 	Lag       Lag
+	// StoreLosses is set only if real processes ran with store-partition or lost-reply.
+	StoreLosses *StoreLosses `json:",omitempty"`
 
 	Interrupted bool // the user stopped the run, so it has no final operations
 }
@@ -199,6 +201,9 @@ func (k Kind) Legal() bool { return k == LateReply || k == ForwardedRequest }
 
 // Fatal reports whether upstream Maelstrom aborts a run without a verdict because of this finding.
 func (f Finding) Fatal() bool { return f.Kind == Exited || f.Kind == NotAnswering }
+
+// StoreLosses counts the dropped requests to services, and the dropped cas_ok and write_ok replies.
+type StoreLosses struct{ Requests, Acks int }
 
 // A Journal counts all messages on the network, and records the earliest ones.
 type Journal struct {

@@ -19,7 +19,7 @@ type Mutant struct {
 	Workload    string
 	Description string // what it does wrong, in a few words
 	// Nemesis is the fault that exposes the bug, or "" if no fault is needed. It is "partition",
-	// "kill", "loss" or "lost-reply". The last two exist only in a simulation.
+	// "kill", "loss" or "lost-reply". The fault "loss" exists only in a simulation.
 	Nemesis string
 	// Rule names the checker rule that must catch the bug:
 	//	wrong-echo          an echo reply differs from the request

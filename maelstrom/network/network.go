@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"dongne/maelstrom/history"
@@ -51,6 +52,9 @@ func (d Distribution) Draw(mean time.Duration, rng *rand.Rand) time.Duration {
 
 // A Network holds the messages in transit between endpoints. It is not safe for concurrent use.
 type Network struct {
+	AckLoss     float64             // the probability that a store's cas_ok or write_ok is dropped
+	StoreLosses history.StoreLosses // counts the losses from both AckLoss and partitions
+
 	meanLatency  time.Duration
 	distribution Distribution
 	rng          *rand.Rand
@@ -190,16 +194,31 @@ func (n *Network) Take(now time.Duration, name string) (Message, bool) {
 }
 
 // selectNext chooses the message that an endpoint waits for, unless it already has one. It drops
-// the messages that a partition blocks.
+// the messages that a partition blocks, and the acknowledgments that AckLoss selects.
 func (n *Network) selectNext(now time.Duration, name string, e *endpoint) {
 	for e.current == nil && len(e.queue) > 0 {
 		m := heap.Pop(&e.queue).(queuedMessage)
-		if n.blocked[name][m.sender()] {
+		lostAck := n.AckLoss > 0 && m.isStoreAck() && n.rng.Float64() < n.AckLoss
+		if lostAck || n.blocked[name][m.sender()] {
 			n.journal.Dropped++
+			if m.isStoreAck() {
+				n.StoreLosses.Acks++
+			} else if slices.Contains(ServiceNames(), name) {
+				n.StoreLosses.Requests++
+			}
 			continue
 		}
 		e.current, e.readyAt = &m, max(now, m.due)
 	}
+}
+
+// isStoreAck reports whether m is a store's reply to a node's successful write or cas.
+func (m *Message) isStoreAck() bool {
+	if !slices.Contains(ServiceNames(), m.sender()) || m.involvesClient() {
+		return false
+	}
+	head, _ := ParseHead(m.Body)
+	return head.Type == "cas_ok" || head.Type == "write_ok"
 }
 
 // Due returns the time at which an endpoint's next message is due, or Never if there is no message.

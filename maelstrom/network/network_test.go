@@ -311,3 +311,48 @@ func TestForwardedRequestCountsAsNodeMessage(t *testing.T) {
 		t.Errorf("Journal().Servers = %+v, want 2 sent and 1 received", j.Servers)
 	}
 }
+
+func TestStoreLosses(t *testing.T) {
+	for name, c := range map[string]struct {
+		ackLoss     float64
+		cut         map[string][]string
+		wantDropped int
+		want        history.StoreLosses
+	}{
+		"no fault":   {},
+		"lost-reply": {1, nil, 2, history.StoreLosses{Acks: 2}},
+		"peers":      {0, map[string][]string{"n1": {"n2"}}, 1, history.StoreLosses{}},
+		"requests":   {0, map[string][]string{"seq-kv": {"n1"}}, 1, history.StoreLosses{Requests: 1}},
+		"replies":    {0, map[string][]string{"n1": {"seq-kv"}}, 4, history.StoreLosses{Acks: 2}},
+		"both":       {1, map[string][]string{"n1": {"seq-kv"}}, 4, history.StoreLosses{Acks: 2}},
+	} {
+		n := newNetwork(0, Constant)
+		n.AckLoss = c.ackLoss
+		n.Block(c.cut)
+		for _, kind := range []string{"cas_ok", "write_ok", "read_ok", "error"} {
+			send(t, n, 0, "seq-kv", "n1", kind)
+		}
+		send(t, n, 0, "n1", "seq-kv", "cas")
+		send(t, n, 0, "n2", "n1", "cas_ok")
+		send(t, n, 0, "seq-kv", "c1", "cas_ok") // the reply to a forwarded request
+		dropped := n.Journal().All.Sent
+		for _, receiver := range []string{"n1", "seq-kv", "c1"} {
+			dropped -= len(takeAll(n, 0, receiver))
+		}
+		if dropped != c.wantDropped || n.StoreLosses != c.want {
+			t.Errorf("%s: dropped %d with %+v, want %d with %+v",
+				name, dropped, n.StoreLosses, c.wantDropped, c.want)
+		}
+	}
+}
+
+func TestAckLossIsAProbability(t *testing.T) {
+	n := newNetwork(0, Constant)
+	n.AckLoss = 0.25
+	for range 1000 {
+		send(t, n, 0, "seq-kv", "n1", "cas_ok")
+	}
+	if got := len(takeAll(n, 0, "n1")); got < 700 || got > 800 {
+		t.Errorf("%d of 1000 acknowledgments arrived, want about 750", got)
+	}
+}
