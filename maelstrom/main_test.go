@@ -190,6 +190,24 @@ func TestRunsWithRealProcesses(t *testing.T) {
 	}
 }
 
+// A counter that trusts a single read of seq-kv is caught, and the correct designs pass.
+func TestStaleFinalReads(t *testing.T) {
+	t.Parallel()
+	node := servetest.Program(t, "dongne/maelstrom/cluster/testdata/counters")
+	const command = "test -w g-counter --node-count 3 --rate 20 --time-limit 2 --recovery 3 --seed 1"
+	var running sync.WaitGroup
+	defer running.Wait()
+	for design, want := range map[string]int{
+		"gossip": valid, "poll": valid, "reread": valid, "write": valid, "stale": invalid,
+	} {
+		running.Go(func() {
+			t.Run(design, func(t *testing.T) {
+				run(t, newHarness(t), want, command+" --nemesis partition --bin "+node+" -- "+design)
+			})
+		})
+	}
+}
+
 // checkStore checks the files of a broadcast run.
 func checkStore(t *testing.T, p *servetest.Process) {
 	dir := p.Dir + "/store/broadcast/latest/"

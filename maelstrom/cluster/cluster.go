@@ -133,8 +133,10 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 	// Clients are numbered. Each node gets its init from a client of its own, and those clients
 	// have the first numbers, so the workload's clients come after them.
 	c.Interpreter.FirstClient = len(c.Nodes)
-	if !c.Compat { // upstream Maelstrom never repeats a request
+	if !c.Compat { // upstream Maelstrom does none of this
 		c.Interpreter.ShouldRetry = c.shouldRetry
+		c.Interpreter.HealAtTimeLimit = true
+		c.Interpreter.ProvokeStaleReads = true
 	}
 	interp := interpreter.New(c.Interpreter)
 	if err == nil {
@@ -333,6 +335,12 @@ func (c *cluster) performAction(a interpreter.Action, done chan<- *interpreter.F
 	switch {
 	case a.Note != "":
 		c.Log(a.Note)
+	case a.StaleReads:
+		c.mu.Lock()
+		for _, n := range c.nodes {
+			n.staleNext = true
+		}
+		c.mu.Unlock()
 	case a.Open != "":
 		c.mu.Lock()
 		c.Network.Open(a.Open)

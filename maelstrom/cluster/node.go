@@ -40,6 +40,7 @@ type node struct {
 	pump       *pump
 	proc       *process // nil while it is down
 	muted      bool     // its output is ignored; see Config.Compat
+	staleNext  bool     // its next request to seq-kv runs on the oldest allowed state
 	log        *os.File
 	unanswered unanswered
 }

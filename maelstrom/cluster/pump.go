@@ -55,6 +55,11 @@ func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 		if c.Taken != nil {
 			c.Taken(&m)
 		}
+		store, isSeqKV := p.service.(network.SeqKVService)
+		if n := c.nodes[m.Src]; isSeqKV && n != nil && n.staleNext {
+			n.staleNext = false
+			store.UseOldestStateOnce()
+		}
 		if p.service != nil {
 			c.mu.Unlock()
 			if reply, ok := network.Serve(p.service, m); ok {

@@ -47,6 +47,10 @@ type Config struct {
 	// FinalWrites adds two phases before the final operations. First every worker sends a few
 	// writes, and then the nodes get a second recovery period.
 	FinalWrites bool
+	// HealAtTimeLimit ends faults without waiting for pending operations, which they may block.
+	HealAtTimeLimit bool
+	// ProvokeStaleReads enables Workload.LastWrite and Action.StaleReads.
+	ProvokeStaleReads bool
 	// ShouldRetry is called when a worker's last request of the run has timed out. It reports
 	// whether to send the node another request. Retries distinguish a slow node from a stuck one.
 	// If ShouldRetry is nil, there are no retries.
@@ -60,6 +64,7 @@ type Action struct {
 	Send        *network.Message
 	Fault       *Fault // the driver injects it and then calls FaultDone; the run continues meanwhile
 	Note        string // a line for the user that announces a new phase
+	StaleReads  bool   // seq-kv must run each node's next request on the oldest allowed state
 }
 
 // A phase is a stage of a run.
@@ -70,6 +75,7 @@ const (
 	phaseMain                     // workers run operations while the nemesis injects faults
 	phaseDrain                    // pending operations of the main phase complete
 	phaseHealing                  // the nemesis ends all faults
+	phaseLastWrite                // one worker runs Workload.LastWrite
 	phaseRecovery                 // the nodes get time to recover
 	phaseFinalWrites              // workers check that the nodes accept writes again
 	phaseFinal                    // workers run their final operations
@@ -231,16 +237,28 @@ func (p *Interpreter) advance(now time.Duration) {
 	case p.phase == phaseMain && now >= p.mainStart+p.TimeLimit:
 		p.phase = phaseDrain
 		p.retryUntil = now + finalRetryPeriod
+		for _, plan := range p.nemesis.plans {
+			if p.HealAtTimeLimit && plan.active {
+				p.injectFault(now, p.nemesis.stopFault(plan.kind))
+			}
+		}
 	case p.phase == phaseDrain && !p.anyBusy() && !p.faultInProgress:
 		if p.Workload.Final.F == "" || p.interrupted {
 			p.finishRun()
 			return
 		}
 		p.phase = phaseHealing
-		for _, f := range p.nemesis.stopAllFaults() {
-			p.injectFault(now, f)
+		if !p.HealAtTimeLimit {
+			for _, f := range p.nemesis.stopAllFaults() {
+				p.injectFault(now, f)
+			}
 		}
 	case p.phase == phaseHealing && !p.faultInProgress:
+		p.phase = phaseLastWrite
+		if p.wantsStaleReads() {
+			p.invoke(now, p.workers[0], p.Workload.LastWrite, false)
+		}
+	case p.phase == phaseLastWrite && !p.anyBusy():
 		p.announce("Waiting for recovery...")
 		p.phase = phaseRecovery
 		p.phaseEnd = now + p.Recovery
@@ -257,6 +275,9 @@ func (p *Interpreter) advance(now time.Duration) {
 		p.phase = phaseFinal
 		p.phaseEnd = now + maxFinalDuration
 		p.retryUntil = now + finalRetryPeriod
+		if p.wantsStaleReads() {
+			p.actions = append(p.actions, Action{StaleReads: true})
+		}
 		for _, w := range p.workers {
 			w.finished = p.Script != nil && !slices.Contains(p.Script.FinalWorkers, w.number)
 			if !w.finished && p.Workload.Finish == nil {
@@ -274,6 +295,14 @@ func (p *Interpreter) advance(now time.Duration) {
 		return
 	}
 	p.advance(now)
+}
+
+// wantsStaleReads reports whether the run ends with a last write and stale reads. An earlier write
+// must have succeeded, or the last write would make a run that tested nothing valid.
+func (p *Interpreter) wantsStaleReads() bool {
+	return p.ProvokeStaleReads && slices.ContainsFunc(p.ops, func(op history.Op) bool {
+		return op.Type == history.OK && op.F == p.Workload.LastWrite.F
+	})
 }
 
 // maxFinalDuration limits how long workers start new operations in the final phase. The phase lasts
@@ -714,7 +743,8 @@ func (p *Interpreter) Progress(now time.Duration) Progress {
 		Failed:  p.completed[history.Fail],
 		Unsure:  p.completed[history.Info],
 		Phase: [...]string{
-			"setup", "running", "draining", "healing", "recovering", "final writes", "final reads", "done",
+			"setup", "running", "draining", "healing", "last write", "recovering",
+			"final writes", "final reads", "done",
 		}[p.phase],
 	}
 }

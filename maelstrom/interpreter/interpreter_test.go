@@ -24,6 +24,7 @@ type testDriver struct {
 	events        []event // sorted by time
 	faults        []string
 	notes         []string
+	staleReadsAt  time.Duration
 	openClients   map[string]bool
 	faultDuration time.Duration // how long it takes to inject a fault
 }
@@ -97,6 +98,8 @@ func (w *testDriver) performAction(a Action, respond func(network.Message, netwo
 		w.openClients[a.Open] = true
 	case a.Close != "":
 		delete(w.openClients, a.Close)
+	case a.StaleReads:
+		w.staleReadsAt = w.now
 	case a.Note != "":
 		w.notes = append(w.notes, fmt.Sprint(w.now, " ", a.Note))
 	case a.Fault != nil:
@@ -579,5 +582,55 @@ func TestFinalPhaseIsBounded(t *testing.T) {
 	last := ops[len(ops)-1]
 	if len(findings) > 0 || !last.Final || last.F != "poll" {
 		t.Errorf("got findings %v and the last operation %+v, want no findings and a final poll", findings, last)
+	}
+}
+
+func TestHealAtTimeLimit(t *testing.T) {
+	for _, name := range []string{"g-counter", "echo"} {
+		c := newConfig(t, name)
+		c.HealAtTimeLimit = true
+		c.Kinds = []string{"partition", "pause"}
+		c.ScriptedFaults = []ScriptedFault{
+			{Fault: Fault{F: "start-partition", Kind: "partition", Begin: true}},
+		}
+		c.TimeLimit = time.Second
+		w := runToEnd(t, c, func(network.Message, network.Head) string { return "" })
+		if want := []string{"0 start-partition", "1000 stop-partition"}; !slices.Equal(w.faults, want) {
+			t.Errorf("%s: faults = %q, want %q", name, w.faults, want)
+		}
+	}
+}
+
+func TestLastWriteRunsAloneBeforeRecovery(t *testing.T) {
+	for _, test := range []struct {
+		workload      string
+		rate          float64
+		enabled, want bool
+	}{
+		{"g-counter", 200, true, true},
+		{"pn-counter", 200, true, true},
+		{"g-counter", 200, false, false},
+		{"g-counter", 0, true, false},
+		{"g-set", 200, true, false},
+	} {
+		c := newConfig(t, test.workload)
+		c.Rate, c.ProvokeStaleReads, c.TimeLimit = test.rate, test.enabled, time.Second
+		w := runToEnd(t, c, respondOK)
+		ops := w.interp.History()
+		i := slices.IndexFunc(ops, func(op history.Op) bool {
+			return op.Type == history.Invoke && op.Time >= c.TimeLimit
+		})
+		if !test.want {
+			if !ops[i].Final || w.staleReadsAt != 0 {
+				t.Errorf("%+v: got %+v and stale reads at %v, want neither", test, ops[i], w.staleReadsAt)
+			}
+			continue
+		}
+		add, ack, read := ops[i], ops[i+1], ops[i+2]
+		if add.F != "add" || string(add.Value) != "1" || !read.Final ||
+			read.Time != ack.Time+c.Recovery || w.staleReadsAt != read.Time {
+			t.Errorf("%+v: got %+v and stale reads at %v, want an add, recovery and stale final reads",
+				test, ops[i:], w.staleReadsAt)
+		}
 	}
 }

@@ -19,12 +19,22 @@ const maxStates = 32 // how many past states a seqKV remembers
 type seqKV struct {
 	rng        *rand.Rand
 	wrapAround bool
+	useOldest  bool           // see UseOldestStateOnce
 	newest     int            // index of the newest state; state 0 is empty
 	clients    map[string]int // for each client, the index of the last state that it saw
 	// versions has the values of each key, oldest first. A write drops the values that belong to no
 	// remembered state.
 	versions map[string][]version
 }
+
+// A SeqKVService is the service seq-kv.
+type SeqKVService struct {
+	Service
+	store *seqKV
+}
+
+// UseOldestStateOnce gives the next request the oldest allowed state instead of a random one.
+func (s SeqKVService) UseOldestStateOnce() { s.store.useOldest = true }
 
 // A version is the value that a key has from the state with the index firstState onward.
 type version struct {
@@ -55,6 +65,10 @@ func (s *seqKV) execute(src string, q request) json.RawMessage {
 // if s.wrapAround is set.
 func (s *seqKV) pickState(lastSeen int) (index, state int) {
 	index = lastSeen + s.rng.IntN(s.newest-lastSeen+1)
+	if s.useOldest {
+		index = lastSeen
+		s.useOldest = false
+	}
 	if s.wrapAround {
 		return index, s.newest - (s.newest-index)%maxStates
 	}

@@ -195,3 +195,31 @@ func TestRequestsWithoutEffectMayUseOldState(t *testing.T) {
 	expectForSomeSeed(cas(`"x"`, `1`, `1`), casOK)
 	expectForSomeSeed(write(`"x"`, `1`), writeOK)
 }
+
+func TestUseOldestStateOnce(t *testing.T) {
+	s := Services(rand.New(rand.NewPCG(1, 1)), false)["seq-kv"].(SeqKVService)
+	write := func(node string, value int) {
+		s.Handle(node, fmt.Appendf(nil, `{"type":"write","key":0,"value":%d}`, value))
+	}
+	read := []byte(`{"type":"read","key":0}`)
+	wantOldest := func(node string, value int) {
+		t.Helper()
+		s.UseOldestStateOnce()
+		got, _ := s.Handle(node, read)
+		if want := fmt.Sprintf(`{"type":"read_ok","value":%d}`, value); string(got) != want {
+			t.Errorf("%s read %s, want %s", node, got, want)
+		}
+	}
+	for i := range 100 {
+		write("n0", i+1)
+	}
+	wantOldest("n1", 101-maxStates)
+	s.UseOldestStateOnce()
+	write("n2", 101) // A write still runs on the newest state.
+	wantOldest("n2", 101)
+	wantOldest("n0", 100)
+	for range 40 {
+		s.Handle("n1", read) // Later reads catch up.
+	}
+	wantOldest("n1", 101)
+}

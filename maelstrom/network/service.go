@@ -39,9 +39,10 @@ type Service interface {
 //   - A seq-kv client can read an older state than it read before (see seqKV).
 //   - The replicas of lww-kv never converge (see lwwKV).
 func Services(rng *rand.Rand, compat bool) map[string]Service {
+	seq := newSeqKV(rng, compat)
 	return map[string]Service{
 		"lin-kv":  &server{"lin-kv", compat, storeRequests, linKV{}.execute},
-		"seq-kv":  &server{"seq-kv", compat, storeRequests, newSeqKV(rng, compat).execute},
+		"seq-kv":  SeqKVService{&server{"seq-kv", compat, storeRequests, seq.execute}, seq},
 		"lww-kv":  &server{"lww-kv", compat, storeRequests, newLWWKV(rng, compat).execute},
 		"lin-tso": &server{"lin-tso", compat, tsoRequests, new(linTSO).execute},
 	}

@@ -63,6 +63,7 @@ func newCounter(growsOnly bool) Workload {
 	}
 	return Workload{
 		Final:         Invocation{F: "read"},
+		LastWrite:     Invocation{"add", []byte("1")},
 		Next:          next,
 		Request:       readOrUpdateExchange("delta", Shape{Type: "read_ok", Member: "value", Integer: true}),
 		IgnoresErrors: true,

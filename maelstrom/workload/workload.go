@@ -30,6 +30,8 @@ type Worker struct {
 type Workload struct {
 	Setup any        // the request that each node gets before the operations start, or nil
 	Final Invocation // every worker's operation after recovery, or zero for no final phase
+	// LastWrite is optional. It runs alone before recovery, so that a stale final read misses it.
+	LastWrite Invocation
 
 	// Next returns the next operation of a worker.
 	Next func(rng *rand.Rand, worker Worker) Invocation
