@@ -39,7 +39,7 @@ letters, digits and hyphens, and starts with a letter: reviews, user-profile, oa
 
 The second form writes a one-file service as a separate module that needs only the standard library.
 With -from, that file is the starter of auth, chat, geo, logs, pay or search.
-With -from all, the module has all six, and a gateway that serves them at one URL.
+With -from all, the module has all six, a gateway that serves them at one URL, and a test harness.
 This form needs no checkout: dongne new -standalone hello -module example.com/you/hello
 
 See docs/your-service.md.

@@ -50,7 +50,7 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 	dirs, _ := fs.Glob(embedded, starterPrefix+"*") // the pattern is valid
 	var services []string
 	for _, dir := range dirs {
-		if dir != starterPrefix+"gateway" { // It cannot run without the others.
+		if dir != starterPrefix+"gateway" && dir != starterPrefix+harnessDir { // They need the others.
 			services = append(services, strings.TrimPrefix(dir, starterPrefix))
 		}
 	}
@@ -62,8 +62,8 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 	case slices.Contains(services, service):
 		err = files.addRenamed(embedded, starterPrefix+service, ".", name)
 	default:
-		err = fmt.Errorf("-from: unknown starter %q; available: %s, or all, which adds the gateway",
-			service, strings.Join(services, ", "))
+		err = fmt.Errorf("-from: unknown starter %q; available: %s, or all, "+
+			"which adds the gateway and the harness", service, strings.Join(services, ", "))
 	}
 	if err != nil {
 		return "", err
@@ -83,6 +83,9 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 		files.put("README.md", string(files["README.md"].data)+deploySection(service, name, port))
 	}
 	files.put(".gitignore", string(files[".gitignore"].data)+ignored)
+	if service == "all" {
+		ignored += "/" + harnessDir + "/\n"
+	}
 	files.put(".dockerignore", ignored)
 	return port, nil
 }
@@ -120,9 +123,10 @@ var adapterEdits = strings.NewReplacer(
 	"go build -tags maelstrom -o bin/node .",
 	"go build "+adapterBuildArgs,
 	"go run ../../maelstrom", "maelstrom",
-	"## Check it under partitions\n", "## Check your copy under partitions\n\n"+
-		"Run `go install ./maelstrom` in a clone of dongne, and add `~/go/bin` to your `PATH`.\n"+
-		"Only this check downloads a library. If you add Go files, list them here and in the CI workflow.\n",
+	"## Check it under partitions\n", "## Check your copy under partitions\n",
+	"These commands use the full harness.", "These commands use the full harness. Run\n"+
+		"`go install ./maelstrom` in a clone of dongne, and add `~/go/bin` to your `PATH`.\n"+
+		"They download one library. If you add Go files, list them wherever `maelstrom.go` is built.",
 )
 
 // detachStarter makes the starter in dir work outside this repository. It changes the commands for
@@ -133,9 +137,9 @@ func (files fileSet) detachStarter(dir, modulePath string) {
 		files.put(adapter, adapterEdits.Replace(string(f.data)))
 		files.put(path.Join(dir, "maelstrom.mod"), fmt.Sprintf(adapterMod, modulePath))
 		files.put(path.Join(dir, "maelstrom.sum"), adapterSum)
-		const lastStep = "      - run: docker build"
-		build := "      - run: go build -C " + dir + " " + adapterBuildArgs + "\n"
-		files.replace(".github/workflows/ci.yml", lastStep, build+lastStep)
+		if dir == "." { // The entire system runs its harness instead.
+			files.addWorkflowStep("go build " + adapterBuildArgs)
+		}
 	}
 	filter := &docFilter{
 		files:    files,
@@ -144,4 +148,10 @@ func (files fileSet) detachStarter(dir, modulePath string) {
 		commands: regexp.MustCompile(`test/starters`),
 	}
 	files.put(page, filter.filterPage(page, adapterEdits.Replace(string(files[page].data))))
+}
+
+// addWorkflowStep adds a command to the CI workflow, before the image is built.
+func (files fileSet) addWorkflowStep(command string) {
+	const lastStep = "      - run: docker build"
+	files.replace(".github/workflows/ci.yml", lastStep, "      - run: "+command+"\n"+lastStep)
 }

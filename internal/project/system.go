@@ -13,9 +13,13 @@ import (
 //go:embed system.md.tmpl
 var systemSections string
 
+// harnessDir is the directory of the small harness in a copy of the entire system.
+const harnessDir = "maelstrom"
+
 // addSystem replaces the standalone example in files with the starter gateway, which it renames to
-// name, and puts each service's starter in a directory under it.
+// name, and puts the harness and each service's starter in a directory under it.
 func addSystem(files fileSet, embedded fs.FS, services []string, name string) error {
+	services = append(slices.Clone(services), harnessDir)
 	if slices.Contains(services, name) {
 		return fmt.Errorf("-module: the gateway would be named %q, like a service; use another name", name)
 	}
@@ -28,7 +32,12 @@ func addSystem(files fileSet, embedded fs.FS, services []string, name string) er
 		}
 		files.replace(service+"/README.md", "](../minigateway/", "](../")
 		files.replace(service+"/README.md", "](../mini", "](../")
+		for _, file := range []string{service + "/README.md", service + "/main.go"} {
+			files.replace(file, starterPrefix, "")
+			files.replace(file, "starters/"+harnessDir, harnessDir) // addRenamed has removed "mini"
+		}
 	}
+	files.addWorkflowStep("go run ./" + harnessDir + " check")
 	const lastSection = "## The full gateway"
 	files.replace("README.md", lastSection, systemSections+"\n"+lastSection)
 	files.replace("README.md", "](../mini", "](")

@@ -194,8 +194,9 @@ func (p *plan) chooseServices(names []string) error {
 			return fmt.Errorf("%s is a standalone service; copy it with go run . new -standalone", name)
 		}
 		if all[name].Dir == "" && strings.HasPrefix(name, "mini") && !isMissing("starters/"+name) {
+			from := strings.NewReplacer("mini", "", "gateway", "all", harnessDir, "all").Replace(name)
 			return fmt.Errorf("%s is a starter; copy it with go run . new -standalone DIR -module PATH "+
-				"-from %s", name, strings.Replace(strings.TrimPrefix(name, "mini"), "gateway", "all", 1))
+				"-from %s", name, from)
 		}
 		if all[name].Dir == "" {
 			return fmt.Errorf("unknown service %q; available: %s",

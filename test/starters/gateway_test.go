@@ -197,7 +197,7 @@ func TestKilledGatewayLeavesNoService(t *testing.T) {
 
 // TestTakenSystem follows the README of the module that -from all writes.
 func TestTakenSystem(t *testing.T) {
-	tools := servetest.Programs(t, "dongne", "dongne/maelstrom")
+	tools := servetest.Programs(t, "dongne")
 	shell := &servetest.Process{
 		Binary: "sh", Dir: t.TempDir(), Env: []string{"GOWORK=off", "PATH=" + tools + ":" + os.Getenv("PATH")},
 	}
@@ -206,21 +206,24 @@ func TestTakenSystem(t *testing.T) {
 	if !strings.Contains(summary, "go run . -demo") {
 		t.Errorf("new printed %s, want the demo's command", summary)
 	}
-	const shape = "Dockerfile README.md auth chat demo.go geo go.mod index.html logs main.go " +
+	const shape = "Dockerfile README.md auth chat demo.go geo go.mod index.html logs maelstrom main.go " +
 		"main_test.go openapi.yaml pay search shop.go shop_test.go"
 	if got := strings.Join(strings.Fields(sh("LC_ALL=C ls")), " "); got != shape {
 		t.Errorf("the module has %s, want %s", got, shape)
 	}
 	sh(`export GOPROXY=off; test -z "$(gofmt -l .)"; go mod tidy -diff; go test ./...`)
-	sh(`! grep -rE 'mini(auth|chat|gateway|geo|logs|pay|search)|starters/|\.\./\.\.' .`)
+	sh(`! grep -rE 'mini(auth|chat|gateway|geo|logs|maelstrom|pay|search)|starters/|\.\./\.\.' .`)
 	find := func(file, pattern string) string {
 		return regexp.MustCompile(pattern).FindStringSubmatch(sh("cat " + file))[1]
 	}
-	if got := sh(find("README.md", "(?s)## Check.*?```sh(.*?)```")); strings.Count(got, " VALID") != 2 {
-		t.Errorf("the checks printed %s, want two verdicts", got)
+	check := find("README.md", "(?s)## Check.*?```sh\n(.*?)\n```")
+	if got := find(".github/workflows/ci.yml", "run: (go run .*)"); got != check {
+		t.Errorf("the workflow runs %q, want %q", got, check)
 	}
-
-	sh(`sed -n 's/.*run: go build/go build/p' .github/workflows/ci.yml | sh -e; ls chat/bin/node pay/bin/node`)
+	sh(`echo 'package main; var added int' >chat/added.go; echo 'var _ = added' >>chat/main.go`)
+	if got := sh(check); strings.Count(got, "\nVALID") != 3 {
+		t.Errorf("the check printed %s, want three verdicts", got)
+	}
 
 	sh(find("README.md", "`(cp -r .*?)`"))
 	entry := find("README.md", "```go\n(.*)")
@@ -234,7 +237,9 @@ func TestTakenSystem(t *testing.T) {
 
 	// The directory root stands for the image's file system.
 	root := t.TempDir()
+	sh(`rm -rf $(sed 's|^|.|' .dockerignore)`)
 	sh(strings.Replace(find("Dockerfile", `RUN (.*go build.*)`), "/app/", root+"/app/", 1))
+	sh("test ! -e " + root + "/app/maelstrom")
 	image := &servetest.Process{
 		Binary: root + find("Dockerfile", `ENTRYPOINT \["(.*)"`), Dir: root, Env: []string{"PATH=", "DATA_DIR=data"},
 	}

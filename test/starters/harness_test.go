@@ -55,7 +55,7 @@ func buildNode(t *testing.T, service string, edits ...sourceEdit) string {
 	return filepath.Join(goTool.Dir, "node")
 }
 
-// documentedChecks returns the options of the two harness commands in a starter's README.
+// documentedChecks returns the options of the harness commands in a starter's README.
 func documentedChecks(t *testing.T, service string) (checks []string) {
 	t.Helper()
 	readme := strings.ReplaceAll(readStarterFile(t, service, "README.md"), "\\\n", "")
@@ -63,16 +63,20 @@ func documentedChecks(t *testing.T, service string) (checks []string) {
 	for _, match := range command.FindAllStringSubmatch(readme, -1) {
 		checks = append(checks, match[1])
 	}
-	if len(checks) != 2 {
-		t.Fatalf("the README has the checks %q, want two", checks)
+	if len(checks) < 2 {
+		t.Fatalf("the README has the checks %q, want at least two", checks)
 	}
 	return checks
 }
 
 // documentedExercise returns the diff in a starter's README.
-func documentedExercise(t *testing.T, service string) (edit sourceEdit) {
+func documentedExercise(t *testing.T, service string) sourceEdit {
 	t.Helper()
-	_, diff, _ := strings.Cut(readStarterFile(t, service, "README.md"), "```diff\n")
+	return firstDiff(readStarterFile(t, service, "README.md"))
+}
+
+func firstDiff(markdown string) (edit sourceEdit) {
+	_, diff, _ := strings.Cut(markdown, "```diff\n")
 	diff, _, _ = strings.Cut(diff, "```")
 	for line := range strings.Lines(diff) {
 		if line[0] != '+' {

@@ -12,7 +12,7 @@ type plantedBug struct {
 	name     string
 	old, new string
 	test     string // the test in main_test.go that fails
-	check    int    // if 1 or 2, that check of the README must fail too
+	check    int    // if not 0, that check of the README must fail too
 }
 
 var chatBugs = []plantedBug{{
@@ -95,6 +95,12 @@ var payBugs = []plantedBug{{
 	old:  "l.log.create(rec.Slot, rec)",
 	new:  "l.log.create(rec.Slot, rec)\nif err != nil { return rec, false, nil }",
 	test: "TestTwoLedgersActLikeOneMap",
+}, {
+	name:  "retry with another key",
+	old:   "l.log.create(rec.Slot, rec)",
+	new:   "l.log.create(rec.Slot, rec)\nif err != nil { id.Key += `-retry`; continue }",
+	test:  "TestTwoLedgersActLikeOneMap",
+	check: 3,
 }, {
 	name: "record applied after a store error",
 	old:  "l.log.create(rec.Slot, rec)",

@@ -14,6 +14,9 @@ import (
 	"testing"
 )
 
+// smallHarness is the starter that is not a part of the running system.
+const smallHarness = "starters/minimaelstrom"
+
 // starterFiles returns the starters' files whose names match a pattern.
 func starterFiles(pattern string) []file {
 	return slices.DeleteFunc(slices.Clone(allFiles()), func(f file) bool {
@@ -61,7 +64,8 @@ func declarationName(decl ast.Decl) string {
 // A starter may omit a declaration of the plumbing, but must not change one or have its own.
 func TestStartersHaveTheSamePlumbing(t *testing.T) {
 	starters := slices.DeleteFunc(starterFiles("main.go"), func(f file) bool {
-		return f.dir() == "starters/minigateway" // It has no journal, and its server is a proxy.
+		// The gateway has no journal, and its server is a proxy.
+		return f.dir() == "starters/minigateway" || f.dir() == smallHarness
 	})
 	identical := rule(func(f file) (problems []string) {
 		own := plumbing(f)
@@ -169,7 +173,9 @@ func TestStartersStaySmall(t *testing.T) {
 		if lines > maxFileLines {
 			t.Errorf("%s has %d lines of code, want at most %d", f.name, lines, maxFileLines)
 		}
-		total += lines
+		if f.dir() != smallHarness {
+			total += lines
+		}
 	}
 	t.Logf("the starters have %d lines of code", total)
 	if total == 0 || total > maxTotalLines {

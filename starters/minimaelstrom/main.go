@@ -1,0 +1,1111 @@
+// Command minimaelstrom tests a distributed program under faults, as Jepsen's Maelstrom does.
+//
+// A node is a process that reads and writes JSON messages, one per line. The harness is everything
+// around the nodes: their network, their key-value stores and their clients. It therefore sees
+// every message, and can lose the one that hurts most.
+//
+// The invariant is that every reply agrees with what the clients already know. An acknowledged
+// request took effect once, a rejected one did not, and one without a reply may have. The harness
+// checks each reply when it arrives, and stops at the first contradiction:
+//
+//	c1 -> n0      add 5
+//	n0 -> seq-kv  cas from 0 to 5    the store writes 5, and the harness loses its reply
+//	n0 -> seq-kv  cas from 5 to 10   n0 timed out, read the 5, and tried again
+//	n0 -> c1      add_ok
+//	n0 -> c1      read_ok 10         INVALID, because the only add was 5
+//
+// Start reading at harness.run. Continue with route for the network, injectFaults for the faults,
+// and store.execute for stale reads. Each workload then has its rules in a method named checkRead.
+// The protocol is at https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md.
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const usage = `The commands are:
+  check [chat|pay]                    build the nodes of chat and pay, and test them
+  test OPTIONS [-- NODE ARGUMENTS]    test any node; test -h lists the options
+For anything else, use the full harness: go run ./maelstrom in a clone of dongne.`
+
+const (
+	exitInvalid   = 1 // A node broke a rule.
+	exitUnknown   = 2 // The run proves nothing.
+	exitArguments = 254
+	exitFailed    = 255 // The harness could not do its job.
+
+	tick            = 5 * time.Millisecond
+	timeoutSeconds  = 5   // how long a client waits for a reply that a fault may have prevented
+	silenceSeconds  = 25  // how long it waits for any other reply
+	maxAttempts     = 6   // for a request that fails although there is no fault
+	forever         = 1e9 // in seconds
+	maxClients      = 200
+	maxQueuedLines  = 100_000
+	maxMessageBytes = 64 << 20
+
+	codeCrash        = 13
+	codePrecondition = 22
+)
+
+// Part 1: a run.
+
+// A workload is what the clients do, and the rules for the replies that they get.
+type workload interface {
+	// setup prepares a node after its first start.
+	setup(node string)
+	// step makes a few requests as one client. The steps of different clients overlap.
+	step(client int, node string)
+	// finish makes the final reads, after all faults and steps have ended.
+	finish()
+}
+
+// A harness is one run. Its goroutines take turns: each holds mu, and releases it only to wait. So
+// the code between two waits is atomic, and the workloads need no locks of their own.
+type harness struct {
+	// parseOptions describes these.
+	workloadName, bin, dir            string // dir gets the logs and the nodes' data
+	args, nodes, faults               []string
+	clients                           int
+	causal                            bool
+	rate, latencyMillis               float64
+	limitSeconds, intervalSeconds     float64
+	recoverySeconds, stalenessSeconds float64
+
+	log     *os.File
+	running sync.WaitGroup // the processes, and injectFaults, which starts more
+
+	// The first failure cancels ctx. All waiting then ends, and later failures are ignored, so the
+	// code below reports a failure with stop, and simply continues.
+	ctx  context.Context
+	stop context.CancelCauseFunc
+
+	mu      sync.Mutex
+	changed sync.Cond // signaled after each tick and each reply
+	// now is the run's time in seconds. It counts ticks, and a busy or frozen machine skips ticks.
+	// Deadlines therefore do not pass while the nodes cannot run.
+	now float64
+
+	processes map[string]*process // by node
+	stores    map[string]*store   // by address
+	replies   map[string]body     // by msg_id: the replies that clients have not picked up yet
+	lastMsgID int
+	finished  [maxClients]int // by client: how many of its requests have ended
+
+	cutOff     []string // the nodes on one side of the partition, if there is one
+	maxLosses  int      // how many messages each fault of the stores must lose
+	faultsOver bool
+	calmSince  float64        // the time just after the latest fault
+	counts     map[string]int // of the faults and replies
+}
+
+func newHarness(ctx context.Context) *harness {
+	h := &harness{
+		processes: map[string]*process{},
+		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
+		replies:   map[string]body{},
+		counts:    map[string]int{"lost between nodes": 0}, // A 0 reveals a useless partition.
+		lastMsgID: 1,                                       // init's
+	}
+	h.changed.L = &h.mu
+	h.ctx, h.stop = context.WithCancelCause(ctx)
+	return h
+}
+
+// run starts the nodes, and lets the clients work until the faults are over.
+func (h *harness) run(w workload) {
+	go h.keepTime()
+	for _, node := range h.nodes {
+		h.start(node)
+	}
+	for _, node := range h.nodes {
+		w.setup(node)
+	}
+
+	h.running.Go(func() { h.inTurn(h.injectFaults) })
+	meanPause := 2 * float64(h.clients) / h.rate // A step counts as a read and a write.
+	h.together(h.clients, func(client int) {
+		for h.sleep(2*meanPause*rand.Float64()) && !h.faultsOver {
+			w.step(client, h.nodes[client%len(h.nodes)])
+		}
+	})
+	w.finish()
+
+	// A node that does nothing breaks no rule, so VALID needs evidence.
+	if h.counts["broadcast_ok"]+h.counts["add_ok"]+h.counts["transfer_ok"] == 0 {
+		h.stop(unknown("The run tested nothing, because no write was acknowledged.").show(` error `))
+	}
+	if slices.ContainsFunc(h.faults, func(fault string) bool { return h.counts[fault] == 0 }) {
+		h.stop(unknown("A fault of the stores never happened, because the nodes hardly used them."))
+	}
+}
+
+// keepTime advances the clock until the run ends.
+func (h *harness) keepTime() {
+	for ticks := time.Tick(tick); h.ctx.Err() == nil; <-ticks {
+		h.inTurn(func() { h.now += tick.Seconds() })
+		h.changed.Broadcast()
+	}
+	h.inTurn(h.changed.Broadcast)
+}
+
+// inTurn runs a task while all other goroutines wait.
+func (h *harness) inTurn(task func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	task()
+}
+
+// wait lets the other goroutines run until done returns true. It reports whether the run continues.
+func (h *harness) wait(done func() bool) bool {
+	for h.ctx.Err() == nil && !done() {
+		h.changed.Wait()
+	}
+	return h.ctx.Err() == nil
+}
+
+func (h *harness) sleep(seconds float64) bool {
+	end := h.now + seconds
+	return h.wait(func() bool { return h.now >= end })
+}
+
+// after runs a task later. Without a delay it runs it now, so that such tasks stay in order.
+func (h *harness) after(seconds float64, task func()) {
+	if seconds == 0 {
+		task()
+	} else if seconds < forever {
+		time.AfterFunc(time.Duration(seconds*float64(time.Second)), func() { h.inTurn(task) })
+	}
+}
+
+// together runs task(0) to task(n-1), each in its own goroutine, and waits for all of them.
+func (h *harness) together(n int, task func(int)) {
+	var running sync.WaitGroup
+	for i := range n {
+		running.Go(func() { h.inTurn(func() { task(i) }) })
+	}
+	h.mu.Unlock()
+	running.Wait()
+	h.mu.Lock()
+}
+
+// logf adds a line to the message log, which ends at the first failure.
+func (h *harness) logf(format string, args ...any) {
+	if h.ctx.Err() == nil {
+		fmt.Fprintf(h.log, "%.2fs %s\n", h.now, fmt.Sprintf(format, args...))
+	}
+}
+
+// Part 2: processes and the network.
+
+// The harness writes JSON from an object. It reads JSON into a body, and decodes only the fields
+// that it needs.
+type (
+	object map[string]any
+	body   map[string]json.RawMessage
+)
+
+func (b body) kind() string { return strings.Trim(string(b["type"]), `"`) }
+
+func (b body) String() string { return b.kind() + " " + encode(b) }
+
+func encode(value any) string {
+	data, _ := json.Marshal(value) // All values here are plain data.
+	return string(data)
+}
+
+// A process is one life of a node.
+type process struct {
+	node          string
+	inbox         chan string // lines for its stdin, so that a slow reader blocks no one
+	kill          func()
+	ready, exited bool // It is ready once it has replied to init.
+}
+
+// start starts a node's process. The caller holds mu until all nodes have started, so init is each
+// node's first message.
+func (h *harness) start(node string) {
+	ctx, kill := context.WithCancel(h.ctx)
+	p := &process{node: node, inbox: make(chan string, maxQueuedLines), kill: kill}
+	h.processes[node] = p
+	h.deliver("c0", p, object{"type": "init", "msg_id": 1, "node_id": node, "node_ids": h.nodes})
+	h.running.Go(func() {
+		if err := h.runProcess(ctx, p); ctx.Err() == nil { // The harness did not kill it.
+			h.stop(err)
+		}
+		h.inTurn(func() { p.exited = true })
+		close(p.inbox)
+	})
+}
+
+// runProcess runs the node's program until it exits or ctx is canceled, and routes its messages.
+// It mostly waits for the program, so it does not hold mu.
+func (h *harness) runProcess(ctx context.Context, p *process) error {
+	dir := filepath.Join(h.dir, p.node)
+	dirErr := os.MkdirAll(dir, 0o700)
+	cmd := exec.CommandContext(ctx, h.bin, h.args...)
+	if slices.Contains(h.faults, "kill") { // The node's next process gets the same directory.
+		cmd.Env = append(os.Environ(), "MAELSTROM_NODE_DIR="+dir)
+	}
+	stdin, stdinErr := cmd.StdinPipe()
+	stdout, stdoutErr := cmd.StdoutPipe()
+	stderr, stderrErr := os.OpenFile(dir+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err := cmp.Or(dirErr, stdinErr, stdoutErr, stderrErr); err != nil {
+		return err
+	}
+	defer stderr.Close()
+	cmd.Stderr = stderr
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("cannot start %s: %w; a script must start with #!", p.node, err)
+	}
+	// A killed script's child would keep stdout open. It exits when Wait closes its stdin.
+	context.AfterFunc(ctx, func() { stdout.Close() })
+
+	go func() {
+		for line := range p.inbox {
+			fmt.Fprintln(stdin, line)
+		}
+	}()
+	lines := bufio.NewScanner(stdout)
+	lines.Buffer(nil, maxMessageBytes)
+	for lines.Scan() && ctx.Err() == nil { // A kill can leave half a line.
+		h.inTurn(func() { h.route(p, lines.Bytes()) })
+	}
+	cmd.Wait()
+	return invalid("A node must keep running, but %s ended: %v.", p.node, cmd.ProcessState).at(p.node)
+}
+
+// route passes a line from a node's stdout to a store, another node or a client. This is the entire
+// network: a partition only means that route does not pass some messages on.
+func (h *harness) route(from *process, line []byte) {
+	var m struct {
+		Src, Dest string
+		Body      body
+	}
+	err := json.Unmarshal(line, &m)
+	peer := h.processes[m.Dest]
+	switch {
+	case err != nil || m.Src != from.node || m.Body == nil:
+		h.stop(invalid("Each line on stdout must be JSON with the node's own src, a dest and a "+
+			"body, but %s printed %#.200q. Use stderr for logs.", from.node, line))
+	case h.stores[m.Dest] != nil:
+		h.callStore(from, m.Dest, m.Body)
+	case peer != nil && slices.Contains(h.cutOff, m.Src) != slices.Contains(h.cutOff, m.Dest):
+		h.logf("%s -> %s LOST %v", m.Src, m.Dest, m.Body)
+		h.counts["lost between nodes"]++
+	case peer != nil:
+		h.logf("%s -> %s %v", m.Src, m.Dest, m.Body)
+		h.after(h.latencyMillis/1000, func() { h.deliver(m.Src, peer, m.Body) })
+	case m.Dest == "lww-kv" || m.Dest == "lin-tso":
+		h.stop(usageError("%s uses %s, but the only stores are seq-kv and lin-kv", m.Src, m.Dest))
+	case !strings.HasPrefix(m.Dest, "c"):
+		h.stop(invalid("%s sent a message to %q, which does not exist: %.200s", m.Src, m.Dest, line))
+	case !from.ready && m.Body.kind() != "init_ok":
+		h.stop(invalid("A node must start, but %s replied to init with %v.", m.Src, m.Body).at(m.Src))
+	default:
+		h.logf("%s -> %s %v", m.Src, m.Dest, m.Body)
+		from.ready = true
+		h.counts[m.Body.kind()]++
+		h.replies[string(m.Body["in_reply_to"])] = m.Body
+		h.changed.Broadcast()
+	}
+}
+
+func (h *harness) deliver(src string, to *process, content any) {
+	if len(to.inbox) == cap(to.inbox) {
+		h.stop(unknown("%s has %d unread messages.", to.node, cap(to.inbox)).at(to.node))
+	} else if !to.exited {
+		to.inbox <- encode(object{"src": src, "dest": to.node, "body": content})
+	}
+}
+
+// Part 3: faults. Jepsen calls this part the nemesis.
+
+// injectFaults returns when the time limit has passed and all faults have happened. The options
+// determine their number, so a slow machine takes longer, but tests no less.
+func (h *harness) injectFaults() {
+	end := h.now + h.limitSeconds
+	interval := min(h.intervalSeconds, h.limitSeconds/2)
+	intervals := int(h.limitSeconds / interval)
+	for round := 0; round < intervals/2 && h.ctx.Err() == nil; round++ {
+		h.letClientsWork(interval) // A bug that needs no fault is easier to understand without one.
+		h.maxLosses = intervals
+
+		order := rand.Perm(len(h.nodes))
+		if slices.Contains(h.faults, "partition") {
+			for _, i := range order[:1+rand.N((len(order)+1)/2)] {
+				h.cutOff = append(h.cutOff, h.nodes[i])
+			}
+			h.logFault("partition", "FAULT: %v cannot reach the other nodes", h.cutOff)
+			h.letClientsWork(interval)
+		}
+		// The node is still cut off, or its peers would refill it and hide what its disk has lost.
+		if victim := h.processes[h.nodes[order[0]]]; slices.Contains(h.faults, "kill") {
+			h.logFault("kill", "FAULT: %s is killed and restarted", victim.node)
+			victim.kill()
+			h.wait(func() bool { return victim.exited })
+			h.start(victim.node)
+			h.letClientsWork(0)
+		}
+		if h.cutOff != nil {
+			h.logFault("heal", "FAULT: the partition has ended")
+			h.cutOff = nil
+		}
+	}
+
+	h.sleep(end - h.now)
+	// This needs a limit, or nodes that use no store would run forever.
+	for i := 0; i < 20*intervals && (h.mustLose("store-partition") || h.mustLose("lost-reply")); i++ {
+		h.letClientsWork(0)
+	}
+	h.faultsOver = true
+}
+
+// letClientsWork waits until some time has passed, and each client has finished four requests. Two
+// of them may already be open, which leaves a new read and a new write.
+func (h *harness) letClientsWork(seconds float64) {
+	before := h.finished
+	h.sleep(seconds)
+	for client := range h.clients {
+		h.wait(func() bool { return h.finished[client] >= before[client]+4 })
+	}
+}
+
+func (h *harness) logFault(fault, format string, args ...any) {
+	h.logf(format, args...)
+	h.counts[fault]++
+	h.calmSince = h.now + tick.Seconds()
+}
+
+func (h *harness) mustLose(fault string) bool {
+	active := slices.Contains(h.faults, fault) && !h.faultsOver && h.ctx.Err() == nil
+	return active && h.counts[fault] < h.maxLosses
+}
+
+// callStore handles a node's request to a store, and may lose the request or the reply. Both look
+// like a timeout to the node, but only in the second case has the write happened. Faults at random
+// times would rarely hit that reply, so these are chosen by message.
+func (h *harness) callStore(from *process, address string, request body) {
+	title := fmt.Sprintf("%s -> %s %s %s:", from.node, address, request.kind(), request["key"])
+	odds := 8
+	if request.kind() == "read" {
+		odds = 40 // A node that catches up or starts reads a lot, which would use up the losses.
+	}
+	if from.ready && h.mustLose("store-partition") && rand.N(odds) == 0 {
+		h.logFault("store-partition", "%s FAULT, request lost %s", title, encode(request))
+		return
+	}
+	reply, changed := h.stores[address].execute(from.node, request)
+	if changed && h.mustLose("lost-reply") && rand.N(odds) == 0 {
+		h.logFault("lost-reply", "%s FAULT, written but reply lost %s", title, encode(request))
+		return
+	}
+	h.logf("%s %s %s", title, encode(reply), encode(request))
+	reply["in_reply_to"] = request["msg_id"]
+	h.after(h.latencyMillis/1000, func() { h.deliver(address, from, reply) })
+}
+
+// Part 4: the stores.
+
+// A store is seq-kv or lin-kv. Each change creates a new state. A sequentially consistent store may
+// show a node any old state, as long as that node never goes back:
+//
+//	state 1  n0 writes x=1
+//	state 2  n1 writes x=2    n0 may now read x=1 forever, but n1 may not
+//	state 3  n0 writes y=7    n0 has seen state 3, so it reads x=2 from now on
+//
+// A linearizable store is the same, except that it shows only the newest state.
+type store struct {
+	maxLag  int               // how many states a request may be behind; Maelstrom allows 31
+	values  map[string]string // the newest state
+	changes []change          // Change n led from state n to state n+1.
+	seen    map[string]int    // by node: the last state that it saw
+	unlucky string            // the node whose next request gets the oldest state that is allowed
+}
+
+type change struct{ key, oldValue string }
+
+func newStore(maxLag int) *store {
+	return &store{maxLag: maxLag, values: map[string]string{}, seen: map[string]int{}}
+}
+
+// execute runs a read, a write or a compare-and-swap, and reports whether it changed a value.
+func (s *store) execute(node string, request body) (reply object, changed bool) {
+	state := max(s.seen[node], len(s.changes)-s.maxLag)
+	if node == s.unlucky {
+		s.unlucky = ""
+	} else {
+		state += rand.N(len(s.changes) - state + 1)
+	}
+	key := canonical(request["key"])
+	value := s.values[key]
+	for _, later := range slices.Backward(s.changes[state:]) { // Undo them.
+		if later.key == key {
+			value = later.oldValue
+		}
+	}
+
+	// A request that changes nothing stays in the past, even a write of the same value.
+	reply, next := apply(request, value)
+	if next == value {
+		s.seen[node] = state
+		return reply, false
+	}
+	// The past cannot change, so any other request runs again on the newest state.
+	value = s.values[key]
+	reply, s.values[key] = apply(request, value)
+	s.changes = append(s.changes, change{key, value})
+	s.seen[node] = len(s.changes)
+	return reply, s.values[key] != value
+}
+
+// apply returns the reply to a request for a key with the given value, and the key's next value.
+// A missing key has the value "".
+func apply(request body, value string) (reply object, next string) {
+	creates := value == "" && string(request["create_if_not_exists"]) == "true"
+	switch kind := request.kind(); {
+	case kind == "write":
+		return object{"type": "write_ok"}, canonical(request["value"])
+	case kind == "cas" && (creates || value == canonical(request["from"])):
+		return object{"type": "cas_ok"}, canonical(request["to"])
+	case kind != "cas" && kind != "read":
+		return object{"type": "error", "code": 10, "text": "not supported"}, value
+	case value == "":
+		return object{"type": "error", "code": 20, "text": "key does not exist"}, ""
+	case kind == "cas":
+		return object{"type": "error", "code": codePrecondition, "text": "value differs"}, value
+	}
+	return object{"type": "read_ok", "value": json.RawMessage(value)}, value
+}
+
+// canonical returns the same text for JSON values that differ only in spacing or field order.
+func canonical(data json.RawMessage) string {
+	decoder := json.NewDecoder(strings.NewReader(string(data)))
+	decoder.UseNumber() // A float64 would round large integers.
+	var value any
+	decoder.Decode(&value) // A missing field counts as null.
+	return encode(value)
+}
+
+// Part 5: clients.
+
+// An outcome is what a client knows about its request.
+type outcome string
+
+const (
+	acknowledged outcome = "acknowledged" // It took effect.
+	rejected     outcome = "rejected"     // It did not, and never will.
+	open         outcome = "open"         // It may take effect, even much later.
+)
+
+// call sends a request once. Silence is never INVALID, because a busy machine can cause it. After a
+// fault it leaves the outcome open, and otherwise it makes the verdict UNKNOWN.
+func (h *harness) call(client int, node string, request object) (body, outcome) {
+	p, sent := h.processes[node], h.now
+	givesUp := func() bool {
+		waited := h.now - sent
+		return p.exited || waited > silenceSeconds || (waited > timeoutSeconds && h.hadFault(sent))
+	}
+	h.lastMsgID++
+	request["msg_id"] = h.lastMsgID
+	id, kind := strconv.Itoa(h.lastMsgID), "init"
+	h.wait(func() bool { return p.ready || givesUp() })
+	if p.ready {
+		kind = fmt.Sprint(request["type"])
+		h.logf("c%d -> %s %s %s", client, node, kind, encode(request))
+		h.deliver(fmt.Sprint("c", client), p, request)
+	}
+	h.wait(func() bool { return h.replies[id] != nil || givesUp() })
+	reply := h.replies[id]
+	delete(h.replies, id)
+	h.finished[client]++
+
+	// Code 0 is a timeout, and codes from 1000 are the node's own.
+	switch code, _ := strconv.Atoi(string(reply["code"])); {
+	case reply == nil && h.now-sent > silenceSeconds:
+		h.stop(unknown("%s has not replied to %s for %d seconds, with no fault in that time.",
+			node, kind, silenceSeconds).at(node).show(node+` -> `, `-> `+node))
+	case reply.kind() == kind+"_ok":
+		return reply, acknowledged
+	case reply != nil && reply.kind() != "error":
+		h.stop(invalid("The reply to %s must be %[1]s_ok, but %s sent %.200v.", kind, node, reply))
+	case code != 0 && code != codeCrash && code < 1000:
+		return reply, rejected
+	}
+	return reply, open
+}
+
+// hadFault reports whether a fault may have affected a request that was sent at the given time.
+func (h *harness) hadFault(sent float64) bool { return h.cutOff != nil || sent < h.calmSince }
+
+// retry repeats a request until it succeeds, or until the bank rejects it for good. The request
+// must be safe to repeat.
+func (h *harness) retry(client int, node string, request object) (reply body, result outcome) {
+	for failures := 0; failures < maxAttempts && h.ctx.Err() == nil; {
+		sent := h.now
+		reply, result = h.call(client, node, request)
+		isFinal := request["type"] == "transfer" && string(reply["code"]) == encode(codePrecondition)
+		if result == acknowledged || isFinal {
+			return reply, result
+		}
+		if reply != nil && !h.hadFault(sent) {
+			failures++
+		}
+		h.sleep(0.1 + float64(failures)/2)
+	}
+	h.stop(unknown("%s keeps replying to %s with %.200v.", node, request["type"], reply).at(node))
+	return nil, open
+}
+
+// A sender is call or retry.
+type sender func(client int, node string, request object) (body, outcome)
+
+// read stores one field of a node's reply in value, and reports whether the read succeeded.
+func (h *harness) read(send sender, client int, node, field string, value any) bool {
+	reply, result := send(client, node, object{"type": "read"})
+	err := json.Unmarshal(reply[field], value)
+	if result == acknowledged && err != nil {
+		h.stop(invalid("A read must have the field %q in the workload's format, but %s sent %.200v "+
+			"(%v).", field, node, reply, err).show(node + ` .*FAULT`))
+	}
+	return result == acknowledged && err == nil
+}
+
+// Part 6: the workloads.
+
+// A broadcast checks that every value reaches every node once. With --causal, a value's causes are
+// all values that its node had returned before it was sent, like a question before its answer.
+type broadcast struct {
+	*harness
+	outcomes map[int]outcome  // by value
+	causes   map[int][]int    // by value
+	returned map[string][]int // by node: the values of all its reads; only appended to
+}
+
+// setup suggests Maelstrom's default topology, which is a square grid.
+func (b *broadcast) setup(node string) {
+	width := int(math.Ceil(math.Sqrt(float64(len(b.nodes)))))
+	neighbors := map[string][]string{node: {}}
+	for i, one := range b.nodes {
+		for j, other := range b.nodes {
+			if rows, columns := i/width-j/width, i%width-j%width; rows*rows+columns*columns == 1 {
+				neighbors[one] = append(neighbors[one], other)
+			}
+		}
+	}
+	b.retry(0, node, object{"type": "topology", "topology": neighbors})
+}
+
+func (b *broadcast) step(client int, node string) {
+	b.checkRead(b.call, client, node)
+	b.together(pick(1, 2), func(int) { // Requests that arrive together expose a missing lock.
+		value := 10_001 + len(b.outcomes) // In the log, a small value would look like a msg_id.
+		b.causes[value] = b.returned[node]
+		b.outcomes[value] = open // Other clients can read it before this one gets its reply.
+		_, b.outcomes[value] = b.call(client, node, object{"type": "broadcast", "message": value})
+	})
+}
+
+// checkRead reads a node's values, and checks, records and returns them.
+func (b *broadcast) checkRead(send sender, client int, node string) (values []int) {
+	earlier := b.returned[node] // Reads that overlap this one may rightly have more.
+	if !b.read(send, client, node, "messages", &values) {
+		return nil
+	}
+	copies, known := countValues(values), countValues(b.returned[node])
+	isMissing := func(value int) bool { return copies[value] == 0 }
+	if i := slices.IndexFunc(earlier, isMissing); i >= 0 && b.causal {
+		b.stop(invalid("A node must keep what it has returned, but %s has lost %d. It had %d values, "+
+			"and now has %d.", node, earlier[i], len(earlier), len(values)).trace(node, earlier[i]))
+	}
+	for _, value := range values {
+		switch {
+		case b.outcomes[value] == "" || b.outcomes[value] == rejected:
+			b.stop(invalid("A value must come from a client, but %s returned %d, which was "+
+				"rejected or never sent.", node, value).trace(node, value))
+		case copies[value] > 1:
+			b.stop(invalid("A value must be delivered once, but %s returned %d copies of %d.",
+				node, copies[value], value).trace(node, value))
+		case known[value] > 0:
+			continue // Its causes were there in an earlier read.
+		}
+		if i := slices.IndexFunc(b.causes[value], isMissing); i >= 0 && b.causal {
+			cause := b.causes[value][i]
+			b.stop(invalid("A value must arrive after its causes, but %s returned %d without %d, "+
+				"which its sender had seen.", node, value, cause).trace(node, value).trace(node, cause))
+		}
+		b.returned[node] = append(b.returned[node], value)
+	}
+	return values
+}
+
+// finish waits until each node has all values. "Eventually" needs a deadline, but this one counts
+// only the reads in a row that showed no progress.
+func (b *broadcast) finish() {
+	const pauseSeconds = 0.1
+	for _, node := range b.nodes {
+		for idle := 0.0; b.sleep(pauseSeconds); idle += pauseSeconds {
+			b.log.Sync() // If the disk is stalling the nodes, it stalls the harness too.
+			before := len(b.returned[node])
+			f := b.findMissing(node, b.checkRead(b.retry, 0, node))
+			if f == nil {
+				break
+			} else if len(b.returned[node]) > before {
+				idle = 0
+			} else if idle >= b.recoverySeconds {
+				b.stop(f)
+			}
+		}
+	}
+}
+
+// findMissing returns a failure if a read lacks a value that was acknowledged or ever returned.
+func (b *broadcast) findMissing(node string, values []int) *failure {
+	copies := countValues(values)
+	seenOn := countValues(slices.Concat(slices.Collect(maps.Values(b.returned))...))
+	for _, value := range slices.Sorted(maps.Keys(b.outcomes)) {
+		if copies[value] == 0 && (b.outcomes[value] == acknowledged || seenOn[value] > 0) {
+			f := invalid("A value must reach every node, but %s still lacks %d, which was on %d of "+
+				"the nodes. It has %d of %d.", node, value, seenOn[value], len(values), len(b.outcomes))
+			return f.trace(node, value).show(node + ` -> n`).at(node)
+		}
+	}
+	return nil
+}
+
+func countValues(values []int) map[int]int {
+	counts := make(map[int]int, len(values))
+	for _, value := range values {
+		counts[value]++
+	}
+	return counts
+}
+
+// A counter checks that every read lies between the adds that must and those that may have happened.
+type counter struct {
+	*harness
+	most         int // the sum of the adds that were sent, and not rejected
+	acknowledged int
+	least        int             // the sum of those that were acknowledged at least --staleness ago
+	lastRead     [maxClients]int // by client
+}
+
+func (c *counter) setup(string) {}
+
+func (c *counter) step(client int, node string) {
+	c.checkRead(c.call, client, node)
+	delta := 10_000 + rand.N(90_000) // Such deltas let a wrong sum reveal which add is at fault.
+	c.most += delta
+	switch _, result := c.call(client, node, object{"type": "add", "delta": delta}); result {
+	case rejected:
+		c.most -= delta
+	case acknowledged:
+		c.acknowledged += delta
+		sum := c.acknowledged
+		c.after(c.stalenessSeconds, func() { c.least = max(c.least, sum) })
+	}
+}
+
+// checkRead reads the sum, and checks it. Adds can overlap the read, so the lower bound is from
+// before the request, and the upper bound is from after the reply.
+func (c *counter) checkRead(send sender, client int, node string) {
+	least, value := c.least, 0
+	if !c.read(send, client, node, "value", &value) {
+		return
+	}
+	if excess := max(least-value, value-c.most); excess > 0 {
+		f := invalid("A read must count each add once, but %s returned %d. That is %d outside the "+
+			"possible range, from %d to %d.", node, value, excess, least, c.most)
+		c.stop(f.show(`FAULT`, node+` -> `, fmt.Sprintf(`\b%d\b`, excess)))
+	}
+	if value < c.lastRead[client] {
+		c.stop(invalid("A counter must not decrease, but %s returned %d and then %d to c%d.",
+			node, c.lastRead[client], value, client).show(node + ` -> `))
+	}
+	c.lastRead[client] = value
+}
+
+// finish sets a trap for a node that trusts one read of seq-kv. Only the first node sees the last
+// add. The others have the entire recovery to learn of it, and then get the oldest state allowed.
+func (c *counter) finish() {
+	c.step(0, c.nodes[0])
+	c.sleep(c.recoverySeconds)
+	c.least = c.acknowledged
+	for client, node := range c.nodes {
+		c.logf("%s -> seq-kv: the next request gets the oldest state that is allowed", node)
+		c.stores["seq-kv"].unlucky = node
+		c.checkRead(c.retry, client, node) // Polling would bring it up to date, and hide the bug.
+	}
+}
+
+// A bank checks that each transfer happens once, and only if the money is there. Client n owns the
+// accounts 2n and 2n+1, and retries each transfer until it knows the outcome. It therefore knows
+// its exact balances, and needs no search for an order of all clients' requests.
+type bank struct {
+	*harness
+	balances  []int                  // by account
+	transfers [maxClients][]transfer // by client
+}
+
+const openingBalance = 1000
+
+type transfer struct {
+	id               string
+	from, to, amount int
+	outcome          outcome
+}
+
+func (t transfer) String() string {
+	return fmt.Sprintf("%s (%d from account %d, %s)", t.id, t.amount, t.from, t.outcome)
+}
+
+// send returns the transfer with the outcome that a random node reports.
+func (b *bank) send(client int, t transfer) transfer {
+	from, to := strconv.Itoa(t.from), strconv.Itoa(t.to)
+	request := object{"type": "transfer", "id": t.id, "from": from, "to": to, "amount": t.amount}
+	_, t.outcome = b.retry(client, pick(b.nodes...), request)
+	return t
+}
+
+func pick[T any](choices ...T) T { return choices[rand.N(len(choices))] }
+
+func (b *bank) setup(node string) {
+	b.balances = slices.Repeat([]int{openingBalance}, 2*b.clients)
+	b.retry(0, node, object{"type": "open", "accounts": maps.Collect(slices.All(b.balances))})
+}
+
+// step lets two transfers compete for one balance, repeats a request, and reads the balances.
+func (b *bank) step(client int, node string) {
+	side := pick(0, 1)
+	from, to := 2*client+side, 2*client+1-side
+	var pair [2]transfer
+	b.together(len(pair), func(i int) {
+		id := fmt.Sprintf("t%d-%d", client, len(b.transfers[client])+i)
+		balance := max(b.balances[from], 1)
+		amount := pick(balance, balance+1, 1+rand.N(balance), 1+balance/3, 1+balance/10)
+		pair[i] = b.send(client, transfer{id, from, to, amount, open})
+	})
+	b.checkTransfers(client, pair[:])
+	b.checkRead(b.retry, client, node, pair[:]...)
+
+	first := pick(b.transfers[client]...)
+	if again := b.send(client, first); again != first {
+		b.stop(invalid("A repeated request must keep its outcome, but %v was now %s.",
+			first, again.outcome).traceTransfers(first))
+	}
+	b.checkRead(b.retry, client, node, first)
+}
+
+// checkTransfers checks and records concurrent transfers from one account. Some order of them must
+// explain the outcomes, and it is enough to try the one in which the rejected transfers are last.
+func (b *bank) checkTransfers(client int, transfers []transfer) {
+	b.transfers[client] = append(b.transfers[client], transfers...)
+	for _, t := range transfers {
+		if t.outcome == acknowledged {
+			b.balances[t.from] -= t.amount
+			b.balances[t.to] += t.amount
+		}
+	}
+	for _, t := range transfers {
+		if left := b.balances[t.from]; left < 0 || (t.outcome == rejected && t.amount <= left) {
+			b.stop(invalid("A transfer must succeed if and only if the money is there, but account "+
+				"%d has %d after %v.", t.from, left, transfers).traceTransfers(transfers...))
+		}
+	}
+}
+
+// checkRead checks a client's own balances. Other clients may be in the middle of a step, so it
+// knows only the total of theirs. The client has sent the recent transfers since its last read.
+func (b *bank) checkRead(send sender, client int, node string, recent ...transfer) {
+	var all map[int]struct{ Posted int }
+	b.read(send, client, node, "balances", &all) // If retry fails, it ends the run.
+	for owner := range b.clients {
+		i, j := 2*owner, 2*owner+1
+		got, want := []int{all[i].Posted, all[j].Posted}, []int{b.balances[i], b.balances[j]}
+		if owner == client && !slices.Equal(got, want) {
+			f := invalid("A transfer must happen exactly once, but %s shows %v instead of %v in the "+
+				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
+			b.stop(f.show(node + ` .*FAULT`).traceTransfers(recent...))
+		}
+		if got[0]+got[1] != 2*openingBalance {
+			f := invalid("The accounts %d and %d must always have %d together, but %s shows %v.",
+				i, j, 2*openingBalance, node, got)
+			b.stop(f.show(fmt.Sprintf(`"t%d-\d+"`, owner)))
+		}
+	}
+}
+
+func (b *bank) finish() {
+	for _, node := range b.nodes {
+		b.together(b.clients, func(client int) { b.checkRead(b.retry, client, node) })
+	}
+}
+
+// Part 7: explaining a failure.
+
+// A failure is any result other than VALID.
+type failure struct {
+	text     string
+	exitCode int
+	patterns []string // regular expressions for the lines of the message log that concern it
+	node     string   // the node whose stderr concerns it, if any
+}
+
+func (f *failure) Error() string { return f.text }
+
+func invalid(format string, args ...any) *failure {
+	return &failure{text: fmt.Sprintf("INVALID: "+format, args...), exitCode: exitInvalid}
+}
+
+func unknown(format string, args ...any) *failure {
+	return &failure{text: fmt.Sprintf("UNKNOWN: "+format, args...), exitCode: exitUnknown}
+}
+
+func usageError(format string, args ...any) *failure {
+	return &failure{text: fmt.Sprintf(format+"\n"+usage, args...), exitCode: exitArguments}
+}
+
+// at adds the end of a node's stderr to the explanation.
+func (f *failure) at(node string) *failure {
+	f.node = node
+	return f
+}
+
+// show adds the last few lines of the message log that match each pattern.
+func (f *failure) show(patterns ...string) *failure {
+	f.patterns = append(f.patterns, patterns...)
+	return f
+}
+
+// trace adds a value's broadcast, and the messages that carried it to a node.
+func (f *failure) trace(node string, value int) *failure {
+	return f.show(fmt.Sprintf(` c\d+ -> .*:%d\b`, value), fmt.Sprintf(`-> %s .*\b%d\b`, node, value))
+}
+
+// traceTransfers adds the transfers' requests, and their writes that succeeded or had a fault.
+func (f *failure) traceTransfers(transfers ...transfer) *failure {
+	for _, t := range transfers {
+		f.show(` -> n\d+ .*"`+t.id+`"`, `: (FAULT|\S+(cas|write)_ok).*"`+t.id+`\b`)
+	}
+	return f
+}
+
+// explain adds the evidence from the logs in dir.
+func (f *failure) explain(dir string) {
+	f.text += excerpt(dir+"/messages.log", 3, append(f.patterns, ` FAULT: `)...)
+	if f.node != "" {
+		f.text += excerpt(dir+"/"+f.node+".log", 15, `^`, `^(panic|fatal error):`)
+	}
+}
+
+// Maelstrom's Go library logs each message, which would push a node's own output out of view.
+var noise = regexp.MustCompile(`^$|^\S+ \S+ (Sent|Received) \{`)
+
+// excerpt returns the last few lines of a file that match each pattern, with their numbers. It
+// shortens a long line to its start and the text around the end of the match.
+func excerpt(path string, limit int, patterns ...string) string {
+	data, _ := os.ReadFile(path) // The verdict stands without it.
+	lines := strings.Split(string(data), "\n")
+	chosen := make([]string, len(lines))
+	for _, pattern := range patterns {
+		compiled, found := regexp.MustCompile(pattern), 0
+		for i, line := range slices.Backward(lines) {
+			match := compiled.FindStringIndex(line)
+			if match == nil || found == limit || noise.MatchString(line) {
+				continue
+			}
+			if match[1] > 130 {
+				line = fmt.Sprintf("%.70s ... %s", line, strings.ToValidUTF8(line[match[1]-20:], ""))
+			}
+			chosen[i] = fmt.Sprintf("\n%6d  %.190s", i+1, line)
+			found++
+		}
+	}
+	return "\n\n" + path + ":" + strings.Join(chosen, "")
+}
+
+// Part 8: the command line.
+
+func main() { os.Exit(run(os.Args[1:], os.Stdout)) }
+
+// run executes a command, and returns the exit code.
+func run(args []string, out io.Writer) int {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	var err error
+	switch line := strings.Join(args, " "); {
+	case line == "check" || line == "check chat" || line == "check pay":
+		err = check(ctx, args[1:], out)
+	case len(args) > 0 && args[0] == "test":
+		err = test(ctx, args[1:], out)
+	case slices.Contains(args, "-h") || slices.Contains(args, "--help"):
+		fmt.Fprintln(out, usage)
+	default:
+		err = usageError("unknown command %q", line)
+	}
+	if ctx.Err() != nil { // Ctrl-C also reaches the nodes, and their exit is not their fault.
+		err = unknown("The run was interrupted.")
+	}
+	if err == nil || err == flag.ErrHelp {
+		return 0
+	}
+	fmt.Fprintln(out, err)
+	if f, ok := err.(*failure); ok {
+		return f.exitCode
+	}
+	return exitFailed
+}
+
+// check builds and tests the nodes of the given services, or of both.
+func check(ctx context.Context, services []string, out io.Writer) error {
+	for _, c := range []struct{ service, dir, options string }{
+		{"chat", "starters/minichat", "-w broadcast --causal --node-count 5 --concurrency 2n " +
+			"--latency 10 --time-limit 6 --nemesis partition,kill"},
+		{"pay", "starters/minipay", "-w bank --node-count 3 --concurrency 4n " +
+			"--time-limit 4 --nemesis store-partition,lost-reply,kill"},
+		{"pay", "starters/minipay", "-w g-counter --staleness 0 --node-count 5 --recovery 0 " +
+			"--time-limit 5 --nemesis store-partition,lost-reply"},
+	} {
+		if len(services) > 0 && services[0] != c.service {
+			continue
+		}
+		bin := "bin/" + c.service + ".node" // Windows runs no file without an extension.
+		if err := build(ctx, c.dir, bin); err != nil {
+			return err
+		}
+		args := "--bin " + bin + " " + c.options + " --nemesis-interval 0.5 --rate 200"
+		fmt.Fprintln(out, "$ go run ./starters/minimaelstrom test", args)
+		if err := test(ctx, strings.Fields(args), out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// build compiles a service with its adapter, maelstrom.go. Naming that file overrides its build tag.
+func build(ctx context.Context, dir, bin string) error {
+	files, _ := filepath.Glob(dir + "/[^._]*.go") // The go command skips the tests.
+	if !slices.Contains(files, filepath.Join(dir, "maelstrom.go")) {
+		return fmt.Errorf("cannot find %s/maelstrom.go; run check in the module's root directory", dir)
+	}
+	args := []string{"build", "-o", bin}
+	if _, err := os.Stat(dir + "/maelstrom.mod"); err == nil { // It has the adapter's library.
+		args = append(args, "-modfile", dir+"/maelstrom.mod")
+	}
+	cmd := exec.CommandContext(ctx, "go", append(args, files...)...)
+	cmd.Stderr = os.Stderr
+	return cmd.Run()
+}
+
+// test makes one run, and returns nil if it is valid.
+func test(ctx context.Context, args []string, out io.Writer) error {
+	h := newHarness(ctx)
+	w, err := h.parseOptions(args, out)
+	if err != nil {
+		return err
+	}
+	latest := filepath.Join(h.dir, "latest-"+h.workloadName)
+	h.dir, _ = filepath.Abs(fmt.Sprint(latest, "-", rand.Uint32())) // Runs may overlap.
+	dirErr := os.MkdirAll(h.dir, 0o755)
+	h.log, err = os.Create(filepath.Join(h.dir, "messages.log"))
+	if err != nil {
+		return fmt.Errorf("--store: %w", cmp.Or(dirErr, err))
+	}
+
+	h.inTurn(func() { h.run(w) })
+	verdict := context.Cause(h.ctx)
+	h.stop(nil) // This kills the nodes.
+	h.running.Wait()
+	h.log.Close()
+	os.RemoveAll(latest)
+	if err := os.Rename(h.dir, latest); err == nil {
+		h.dir = latest
+	}
+
+	if f, ok := verdict.(*failure); ok {
+		f.explain(h.dir)
+	} else if verdict == nil {
+		fmt.Fprintln(out, "VALID, with these replies and faults:", encode(h.counts))
+	}
+	return verdict
+}
+
+// parseOptions sets the options, and returns the workload that they select. They are a subset of
+// the full harness's options, with the same defaults.
+func (h *harness) parseOptions(args []string, out io.Writer) (workload, error) {
+	faults := []string{"partition", "kill", "store-partition", "lost-reply"}
+	flags := flag.NewFlagSet("test", flag.ContinueOnError)
+	flags.SetOutput(out)
+	flags.StringVar(&h.workloadName, "w", "", "the `workload`: broadcast, g-counter or bank")
+	flags.StringVar(&h.bin, "bin", "", "the `path` of the node's program")
+	flags.StringVar(&h.dir, "store", "store", "the `directory` for the logs of the latest runs")
+	flags.BoolVar(&h.causal, "causal", false, "require broadcast to keep causal order")
+	flags.Float64Var(&h.rate, "rate", 5, "the `number` of operations per second of all clients")
+	flags.Float64Var(&h.latencyMillis, "latency", 0, "the delay between nodes, in `milliseconds`")
+	flags.Float64Var(&h.limitSeconds, "time-limit", 60, "send requests for at least these `seconds`")
+	flags.Float64Var(&h.intervalSeconds, "nemesis-interval", 10, "the `seconds` between faults")
+	flags.Float64Var(&h.recoverySeconds, "recovery", 10, "the `seconds` in which nodes must converge")
+	flags.Float64Var(&h.stalenessSeconds, "staleness", forever, "the `seconds` that a counter may lag")
+	nodeCount := flags.Int("node-count", 5, "the `number` of nodes")
+	concurrency := flags.String("concurrency", "1n", "the `number` of clients; 2n is two per node")
+	nemesis := flags.String("nemesis", "", "the `faults` to inject: "+strings.Join(faults, ","))
+	err := flags.Parse(args)
+
+	h.args = flags.Args()
+	h.faults = strings.Fields(strings.ReplaceAll(*nemesis, ",", " "))
+	h.bin, _ = filepath.Abs(h.bin) // Otherwise "node" would mean Node.js in PATH.
+	_, binErr := exec.LookPath(h.bin)
+	clients, perNode := strings.CutSuffix(*concurrency, "n")
+	h.clients, _ = strconv.Atoi(clients)
+	if perNode {
+		h.clients *= *nodeCount
+	}
+	w := map[string]workload{
+		"broadcast": &broadcast{h, map[int]outcome{}, map[int][]int{}, map[string][]int{}},
+		"g-counter": &counter{harness: h},
+		"bank":      &bank{harness: h},
+	}[h.workloadName]
+	switch {
+	case err == flag.ErrHelp:
+		return nil, err
+	case err != nil:
+		return nil, usageError("%v", err)
+	case len(h.args) > 0 && slices.Index(args, "--") != len(args)-len(h.args)-1:
+		return nil, usageError("unexpected %q; put the node's arguments after --", h.args[0])
+	case w == nil || (h.causal && h.workloadName != "broadcast"):
+		return nil, usageError("-w must be broadcast, or g-counter or bank without --causal")
+	case slices.ContainsFunc(h.faults, func(f string) bool { return !slices.Contains(faults, f) }):
+		return nil, usageError("--nemesis %q: the only faults are %v", *nemesis, faults)
+	case min(*nodeCount, h.clients) < 1 || max(*nodeCount, h.clients) > maxClients:
+		return nil, usageError("--node-count and --concurrency must be from 1 to %d", maxClients)
+	case !(min(h.rate, h.intervalSeconds) > 0 && h.limitSeconds >= 1): // This also rejects NaN.
+		return nil, usageError("use --rate > 0, --nemesis-interval > 0 and --time-limit >= 1")
+	case !(min(h.latencyMillis, h.recoverySeconds, h.stalenessSeconds) >= 0):
+		return nil, usageError("--latency, --recovery and --staleness must be at least 0")
+	case binErr != nil:
+		return nil, usageError("--bin must be the path of the node's program: %v", binErr)
+	}
+	for i := range *nodeCount {
+		h.nodes = append(h.nodes, fmt.Sprint("n", i))
+	}
+	return w, nil
+}

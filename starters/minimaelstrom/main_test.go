@@ -1,0 +1,332 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// TestMain lets the test binary act as a node, if its first argument is "node".
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == "node" {
+		runNode(os.Args[2])
+		return
+	}
+	m.Run()
+}
+
+// runNode is a counter for a single node, with the given flaw.
+func runNode(flaw string) {
+	sum := 0
+	for decoder := json.NewDecoder(os.Stdin); ; {
+		var m struct {
+			Src, Dest string
+			Body      struct {
+				Type  string
+				ID    int `json:"msg_id"`
+				Delta int
+			}
+		}
+		if decoder.Decode(&m) != nil {
+			return
+		}
+		reply := object{"type": m.Body.Type + "_ok", "in_reply_to": m.Body.ID, "value": sum}
+		switch m.Body.Type + " " + flaw {
+		case "add doubles":
+			sum += 2 * m.Body.Delta
+		case "add rejects":
+			reply["type"], reply["code"] = "error", 11
+		case "add panics":
+			panic("out of luck")
+		default:
+			sum += m.Body.Delta
+		}
+		fmt.Println(encode(object{"src": m.Dest, "dest": m.Src, "body": reply}))
+	}
+}
+
+// newTestHarness returns a harness whose nodes are only inboxes.
+func newTestHarness(t *testing.T, options string) (*harness, workload) {
+	h := newHarness(t.Context())
+	w, err := h.parseOptions(append(strings.Fields(options), "--bin", os.Args[0]), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, node := range h.nodes {
+		h.processes[node] = &process{node: node, inbox: make(chan string, 1000), ready: true}
+	}
+	return h, w
+}
+
+func parse(text string) (b body) {
+	if err := json.Unmarshal([]byte(text), &b); err != nil {
+		panic(err)
+	}
+	return b
+}
+
+// replying returns a sender that gets a fixed reply.
+func replying(field, value string) sender {
+	return func(int, string, object) (body, outcome) {
+		return body{field: json.RawMessage(value)}, acknowledged
+	}
+}
+
+// wantFailure checks that the run has failed with a text, or has not failed if the text is empty.
+func wantFailure(t *testing.T, h *harness, history any, want string) {
+	t.Helper()
+	err := context.Cause(h.ctx)
+	if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("%+v: the failure is %v, want %q", history, err, want)
+	}
+}
+
+func TestBroadcastChecker(t *testing.T) {
+	for _, c := range []struct{ options, reads, want string }{
+		{"--causal", "null [1] [2,1]", ""},
+		{"--causal", "[1,2,3]", ""},
+		{"", "[2] [] [1,2]", ""},
+		{"--causal", "[2]", "returned 2 without 1"},
+		{"--causal", "[1,2] [1]", "has lost 2"},
+		{"", "[1] [1,2,1]", "2 copies of 1"},
+		{"", "[1,2,4]", "returned 4, which was rejected"},
+		{"", "[1,2,5]", "returned 5, which was rejected or never sent"},
+		{"", "[1]", "still lacks 2"},
+		{"", "[3] [1,2]", "still lacks 3"},
+		{"", `["1"]`, `must have the field "messages"`},
+	} {
+		h, w := newTestHarness(t, "-w broadcast "+c.options)
+		b := w.(*broadcast)
+		b.outcomes = map[int]outcome{1: acknowledged, 2: acknowledged, 3: open, 4: rejected}
+		b.causes[2] = []int{1}
+		var last []int
+		for read := range strings.FieldsSeq(c.reads) {
+			last = b.checkRead(replying("messages", read), 0, "n0")
+		}
+		if f := b.findMissing("n0", last); f != nil {
+			h.stop(f)
+		}
+		wantFailure(t, h, c, c.want)
+	}
+}
+
+func TestCounterChecker(t *testing.T) {
+	for reads, want := range map[string]string{
+		"10 10 15": "",
+		"9":        "1 outside the possible range, from 10 to 15",
+		"20":       "5 outside",
+		"15 10":    "returned 15 and then 10",
+		"10.5":     `must have the field "value"`,
+	} {
+		h, _ := newTestHarness(t, "-w g-counter")
+		c := &counter{harness: h, least: 10, most: 15}
+		for read := range strings.FieldsSeq(reads) {
+			c.checkRead(replying("value", read), 0, "n0")
+		}
+		wantFailure(t, h, reads, want)
+	}
+}
+
+func TestCounterAllowsAnAddDuringARead(t *testing.T) {
+	for _, value := range []string{"0", "5"} {
+		h, _ := newTestHarness(t, "-w g-counter")
+		c := &counter{harness: h}
+		c.checkRead(func(int, string, object) (body, outcome) {
+			c.least, c.most = 5, 5
+			return body{"value": json.RawMessage(value)}, acknowledged
+		}, 0, "n0")
+		wantFailure(t, h, value, "")
+	}
+}
+
+func TestBankChecker(t *testing.T) {
+	for _, c := range []struct {
+		amount   int // of a transfer that competes with an acknowledged one of 600
+		outcome  outcome
+		balances []int
+		want     string
+	}{
+		{400, acknowledged, []int{0, 2000, 1000, 1000}, ""},
+		{401, rejected, []int{400, 1600, 7, 1993}, ""},
+		{401, acknowledged, nil, "account 0 has -1 after"},
+		{400, rejected, nil, "account 0 has 400 after"},
+		{100, acknowledged, []int{200, 1800, 1000, 1000}, "[200 1800] instead of [300 1700]"},
+		{100, acknowledged, []int{400, 1600, 1000, 1000}, "[400 1600] instead of [300 1700]"},
+		{100, acknowledged, []int{300, 1700, 900, 1000}, "accounts 2 and 3 must always have 2000"},
+	} {
+		h, _ := newTestHarness(t, "-w bank --concurrency 2")
+		b := &bank{harness: h, balances: []int{1000, 1000, 1000, 1000}}
+		b.checkTransfers(0, []transfer{{"a", 0, 1, c.amount, c.outcome}, {"b", 0, 1, 600, acknowledged}})
+		balances := map[int]object{}
+		for account, posted := range c.balances {
+			balances[account] = object{"posted": posted}
+		}
+		b.checkRead(replying("balances", encode(balances)), 0, "n0")
+		wantFailure(t, h, c, c.want)
+	}
+}
+
+// Every request here gets the oldest state that is allowed.
+func TestSequentialStore(t *testing.T) {
+	s := newStore(31)
+	for _, c := range []struct{ node, request, want string }{
+		{"n0", `"write","key":"x","value":1`, "write_ok"},
+		{"n1", `"read","key":"x"`, `"code":20`},
+		{"n1", `"cas","key":"x","from":0,"to":9,"create_if_not_exists":true`, `"code":22`},
+		{"n1", `"cas","key":"x","from":1,"to":{"a":9007199254740993,"b":2}`, "cas_ok"},
+		{"n0", `"write","key":"x","value":1`, "write_ok"}, // This changes nothing in n0's state.
+		{"n0", `"read","key":"x"`, `"value":1`},
+		{"n0", `"write","key":"y","value":7`, "write_ok"},
+		{"n0", `"read","key":"x"`, "9007199254740993"},
+		{"n0", `"cas","key":"x","from":{"b":2, "a":9007199254740993},"to":3`, "cas_ok"},
+		{"n0", `"delete","key":"x"`, `"code":10`},
+	} {
+		s.unlucky = c.node
+		reply, _ := s.execute(c.node, parse(`{"type":`+c.request+`}`))
+		if !strings.Contains(encode(reply), c.want) {
+			t.Errorf("%s: %s = %s, want %s", c.node, c.request, encode(reply), c.want)
+		}
+	}
+}
+
+func TestReadsNeverGoBack(t *testing.T) {
+	for _, maxLag := range []int{0, 31} {
+		s, last := newStore(maxLag), 0
+		for newest := 1; newest < 200; newest++ {
+			s.execute("n0", parse(encode(object{"type": "write", "key": 1, "value": newest})))
+			reply, _ := s.execute("n1", parse(`{"type":"read","key":1}`))
+			got := 0
+			fmt.Sscan(encode(reply["value"]), &got)
+			if want := max(last, newest-maxLag); got < want {
+				t.Fatalf("with a lag of %d, read = %d, want at least %d", maxLag, got, want)
+			}
+			last = got
+		}
+	}
+}
+
+func TestRoute(t *testing.T) {
+	for _, c := range []struct{ line, receiver, want string }{
+		{`{"src":"n0","dest":"n1","body":{}}`, "n1", ""},
+		{`{"src":"n0","dest":"n2","body":{}}`, "", ""},
+		{`{"src":"n0","dest":"seq-kv","body":{"type":"read"}}`, "n0", ""},
+		{`{"src":"n0","dest":"n9","body":{}}`, "", "does not exist"},
+		{`{"src":"n0","dest":"lww-kv","body":{}}`, "", "full harness"},
+		{`{"src":"n1","dest":"n1","body":{}}`, "", "own src"},
+		{`starting`, "", "Use stderr"},
+	} {
+		h, _ := newTestHarness(t, "-w broadcast")
+		h.cutOff = []string{"n0", "n1"}
+		h.route(h.processes["n0"], []byte(c.line))
+		wantFailure(t, h, c.line, c.want)
+		for node, p := range h.processes {
+			if (len(p.inbox) == 1) != (node == c.receiver) {
+				t.Errorf("%s: %s got %d messages, want one for %q", c.line, node, len(p.inbox), c.receiver)
+			}
+		}
+	}
+}
+
+func TestStoreFaults(t *testing.T) {
+	for fault, wantStored := range map[string]int{"store-partition": 997, "lost-reply": 1000} {
+		h, _ := newTestHarness(t, "-w bank --nemesis "+fault)
+		h.maxLosses = 3
+		p := h.processes["n0"]
+		for key := range 1000 {
+			h.callStore(p, "seq-kv", parse(encode(object{"type": "write", "key": key, "value": 1})))
+		}
+		if stored := len(h.stores["seq-kv"].values); stored != wantStored || len(p.inbox) != 997 {
+			t.Errorf("%s: %d keys and %d replies, want %d and 997", fault, stored, len(p.inbox), wantStored)
+		}
+	}
+}
+
+func TestOutcomes(t *testing.T) {
+	for _, c := range []struct {
+		reply   string
+		cutOff  []string
+		outcome outcome
+		want    string
+	}{
+		{`{"type":"add_ok"}`, nil, acknowledged, ""},
+		{`{"type":"error","code":11}`, nil, rejected, ""},
+		{`{"type":"error","code":13}`, nil, open, ""},
+		{`{"type":"error","code":1000}`, nil, open, ""},
+		{`{"type":"error"}`, nil, open, ""},
+		{`{"type":"read_ok"}`, nil, open, "INVALID: The reply to add must be add_ok, but n0 sent read_ok"},
+		{`null`, []string{"n0"}, open, ""},
+		{`null`, nil, open, "UNKNOWN: n0 has not replied to add"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h, _ := newTestHarness(t, "-w g-counter")
+			h.cutOff = c.cutOff
+			h.replies["2"] = parse(c.reply)
+			h.running.Go(h.keepTime)
+			h.inTurn(func() {
+				if _, got := h.call(0, "n0", object{"type": "add"}); got != c.outcome {
+					t.Errorf("the outcome of %s is %s, want %s", c.reply, got, c.outcome)
+				}
+			})
+			wantFailure(t, h, c, c.want)
+			h.stop(nil)
+			h.running.Wait()
+		})
+	}
+}
+
+func TestRuns(t *testing.T) {
+	for _, c := range []struct {
+		options string
+		code    int
+		want    string
+	}{
+		{"-- node correct", 0, "VALID, with"},
+		{"-- node doubles", exitInvalid, `c0 -> n0 add {"delta"`},
+		{"-- node panics", exitInvalid, "panic: out of luck"},
+		{"-- node rejects", exitUnknown, "no write was acknowledged"},
+		{"--nemesis kill -- node correct", exitInvalid, "n0 is killed and restarted"},
+		{"--nemesis lost-reply -- node correct", exitUnknown, "never happened"},
+		{"-w kafka", exitArguments, "full harness"},
+		{"--nemesis pause", exitArguments, "full harness"},
+		{"--seed 1", exitArguments, "full harness"},
+		{"--causal", exitArguments, "without --causal"},
+		{"--rate NaN", exitArguments, "--rate > 0"},
+		{"--concurrency two", exitArguments, "must be from 1"},
+		{"--bin missing", exitArguments, "--bin must be"},
+		{"node --rate 1", exitArguments, `unexpected "node"`},
+	} {
+		t.Run(c.options, func(t *testing.T) {
+			t.Parallel()
+			const options = "-w g-counter --node-count 1 --time-limit 1 --rate 200 --recovery 0 "
+			args := []string{"test", "--bin", os.Args[0], "--store", t.TempDir()}
+			var out strings.Builder
+			code := run(append(args, strings.Fields(options+c.options)...), &out)
+			if code != c.code || !strings.Contains(out.String(), c.want) {
+				t.Errorf("got exit code %d and\n%s\nwant %d and %q", code, &out, c.code, c.want)
+			}
+		})
+	}
+}
+
+func TestExcerpt(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	long := "start" + strings.Repeat("가", 300) + "needle" + strings.Repeat("x", 300)
+	os.WriteFile(path, []byte("a1\n"+long+"\na2\na3\n2027/01/01 10:00:00 Sent {a4}\n"), 0o600)
+	got := map[string]string{}
+	for _, line := range strings.Split(excerpt(path, 2, `a\d`, "needle"), "\n")[3:] {
+		number, text, _ := strings.Cut(strings.TrimSpace(line), "  ")
+		got[number] = text
+	}
+	numbers := slices.Sorted(maps.Keys(got))
+	if !slices.Equal(numbers, []string{"2", "3", "4"}) || !strings.Contains(got["2"], "가needle") {
+		t.Errorf("excerpt = %q, want the lines 2 to 4, with the needle", got)
+	}
+}
