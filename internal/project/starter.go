@@ -124,9 +124,9 @@ var adapterEdits = strings.NewReplacer(
 	"go build "+adapterBuildArgs,
 	"go run ../../maelstrom", "maelstrom",
 	"## Check it under partitions\n", "## Check your copy under partitions\n",
-	"These commands use the full harness.", "These commands use the full harness. Run\n"+
+	"use dongne's full harness.", "use dongne's full harness, and download one library. Run\n"+
 		"`go install ./maelstrom` in a clone of dongne, and add `~/go/bin` to your `PATH`.\n"+
-		"They download one library. If you add Go files, list them wherever `maelstrom.go` is built.",
+		"If you add Go files, list them in each command that names `maelstrom.go`.\n",
 )
 
 // detachStarter makes the starter in dir work outside this repository. It changes the commands for

@@ -26,6 +26,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"go/build"
 	"io"
 	"maps"
 	"math"
@@ -43,9 +44,8 @@ import (
 	"time"
 )
 
-const usage = `The commands are:
-  check [chat|pay]                    build the nodes of chat and pay, and test them
-  test OPTIONS [-- NODE ARGUMENTS]    test any node; test -h lists the options
+const usage = `The command "check [chat|pay]" builds the nodes of chat and pay, and tests them.
+The command "test OPTIONS [-- NODE ARGUMENTS]" tests any node, and "test -h" lists the options.
 For anything else, use the full harness: go run ./maelstrom in a clone of dongne.`
 
 const (
@@ -107,7 +107,7 @@ type harness struct {
 
 	processes map[string]*process // by node
 	stores    map[string]*store   // by address
-	replies   map[string]body     // by msg_id: the replies that clients have not picked up yet
+	replies   map[string]body     // by client and msg_id, until the client picks them up
 	lastMsgID int
 	finished  [maxClients]int // by client: how many of its requests have ended
 
@@ -124,7 +124,7 @@ func newHarness(ctx context.Context) *harness {
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
 		replies:   map[string]body{},
 		counts:    map[string]int{"lost between nodes": 0}, // A 0 reveals a useless partition.
-		lastMsgID: 1,                                       // init's
+		lastMsgID: 1,                                       // Every init has the msg_id 1.
 	}
 	h.changed.L = &h.mu
 	h.ctx, h.stop = context.WithCancelCause(ctx)
@@ -142,9 +142,10 @@ func (h *harness) run(w workload) {
 	}
 
 	h.running.Go(func() { h.inTurn(h.injectFaults) })
-	meanPause := 2 * float64(h.clients) / h.rate // A step counts as a read and a write.
+	// A step counts as two operations, and a random pause is half of maxPause on average.
+	maxPause := 4 * float64(h.clients) / h.rate
 	h.together(h.clients, func(client int) {
-		for h.sleep(2*meanPause*rand.Float64()) && !h.faultsOver {
+		for h.sleep(maxPause*rand.Float64()) && !h.faultsOver {
 			w.step(client, h.nodes[client%len(h.nodes)])
 		}
 	})
@@ -188,12 +189,14 @@ func (h *harness) sleep(seconds float64) bool {
 	return h.wait(func() bool { return h.now >= end })
 }
 
-// after runs a task later. Without a delay it runs it now, so that such tasks stay in order.
+// after runs a task later. Without a delay it runs it now, so that such tasks stay in order. A timer
+// can fire before the run's clock has reached the end, and is then set again.
 func (h *harness) after(seconds float64, task func()) {
-	if seconds == 0 {
+	if end := h.now + seconds; seconds <= 0 {
 		task()
-	} else if seconds < forever {
-		time.AfterFunc(time.Duration(seconds*float64(time.Second)), func() { h.inTurn(task) })
+	} else if seconds < forever && h.ctx.Err() == nil {
+		again := func() { h.after(end-h.now, task) }
+		time.AfterFunc(time.Duration(1+1000*seconds)*time.Millisecond, func() { h.inTurn(again) })
 	}
 }
 
@@ -241,8 +244,8 @@ type process struct {
 	ready, exited bool // It is ready once it has replied to init.
 }
 
-// start starts a node's process. The caller holds mu until all nodes have started, so init is each
-// node's first message.
+// start starts a node's process. Nothing is routed while the caller holds mu, so init is the first
+// message in its inbox.
 func (h *harness) start(node string) {
 	ctx, kill := context.WithCancel(h.ctx)
 	p := &process{node: node, inbox: make(chan string, maxQueuedLines), kill: kill}
@@ -291,7 +294,7 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 		h.inTurn(func() { h.route(p, lines.Bytes()) })
 	}
 	cmd.Wait()
-	return invalid("A node must keep running, but %s ended: %v.", p.node, cmd.ProcessState).at(p.node)
+	return invalid("%s exited by itself: %v.", p.node, cmd.ProcessState).at(p.node).show(`> ` + p.node)
 }
 
 // route passes a line from a node's stdout to a store, another node or a client. This is the entire
@@ -319,13 +322,12 @@ func (h *harness) route(from *process, line []byte) {
 		h.stop(usageError("%s uses %s, but the only stores are seq-kv and lin-kv", m.Src, m.Dest))
 	case !strings.HasPrefix(m.Dest, "c"):
 		h.stop(invalid("%s sent a message to %q, which does not exist: %.200s", m.Src, m.Dest, line))
-	case !from.ready && m.Body.kind() != "init_ok":
-		h.stop(invalid("A node must start, but %s replied to init with %v.", m.Src, m.Body).at(m.Src))
+	case !from.ready && (m.Body.kind() != "init_ok" || string(m.Body["in_reply_to"]) != "1"):
+		h.stop(invalid("%s must send init_ok with in_reply_to 1, but sent %v.", m.Src, m.Body).at(m.Src))
 	default:
 		h.logf("%s -> %s %v", m.Src, m.Dest, m.Body)
 		from.ready = true
-		h.counts[m.Body.kind()]++
-		h.replies[string(m.Body["in_reply_to"])] = m.Body
+		h.replies[m.Dest+" "+string(m.Body["in_reply_to"])] = m.Body
 		h.changed.Broadcast()
 	}
 }
@@ -346,9 +348,10 @@ func (h *harness) injectFaults() {
 	end := h.now + h.limitSeconds
 	interval := min(h.intervalSeconds, h.limitSeconds/2)
 	intervals := int(h.limitSeconds / interval)
+	// A round has a calm interval, and one with faults.
 	for round := 0; round < intervals/2 && h.ctx.Err() == nil; round++ {
 		h.letClientsWork(interval) // A bug that needs no fault is easier to understand without one.
-		h.maxLosses = intervals
+		h.maxLosses = intervals    // This turns on the faults in callStore.
 
 		order := rand.Perm(len(h.nodes))
 		if slices.Contains(h.faults, "partition") {
@@ -358,7 +361,8 @@ func (h *harness) injectFaults() {
 			h.logFault("partition", "FAULT: %v cannot reach the other nodes", h.cutOff)
 			h.letClientsWork(interval)
 		}
-		// The node is still cut off, or its peers would refill it and hide what its disk has lost.
+		// The victim is first in order, so it is still cut off when it restarts. Otherwise its
+		// peers would refill it, and hide what its disk has lost.
 		if victim := h.processes[h.nodes[order[0]]]; slices.Contains(h.faults, "kill") {
 			h.logFault("kill", "FAULT: %s is killed and restarted", victim.node)
 			victim.kill()
@@ -380,8 +384,8 @@ func (h *harness) injectFaults() {
 	h.faultsOver = true
 }
 
-// letClientsWork waits until some time has passed, and each client has finished four requests. Two
-// of them may already be open, which leaves a new read and a new write.
+// letClientsWork waits until some time has passed, and each client has finished four requests. A
+// client can have two in progress, which leaves at least a new read and a new write.
 func (h *harness) letClientsWork(seconds float64) {
 	before := h.finished
 	h.sleep(seconds)
@@ -465,8 +469,7 @@ func (s *store) execute(node string, request body) (reply object, changed bool) 
 	}
 
 	// A request that changes nothing stays in the past, even a write of the same value.
-	reply, next := apply(request, value)
-	if next == value {
+	if reply, next := apply(request, value); next == value {
 		s.seen[node] = state
 		return reply, false
 	}
@@ -527,7 +530,8 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	}
 	h.lastMsgID++
 	request["msg_id"] = h.lastMsgID
-	id, kind := strconv.Itoa(h.lastMsgID), "init"
+	// A node gets no request before its reply to init, so that is the first reply to wait for.
+	id, kind := fmt.Sprintf("c%d %d", client, h.lastMsgID), "init"
 	h.wait(func() bool { return p.ready || givesUp() })
 	if p.ready {
 		kind = fmt.Sprint(request["type"])
@@ -538,12 +542,14 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	reply := h.replies[id]
 	delete(h.replies, id)
 	h.finished[client]++
+	h.counts[cmp.Or(reply.kind(), "no reply")]++
 
-	// Code 0 is a timeout, and codes from 1000 are the node's own.
+	// An error is a rejection, except for a timeout (0), a crash, and a node's own codes from 1000.
 	switch code, _ := strconv.Atoi(string(reply["code"])); {
 	case reply == nil && h.now-sent > silenceSeconds:
-		h.stop(unknown("%s has not replied to %s for %d seconds, with no fault in that time.",
-			node, kind, silenceSeconds).at(node).show(node+` -> `, `-> `+node))
+		f := unknown("%s has not replied to c%d's %s for %d seconds without faults. Is it stuck, or "+
+			"did it omit in_reply_to or a flush of stdout?", node, client, kind, silenceSeconds)
+		h.stop(f.at(node).show(node+` -> `, fmt.Sprintf(`c%d -> %s |%[2]s -> c%[1]d `, client, node)))
 	case reply.kind() == kind+"_ok":
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
@@ -584,8 +590,8 @@ func (h *harness) read(send sender, client int, node, field string, value any) b
 	reply, result := send(client, node, object{"type": "read"})
 	err := json.Unmarshal(reply[field], value)
 	if result == acknowledged && err != nil {
-		h.stop(invalid("A read must have the field %q in the workload's format, but %s sent %.200v "+
-			"(%v).", field, node, reply, err).show(node + ` .*FAULT`))
+		h.stop(invalid("A read must have the field %q, of the Go type %s, but %s sent %.200v.",
+			field, fmt.Sprintf("%T", value)[1:], node, reply).show(node + ` .*FAULT`))
 	}
 	return result == acknowledged && err == nil
 }
@@ -601,7 +607,7 @@ type broadcast struct {
 	returned map[string][]int // by node: the values of all its reads; only appended to
 }
 
-// setup suggests Maelstrom's default topology, which is a square grid.
+// setup suggests Maelstrom's default topology, a square grid in which neighbors have the distance 1.
 func (b *broadcast) setup(node string) {
 	width := int(math.Ceil(math.Sqrt(float64(len(b.nodes)))))
 	neighbors := map[string][]string{node: {}}
@@ -751,7 +757,7 @@ func (c *counter) finish() {
 	c.sleep(c.recoverySeconds)
 	c.least = c.acknowledged
 	for client, node := range c.nodes {
-		c.logf("%s -> seq-kv: the next request gets the oldest state that is allowed", node)
+		c.logf("FAULT: if %s now uses seq-kv, it gets the oldest state that is allowed", node)
 		c.stores["seq-kv"].unlucky = node
 		c.checkRead(c.retry, client, node) // Polling would bring it up to date, and hide the bug.
 	}
@@ -795,14 +801,13 @@ func (b *bank) setup(node string) {
 
 // step lets two transfers compete for one balance, repeats a request, and reads the balances.
 func (b *bank) step(client int, node string) {
-	side := pick(0, 1)
-	from, to := 2*client+side, 2*client+1-side
+	from := 2*client + pick(0, 1) // Flipping the last bit gives the client's other account.
 	var pair [2]transfer
 	b.together(len(pair), func(i int) {
 		id := fmt.Sprintf("t%d-%d", client, len(b.transfers[client])+i)
 		balance := max(b.balances[from], 1)
 		amount := pick(balance, balance+1, 1+rand.N(balance), 1+balance/3, 1+balance/10)
-		pair[i] = b.send(client, transfer{id, from, to, amount, open})
+		pair[i] = b.send(client, transfer{id, from, from ^ 1, amount, open})
 	})
 	b.checkTransfers(client, pair[:])
 	b.checkRead(b.retry, client, node, pair[:]...)
@@ -940,7 +945,7 @@ func excerpt(path string, limit int, patterns ...string) string {
 			found++
 		}
 	}
-	return "\n\n" + path + ":" + strings.Join(chosen, "")
+	return "\n\n" + path + ":" + cmp.Or(strings.Join(chosen, ""), " no line concerns this")
 }
 
 // Part 8: the command line.
@@ -977,22 +982,21 @@ func run(args []string, out io.Writer) int {
 
 // check builds and tests the nodes of the given services, or of both.
 func check(ctx context.Context, services []string, out io.Writer) error {
-	for _, c := range []struct{ service, dir, options string }{
-		{"chat", "starters/minichat", "-w broadcast --causal --node-count 5 --concurrency 2n " +
-			"--latency 10 --time-limit 6 --nemesis partition,kill"},
-		{"pay", "starters/minipay", "-w bank --node-count 3 --concurrency 4n " +
-			"--time-limit 4 --nemesis store-partition,lost-reply,kill"},
-		{"pay", "starters/minipay", "-w g-counter --staleness 0 --node-count 5 --recovery 0 " +
-			"--time-limit 5 --nemesis store-partition,lost-reply"},
+	const onStore = " --time-limit 5 --nemesis store-partition,lost-reply"
+	for _, c := range []struct{ service, options string }{
+		// These are six rounds of faults, so one of the five nodes restarts twice.
+		{"chat", "broadcast --causal --concurrency 2n --latency 10 --time-limit 6 --nemesis partition,kill"},
+		{"pay", "bank --node-count 3 --concurrency 4n" + onStore + ",kill"},
+		{"pay", "g-counter --staleness 0 --recovery 0" + onStore},
 	} {
 		if len(services) > 0 && services[0] != c.service {
 			continue
 		}
 		bin := "bin/" + c.service + ".node" // Windows runs no file without an extension.
-		if err := build(ctx, c.dir, bin); err != nil {
+		if err := buildNode(ctx, "./starters/mini"+c.service, bin); err != nil {
 			return err
 		}
-		args := "--bin " + bin + " " + c.options + " --nemesis-interval 0.5 --rate 200"
+		args := "--bin " + bin + " -w " + c.options + " --nemesis-interval 0.5 --rate 200"
 		fmt.Fprintln(out, "$ go run ./starters/minimaelstrom test", args)
 		if err := test(ctx, strings.Fields(args), out); err != nil {
 			return err
@@ -1001,19 +1005,22 @@ func check(ctx context.Context, services []string, out io.Writer) error {
 	return nil
 }
 
-// build compiles a service with its adapter, maelstrom.go. Naming that file overrides its build tag.
-func build(ctx context.Context, dir, bin string) error {
-	files, _ := filepath.Glob(dir + "/[^._]*.go") // The go command skips the tests.
-	if !slices.Contains(files, filepath.Join(dir, "maelstrom.go")) {
-		return fmt.Errorf("cannot find %s/maelstrom.go; run check in the module's root directory", dir)
+// buildNode compiles a service with its adapter. Naming maelstrom.go overrides its build tag.
+func buildNode(ctx context.Context, dir, bin string) error {
+	service, err := build.ImportDir(dir, 0)
+	if err != nil {
+		return fmt.Errorf("%w\nRun check in the module's root directory", err)
 	}
-	args := []string{"build", "-o", bin}
+	bin, _ = filepath.Abs(bin)
+	cmd := exec.CommandContext(ctx, "go", "build", "-C", dir, "-o", bin)
 	if _, err := os.Stat(dir + "/maelstrom.mod"); err == nil { // It has the adapter's library.
-		args = append(args, "-modfile", dir+"/maelstrom.mod")
+		cmd.Args = append(cmd.Args, "-modfile", "maelstrom.mod")
 	}
-	cmd := exec.CommandContext(ctx, "go", append(args, files...)...)
-	cmd.Stderr = os.Stderr
-	return cmd.Run()
+	cmd.Args = slices.Concat(cmd.Args, service.GoFiles, []string{"maelstrom.go"})
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot build the node with %v: %w\n%s", cmd, err, output)
+	}
+	return nil
 }
 
 // test makes one run, and returns nil if it is valid.
@@ -1026,7 +1033,7 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	latest := filepath.Join(h.dir, "latest-"+h.workloadName)
 	h.dir, _ = filepath.Abs(fmt.Sprint(latest, "-", rand.Uint32())) // Runs may overlap.
 	dirErr := os.MkdirAll(h.dir, 0o755)
-	h.log, err = os.Create(filepath.Join(h.dir, "messages.log"))
+	h.log, err = os.Create(h.dir + "/messages.log")
 	if err != nil {
 		return fmt.Errorf("--store: %w", cmp.Or(dirErr, err))
 	}
@@ -1060,9 +1067,9 @@ func (h *harness) parseOptions(args []string, out io.Writer) (workload, error) {
 	flags.StringVar(&h.dir, "store", "store", "the `directory` for the logs of the latest runs")
 	flags.BoolVar(&h.causal, "causal", false, "require broadcast to keep causal order")
 	flags.Float64Var(&h.rate, "rate", 5, "the `number` of operations per second of all clients")
-	flags.Float64Var(&h.latencyMillis, "latency", 0, "the delay between nodes, in `milliseconds`")
+	flags.Float64Var(&h.latencyMillis, "latency", 0, "the network's delay, in `milliseconds`")
 	flags.Float64Var(&h.limitSeconds, "time-limit", 60, "send requests for at least these `seconds`")
-	flags.Float64Var(&h.intervalSeconds, "nemesis-interval", 10, "the `seconds` between faults")
+	flags.Float64Var(&h.intervalSeconds, "nemesis-interval", 10, "the `seconds` per partition")
 	flags.Float64Var(&h.recoverySeconds, "recovery", 10, "the `seconds` in which nodes must converge")
 	flags.Float64Var(&h.stalenessSeconds, "staleness", forever, "the `seconds` that a counter may lag")
 	nodeCount := flags.Int("node-count", 5, "the `number` of nodes")
@@ -1092,7 +1099,7 @@ func (h *harness) parseOptions(args []string, out io.Writer) (workload, error) {
 	case len(h.args) > 0 && slices.Index(args, "--") != len(args)-len(h.args)-1:
 		return nil, usageError("unexpected %q; put the node's arguments after --", h.args[0])
 	case w == nil || (h.causal && h.workloadName != "broadcast"):
-		return nil, usageError("-w must be broadcast, or g-counter or bank without --causal")
+		return nil, usageError("-w %q: use broadcast [--causal], g-counter or bank", h.workloadName)
 	case slices.ContainsFunc(h.faults, func(f string) bool { return !slices.Contains(faults, f) }):
 		return nil, usageError("--nemesis %q: the only faults are %v", *nemesis, faults)
 	case min(*nodeCount, h.clients) < 1 || max(*nodeCount, h.clients) > maxClients:

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // TestMain lets the test binary act as a node, if its first argument is "node".
@@ -263,12 +264,12 @@ func TestOutcomes(t *testing.T) {
 		{`{"type":"error"}`, nil, open, ""},
 		{`{"type":"read_ok"}`, nil, open, "INVALID: The reply to add must be add_ok, but n0 sent read_ok"},
 		{`null`, []string{"n0"}, open, ""},
-		{`null`, nil, open, "UNKNOWN: n0 has not replied to add"},
+		{`null`, nil, open, "UNKNOWN: n0 has not replied to c0's add"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h, _ := newTestHarness(t, "-w g-counter")
 			h.cutOff = c.cutOff
-			h.replies["2"] = parse(c.reply)
+			h.replies["c0 2"] = parse(c.reply)
 			h.running.Go(h.keepTime)
 			h.inTurn(func() {
 				if _, got := h.call(0, "n0", object{"type": "add"}); got != c.outcome {
@@ -280,6 +281,22 @@ func TestOutcomes(t *testing.T) {
 			h.running.Wait()
 		})
 	}
+}
+
+func TestFrozenClockDelaysDeadlines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := newTestHarness(t, "-w g-counter")
+		ranAt := -1.0
+		h.inTurn(func() { h.after(2, func() { ranAt = h.now }) })
+		for _, c := range []struct{ now, want float64 }{{1, -1}, {2, 2}} {
+			h.inTurn(func() { h.now = c.now })
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			if ranAt != c.want {
+				t.Errorf("at %v seconds, ranAt = %v, want %v", c.now, ranAt, c.want)
+			}
+		}
+	})
 }
 
 func TestRuns(t *testing.T) {
@@ -297,7 +314,7 @@ func TestRuns(t *testing.T) {
 		{"-w kafka", exitArguments, "full harness"},
 		{"--nemesis pause", exitArguments, "full harness"},
 		{"--seed 1", exitArguments, "full harness"},
-		{"--causal", exitArguments, "without --causal"},
+		{"--causal", exitArguments, "broadcast [--causal]"},
 		{"--rate NaN", exitArguments, "--rate > 0"},
 		{"--concurrency two", exitArguments, "must be from 1"},
 		{"--bin missing", exitArguments, "--bin must be"},

@@ -221,6 +221,7 @@ func TestTakenSystem(t *testing.T) {
 		t.Errorf("the workflow runs %q, want %q", got, check)
 	}
 	sh(`echo 'package main; var added int' >chat/added.go; echo 'var _ = added' >>chat/main.go`)
+	sh(`cp chat/added.go chat/added_windows.go`)
 	if got := sh(check); strings.Count(got, "\nVALID") != 3 {
 		t.Errorf("the check printed %s, want three verdicts", got)
 	}

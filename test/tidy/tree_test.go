@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,15 +46,18 @@ func (f file) imports() map[string]string {
 	return names
 }
 
-// allFiles returns every file in the tree, except those in .git, node_modules and the data
-// directories that running services create.
+// outputDir matches the directories in which the documented commands leave programs and reports.
+var outputDir = regexp.MustCompile(`^(starters/\w+/)?(bin|store)$`)
+
+// allFiles returns every file in the tree, except those in .git, node_modules and the directories
+// that the services and the harnesses create.
 var allFiles = sync.OnceValue(func() (files []file) {
 	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		ignored := slices.Contains([]string{".git", "data", "node_modules"}, entry.Name())
-		if ignored && entry.IsDir() {
+		if (ignored || outputDir.MatchString(name)) && entry.IsDir() {
 			return fs.SkipDir
 		}
 		if ignored || !entry.Type().IsRegular() {
