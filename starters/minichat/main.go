@@ -27,6 +27,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	mathrand "math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -113,6 +114,7 @@ type node struct {
 	have      vector
 	clock     int64 // the highest Clock in events
 	rooms     map[string]room
+	roomsOf   map[string][]*room    // by member
 	messages  map[string][]*message // by room, sorted by ID
 	requests  map[string]event      // by user and key: the first event that this node stored
 	streams   map[string]int        // by user: the number of open streams
@@ -127,6 +129,7 @@ func openNode(name, dir string, log *slog.Logger) (n *node, err error) {
 		positions: map[string][]int{},
 		have:      vector{},
 		rooms:     map[string]room{},
+		roomsOf:   map[string][]*room{},
 		messages:  map[string][]*message{},
 		requests:  map[string]event{},
 		streams:   map[string]int{},
@@ -189,6 +192,9 @@ func (n *node) apply(events []event) {
 		}
 		if e.Room != nil {
 			n.rooms[e.Room.ID] = *e.Room
+			for _, member := range e.Room.Members {
+				n.roomsOf[member] = append(n.roomsOf[member], e.Room)
+			}
 		}
 		if m := e.Message; m != nil {
 			i, _ := slices.BinarySearchFunc(n.messages[m.Room], m.ID, compareID)
@@ -363,30 +369,44 @@ func readPage(r *http.Request, name string) (limit int, before string, err error
 	return limit, cmp.Or(before, "z"), err // Every ID sorts before "z".
 }
 
+// A listedRoom adds the last message to a room. A field in room itself would be part of the format
+// of the journal and the gossip.
+type listedRoom struct {
+	room
+	Last *message `json:"last,omitempty"`
+}
+
+// latestID returns the ID of the room's last message, or else the room's own.
+func (r listedRoom) latestID() string {
+	if r.Last != nil {
+		return r.Last.ID
+	}
+	return r.ID
+}
+
 // listRooms responds with the user's rooms, the most recently active first.
 func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) error {
 	limit, before, err := readPage(r, "cursor")
 	if err != nil {
 		return err
 	}
-	rooms := []room{}
-	latest := map[string]string{} // by room: the ID of its last message, or else its own
+	rooms := []listedRoom{}
 	a.mu.Lock()
-	for id, room := range a.rooms {
-		if messages := a.messages[id]; len(messages) > 0 {
-			id = messages[len(messages)-1].ID
+	for _, room := range a.roomsOf[user] {
+		listed := listedRoom{room: *room}
+		if messages := a.messages[room.ID]; len(messages) > 0 {
+			listed.Last = messages[len(messages)-1]
 		}
-		if id < before && slices.Contains(room.Members, user) {
-			rooms = append(rooms, room)
-			latest[room.ID] = id
+		if listed.latestID() < before {
+			rooms = append(rooms, listed)
 		}
 	}
 	a.mu.Unlock()
 
-	slices.SortFunc(rooms, func(x, y room) int { return cmp.Compare(latest[y.ID], latest[x.ID]) })
-	result := page[room]{Items: rooms[:min(limit, len(rooms))]}
+	slices.SortFunc(rooms, func(x, y listedRoom) int { return cmp.Compare(y.latestID(), x.latestID()) })
+	result := page[listedRoom]{Items: rooms[:min(limit, len(rooms))]}
 	if len(rooms) > limit {
-		result.Next = latest[rooms[limit-1].ID]
+		result.Next = rooms[limit-1].latestID()
 	}
 	return writeJSON(w, 200, result)
 }
@@ -447,7 +467,9 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 	}
 
 	control := http.NewResponseController(w)
-	ticks := time.Tick(heartbeat)
+	// After a restart, all clients reconnect together. The first heartbeat comes at a random time,
+	// so that clients that fetch on each heartbeat do not stay in step.
+	nextHeartbeat := time.After(mathrand.N(heartbeat))
 	for {
 		a.mu.Lock()
 		events, changed := a.events[position:], a.changed
@@ -467,7 +489,8 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 
 		select {
 		case <-changed:
-		case <-ticks:
+		case <-nextHeartbeat:
+			nextHeartbeat = time.After(heartbeat)
 			fmt.Fprint(w, ": heartbeat\n\n")
 		case <-r.Context().Done():
 			return nil

@@ -51,6 +51,8 @@ func TestAPI(t *testing.T) {
 		{"POST " + messages, "sujin", `{"text":"three"}`, 403, "not-a-member"},
 		{"POST " + messages, "minji", `{"text":"` + long + `"}`, 400, "exceeds"},
 		{"POST " + messages, "minji", `{"text":"a","reply_to":"b"}`, 400, "json-unknown-field"},
+		{"GET /rooms", "junho", "", 200, `"last":{[^}]*"from":"junho","text":"two"`},
+		{"GET /rooms", "minji", "", 200, `"members":\["minji"\]}`}, // An empty room has no last.
 		{"GET " + messages, "junho", "", 200, `"one".*"two"`},
 		{"GET " + messages + "?limit=1", "junho", "", 200, `"two".*"next"`},
 		{"GET " + messages + "?after=x", "junho", "", 400, "query-invalid"},
@@ -446,6 +448,34 @@ func TestHeadOfStreamReturns(t *testing.T) {
 	if got.Code != 200 || got.Body.Len() > 0 {
 		t.Errorf("HEAD /stream = %d %q, want 200 and no stream", got.Code, got.Body)
 	}
+}
+
+func TestHeartbeatsAreSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, t.TempDir())
+		firstDelays := map[time.Duration]bool{}
+		for range 10 {
+			reader, writer := io.Pipe()
+			go send(a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
+			lines := bufio.NewScanner(reader)
+			awaitHeartbeat := func() time.Duration {
+				start := time.Now()
+				for lines.Scan() && lines.Text() != ": heartbeat" {
+				}
+				return time.Since(start)
+			}
+			first := awaitHeartbeat()
+			second := awaitHeartbeat()
+			reader.Close()
+			if first > heartbeat || second != heartbeat {
+				t.Errorf("the silences are %v and %v, want at most and exactly %v", first, second, heartbeat)
+			}
+			firstDelays[first] = true
+		}
+		if len(firstDelays) == 1 {
+			t.Errorf("the first delays are %v, want different ones", firstDelays)
+		}
+	})
 }
 
 func TestStreamLimit(t *testing.T) {

@@ -39,6 +39,7 @@ paths:
     get:
       operationId: listRooms
       summary: List your rooms, most recently active first
+      description: If a room has messages, `last` is the newest one.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - {name: cursor, in: query, schema: {type: string}}
@@ -191,6 +192,7 @@ components:
         name: {type: string}
         owner: {type: string}
         members: {type: array, items: {type: string}}
+        last: {$ref: "#/components/schemas/Message"}
     Message:
       type: object
       required: [id, room, from, text, at]

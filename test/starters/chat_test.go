@@ -84,7 +84,9 @@ func TestChatMatchesFullService(t *testing.T) {
 		chatHistory(c, path, 2)
 		first := servetest.Decode[chatPage](c.Get("/rooms?limit=1"))
 		c.Get("/rooms?limit=1&cursor=" + first.Next)
-		c.As("junho").Get("/rooms")
+		if rooms := c.As("junho").Get("/rooms"); !strings.Contains(rooms.Body, `"last":{`) {
+			t.Errorf("%v; want the room's last message", rooms)
+		}
 		for _, query := range []string{"?limit=0", "?limit=201", "?before=x", "?cursor=x"} {
 			c.Get(path + query)
 			c.Get("/rooms" + query)
