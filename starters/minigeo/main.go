@@ -601,7 +601,9 @@ func (j *journal) append(record any) error {
 		return err
 	}
 	_, err = j.file.Write(journalLine(data))
-	err = cmp.Or(err, j.file.Sync())
+	if err == nil {
+		err = j.file.Sync()
+	}
 	if err != nil && !errors.Is(err, os.ErrClosed) { // A shutdown closes the file.
 		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
 		os.Exit(1)
@@ -613,7 +615,8 @@ func (j *journal) append(record any) error {
 var openapi []byte
 
 // A route's handler writes a response or returns an error. The client sees only errors from
-// problemf. Any other error is logged, and becomes a 500.
+// problemf. Any other error is logged, and becomes a 500. An error after the response has started
+// breaks the connection.
 type route struct {
 	pattern string
 	handle  func(http.ResponseWriter, *http.Request) error
@@ -657,7 +660,7 @@ func newMux(log *slog.Logger, routes []route) http.HandlerFunc {
 		writeJSON(w, 200, map[string]string{"status": "ok"})
 	})
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
-		w.Write(openapi)
+		w.Write(openapi) // as text/plain, because a browser would download application/yaml
 	})
 	for _, route := range routes {
 		mux.HandleFunc(route.pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -667,21 +670,27 @@ func newMux(log *slog.Logger, routes []route) http.HandlerFunc {
 
 	return func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
-		result := &recorder{ResponseWriter: w, status: 200}
-		mux.ServeHTTP(result, r)
+		result := &recorder{ResponseWriter: w, level: slog.LevelInfo}
+		// This limits the body in a copy of r. If r.Body itself were replaced, net/http would wait
+		// for a rejected upload that a client with "Expect: 100-continue" never sends.
+		http.MaxBytesHandler(mux, maxBodyBytes).ServeHTTP(result, r)
+
+		status := cmp.Or(result.status, 200)
 		p := problemf(500, "internal", "see the server's log for the cause")
 		if result.err != nil {
 			errors.As(result.err, &p)
-			result.status = p.Status
+			status = p.Status
 		}
-		level := slog.LevelInfo
-		if result.status >= 500 {
-			level = slog.LevelError
+		if status >= 500 {
+			result.level = slog.LevelError
 		}
-		log.Log(r.Context(), level, "request", "method", r.Method, "path", r.URL.Path,
-			"status", result.status, "seconds", time.Since(start).Seconds(), "error", result.err)
-		if result.err != nil && w.Header().Get("Content-Type") != "" {
-			panic(http.ErrAbortHandler) // The response has started, so disconnect.
+		// The client's text is shortened, so that long requests cannot fill the disk.
+		log.Log(r.Context(), result.level, "request",
+			"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
+			"status", status, "seconds", time.Since(start).Seconds(), "error", result.err)
+
+		if result.err != nil && result.status != 0 {
+			panic(http.ErrAbortHandler) // The response has started, so it is too late for a problem.
 		}
 		if result.err != nil {
 			w.Header().Set("Content-Type", "application/problem+json")
@@ -694,8 +703,9 @@ func newMux(log *slog.Logger, routes []route) http.HandlerFunc {
 // A recorder holds the status that a handler wrote, or the error that it returned.
 type recorder struct {
 	http.ResponseWriter
-	status int
+	status int // 0 until the response has started
 	err    error
+	level  slog.Level // of the request's log line; a handler can lower it to omit the line
 }
 
 func (r *recorder) WriteHeader(status int) {
@@ -703,9 +713,20 @@ func (r *recorder) WriteHeader(status int) {
 	r.ResponseWriter.WriteHeader(status)
 }
 
+func (r *recorder) Write(data []byte) (int, error) {
+	r.status = cmp.Or(r.status, 200)
+	return r.ResponseWriter.Write(data)
+}
+
+// FlushError is called by http.ResponseController. A flush starts the response, even without data.
+func (r *recorder) FlushError() error {
+	r.status = cmp.Or(r.status, 200)
+	return http.NewResponseController(r.ResponseWriter).Flush()
+}
+
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// call checks the query, limits the body and runs the handler. It turns a panic into an error.
+// call checks the query and runs the handler. It turns a panic into an error.
 func (route route) call(w http.ResponseWriter, r *http.Request) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -721,7 +742,6 @@ func (route route) call(w http.ResponseWriter, r *http.Request) (err error) {
 			return problemf(400, "query-invalid", "%q is repeated or is not supported", name)
 		}
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	return route.handle(w, r)
 }
 
@@ -732,7 +752,8 @@ type problem struct {
 	Detail string `json:"detail"`
 }
 
-func (p problem) Error() string { return fmt.Sprintf("%d %s: %s", p.Status, p.Code, p.Detail) }
+// Error returns the text for the log. It shortens the detail, which can quote the request.
+func (p problem) Error() string { return fmt.Sprintf("%d %s: %.300s", p.Status, p.Code, p.Detail) }
 
 func problemf(status int, code, format string, args ...any) problem {
 	return problem{status, code, fmt.Sprintf(format, args...)}

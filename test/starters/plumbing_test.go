@@ -3,6 +3,7 @@
 package starters
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
@@ -60,6 +62,45 @@ func TestPlumbing(t *testing.T) {
 			t.Errorf("%v; want a broken connection", reply)
 		}
 		c.Get("/health").Want(200)
+	})
+
+	t.Run("late problem", func(t *testing.T) {
+		_, c := start(t)
+		for _, step := range []string{"status", "write", "flush"} {
+			if reply, err := c.Try("GET", "/problem?after="+step, nil); err == nil {
+				t.Errorf("%v; want a broken connection", reply)
+			}
+		}
+		c.Get("/problem?after=header").WantProblem(409, "stale")
+	})
+
+	t.Run("rejected upload", func(t *testing.T) {
+		p, _ := start(t)
+		conn, err := net.Dial("tcp", p.Addr)
+		testcheck.NoError(t, err)
+		defer conn.Close()
+		// The body is never sent. The deadline is just below the minute after which a server that
+		// waits for the body would give up.
+		fmt.Fprint(conn, "GET /user HTTP/1.1\r\nHost: localhost\r\n",
+			"Expect: 100-continue\r\nContent-Length: 3000000\r\n\r\n")
+		conn.SetReadDeadline(time.Now().Add(50 * time.Second))
+		line, err := bufio.NewReader(conn).ReadString('\n')
+		if !strings.Contains(line, " 401 ") {
+			t.Errorf("got %q and %v, want 401", line, err)
+		}
+	})
+
+	t.Run("long request", func(t *testing.T) {
+		p, c := start(t)
+		long := strings.Repeat("A", 10_000)
+		for _, request := range [][2]string{{long, "/list"}, {"GET", "/" + long}, {"GET", "/list?" + long}} {
+			reply, err := c.Try(request[0], request[1], nil)
+			testcheck.NoError(t, err)
+			line := p.AwaitLine(t, fmt.Sprintf(`.*"status":%d.*`, reply.Status))[0]
+			if len(line) > 1000 {
+				t.Errorf("a %d printed %d bytes, want at most 1000", reply.Status, len(line))
+			}
+		}
 	})
 
 	t.Run("limits", func(t *testing.T) {
@@ -236,6 +277,9 @@ func TestArgumentsAndHomePage(t *testing.T) {
 		testcheck.NoError(t, err)
 		help := p.MustRun(t, "-h")
 		for _, name := range regexp.MustCompile(`getenv\("(\w+)"`).FindAllSubmatch(source, -1) {
+			if strings.HasPrefix(string(name[1]), "DONGNE_") {
+				continue // Only the gateway sets these.
+			}
 			if !regexp.MustCompile(` ` + string(name[1]) + `[ ,]`).MatchString(help) {
 				t.Errorf("mini%s -h lacks %s:\n%s", service, name[1], help)
 			}

@@ -16,6 +16,19 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 			writeJSON(w, 200, "the first part")
 			panic("secret")
 		}, ""},
+		{"GET /problem", func(w http.ResponseWriter, r *http.Request) error {
+			switch r.FormValue("after") {
+			case "header":
+				w.Header().Set("Content-Type", "text/csv")
+			case "status":
+				w.WriteHeader(200)
+			case "write":
+				w.Write([]byte("the first part"))
+			case "flush":
+				http.NewResponseController(w).Flush()
+			}
+			return problemf(409, "stale", "try again")
+		}, "after"},
 		{"GET /user", func(w http.ResponseWriter, r *http.Request) error {
 			user, err := caller(r, getenv("USER_HEADER"))
 			if err != nil {
