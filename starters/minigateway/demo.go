@@ -32,7 +32,7 @@ func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
 		}
 		return s.postWallet(w, r, user)
 	}
-	// Older clients use these two paths.
+	// Older clients use these two paths. In a new module, you can delete them and their tests.
 	routes["POST /demo/wallet"] = routes["POST /shop/wallet"]
 	routes["PUT /demo/listings/{key}"] = s.changeListing
 	for pattern, handle := range routes {

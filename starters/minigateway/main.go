@@ -65,7 +65,7 @@ var throttled = []string{"/auth/signup", "/auth/login", "/auth/password", "/auth
 // one into a path other than the one that the gateway has checked.
 var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2}(/|;|$)`)
 
-const usage = `The flag -shop adds the shop and its page, limits each user's writes, and logs them.
+const usage = `The flag -shop adds the shop and its page, limits each user's requests, and logs their writes.
 The flag -demo adds the shop with play money instead, for this machine only.
 The settings are environment variables, with these defaults:
   HOST, PORT       the address to listen on (127.0.0.1, ` + defaultPort + `)
@@ -79,6 +79,9 @@ const (
 	defaultDir      = "data/minigateway"
 	maxAttempts     = 30  // throttled requests per address and minute
 	maxWrites       = 120 // per user and minute with -shop, and as many refreshes
+	maxSlots        = 8   // open requests per user with -shop; see admit
+	maxSlotWait     = 10 * time.Second
+	maxHeaderBytes  = 64 << 10
 	maxLogWait      = 500 * time.Millisecond
 	recheckInterval = 3 * time.Second // for the token of an open stream
 )
@@ -100,6 +103,7 @@ type gateway struct {
 	out     io.Writer // receives the logs of the gateway and the services
 	log     *slog.Logger
 	client  *http.Client
+	buffers bufferPool
 
 	addrs   map[string]string // by service; complete before the first request
 	running context.Context   // canceled by a signal, or by stop
@@ -108,13 +112,14 @@ type gateway struct {
 	mu        sync.Mutex     // guards the fields below
 	counts    map[string]int // until windowEnd; see throttle
 	windowEnd time.Time
+	slots     map[string]chan bool // by user: one element for each open request
 }
 
 func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) *gateway {
 	transport := &http.Transport{
 		MaxIdleConnsPerHost:   100,
 		IdleConnTimeout:       30 * time.Second, // less than a service's, or a request could be lost
-		ExpectContinueTimeout: time.Minute,      // lets a service reject an upload before it is sent
+		ExpectContinueTimeout: time.Second,      // lets a service reject an upload before it is sent
 	}
 	g := &gateway{
 		dataDir: cmp.Or(getenv("DATA_DIR"), defaultDir),
@@ -122,7 +127,9 @@ func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) 
 		out:     out,
 		log:     slog.New(slog.NewJSONHandler(out, nil)),
 		client:  &http.Client{Transport: transport, Timeout: 10 * time.Second},
+		buffers: bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
 		addrs:   map[string]string{},
+		slots:   map[string]chan bool{},
 	}
 	g.client.CheckRedirect = func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // The new path could name another user's data.
@@ -167,38 +174,48 @@ func (g *gateway) routes() *http.ServeMux {
 // A userHandler writes a response or returns an error. See reject for what the client then gets.
 type userHandler func(w http.ResponseWriter, r *http.Request, user string) error
 
-// withUser calls handle only if the request has a valid access token.
+// withUser calls handle only if the request has a valid access token. With -shop, it adds the guards.
 func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		header, err := g.authenticate(r)
+		user, err := g.authenticate(w.Header(), r)
 		if err != nil {
-			w.Header()["Www-Authenticate"] = header["Www-Authenticate"]
 			g.reject(w, r, err)
 			return
 		}
-		user := header.Get("X-Auth-Request-User")
-		result := &recorder{ResponseWriter: w}
-		if g.isShop && !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, r.Method) {
-			defer g.logWrite(result, r, user)
-			if user != g.admin && r.URL.Path != "/auth/logout" {
-				err = g.throttle(w, "writes by "+user, maxWrites)
+		result := &recorder{ResponseWriter: w, onStream: func() {}}
+		// A user must be able to log out a thief who uses up their limits.
+		if g.isShop && user != g.admin && r.URL.Path != "/auth/logout" {
+			release, err := g.admit(w, r, user)
+			if err != nil {
+				g.reject(w, r, err)
+				return
 			}
+			defer release()
+			result.onStream = release // Otherwise eight open pages would block their user.
 		}
-		if err == nil {
-			err = handle(result, r, user)
+		if g.isShop && isWrite(r) {
+			defer g.logWrite(result, r, user) // deferred, because reject can panic
 		}
-		if err != nil {
+		if err := handle(result, r, user); err != nil {
 			g.reject(result, r, err)
 		}
-		result.status = cmp.Or(result.status, 200) // if the handler wrote nothing
+		if result.status == 0 { // The handler wrote nothing, so net/http sends 200.
+			result.status = 200 // for logWrite
+		}
 	}
 }
 
-// authenticate sends only the request's token to auth, and returns the header of auth's response.
-// It caches nothing, so a logout takes effect immediately.
-func (g *gateway) authenticate(r *http.Request) (http.Header, error) {
+func isWrite(r *http.Request) bool {
+	return r.Method != "GET" && r.Method != "HEAD" && r.Method != "OPTIONS"
+}
+
+// authenticate sends only the request's token to auth, and returns its user. If auth rejects it,
+// response gets auth's challenge. Nothing is cached, so a logout takes effect immediately.
+func (g *gateway) authenticate(response http.Header, r *http.Request) (user string, err error) {
 	token := http.Header{"Authorization": r.Header["Authorization"]}
-	return g.call(r.Context(), "auth", "GET /authz/auth-request", token, "", nil)
+	header, err := g.call(r.Context(), "auth", "GET /authz/auth-request", token, "", nil)
+	response["Www-Authenticate"] = header["Www-Authenticate"]
+	return header.Get("X-Auth-Request-User"), err
 }
 
 // call sends the gateway's own request to a service. It decodes the response into result, unless
@@ -257,32 +274,43 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user 
 		// "Connection: X-User". See the documentation of httputil.ReverseProxy.
 		Rewrite: func(request *httputil.ProxyRequest) {
 			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
-			request.Out.URL.RawQuery = r.URL.RawQuery // ReverseProxy drops what it cannot parse.
-			request.Out.Close = r.Method == "HEAD"    // A stream's handler may never return.
 			request.Out.Header.Set("X-User", user)
-			request.Out.Header.Del("X-Auth-Request-User") // A service for nginx might trust it.
+			// A service that was written for nginx takes the user from this header, so a client
+			// must not be able to send it.
+			request.Out.Header.Del("X-Auth-Request-User")
+			// ReverseProxy would drop a malformed parameter, and ?q=50% would find everything.
+			request.Out.URL.RawQuery = r.URL.RawQuery
+			// After a HEAD of a stream, the service's handler may still run. The next request on
+			// that connection would wait for it, so do not reuse the connection.
+			request.Out.Close = r.Method == "HEAD"
 		},
 		ModifyResponse: func(response *http.Response) error {
-			isStream := strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream")
-			if isStream || response.StatusCode == http.StatusSwitchingProtocols {
+			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
 				go g.watchStream(r, user, cancel)
 			}
-			// Auth names the user of a successful refresh. A user over the limit does not get the
-			// new token, and auth stores nothing more when they retry with the old one.
-			owner := response.Header.Get("X-Auth-Request-User")
-			if g.isShop && r.URL.Path == "/auth/oauth2/token" && owner != "" && owner != g.admin {
-				return g.throttle(w, "refreshes by "+owner, maxWrites)
-			}
-			return nil
+			return g.limitRefreshes(w, r, response)
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			failure = errors.Join(err, errServiceDown) // A problem in err takes precedence.
 		},
-		ErrorLog:  slog.NewLogLogger(g.log.Handler(), slog.LevelWarn),
-		Transport: g.client.Transport,
+		ErrorLog:   slog.NewLogLogger(g.log.Handler(), slog.LevelWarn),
+		Transport:  g.client.Transport,
+		BufferPool: g.buffers,
 	}
 	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
 	return failure
+}
+
+// A bufferPool saves the proxy from allocating 32 KiB for each response.
+type bufferPool struct{ pool *sync.Pool }
+
+type buffer [8 << 10]byte
+
+func (p bufferPool) Get() []byte  { return p.pool.Get().(*buffer)[:] }
+func (p bufferPool) Put(b []byte) { p.pool.Put((*buffer)(b)) }
+
+func isStream(response http.Header) bool {
+	return strings.HasPrefix(response.Get("Content-Type"), "text/event-stream")
 }
 
 // watchStream closes a stream when its token is no longer valid, or when the gateway stops.
@@ -299,10 +327,61 @@ func (g *gateway) watchStream(r *http.Request, user string, closeStream func()) 
 		if user == "" { // a public stream
 			continue
 		}
-		if _, err := g.authenticate(r); err != nil {
+		if _, err := g.authenticate(http.Header{}, r); err != nil {
 			return
 		}
 	}
+}
+
+// Guards: what one client can cost.
+
+// admit applies the limit on writes, and takes one of the user's slots. A response stays in memory
+// until its client reads it, so without slots, one user could fill the memory. The caller must hold
+// no lock, because admit waits for a free slot. It is safe to call release more than once.
+func (g *gateway) admit(w http.ResponseWriter, r *http.Request, user string) (release func(), err error) {
+	if isWrite(r) {
+		if err := g.throttle(w, "writes by "+user, maxWrites); err != nil {
+			return nil, err
+		}
+	}
+	g.mu.Lock()
+	if g.slots[user] == nil {
+		g.slots[user] = make(chan bool, maxSlots)
+	}
+	slots := g.slots[user]
+	g.mu.Unlock()
+	release = sync.OnceFunc(func() { <-slots })
+
+	select {
+	case slots <- true:
+		return release, nil
+	default:
+	}
+	select {
+	case slots <- true:
+	case <-r.Context().Done(): // net/http notices this only if the request has no unread body.
+		return nil, errors.Join(errBusy, r.Context().Err())
+	case <-time.After(maxSlotWait):
+		w.Header().Set("Retry-After", "1")
+		return nil, errBusy
+	}
+	// The user may have been banned or logged out while the request waited.
+	if _, err := g.authenticate(w.Header(), r); err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// limitRefreshes limits a response instead of a request, because only auth knows whose refresh token
+// it got. A user over the limit does not get the new token, and auth stores nothing more when they
+// retry with the old one.
+func (g *gateway) limitRefreshes(w http.ResponseWriter, r *http.Request, response *http.Response) error {
+	user := response.Header.Get("X-Auth-Request-User")
+	if !g.isShop || r.URL.Path != "/auth/oauth2/token" || user == "" || user == g.admin {
+		return nil
+	}
+	return g.throttle(w, "refreshes by "+user, maxWrites)
 }
 
 // throttle counts a request, and returns a 429 if the counter exceeds its limit for this minute.
@@ -321,34 +400,49 @@ func (g *gateway) throttle(w http.ResponseWriter, counter string, limit int) err
 	return problem{429, "throttled", "too many " + counter + "; try again in a minute"}
 }
 
-// clientAddr returns the last address on the request's way that is not a trusted proxy. Each proxy
-// appends its peer to X-Forwarded-For, so a client can forge only the entries before its own.
+// clientAddr returns the last address on the request's way that is not a trusted proxy. Such a proxy
+// must put its peer at the end of X-Forwarded-For, so a client can forge only the entries before that.
 func (g *gateway) clientAddr(r *http.Request) (client netip.Addr) {
 	forwarded := strings.Join(r.Header["X-Forwarded-For"], ",")
-	for _, hop := range slices.Backward(strings.Split(forwarded+","+r.RemoteAddr, ",")) {
-		host, _, _ := net.SplitHostPort(strings.TrimSpace(hop)) // empty if there is no port
-		addr, err := netip.ParseAddr(cmp.Or(host, strings.Trim(hop, " \t[]")))
+	hops := append(strings.Split(forwarded, ","), r.RemoteAddr)
+	for _, hop := range slices.Backward(hops) {
+		addr, err := parseHop(hop)
 		if err != nil {
 			break
 		}
-		client = addr.Unmap().WithZone("")
-		if !slices.ContainsFunc(g.proxies, func(p netip.Prefix) bool { return p.Contains(client) }) {
+		client = addr
+		isTrusted := slices.ContainsFunc(g.proxies, func(p netip.Prefix) bool { return p.Contains(addr) })
+		if !isTrusted {
 			break
 		}
 	}
 	return client
 }
 
-// logWrite sends a successful write to logs. That includes a 502, whose outcome is unknown, or a
-// user could hide a write by disconnecting. If logs fails, the line is only printed.
+// parseHop reads an address such as 192.0.2.1, 192.0.2.1:80 or [2001:db8::1].
+func parseHop(text string) (netip.Addr, error) {
+	text = strings.TrimSpace(text)
+	if host, _, err := net.SplitHostPort(text); err == nil {
+		text = host
+	}
+	addr, err := netip.ParseAddr(strings.Trim(text, "[]"))
+	return addr.Unmap().WithZone(""), err
+}
+
+// logWrite sends a write to logs if it may have succeeded. If logs fails, the line is only printed.
 func (g *gateway) logWrite(result *recorder, r *http.Request, user string) {
-	if (result.status < 200 || result.status >= 400) && result.status != 502 {
+	succeeded := result.status >= 200 && result.status < 400
+	// Without these, a user could hide a write by disconnecting. But logouts have no limit, so
+	// failed ones could fill the disk.
+	isUnknown := result.status == 502 && r.URL.Path != "/auth/logout"
+	if !succeeded && !isUnknown {
 		return
 	}
+	path := url.URL{Path: r.URL.Path} // A needless escape such as %6b would hide it from a search.
 	var line strings.Builder
 	log := slog.New(slog.NewJSONHandler(io.MultiWriter(&line, g.out), nil))
 	log.Info("write", "user", user, "address", g.clientAddr(r), "status", result.status,
-		"method", fmt.Sprintf("%.10s", r.Method), "path", fmt.Sprintf("%.100s", r.URL.EscapedPath()))
+		"method", fmt.Sprintf("%.10s", r.Method), "path", fmt.Sprintf("%.100s", path.EscapedPath()))
 	ctx, cancel := context.WithTimeout(context.Background(), maxLogWait)
 	defer cancel()
 	header := http.Header{"X-User": {g.admin}}
@@ -356,6 +450,8 @@ func (g *gateway) logWrite(result *recorder, r *http.Request, user string) {
 		g.log.Warn("logs did not confirm a line", "error", err)
 	}
 }
+
+// Errors and responses.
 
 // A problem is an error for the client, in the format of RFC 9457.
 type problem struct {
@@ -368,6 +464,7 @@ func (p problem) Error() string { return fmt.Sprintf("%d %s: %s", p.Status, p.Co
 
 var (
 	errPath        = problem{400, "path-invalid", "the path has an ambiguous part, such as %2F or .."}
+	errBusy        = problem{429, "throttled", "you have too many open requests; wait for their responses"}
 	errServiceDown = problem{502, "service-down", "a service did not respond; the outcome is unknown"}
 )
 
@@ -376,7 +473,13 @@ var (
 func (g *gateway) reject(w http.ResponseWriter, r *http.Request, err error) {
 	p := problem{500, "internal", "see the server's log for the cause"}
 	errors.As(err, &p)
-	g.log.Info("request", "method", r.Method, "path", r.URL.Path, "status", p.Status, "error", err)
+	level := slog.LevelInfo
+	if p.Status >= 500 && !errors.Is(err, context.Canceled) { // A client that leaves is no fault.
+		level = slog.LevelError
+	}
+	// Anyone can cause this line, so shorten the parts that can contain their text.
+	g.log.Log(r.Context(), level, "request", "method", fmt.Sprintf("%.10s", r.Method),
+		"path", fmt.Sprintf("%.100s", r.URL.Path), "status", p.Status, "error", fmt.Sprintf("%.4000v", err))
 	if result, ok := w.(*recorder); ok && result.status >= 200 {
 		panic(http.ErrAbortHandler) // The response has started, so disconnect.
 	}
@@ -388,7 +491,7 @@ func (g *gateway) reject(w http.ResponseWriter, r *http.Request, err error) {
 // withRecovery turns a panic in any route into an error.
 func (g *gateway) withRecovery(routes http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		result := &recorder{ResponseWriter: w}
+		result := &recorder{ResponseWriter: w, onStream: func() {}}
 		defer func() {
 			if value := recover(); value == http.ErrAbortHandler {
 				panic(value)
@@ -400,20 +503,38 @@ func (g *gateway) withRecovery(routes http.Handler) http.HandlerFunc {
 	}
 }
 
-// A recorder holds the status that a handler wrote, or 0.
+// A recorder notices how a response starts. A handler can start one with any of the next four methods.
 type recorder struct {
 	http.ResponseWriter
-	status int
+	status   int    // 0 until the response starts
+	onStream func() // called, perhaps repeatedly, for a stream or an upgraded connection
 }
 
 func (r *recorder) WriteHeader(status int) {
-	r.status = status
+	r.record(status)
 	r.ResponseWriter.WriteHeader(status)
 }
 
 func (r *recorder) Write(data []byte) (int, error) {
-	r.status = max(r.status, 200)
+	r.record(max(r.status, 200))
 	return r.ResponseWriter.Write(data)
+}
+
+func (r *recorder) FlushError() error {
+	r.record(max(r.status, 200))
+	return http.NewResponseController(r.ResponseWriter).Flush()
+}
+
+func (r *recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	r.onStream()
+	return http.NewResponseController(r.ResponseWriter).Hijack()
+}
+
+func (r *recorder) record(status int) {
+	r.status = status
+	if isStream(r.Header()) {
+		r.onStream()
+	}
 }
 
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
@@ -523,8 +644,12 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 			return fmt.Errorf("cannot open the shop: %w", err)
 		}
 	}
-	// WriteTimeout also applies to streams, so it is longer than the life of a token.
-	server := &http.Server{Handler: g.withRecovery(mux), ReadTimeout: time.Minute, WriteTimeout: time.Hour}
+	server := &http.Server{
+		Handler:        g.withRecovery(mux),
+		MaxHeaderBytes: maxHeaderBytes,
+		ReadTimeout:    time.Minute,
+		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
+	}
 	go func() { g.stop(server.Serve(listener)) }()
 	g.log.Info("listening", "addr", listener.Addr().String())
 	fmt.Fprintf(os.Stderr, "Open http://%s/\n", listener.Addr())
@@ -564,28 +689,31 @@ func (g *gateway) runService(ctx context.Context, binDir, name string, listening
 	return fmt.Errorf("%v: %s", cmd.ProcessState, cmp.Or(lastError, "it printed no error"))
 }
 
-// copyLog adds the service's name to each line of its output. If the output ends with plain text,
-// such as an error or a panic, it returns the first line of that text.
+// copyLog adds the service's name to each line of its output, and sends the address in its line
+// "listening" to that channel. If the output ends with plain text, such as an error or a panic, it
+// returns the first line of that text.
 func (g *gateway) copyLog(output io.Reader, name string, listening chan string) (lastError string) {
-	reader := bufio.NewReader(output)
+	reader := bufio.NewReader(output) // A Scanner would stop at a long line.
+	isListening := false
 	for {
-		line, _ := reader.ReadString('\n')
-		if line == "" {
+		line, err := reader.ReadString('\n')
+		if err != nil && line == "" {
 			return lastError
 		}
 		line = strings.TrimSpace(line)
 		var entry struct{ Msg, Addr string }
-		json.Unmarshal([]byte(line), &entry)
+		json.Unmarshal([]byte(line), &entry) // Plain text leaves Msg empty.
 		switch {
 		case entry.Msg == "":
 			lastError = cmp.Or(lastError, line)
 			g.log.Error("output", "service", name, "text", line)
-		case entry.Msg == "listening" && listening != nil:
+		case entry.Msg == "listening" && !isListening:
 			listening <- entry.Addr
-			listening = nil
+			isListening = true
 		default:
-			lastError = ""
-			fmt.Fprintf(g.out, "{\"service\":%q,%s\n", name, line[1:])
+			lastError = "" // The service has continued, so that text is not why it will stop.
+			fields := strings.TrimPrefix(line, "{")
+			fmt.Fprintf(g.out, "{\"service\":%q,%s\n", name, fields)
 		}
 	}
 }

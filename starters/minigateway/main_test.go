@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +17,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -258,6 +260,103 @@ func TestUpgradedConnectionEndsAtLogout(t *testing.T) {
 	c.want("POST /auth/logout", "", 200, "")
 	if rest, err := io.ReadAll(conn); err != nil || !strings.Contains(string(rest), " 101 ") {
 		t.Errorf("the connection = %q, %v, want it to be upgraded, and then closed", rest, err)
+	}
+}
+
+// tokenIsLogin is an auth service in memory, for which a token is its user's login.
+type tokenIsLogin struct{ isRevoked atomic.Bool }
+
+func (a *tokenIsLogin) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	w.Header().Set("X-Auth-Request-User", r.Header.Get("Authorization"))
+	if a.isRevoked.Load() {
+		http.Error(w, `{"status":401}`, http.StatusUnauthorized)
+	}
+	return w.Result(), nil
+}
+
+func TestSlots(t *testing.T) {
+	nothing := func(http.ResponseWriter) {}
+	write := func(w http.ResponseWriter) { fmt.Fprint(w, "a") }
+	flush := func(w http.ResponseWriter) { http.NewResponseController(w).Flush() }
+	hijack := func(w http.ResponseWriter) { http.NewResponseController(w).Hijack() }
+	const stream = "text/event-stream"
+
+	// The holder opens eight requests that start in some way, and then stay open for some seconds.
+	for name, test := range map[string]struct {
+		holder, contentType string
+		start               func(http.ResponseWriter)
+		seconds             time.Duration
+		user, path          string // of the ninth request
+		want                string
+	}{
+		"waits":          {"anna", "", write, 9, "anna", "/", "200 after 9s"},
+		"gives up":       {"anna", "", flush, 60, "anna", "/", "429 after 10s"},
+		"client leaves":  {"anna", "", nothing, 60, "anna", "/leave", "429 after 1s"},
+		"token revoked":  {"anna", "", nothing, 5, "anna", "/revoke", "401 after 5s"},
+		"other user":     {"anna", "", nothing, 60, "bo", "/", "200 after 0s"},
+		"logout":         {"anna", "", nothing, 60, "anna", "/auth/logout", "200 after 0s"},
+		"administrator":  {"admin", "", nothing, 60, "admin", "/", "200 after 0s"},
+		"written stream": {"anna", stream, write, 60, "anna", "/", "200 after 0s"},
+		"flushed stream": {"anna", stream, flush, 60, "anna", "/", "200 after 0s"},
+		"upgrade":        {"anna", "", hijack, 60, "anna", "/", "200 after 0s"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g, auth := newTestGateway(t), &tokenIsLogin{}
+			g.isShop = true
+			g.client.Transport = auth
+			g.addrs["auth"] = "127.0.0.1:0"
+			handler := g.withUser(func(w http.ResponseWriter, r *http.Request, _ string) error {
+				if r.URL.Path == "/hold" {
+					w.Header().Set("Content-Type", test.contentType)
+					test.start(w)
+					time.Sleep(test.seconds * time.Second)
+				}
+				return nil
+			})
+			get := func(ctx context.Context, user, path string) int {
+				r, w := httptest.NewRequestWithContext(ctx, "GET", path, nil), httptest.NewRecorder()
+				r.Header.Set("Authorization", user)
+				handler(w, r)
+				return w.Code
+			}
+			for range maxSlots {
+				go get(t.Context(), test.holder, "/hold")
+			}
+			synctest.Wait()
+
+			ctx, leave := context.WithCancel(t.Context())
+			defer leave()
+			time.AfterFunc(time.Second, func() {
+				auth.isRevoked.Store(test.path == "/revoke")
+				if test.path == "/leave" {
+					leave()
+				}
+			})
+			start := time.Now()
+			status := get(ctx, test.user, test.path)
+			if got := fmt.Sprint(status, " after ", time.Since(start)); got != test.want {
+				t.Errorf("%s: got %s, want %s", name, got, test.want)
+			}
+			time.Sleep(time.Hour)
+			if taken := len(g.slots[test.user]); taken > 0 {
+				t.Errorf("%s: %d slots are still taken, want none", name, taken)
+			}
+		})
+	}
+}
+
+func TestRejectionsInTheOutput(t *testing.T) {
+	long := strings.Repeat("a", maxHeaderBytes)
+	for err, level := range map[error]string{
+		errPath: "INFO", errors.New(long): "ERROR", errors.Join(errServiceDown, context.Canceled): "INFO",
+	} {
+		var out strings.Builder
+		g := gateway{log: slog.New(slog.NewJSONHandler(&out, nil))}
+		g.reject(httptest.NewRecorder(), httptest.NewRequest(long, "/"+long, nil), err)
+		if !strings.Contains(out.String(), level) || out.Len() > 5000 {
+			t.Errorf("reject(%.50v) printed %d bytes: %.80s, want a short %s", err, out.Len(), &out, level)
+		}
 	}
 }
 

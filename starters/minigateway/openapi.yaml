@@ -12,6 +12,7 @@ info:
     open a new one.
 
     The paths under `/shop/` exist with the flag `-shop` or `-demo`, and are all safe to repeat.
+    With `-shop`, a user can have eight open requests. Others wait, and get 429 after ten seconds.
 servers:
   - url: /
 security:
@@ -114,6 +115,7 @@ paths:
         - 404 `unknown`: the listing is deleted or never existed.
         - 409 `listing-sold`: it was sold to another buyer, or at another price.
         - 409 `price-changed`: the listing has another price.
+        - 409 `title-changed`: you sent a title, and the listing has another one.
         - 409 `not-for-sale`: it is your own, or its price is missing or 0.
         - 409 `insufficient-funds` or `balance-overflow`: it stays for sale, and you can try again.
       requestBody:
@@ -127,8 +129,35 @@ paths:
               properties:
                 listing: {type: string, description: "The listing's ID, such as anna:k1."}
                 price: {type: integer, minimum: 1, description: The price that the buyer saw.}
+                title: {type: string, description: The title that the buyer saw.}
       responses:
         "204": {description: "You have bought the listing, now or earlier."}
+        default: {$ref: "search/openapi.yaml#/components/responses/Problem"}
+  /shop/sales:
+    get:
+      operationId: listSales
+      summary: List your completed sales and purchases
+      responses:
+        "200":
+          description: The latest 200, newest first. Sales that an older version stored have no title or time.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [listing, price, seller, buyer]
+                      properties:
+                        listing: {type: string}
+                        title: {type: string}
+                        price: {type: integer}
+                        seller: {type: string}
+                        buyer: {type: string}
+                        time: {type: string, format: date-time, description: When the buyer ordered it.}
         default: {$ref: "search/openapi.yaml#/components/responses/Problem"}
   /health:
     get:

@@ -27,12 +27,15 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 //go:embed index.html
@@ -40,6 +43,7 @@ var page []byte
 
 const (
 	maxBodyBytes = 4 << 10
+	maxSales     = 200   // in the response to GET /shop/sales
 	currency     = "KRW" // also in index.html
 	transferJSON = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"` + currency + `"}}`
 
@@ -61,14 +65,29 @@ type sale struct {
 	Key                    string // Never send it to a client.
 	State                  string
 	Rejection              problem `json:",omitzero"` // why pay canceled it
+
+	// Sales that an older version stored lack these.
+	Title string    `json:",omitzero"`
+	Time  time.Time `json:",omitzero"`
+}
+
+// A receipt is the part of a completed sale that its seller and buyer can see.
+type receipt struct {
+	Listing string    `json:"listing"`
+	Title   string    `json:"title,omitzero"`
+	Price   int64     `json:"price"`
+	Seller  string    `json:"seller"`
+	Buyer   string    `json:"buyer"`
+	Time    time.Time `json:"time,omitzero"`
 }
 
 type shop struct {
 	*gateway
 	journal string // the file's path
 
-	mu    sync.Mutex      // guards the journal, sales, and the listings in search
-	sales map[string]sale // the last record of each listing
+	mu       sync.Mutex           // guards the journal, the maps, and the listings in search
+	sales    map[string]sale      // the last record of each listing
+	receipts map[string][]receipt // by user, in the journal's order
 }
 
 // userRoutes lists the routes that need a login.
@@ -78,6 +97,7 @@ func (s *shop) userRoutes() map[string]userHandler {
 		"PUT /shop/listings/{key}":    s.changeListing,
 		"DELETE /shop/listings/{key}": s.changeListing,
 		"POST /shop/purchases":        s.postPurchase,
+		"GET /shop/sales":             s.getSales,
 	}
 }
 
@@ -108,17 +128,31 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 	var order struct {
 		Listing string
 		Price   int64
+		Title   *string
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	err = cmp.Or(err, decodeStrictly(body, &order))
 	if err != nil || !listingID.MatchString(order.Listing) || order.Price < 1 {
 		return problem{400, "request-invalid", `send a body like {"listing":"anna:k1","price":30000}`}
 	}
-	return noContent(w, s.sell(order.Listing, user, order.Price))
+	return noContent(w, s.sell(order.Listing, user, order.Price, order.Title))
 }
 
-// sell returns nil if the buyer has bought the listing at this price, now or earlier.
-func (s *shop) sell(id, buyer string, price int64) error {
+// getSales responds with the user's latest sales and purchases. Unlike a chat message or a higher
+// balance, these prove who has paid for what.
+func (s *shop) getSales(w http.ResponseWriter, _ *http.Request, user string) error {
+	s.mu.Lock()
+	own := s.receipts[user]
+	items := append([]receipt{}, own[max(len(own)-maxSales, 0):]...) // never null
+	s.mu.Unlock()
+	slices.Reverse(items)
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(map[string]any{"items": items})
+}
+
+// sell returns nil if the buyer has bought the listing at this price, now or earlier. The title is
+// the one that the buyer saw, or nil for any title.
+func (s *shop) sell(id, buyer string, price int64, title *string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.finishSale(id); err != nil {
@@ -132,7 +166,10 @@ func (s *shop) sell(id, buyer string, price int64) error {
 	}
 
 	seller, _, _ := strings.Cut(id, ":")
-	var listing struct{ Price int64 }
+	var listing struct {
+		Title string
+		Price int64
+	}
 	err := s.callAs(buyer, "search", "GET /documents/"+id, "", "", &listing)
 	switch {
 	case err != nil:
@@ -141,12 +178,17 @@ func (s *shop) sell(id, buyer string, price int64) error {
 		return problem{409, "not-for-sale", "you cannot buy your own listing, or one without a price"}
 	case listing.Price != price:
 		return problem{409, "price-changed", fmt.Sprint("the price is now ", listing.Price)}
+	case title != nil && *title != listing.Title:
+		return problem{409, "title-changed", "the title has changed; look at the listing again"}
 	}
-	if err := cmp.Or(s.openWallet(buyer), s.openWallet(seller)); err != nil {
-		return err
+	for _, user := range []string{buyer, seller} {
+		if err := s.openWallet(user); err != nil {
+			return err
+		}
 	}
 
-	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text()}
+	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text(),
+		Title: listing.Title, Time: time.Now().UTC()}
 	s.store(opened, saleOpen)
 	err = s.finishSale(id)
 	if s.sales[id].State == saleCanceled {
@@ -228,8 +270,7 @@ func noContent(w http.ResponseWriter, err error) error {
 
 // addShop loads the sales, finishes the open ones, and adds the routes and the page.
 func (g *gateway) addShop(mux *http.ServeMux) error {
-	journal := filepath.Join(g.dataDir, "shop", "journal")
-	s := &shop{gateway: g, journal: journal, sales: map[string]sale{}}
+	s := &shop{gateway: g, journal: filepath.Join(g.dataDir, "shop", "journal")}
 	cash, err := s.openCash()
 	if err != nil {
 		return err
@@ -265,45 +306,58 @@ func (s *shop) openCash() (id string, err error) {
 	if s.isDemo {
 		own, other, otherFlag = other, own, "-shop"
 	}
-	_, exists, err := s.findAsset(other)
+	id, hasOwn, err := s.findAsset(own, math.MaxInt)
 	if err != nil {
 		return "", err
 	}
-	if exists {
+	// Once this mode has its account, the other mode cannot start. Users could lengthen every later
+	// start by taking the other mode's names, so only the first start checks them all.
+	names := math.MaxInt
+	if hasOwn {
+		names = 1
+	}
+	_, hasOther, err := s.findAsset(other, names)
+	if hasOther {
 		return "", fmt.Errorf("%s has used %s, and play money must not become real; "+
 			"choose another DATA_DIR", otherFlag, s.dataDir)
 	}
-	id, exists, err = s.findAsset(own)
-	if err != nil || exists {
+	if err != nil || hasOwn {
 		return id, err
 	}
-	// The demo of dongne 0.6.0 needs the key play-money, so it cannot start on a shop's data either.
+	// The key is deliberately the other mode's name. An older -demo lacks the check above, and opens
+	// its account with the key play-money. Pay rejects a used key, so it cannot start on real money.
+	key := other
 	body := fmt.Sprintf(`{"id":%q,"currency":%q,"kind":"asset"}`, id, currency)
-	return id, s.callAs(s.admin, "pay", "POST /accounts", other, body, nil)
+	return id, s.callAs(s.admin, "pay", "POST /accounts", key, body, nil)
 }
 
-// findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken. Users cannot
-// open asset accounts, and no account is ever deleted, so an asset is always found again.
-func (s *shop) findAsset(name string) (id string, exists bool, err error) {
+// findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken, and tries at most
+// maxNames. Users cannot open asset accounts, and no account is ever deleted, so an asset is always
+// found again.
+func (s *shop) findAsset(name string, maxNames int) (id string, exists bool, err error) {
 	id = name
-	for n := 2; ; n++ {
+	for n := range maxNames {
 		var account struct{ Kind string }
 		err := s.callAs(s.admin, "pay", "GET /accounts/"+id, "", "", &account)
 		if hasCode(err, "account-unknown") {
-			return id, false, nil
+			break
 		}
 		if err != nil || account.Kind == "asset" {
 			return id, err == nil, err
 		}
-		id = fmt.Sprintf("%s-%d", name, n)
+		id = fmt.Sprintf("%s-%d", name, n+2)
 	}
+	return id, false, nil
 }
 
 // load reads or creates the journal, which has the same format as a service's. It drops an
 // incomplete last line, on which no step has relied, and fails for any other damage.
 func (s *shop) load() error {
 	dir := filepath.Dir(s.journal)
-	if err := cmp.Or(os.MkdirAll(dir, 0o700), appendFile(s.journal, nil)); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if err := appendFile(s.journal, nil); err != nil {
 		return err
 	}
 	if dir, err := os.Open(dir); err == nil {
@@ -315,6 +369,7 @@ func (s *shop) load() error {
 		return err
 	}
 	content = content[:bytes.LastIndexByte(content, '\n')+1]
+	s.sales, s.receipts = map[string]sale{}, map[string][]receipt{}
 	for line := range bytes.Lines(content) {
 		_, data, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 		var record sale
@@ -325,7 +380,7 @@ func (s *shop) load() error {
 		if err != nil {
 			return fmt.Errorf("cannot read the line %.8q in %s: %w", line, s.journal, err)
 		}
-		s.sales[record.Listing] = record
+		s.apply(record)
 	}
 	return os.Truncate(s.journal, int64(len(content)))
 }
@@ -339,7 +394,17 @@ func (s *shop) store(record sale, state string) {
 		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
 		os.Exit(1)
 	}
+	s.apply(record)
+}
+
+// apply adds a record of the journal to the state in memory.
+func (s *shop) apply(record sale) {
 	s.sales[record.Listing] = record
+	if record.State == saleSold {
+		r := receipt{record.Listing, record.Title, record.Price, record.Seller, record.Buyer, record.Time}
+		s.receipts[r.Seller] = append(s.receipts[r.Seller], r)
+		s.receipts[r.Buyer] = append(s.receipts[r.Buyer], r)
+	}
 }
 
 func journalLine(data []byte) []byte {
@@ -351,8 +416,11 @@ func appendFile(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(data)
-	return cmp.Or(err, file.Sync(), file.Close())
+	defer file.Close()
+	if _, err := file.Write(data); err != nil {
+		return err
+	}
+	return file.Sync()
 }
 
 // decodeStrictly rejects unknown fields, so that older code cannot misread a newer sale.

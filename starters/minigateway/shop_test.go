@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -52,8 +53,16 @@ func testSales(c client) {
 		bo.want("POST /shop/purchases", body, 400, "request-invalid")
 	}
 
+	const titled = `{"listing":"anna:1","price":1000,"title":%q}`
+	bo.want("POST /shop/purchases", fmt.Sprintf(titled, "car"), 409, "title-changed")
+	bo.want("POST /shop/purchases", fmt.Sprintf(titled, ""), 409, "title-changed")
+	bo.want("POST /shop/purchases", fmt.Sprintf(titled, "bike"), 204, "")
+	bo.want("POST /shop/purchases", fmt.Sprintf(titled, "bike"), 204, "")
 	bo.buy("anna:1", 1000, 204, "")
-	bo.buy("anna:1", 1000, 204, "")
+	const sold = `[{"listing":"anna:1","title":"bike","price":1000,"seller":"anna","buyer":"bo","time":"`
+	anna.want("GET /shop/sales", "", 200, sold)
+	bo.want("GET /shop/sales", "", 200, sold)
+	cy.want("GET /shop/sales", "", 200, `{"items":[]}`) // Their purchase was canceled.
 	bo.buy("anna:1", 999, 409, "listing-sold")
 	cy.buy("anna:1", 1000, 409, "listing-sold")
 	anna.want("DELETE /shop/listings/1", "", 409, "listing-sold")
@@ -117,6 +126,10 @@ func testRecovery(c client) {
 	buyer.buy("anna:1", 1000, 409, "listing-sold")
 	buyer.buy("di:unpaid", 1000, 204, "")
 	admin.wantBalance("ed", 7000)
+	sales := buyer.want("GET /shop/sales", "", 200, `[{"listing":"di:unpaid"`)
+	if got := strings.Count(sales, `"title":"bike"`); got != 13 {
+		c.Errorf("the buyer has %d purchases, want 13", got)
+	}
 }
 
 func testLimits(c client) {
@@ -125,7 +138,7 @@ func testLimits(c client) {
 	c.g.windowEnd = time.Now().Add(time.Hour) // in case the machine is slow
 	c.g.mu.Unlock()
 
-	flo.want("PUT /shop/listings/1?secret", bike, 204, "")
+	flo.want("PUT /shop/listings/%31?secret", bike, 204, "")
 	flo.want("PUT /shop/listings/2", "{}", 400, "")
 	c.setFault(&fault{route: "POST /ingest"})
 	for range maxWrites - 2 {
@@ -136,6 +149,11 @@ func testLimits(c client) {
 	c.setFault(nil)
 	flo.want("POST /chat/rooms", `{"kind":"group"}`, 429, "throttled")
 	flo.want("GET /chat/rooms", "", 200, "")
+	c.setFault(&fault{route: "POST /logout"})
+	flo.want("POST /auth/logout", "", 502, "")
+	c.setFault(nil)
+	flo.with("Cookie", strings.Repeat("a", maxHeaderBytes/2)).want("GET /chat/rooms", "", 200, "")
+	flo.with("Cookie", strings.Repeat("a", maxHeaderBytes+10_000)).want("GET /chat/rooms", "", 431, "")
 	flo.want("POST /auth/logout", "", 204, "")
 	testRefreshLimit(c)
 
@@ -223,6 +241,10 @@ func testDemo(c client) {
 	anna.want("PUT /demo/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
 	anna.want("PUT /demo/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
 	anna.want("PUT /demo/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
+	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
+	if id, err := (&shop{gateway: c.g}).openCash(); id != "play-money-2" || err != nil {
+		c.Errorf("openCash() = %q, %v, want play-money-2", id, err)
+	}
 	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
 
 	for range maxWrites { // The demo neither limits nor logs writes.
@@ -251,7 +273,7 @@ func TestShopJournal(t *testing.T) {
 		strings.Replace(good, `:5`, `:6`, 1) + good:   false,
 		string(journalLine([]byte(`{"Newer":true}`))): false,
 	} {
-		s := &shop{journal: filepath.Join(t.TempDir(), "journal"), sales: map[string]sale{}}
+		s := &shop{journal: filepath.Join(t.TempDir(), "journal")}
 		must(t, os.WriteFile(s.journal, []byte(content), 0o600))
 		err := s.load()
 		if (err == nil) != wantOK {
@@ -261,10 +283,26 @@ func TestShopJournal(t *testing.T) {
 			continue
 		}
 		s.store(sale{Listing: "a:2"}, saleOpen)
-		clear(s.sales)
 		must(t, s.load())
 		if s.sales["a:1"].State != saleSold || s.sales["a:2"].State != saleOpen {
 			t.Errorf("after %q, the sales are %v, want a sold and an open one", content, s.sales)
+		}
+	}
+}
+
+func TestSalesAreTheLatestInTheJournal(t *testing.T) {
+	s := &shop{journal: filepath.Join(t.TempDir(), "journal")}
+	must(t, s.load())
+	for n := range int64(maxSales + 5) { // The clock runs backward.
+		s.apply(sale{Seller: "anna", Buyer: "bo", Price: n, State: saleSold, Time: time.Unix(1000-n, 0)})
+	}
+	for range 2 {
+		w := httptest.NewRecorder()
+		must(t, s.getSales(w, nil, "bo"))
+		var got struct{ Items []receipt }
+		must(t, decodeStrictly(w.Body.Bytes(), &got))
+		if len(got.Items) != maxSales || got.Items[0].Price != maxSales+4 {
+			t.Errorf("the sales are %v, want the last %d, newest first", got, maxSales)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func shopBlocks(t *testing.T, heading, language string) (code string) {
 	readme, err := os.ReadFile("../../starters/minigateway/README.md")
 	testcheck.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ = strings.Cut(section, "\n##")
 	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		code += match[1]
 	}
@@ -124,7 +124,10 @@ func TestShopAdministrationInREADME(t *testing.T) {
 	c := p.Client(t)
 	admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
 	anna.Post("/shop/wallet", nil).Want(204)
-	anna.Put("/shop/listings/k1", shopBike).Want(204)
+	for n := range 110 { // more than a page of logs, and than the logins of a minute
+		anna.Put(fmt.Sprint("/shop/listings/%6b", n), shopBike).Want(204)
+	}
+	c.Bearer(gatewayToken(c, "anna-2")).Put("/shop/listings/k1", shopBike).Want(204)
 	stream := anna.Stream("/chat/stream")
 	const borders = `{"type":"FeatureCollection","features":[{"type":"Feature",
 		"properties":{"code":"w","name":"West"},
@@ -140,7 +143,9 @@ func TestShopAdministrationInREADME(t *testing.T) {
 	anna.Get("/chat/rooms").Want(401)
 	admin.Get("/geo/lookup?lon=3&lat=1").WantText("West")
 	admin.Get("/pay/accounts/acct_anna:KRW").WantText(`"50000"`)
-	admin.Get("/search/documents/anna:k1").Want(404)
+	if left := admin.Get("/search/search?q=bike").WantText("anna-2:k1"); strings.Contains(left.Body, "anna:") {
+		t.Errorf("search has %s, want none of anna's listings", left.Body)
+	}
 }
 
 func TestShopThrottlesEachClientOfCaddy(t *testing.T) {

@@ -249,4 +249,8 @@ func TestShopStored(t *testing.T) {
 	c = restart(t, p)
 	c.Post("/auth/login", spammer).Want(200)
 	c.Bearer(adminToken).Get("/pay/accounts/acct_minji:KRW").WantText(`"44000"`)
+	c.Bearer(gatewayToken(c, "minji")).Get("/shop/sales").
+		WantText(`[{"listing":"minji:sofa","title":"소파","price":9000,`).
+		WantText(`{"listing":"minji:lamp","price":5000,"seller":"minji","buyer":"junho"},` +
+			`{"listing":"minji:bike","price":30000,"seller":"minji","buyer":"junho"}]`)
 }
