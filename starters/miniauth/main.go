@@ -80,14 +80,26 @@ var (
 	errToken       = problemf(401, "token-invalid", "the token is invalid, expired or revoked")
 )
 
-// banMark starts a banned user's salt. No password matches their hash until it is removed.
-const banMark = "banned:"
-
 type user struct {
 	Login  string // also the user's ID
 	Salt   string
 	Rounds int
 	Hash   []byte
+}
+
+// A ban puts banMark in front of the user's salt, so no password matches the stored hash. A field
+// would be clearer, but an older version of this program could not read the journal then.
+const banMark = "banned:"
+
+func (u user) isBanned() bool { return strings.HasPrefix(u.Salt, banMark) }
+
+// withBan returns a copy of the user that is banned or not.
+func (u user) withBan(isBanned bool) *user {
+	u.Salt = strings.TrimPrefix(u.Salt, banMark)
+	if isBanned {
+		u.Salt = banMark + u.Salt
+	}
+	return &u
 }
 
 type session struct {
@@ -105,10 +117,11 @@ type record struct {
 }
 
 type service struct {
-	admin   string
-	rounds  int // hashRounds, except in tests
-	key     ed25519.PrivateKey
-	hashing chan struct{} // a semaphore; see limitHashing
+	admin      string
+	rounds     int // hashRounds, except in tests
+	key        ed25519.PrivateKey
+	hashing    chan struct{} // a semaphore; see limitHashing
+	checkLevel slog.Level    // of the log line for a successful token check
 
 	verified      sync.Map // claims, by the SHA-256 of their access token
 	verifications atomic.Int64
@@ -261,7 +274,8 @@ func (s *service) addUser(login, password string) error {
 	if s.users[login] != nil {
 		return nil
 	}
-	if len(s.users) >= maxUsers {
+	// An owner who has lost their password needs a new administrator, even if there is no room.
+	if len(s.users) >= maxUsers && login != s.admin {
 		return problemf(507, "full", "there are already %d users", maxUsers)
 	}
 	return s.commit(record{User: created})
@@ -269,7 +283,7 @@ func (s *service) addUser(login, password string) error {
 
 // countGuess counts a guess before it is checked, so that concurrent ones cannot exceed the limit.
 // Each entry in guesses costs a hash, so maxHashing and guessWindow bound the map's size.
-func (s *service) countGuess(counter, login string) (*user, error) {
+func (s *service) countGuess(counter string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Now().After(s.windowEnd) {
@@ -278,11 +292,18 @@ func (s *service) countGuess(counter, login string) (*user, error) {
 	}
 	if s.guesses[counter] >= maxGuesses {
 		wait := time.Until(s.windowEnd).Round(time.Second)
-		return nil, problemf(429, "throttled", "too many failed attempts; try again in %v", wait)
+		return problemf(429, "throttled", "too many failed attempts; try again in %v", wait)
 	}
 	s.guesses[counter]++
-	// An unknown login gets a user without a hash, so that it takes as long to reject.
-	return cmp.Or(s.users[login], &user{Salt: rand.Text(), Rounds: s.rounds}), nil
+	return nil
+}
+
+// userOrDecoy returns the user with this login. For an unknown login, it returns a user without a
+// hash, who takes as long to reject.
+func (s *service) userOrDecoy(login string) *user {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.users[login], &user{Salt: rand.Text(), Rounds: s.rounds})
 }
 
 // checkPassword returns the user if the password is correct. A wrong one counts against counter.
@@ -290,10 +311,10 @@ func (s *service) checkPassword(counter, login, password string) (*user, error) 
 	if !loginPattern.MatchString(login) {
 		return nil, errCredentials
 	}
-	account, err := s.countGuess(counter, login)
-	if err != nil {
+	if err := s.countGuess(counter); err != nil {
 		return nil, err
 	}
+	account := s.userOrDecoy(login)
 	hash, err := pbkdf2.Key(sha256.New, password, []byte(account.Salt), account.Rounds, sha256.Size)
 	if err != nil || subtle.ConstantTimeCompare(hash, account.Hash) != 1 {
 		return nil, errCredentials
@@ -301,7 +322,7 @@ func (s *service) checkPassword(counter, login, password string) (*user, error) 
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.guesses[counter] = max(0, s.guesses[counter]-1)
+	s.guesses[counter] = max(0, s.guesses[counter]-1) // A correct password does not count.
 	return account, nil
 }
 
@@ -370,14 +391,16 @@ func (s *service) redeemCode(login, code, password string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	account := s.users[login]
-	if account == nil || (token.Salt != account.Salt && token.Salt != banMark+account.Salt) {
+	if account == nil {
 		return errResetCode
 	}
-	if strings.HasPrefix(account.Salt, banMark) {
-		changed.Salt = banMark + changed.Salt
+	isCurrent := token.Salt == account.Salt
+	isFromLiftedBan := token.Salt == banMark+account.Salt // issued while the user was banned
+	if !isCurrent && !isFromLiftedBan {
+		return errResetCode
 	}
 	delete(s.guesses, login) // The user can log in immediately.
-	return s.replaceUser(changed, "")
+	return s.replaceUser(changed.withBan(account.isBanned()), "")
 }
 
 // limitHashing calls work when it is its turn, so that a flood of logins cannot use every CPU.
@@ -397,11 +420,21 @@ func readCredentials(r *http.Request) (login, password string, err error) {
 	return strings.ToLower(strings.TrimSpace(body.Login)), body.Password, err
 }
 
+// signUp treats the administrator's login as taken, because other services trust it. The same goes
+// for "admin", whose user would become the administrator after a start without ADMIN.
 func (s *service) signUp(w http.ResponseWriter, r *http.Request) error {
 	login, password, err := readCredentials(r)
-	if err == nil && login != s.admin { // Other services trust this login, so it counts as taken.
-		err = s.limitHashing(func() error { return s.addUser(login, password) })
+	if err != nil {
+		return err
 	}
+	err = s.limitHashing(func() error {
+		if login == s.admin || login == "admin" {
+			// Do the work of addUser, so that neither the response nor its time reveals ADMIN.
+			_, err := s.newUser(login, password)
+			return err
+		}
+		return s.addUser(login, password)
+	})
 	if err != nil {
 		return err
 	}
@@ -534,7 +567,7 @@ func (s *service) resetPassword(w http.ResponseWriter, r *http.Request) error {
 	login := strings.ToLower(strings.TrimSpace(body.Login))
 	err := s.limitHashing(func() error { return s.redeemCode(login, body.Code, body.New) })
 	if errors.Is(err, errResetCode) {
-		if _, err := s.countGuess(login, login); err != nil {
+		if err := s.countGuess(login); err != nil {
 			return err
 		}
 		w.Header().Set("WWW-Authenticate", challenge)
@@ -584,19 +617,16 @@ func (s *service) setBan(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if r.Method == "PUT" && account.Login == s.admin {
+	wantBan := r.Method == "PUT"
+	if wantBan && account.Login == s.admin {
 		return problemf(409, "self-ban", "the administrator cannot ban themselves")
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	account = s.users[account.Login] // The password may have changed in the meantime.
-	salt := strings.TrimPrefix(account.Salt, banMark)
-	if r.Method == "PUT" {
-		salt = banMark + salt
-	}
-	if salt != account.Salt {
-		err = s.replaceUser(&user{account.Login, salt, account.Rounds, account.Hash}, "")
+	if wantBan != account.isBanned() {
+		err = s.replaceUser(account.withBan(wantBan), "")
 	}
 	if err == nil {
 		w.WriteHeader(204)
@@ -619,6 +649,7 @@ func (s *service) authRequest(w http.ResponseWriter, r *http.Request) error {
 	current, err := s.authenticate(w, r)
 	if err == nil {
 		w.Header().Set("X-Auth-Request-User", current.User)
+		w.(*recorder).level = s.checkLevel
 	}
 	return err
 }
@@ -678,6 +709,11 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 	defer s.journal.file.Close()
 
+	// The gateway sets this variable. It logs each request itself, so a line for each successful
+	// token check would add nothing, and be most of the output.
+	if getenv("DONGNE_IGNORE_SIGNALS") != "" {
+		s.checkLevel = slog.LevelDebug
+	}
 	if password := getenv("ADMIN_PASSWORD"); password != "" {
 		if err := s.addUser(s.admin, password); err != nil {
 			return fmt.Errorf("cannot use ADMIN and ADMIN_PASSWORD: %w", err)

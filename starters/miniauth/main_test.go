@@ -115,6 +115,51 @@ func TestRotation(t *testing.T) {
 	}
 }
 
+func TestReservedLoginsLookTaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
+		s := open(t, t.TempDir())
+		s.admin = "owner"
+		compare := func(password string, status int) {
+			t.Helper()
+			want := send(s, "POST /signup", "", credentials("anna", password)).want(t, status)
+			for _, login := range []string{"owner", "admin"} {
+				if got := send(s, "POST /signup", "", credentials(login, password)); got != want {
+					t.Errorf("the sign-up of %s = %v, want %v", login, got, want)
+				}
+				if s.users[login] != nil {
+					t.Errorf("a sign-up has created %s", login)
+				}
+			}
+		}
+		compare(password, 202)
+		compare("short", 400)
+		fillUsers(s)
+		compare(password, 202)
+		for range maxHashing {
+			s.hashing <- struct{}{}
+		}
+		compare(password, 503)
+	})
+}
+
+func TestNewAdminAtMaxUsers(t *testing.T) {
+	s := open(t, t.TempDir())
+	logInAdmin(t, s)
+	fillUsers(s)
+	send(s, "POST /signup", "", credentials("bo", password)).want(t, 507)
+	s.admin = "owner"
+	must(t, s.addUser("owner", password))
+	for _, login := range []string{"owner", "admin"} {
+		send(s, "POST /login", "", credentials(login, password)).want(t, 200)
+	}
+}
+
+func fillUsers(s *service) {
+	for n := 0; len(s.users) < maxUsers; n++ {
+		s.users[fmt.Sprint(n)] = &user{}
+	}
+}
+
 func TestChangePassword(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)

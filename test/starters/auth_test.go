@@ -104,6 +104,19 @@ func authResetCode(admin servetest.Client, login string) string {
 	return servetest.Decode[struct{ Code string }](reply).Code
 }
 
+func TestAuthLogsSuccessfulChecksOnlyWithoutGateway(t *testing.T) {
+	for setting, want := range map[string]string{"": "200", "1": "401"} {
+		p := startStarter(t, "auth", "ADMIN_PASSWORD="+authPassword, "DONGNE_IGNORE_SIGNALS="+setting)
+		defer p.Kill()
+		c := p.Client(t)
+		c.Bearer(authLogIn(c, "admin").Access).Get("/authz/auth-request").Want(200)
+		c.Get("/authz/auth-request").Want(401)
+		if got := p.AwaitLine(t, `auth-request","status":(\d+)`)[1]; got != want {
+			t.Errorf("DONGNE_IGNORE_SIGNALS=%s: the first logged check is a %s, want %s", setting, got, want)
+		}
+	}
+}
+
 func authReset(c servetest.Client, login, code, password string) *servetest.Reply {
 	body := map[string]string{"login": login, "code": code, "new_password": password}
 	return c.Post("/password/reset", body)
