@@ -60,6 +60,7 @@ const (
 	maxBodyBytes  = 1 << 20
 	maxQueryBytes = 500
 	maxQueryWords = 32
+	maxScanBytes  = 64 << 10  // to score one hit, for all terms together
 	maxPrice      = 1<<53 - 1 // JavaScript rounds larger integers
 )
 
@@ -206,7 +207,8 @@ const everyListing = "*"
 
 func (l *listing) terms() []string { return append(termsOf(l.text, true), everyListing) }
 
-// postings is the inverted index of one region. It maps a term to the listings that have it.
+// postings is the inverted index of one region. It maps a term to the listings that have it, the
+// oldest first.
 type postings map[string][]*listing
 
 type index struct {
@@ -287,9 +289,9 @@ type hit struct {
 	serial   int
 }
 
-// search returns the listings that contain all phrases, the best first. Without regions, it
-// searches everywhere.
-func (x *index) search(phrases, regions []string) []hit {
+// search returns up to limit listings that contain all phrases, the best or the newest first.
+// Without regions, it searches everywhere.
+func (x *index) search(phrases, regions []string, order string, limit int) []hit {
 	if len(regions) == 0 {
 		regions = slices.Collect(maps.Keys(x.regions))
 	}
@@ -304,8 +306,12 @@ func (x *index) search(phrases, regions []string) []hit {
 				candidates = region[term]
 			}
 		}
-		// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
-		for _, l := range candidates {
+		earlierHits := len(hits)
+		for _, l := range slices.Backward(candidates) {
+			if order == "newest" && len(hits)-earlierHits == limit {
+				break // The rest of this region is older.
+			}
+			// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
 			isMissing := func(phrase string) bool { return !strings.Contains(l.text, phrase) }
 			if !slices.ContainsFunc(phrases, isMissing) {
 				hits = append(hits, hit{&l.document, x.score(l, terms), l.serial})
@@ -314,9 +320,12 @@ func (x *index) search(phrases, regions []string) []hit {
 	}
 
 	slices.SortFunc(hits, func(a, b hit) int {
+		if order == "newest" {
+			return cmp.Compare(b.serial, a.serial)
+		}
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Document.ID, b.Document.ID))
 	})
-	return hits
+	return hits[:min(limit, len(hits))]
 }
 
 // score returns BM25, which favors rare terms, repeated terms and short listings.
@@ -330,7 +339,10 @@ func (x *index) score(l *listing, terms []string) float64 {
 	for _, term := range terms {
 		withTerm := float64(x.listingsWith[term])
 		rarity := math.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
-		count := float64(strings.Count(l.text, term))
+		// A long query over long listings would block everyone, so the terms share maxScanBytes.
+		// The title comes first in the text, and a hit has each term at least once.
+		scanned := l.text[:min(len(l.text), maxScanBytes/len(terms))]
+		count := float64(max(1, strings.Count(scanned, term)))
 		score += rarity * count * (k1 + 1) / (count + k1*(1-b+b*relativeLength))
 	}
 	return score
@@ -356,10 +368,17 @@ func (s *service) commit(c change) error {
 	return nil
 }
 
-func (s *service) find(phrases, regions []string) []hit {
+// find searches the index, unless the client has left while it waited for the lock. Otherwise one
+// client could queue any number of searches by disconnecting after each.
+func (s *service) find(
+	ctx context.Context, phrases, regions []string, order string, limit int,
+) ([]hit, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.index.search(phrases, regions)
+	if ctx.Err() != nil {
+		return nil, problemf(499, "client-gone", "the client has closed the connection")
+	}
+	return s.index.search(phrases, regions, order, limit), nil
 }
 
 func (s *service) routes() []route {
@@ -450,11 +469,11 @@ func (s *service) search(w http.ResponseWriter, r *http.Request) error {
 	regions := strings.FieldsFunc(r.FormValue("region"), func(c rune) bool { return c == ',' })
 	slices.Sort(regions)
 
-	hits := s.find(phrases, slices.Compact(regions))
-	if order == "newest" {
-		slices.SortFunc(hits, func(a, b hit) int { return cmp.Compare(b.serial, a.serial) })
+	hits, err := s.find(r.Context(), phrases, slices.Compact(regions), order, limit)
+	if err != nil {
+		return err
 	}
-	return writeJSON(w, 200, map[string]any{"items": hits[:min(limit, len(hits))]})
+	return writeJSON(w, 200, map[string]any{"items": hits})
 }
 
 // run loads the data, and serves requests until ctx is canceled.

@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -102,7 +103,7 @@ func TestIndexMatchesScan(t *testing.T) {
 		words := strings.Fields(randomText(random.IntN(5)))
 		region := randomText(1)
 		var got, want []string
-		for _, hit := range x.search(words, []string{region}) {
+		for _, hit := range x.search(words, []string{region}, "relevance", len(documents)) {
 			got = append(got, hit.Document.ID)
 		}
 		for _, d := range documents {
@@ -131,8 +132,71 @@ func TestScore(t *testing.T) {
 	x.add(document{ID: "b", Region: "jung", Title: "old red chair"})
 	// One of two listings has the term. It counts twice there, in a text of half the average length.
 	want := math.Log(2) * 2 * 2.2 / (2 + 1.2*(0.25+0.75*0.5))
-	if got := x.search([]string{"<desk>"}, nil)[0].Score; math.Abs(got-want) > 1e-9 {
+	if got := x.search([]string{"<desk>"}, nil, "relevance", 1)[0].Score; math.Abs(got-want) > 1e-9 {
 		t.Errorf("the score is %v, want %v", got, want)
+	}
+}
+
+func TestScoreOfLongQueryIsBounded(t *testing.T) {
+	var word []rune
+	for i := range rune(160) {
+		word = append(word, '가'+i)
+	}
+	filler := strings.Repeat("책", 1000)
+	x := newIndex()
+	x.add(document{ID: "once", Title: "a", Body: filler + string(word)})
+	x.add(document{ID: "twice", Title: "a", Body: filler + string(word) + string(word)})
+	for length, wantRepeatCounts := range map[int]bool{10: true, 160: false} {
+		terms := termsOf(string(word[:length]), false)
+		once, twice := x.score(x.listings["once"], terms), x.score(x.listings["twice"], terms)
+		if once <= 0 || (twice > once) != wantRepeatCounts {
+			t.Errorf("%d syllables: the scores are %v and %v, want the repeat to count = %t",
+				length, once, twice, wantRepeatCounts)
+		}
+	}
+}
+
+func TestAbandonedSearchIsSkipped(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/search", nil)
+	r.Header.Set("X-User", "kim")
+	s := &service{index: newIndex()}
+	if err := s.search(httptest.NewRecorder(), r); !strings.HasPrefix(fmt.Sprint(err), "499") {
+		t.Errorf("search() = %v, want a 499", err)
+	}
+}
+
+func TestNewestMatchesScan(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(values ...string) string { return values[random.IntN(len(values))] }
+	x := newIndex()
+	var newestFirst []document
+	for range 2000 {
+		d := document{ID: fmt.Sprint(random.IntN(60)), Region: pick("a", "b", "c")}
+		d.Title = pick("자전거", "자전 충전거치대", "책")
+		newestFirst = slices.DeleteFunc(newestFirst, func(old document) bool { return old.ID == d.ID })
+		if random.IntN(4) == 0 {
+			x.apply(change{ID: d.ID})
+		} else {
+			x.apply(change{ID: d.ID, Document: &d})
+			newestFirst = slices.Insert(newestFirst, 0, d)
+		}
+
+		word, regions, limit := pick("", "자전거", "책"), pick("", "a", "b c"), 1+random.IntN(10)
+		var got, want []string
+		for _, hit := range x.search(strings.Fields(word), strings.Fields(regions), "newest", limit) {
+			got = append(got, hit.Document.ID)
+		}
+		for _, d := range newestFirst {
+			isInRegions := regions == "" || strings.Contains(regions, d.Region)
+			if isInRegions && strings.Contains(d.Title, word) && len(want) < limit {
+				want = append(want, d.ID)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("search(%q, %q, newest, %d) = %v, want %v", word, regions, limit, got, want)
+		}
 	}
 }
 
