@@ -184,8 +184,11 @@ func (a *adapter) pullFrom(peer string) pullFunc {
 		ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 		defer cancel()
 		reply, err := a.harness.SyncRPC(ctx, peer, map[string]any{"type": "pull", "have": have})
+		if err != nil {
+			return nil, err
+		}
 		var body struct{ Events []event }
-		err = cmp.Or(err, json.Unmarshal(reply.Body, &body))
+		err = json.Unmarshal(reply.Body, &body)
 		return body.Events, err
 	}
 }

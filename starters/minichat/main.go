@@ -373,15 +373,8 @@ func readPage(r *http.Request, name string) (limit int, before string, err error
 // of the journal and the gossip.
 type listedRoom struct {
 	room
-	Last *message `json:"last,omitempty"`
-}
-
-// latestID returns the ID of the room's last message, or else the room's own.
-func (r listedRoom) latestID() string {
-	if r.Last != nil {
-		return r.Last.ID
-	}
-	return r.ID
+	Last     *message `json:"last,omitempty"`
+	latestID string   // of Last, or else of the room
 }
 
 // listRooms responds with the user's rooms, the most recently active first.
@@ -393,27 +386,31 @@ func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) erro
 	rooms := []listedRoom{}
 	a.mu.Lock()
 	for _, room := range a.roomsOf[user] {
-		listed := listedRoom{room: *room}
+		listed := listedRoom{room: *room, latestID: room.ID}
 		if messages := a.messages[room.ID]; len(messages) > 0 {
 			listed.Last = messages[len(messages)-1]
+			listed.latestID = listed.Last.ID
 		}
-		if listed.latestID() < before {
+		if listed.latestID < before {
 			rooms = append(rooms, listed)
 		}
 	}
 	a.mu.Unlock()
 
-	slices.SortFunc(rooms, func(x, y listedRoom) int { return cmp.Compare(y.latestID(), x.latestID()) })
+	slices.SortFunc(rooms, func(x, y listedRoom) int { return cmp.Compare(y.latestID, x.latestID) })
 	result := page[listedRoom]{Items: rooms[:min(limit, len(rooms))]}
 	if len(rooms) > limit {
-		result.Next = rooms[limit-1].latestID()
+		result.Next = rooms[limit-1].latestID
 	}
 	return writeJSON(w, 200, result)
 }
 
 func (a api) postMessage(w http.ResponseWriter, r *http.Request, user string) error {
 	var body struct{ Text string }
-	if err := cmp.Or(readJSON(r, &body), a.checkMember(r.PathValue("room"), user)); err != nil {
+	if err := readJSON(r, &body); err != nil {
+		return err
+	}
+	if err := a.checkMember(r.PathValue("room"), user); err != nil {
 		return err
 	}
 	if strings.TrimSpace(body.Text) == "" || len(body.Text) > maxTextBytes {
@@ -427,7 +424,10 @@ func (a api) postMessage(w http.ResponseWriter, r *http.Request, user string) er
 // listMessages responds with a room's latest messages, the oldest of them first.
 func (a api) listMessages(w http.ResponseWriter, r *http.Request, user string) error {
 	limit, before, err := readPage(r, "before")
-	if err := cmp.Or(err, a.checkMember(r.PathValue("room"), user)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := a.checkMember(r.PathValue("room"), user); err != nil {
 		return err
 	}
 	a.mu.Lock()
@@ -456,8 +456,10 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx would hold the events back.
+	// A response to HEAD ends with its headers, so the client reuses the connection. If this handler
+	// kept running, the next request on that connection would wait forever.
 	if r.Method == http.MethodHead {
-		return nil // The client already reuses the connection, and its next request would wait.
+		return nil
 	}
 	// A client returns this ID when it reconnects, and then learns that it must fetch again. The
 	// event has data, because npm's eventsource 3 and 4 would otherwise discard its ID.

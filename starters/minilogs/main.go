@@ -344,8 +344,11 @@ type store struct {
 // load indexes all files. The oldest ones may have been deleted, but a gap after that is damage.
 func (s *store) load() error {
 	names, err := fs.Glob(os.DirFS(s.dir), "[0-9]*.journal")
-	if err != nil || len(names) == 0 {
-		return cmp.Or(err, s.openNext())
+	if err != nil {
+		return err
+	}
+	if len(names) == 0 {
+		return s.openNext()
 	}
 	fmt.Sscanf(names[0], "%d", &s.nextID)
 	for i, name := range names {

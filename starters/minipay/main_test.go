@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -152,7 +151,10 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 	for i, request := range setup {
 		s.check(t, []step{request, request}) // The retry must store nothing.
 		data, err := os.ReadFile("data/journal")
-		if err := cmp.Or(err, os.WriteFile("copy", data, 0o600)); err != nil {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile("copy", data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		var stored []record
@@ -171,7 +173,10 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 
 func TestFailedWriteIsInvisible(t *testing.T) {
 	file, err := os.CreateTemp(t.TempDir(), "")
-	if err := cmp.Or(err, file.Close()); err != nil {
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
 	l := newLedger(&fileLog{journal: &journal{file: file}}, "admin")
@@ -417,7 +422,8 @@ func (s testServer) check(t *testing.T, steps []step) {
 			t.Fatal(err)
 		}
 		body, err := io.ReadAll(response.Body)
-		if err := cmp.Or(err, response.Body.Close()); err != nil {
+		response.Body.Close()
+		if err != nil {
 			t.Fatal(err)
 		}
 		if response.StatusCode != step.status || !strings.Contains(string(body), step.contains) {
