@@ -3,7 +3,13 @@ package e2e
 import (
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
 )
 
 func startMinigateway(t *testing.T, words ...string) *servetest.Process {
@@ -55,6 +62,21 @@ func (p demoTab) moveTo(place int, region string) {
 	p.shows("#region", region)
 }
 
+func (p demoTab) reload() {
+	p.t.Helper()
+	p.runJS(`window.isOld = true, setTimeout(() => location.reload())`)
+	p.waitFor("the new page", `!window.isOld && document.readyState === 'complete'`)
+}
+
+func (p demoTab) openUnread() {
+	p.t.Helper()
+	p.waitFor("an unread conversation", `unread.checkVisibility()`)
+	p.press("#unread")
+}
+
+// roomCountJS does not count the first option, which is a prompt.
+const roomCountJS = `rooms.length - 1`
+
 // loseResponsesJS lets every second POST reach the server, and then fail like a broken connection.
 const loseResponsesJS = `(() => {
 	const realFetch = fetch;
@@ -90,6 +112,8 @@ func TestMinigatewayPage(t *testing.T) {
 	seller.shows("#listings", "Piano")
 	buyer.moveTo(2, "Old Town")
 	buyer.waitFor("no listings", `listings.children.length === 0`)
+	buyer.reload()
+	buyer.waitFor("the same place", `place.selectedIndex === 2 && region.innerText === 'Old Town'`)
 	buyer.moveTo(1, "Riverside")
 	buyer.submit("#search", "q", "piano")
 	buyer.waitFor("one listing", `listings.children.length === 1`)
@@ -102,6 +126,7 @@ func TestMinigatewayPage(t *testing.T) {
 	buyer.runJS(expireTokenJS)
 	buyer.press(chat)
 	buyer.submit("#send", "text", question)
+	seller.openUnread()
 	seller.shows("#messages", question)
 
 	// The seller replies while the system is down, and must refresh their token afterward.
@@ -118,9 +143,12 @@ func TestMinigatewayPage(t *testing.T) {
 	buyer.waitFor("no listings", `listings.children.length === 0`)
 	buyer.shows("#balance", "₩70,000")
 	seller.shows("#balance", "₩130,000")
+	seller.shows("#sales", "bo paid you ₩30,000")
+	buyer.shows("#sales", "You paid anna ₩30,000")
 	for _, p := range []demoTab{seller, buyer} {
-		p.shows("#messages", "I paid ₩30,000.")
-		p.waitFor("one room with three messages", `rooms.length === 1 && messages.children.length === 3`)
+		p.shows("#sales", title)
+		p.press("#sales button")
+		p.waitFor("one room with two messages", roomCountJS+` === 1 && messages.children.length === 2`)
 	}
 	buyer.checkAccessibility(axe, "market")
 
@@ -143,11 +171,16 @@ func TestMinigatewayPage(t *testing.T) {
 	}
 }
 
-// setPositionPermission answers the browser's question, and puts the user at 3° east and 1° north.
-func (p demoTab) setPositionPermission(setting browser.PermissionSetting) {
+// setLongitude puts the user at this longitude and 1° north.
+func (p demoTab) setLongitude(degrees float64) {
 	devTools(p.tab, emulation.SetGeolocationOverride, emulation.SetGeolocationOverrideParams{
-		Longitude: new(3.0), Latitude: new(1.0), Accuracy: new(10.0),
+		Longitude: &degrees, Latitude: new(1.0), Accuracy: new(10.0),
 	})
+}
+
+// setPositionPermission answers the browser's question, and puts the user at 3° east.
+func (p demoTab) setPositionPermission(setting browser.PermissionSetting) {
+	p.setLongitude(3)
 	devTools(p.tab, browser.SetPermission, browser.SetPermissionParams{
 		Permission:       &browser.PermissionDescriptor{Name: "geolocation"},
 		Setting:          setting,
@@ -155,32 +188,62 @@ func (p demoTab) setPositionPermission(setting browser.PermissionSetting) {
 	})
 }
 
+const shopPassword = "sunny day in seoul"
+
+// A starterShop is a gateway that runs with -shop.
+type starterShop struct {
+	*servetest.Process
+	t     *testing.T
+	admin servetest.Client
+}
+
+func startStarterShop(t *testing.T) starterShop {
+	s := starterShop{Process: startMinigateway(t, "-shop", "ADMIN_PASSWORD="+shopPassword), t: t}
+	s.admin = s.logIn("admin")
+	return s
+}
+
+func shopCredentials(login string) string {
+	return fmt.Sprintf(`{"login":%q,"password":%q}`, login, shopPassword)
+}
+
+func (s starterShop) logIn(login string) servetest.Client {
+	session := s.Client(s.t).Post("/auth/login", shopCredentials(login)).Want(200)
+	return s.Client(s.t).Bearer(servetest.Decode[map[string]any](session)["access_token"].(string))
+}
+
+// signUp opens the page as a new user, who gets ₩900.
+func (s starterShop) signUp(name string, position browser.PermissionSetting) demoTab {
+	p := demoTab{newTab(s.t, newBrowser(s.t), name, s.URL())}
+	p.setPositionPermission(position)
+	p.submit("#login", "login", name, "password", shopPassword)
+	p.shows("#balance", "₩0")
+	deposit := `{"from":"shop-cash","to":"acct_` + name + `:KRW",
+		"amount":{"amount":"900","currency":"KRW"}}`
+	s.admin.Post("/pay/transfers", deposit, "Idempotency-Key", name).Want(201)
+	return p
+}
+
+// uploadBorders creates the given region around 3° east, and the region East around 13° east.
+func (s starterShop) uploadBorders(id, name string) {
+	s.admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true", `{"type":"FeatureCollection",
+		"features":[{"type":"Feature","properties":{"id":"`+id+`","name":"`+name+`"},
+		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}},
+		{"type":"Feature","properties":{"id":"e","name":"East"},
+		"geometry":{"type":"Polygon","coordinates":[[[10,0],[14,0],[14,4],[10,0]]]}}]}`).Want(202)
+}
+
 func TestMinigatewayShopPage(t *testing.T) {
 	t.Parallel()
-	const password = "sunny day in seoul"
-	chromium, axe := newBrowser(t), loadAxe(t)
-	gateway := startMinigateway(t, "-shop", "ADMIN_PASSWORD="+password)
-	session := gateway.Client(t).Post("/auth/login", `{"login":"admin","password":"`+password+`"}`)
-	admin := gateway.Client(t).Bearer(servetest.Decode[map[string]any](session)["access_token"].(string))
-	signUp := func(name string, position browser.PermissionSetting) demoTab {
-		p := demoTab{newTab(t, chromium, name, gateway.URL())}
-		p.setPositionPermission(position)
-		p.submit("#login", "login", name, "password", password)
-		p.shows("#balance", "₩0")
-		deposit := `{"from":"shop-cash","to":"acct_` + name + `:KRW",
-			"amount":{"amount":"900","currency":"KRW"}}`
-		admin.Post("/pay/transfers", deposit, "Idempotency-Key", name).Want(201)
-		return p
-	}
+	axe, shop := loadAxe(t), startStarterShop(t)
+	admin, signUp := shop.admin, shop.signUp
 
 	anna := signUp("anna", browser.PermissionSettingDenied)
 	anna.shows("#status", "Allow this site to use your location")
 	anna.setPositionPermission(browser.PermissionSettingGranted)
 	anna.submit("#search")
 	anna.shows("#status", "upload borders")
-	admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true", `{"type":"FeatureCollection",
-		"features":[{"type":"Feature","properties":{"id":"w","name":"West"},
-		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}}]}`).Want(202)
+	shop.uploadBorders("w", "West")
 	for _, item := range []string{"Lamp", "Sofa", "Bike", "Mistake"} {
 		anna.submit("#sell", "item", item, "price", "500")
 		anna.shows("#listings li", item) // the first row
@@ -212,6 +275,9 @@ func TestMinigatewayShopPage(t *testing.T) {
 	cy.shows("#status", "is sold")
 	cy.shows("#listings li", "Sofa")
 	anna.shows("#balance", "₩1,400")
+	anna.shows("#sales", "bo paid you ₩500")
+	bo.shows("#sales", "Bike")
+	bo.press("#sales button")
 	bo.submit("#send", "text", "Thank you.")
 	anna.shows("#listings li", "Sofa")
 	anna.checkAccessibility(axe, "shop")
@@ -221,7 +287,9 @@ func TestMinigatewayShopPage(t *testing.T) {
 	allTabsShow := func(text string) {
 		anna.waitFor(text, `tabs.every((tab) => tab.document.body?.innerText.includes(`+quoted(text)+`))`)
 	}
-	allTabsShow("I paid")
+	allTabsShow("1 unread")
+	anna.runJS(`tabs.forEach((tab) => tab.unread.click())`)
+	allTabsShow("Thank you.")
 	bo.submit("#send", "text", "See you at six.")
 	allTabsShow("at six")
 	anna.runJS(`tabs[0].logout.click()`)
@@ -231,9 +299,241 @@ func TestMinigatewayShopPage(t *testing.T) {
 	anna.press("summary")
 	anna.checkAccessibility(axe, "reset")
 	code := servetest.Decode[struct{ Code string }](issued).Code
+	anna.waitFor("a hint for password managers", `recover.login.autocomplete === 'username'`)
+	anna.submit("#recover", "login", "anna", "code", "wrong", "password", "rainy night in busan")
+	anna.shows("#status", "code")
+	anna.runJS(loseResponsesJS)
 	anna.submit("#recover", "login", "anna", "code", code, "password", "rainy night in busan")
 	anna.shows("#balance", "₩1,400")
 
 	admin.Put("/auth/users/bo/disabled", nil).Want(204)
 	bo.waitFor("the login form", `entrance.checkVisibility()`)
+}
+
+// list creates or changes a listing in the region w.
+func (s starterShop) list(id, title string, price int) {
+	reply := s.admin.Put("/search/documents/"+id, map[string]any{"title": title, "price": price, "region": "w"})
+	if reply.Status >= 300 {
+		s.t.Fatalf("listing %q: status %d, want a success", title, reply.Status)
+	}
+}
+
+func (p demoTab) search(text string) {
+	p.t.Helper()
+	p.runJS(`search.q.value = ` + quoted(text))
+	p.press("#search button")
+}
+
+// logIn submits the form without a button, as a password manager can.
+func (p demoTab) logIn(login string) {
+	p.t.Helper()
+	p.waitFor("the login form", `entrance.checkVisibility()`)
+	p.runJS(fmt.Sprintf(`login.login.value = %q, login.password.value = %q, login.requestSubmit()`,
+		login, shopPassword))
+	p.shows("#balance", login)
+}
+
+func TestMinigatewayConversations(t *testing.T) {
+	t.Parallel()
+	shop := startStarterShop(t)
+	shop.uploadBorders("w", "West")
+	for i := range 20 { // These push the chat off a phone's screen.
+		shop.list(fmt.Sprint("anna:", i), "Cup", 1)
+	}
+	shop.list("anna:bike", "Bike", 500)
+	anna := shop.signUp("anna", browser.PermissionSettingGranted)
+	anna.do(chromedp.EmulateViewport(390, 800))
+	bo := shop.signUp("bo", browser.PermissionSettingGranted)
+	createRoom := func(owner servetest.Client, key, name string, members ...string) (messagesPath string) {
+		body := map[string]any{"kind": "group", "name": name, "members": members}
+		reply := owner.Post("/chat/rooms", body, "Idempotency-Key", key).Want(201)
+		return "/chat/rooms/" + servetest.Decode[struct{ ID string }](reply).ID + "/messages"
+	}
+
+	// A room from 0.7.0 is reused, even after the title has changed.
+	boAPI := shop.logIn("bo")
+	boAPI.Post(createRoom(boAPI, "room:anna:bike", "Old bike", "anna"), `{"text":"Hello"}`).Want(201)
+	bo.shows("#listings li", "Bike")
+	bo.shows("#rooms", "anna: Old bike")
+	bo.waitFor("no mark for their own message", `unread.hidden`)
+	bo.press("#listings button")
+	bo.shows("#messages", "Hello")
+
+	// A mark stays until the user has the room on the screen.
+	anna.reload()
+	anna.shows("#rooms", "● bo: Old bike")
+	anna.shows("#listings", "Cup")
+	anna.waitFor("no open room", `chat.hidden && unread.getBoundingClientRect().bottom < 200`)
+	anna.openUnread()
+	anna.waitFor("no mark", `unread.hidden`)
+	anna.runJS(`scrollTo(0, 0)`)
+	bo.submit("#send", "text", "Is it red?")
+	anna.shows("#messages", "Is it red?")
+	anna.openUnread()
+	anna.reload()
+	anna.waitFor("no mark", roomCountJS+` === 1 && unread.hidden`)
+
+	// The buyer confirms the price first, and pays only for the title that they saw.
+	const title = "\u202eBike for ₩1"
+	bo.runJS(`window.buyBike = listings.querySelector('button:last-of-type')`)
+	shop.list("anna:bike", title, 500)
+	bo.runJS(`confirm = (text) => window.question = text, buyBike.click()`)
+	bo.waitFor("the price first", `question.startsWith('Pay ₩500 ')`)
+	bo.shows("#status", "title")
+	bo.shows("#listings li", title)
+	bo.press("#listings button:last-of-type")
+
+	// A false buyer's rooms are newer, and have the right name.
+	shop.admin.Post(createRoom(shop.admin, "two", title, "anna"), `{"text":"I paid."}`).Want(201)
+	shop.admin.Post(createRoom(shop.admin, "three", title, "anna", "bo"), `{"text":"Hi"}`).Want(201)
+	anna.shows("#sales", "bo paid you ₩500\n")
+	anna.shows("#unread", "2 unread")
+	anna.runJS(`scrollTo(0, 0)`)
+	anna.screenshot("phone")
+	anna.press("#sales button")
+	anna.shows("#messages", "Is it red?")
+	anna.screenshot("chat")
+
+	// Another user of this browser has their own marks.
+	anna.openUnread()
+	anna.shows("#messages", "Hi")
+	anna.runJS(`logout.click()`)
+	anna.logIn("bo")
+	anna.shows("#rooms", "● admin, anna")
+
+	// A sale from 0.7.0 has no title or time.
+	bo.runJS(`window.realFetch = fetch, fetch = (path, options) => path !== '/shop/sales'
+		? realFetch(path, options)
+		: Response.json({ items: [{ listing: 'anna:old', price: 7, seller: 'anna', buyer: 'bo' }] })`)
+	bo.runJS(`document.dispatchEvent(new Event('visibilitychange'))`)
+	bo.shows("#sales", "You paid anna ₩7\nItem")
+	bo.press("#sales button")
+	bo.shows("#messages", "Hello")
+
+	// The open room stays open when it is no longer among the newest 200.
+	anna.do(chromedp.Navigate("about:blank"))
+	for i := range 200 {
+		createRoom(shop.admin, fmt.Sprint(i), "Offer", "bo")
+	}
+	bo.waitFor("the open room at the end", `rooms.selectedIndex === 201`)
+	bo.submit("#send", "text", "My address")
+	bo.shows("#messages", "My address")
+	bo.waitFor("the same room", `rooms.selectedOptions[0].text === 'anna: Old bike'`)
+}
+
+// serveEditedPage returns the URL of a proxy for the shop that replaces a string in the page.
+func (s starterShop) serveEditedPage(old, replacement string) string {
+	page, err := os.ReadFile(filepath.Join(root, "starters/minigateway/index.html"))
+	testcheck.NoError(s.t, err)
+	edited := mustReplace(s.t, string(page), old, replacement)
+	mux := http.NewServeMux()
+	mux.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr}))
+	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, edited) })
+	server := httptest.NewServer(mux)
+	s.t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestMinigatewayListings(t *testing.T) {
+	t.Parallel()
+	chromium, shop := newBrowser(t), startStarterShop(t)
+	for _, api := range []string{"AbortSignal.timeout", "Navigator.prototype.locks"} {
+		address := shop.serveEditedPage("<header>", "<script>delete "+api+"</script><header>")
+		demoTab{newTab(t, chromium, api, address)}.shows("#status", "Lockdown Mode")
+	}
+
+	// A shop with one region needs neither borders nor a position.
+	anna := demoTab{newTab(t, chromium, "anna", shop.serveEditedPage("onlyRegion = ''", "onlyRegion = 'w'"))}
+	anna.setPositionPermission(browser.PermissionSettingDenied)
+	anna.submit("#login", "login", "anna", "password", shopPassword)
+	anna.waitFor("the listings", `listings.className === 'loaded' && move.hidden`)
+	// A CDN replaces the response to the first PUT.
+	anna.runJS(`window.realFetch = fetch, fetch = async (path, options) => {
+		const response = await realFetch(path, options);
+		if (options.method !== 'PUT') return response;
+		fetch = realFetch;
+		return new Response('<html>', { status: 520 });
+	}`)
+	anna.submit("#sell", "item", "Sofa", "price", "0")
+	anna.shows("#listings", "Sofa")
+
+	shop.uploadBorders("w", "West")
+	bo := shop.signUp("bo", browser.PermissionSettingGranted)
+	bo.waitFor("one free item without Buy", `listings.textContent === 'SofaFree · annaChat'`)
+
+	for _, title := range []string{
+		`27" 모니터`, "책상 120*60", "유모차ㅠㅠ급처", "“A|B” -new (1,000원)", "black OR white ＡＮＤ red",
+		"İzmir ΟΔΟΣ cafe\u0301", "\u110e\u1162\u11a8 ❤️ ㈜한샘 10㎏ ½", "ソファー・机",
+		strings.Repeat("가1", 30), strings.Repeat("가나다라마바사아자차1", 16),
+	} {
+		shop.list("anna:pasted", title, 1)
+		bo.search(title)
+		bo.waitFor(title, `listings.children.length === 1 && listings.textContent.includes(`+quoted(title)+`)`)
+	}
+	bo.search("ㅠㅠ ❤️")
+	bo.shows("#listings", "Sofa")
+
+	// The neighborhood changes only with the borders or the button, and only for this user.
+	bo.setLongitude(50)
+	bo.reload()
+	bo.shows("#region", "West")
+	bo.press("#move")
+	bo.shows("#status", "outside")
+	bo.setLongitude(13)
+	shop.uploadBorders("d", "District")
+	bo.reload()
+	bo.shows("#region", "District")
+	bo.press("#move")
+	bo.shows("#region", "East")
+	bo.setLongitude(3)
+	bo.reload()
+	bo.shows("#region", "East")
+	bo.runJS(`logout.click()`)
+	bo.logIn("anna")
+	bo.shows("#region", "District")
+}
+
+// TestMinigatewayInvitation runs the README's Caddyfile that lets only invited users sign up.
+func TestMinigatewayInvitation(t *testing.T) {
+	t.Parallel()
+	chromium, shop := newBrowser(t), startStarterShop(t)
+	readme, err := os.ReadFile(filepath.Join(root, "starters/minigateway/README.md"))
+	testcheck.NoError(t, err)
+	blocks := regexp.MustCompile("(?s)```caddyfile\n(.*?)```").FindAllStringSubmatch(string(readme), -1)
+	if len(blocks) < 2 {
+		t.Fatalf("the README has %d Caddyfiles, want 2", len(blocks))
+	}
+	rejection := regexp.MustCompile(`"(.+)" 403`).FindStringSubmatch(blocks[1][1])
+	if rejection == nil {
+		t.Fatalf("the Caddyfile has no sentence with status 403:\n%s", blocks[1][1])
+	}
+
+	// Chromium accepts a Secure cookie from a loopback address, so Caddy needs no certificate.
+	dir, address := t.TempDir(), reserveAddress(t)
+	config := mustReplace(t, blocks[1][1], "127.0.0.1:8080", shop.Addr, "SECRET", "k7Qw2x",
+		"shop.example.com {", "http://"+address+" {\nbind 127.0.0.1")
+	writeConfig(t, dir, "Caddyfile", "{\nadmin off\nauto_https off\n}\n"+config)
+	launchProxy(t, dir, "caddy", "run")
+	base := "http://" + awaitProxy(t, address)
+
+	anna := demoTab{newTab(t, chromium, "anna", base)}
+	eval[int](anna.tab, `fetch('/join/wrong').then((response) => response.status)`)
+	anna.submit("#login", "login", "anna", "password", shopPassword)
+	anna.shows("#status", rejection[1])
+	for _, path := range []string{
+		"/auth/%73ignup", "/%61uth/signup", "//auth/signup", "/auth//signup", "/auth%2Fsignup", "/auth/signup?a",
+	} {
+		got := eval[string](anna.tab, fmt.Sprintf(`fetch(%q, {
+			method: 'POST', headers: { 'Content-Type': 'application/json' }, body: %q,
+		}).then((response) => response.text())`, base+path, shopCredentials("anna")))
+		if got != rejection[1] {
+			t.Errorf("POST %s = %q, want %q", path, got, rejection[1])
+		}
+	}
+	shop.Client(t).Post("/auth/login", shopCredentials("anna")).Want(401)
+
+	anna.do(chromedp.Navigate(base + "/join/k7Qw2x"))
+	anna.submit("#login", "login", "anna", "password", shopPassword)
+	anna.shows("#balance", "anna")
+	demoTab{newTab(t, chromium, "anna without the cookie", base)}.logIn("anna")
 }
