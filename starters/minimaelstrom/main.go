@@ -412,7 +412,7 @@ func (h *harness) callStore(from *process, address string, request body) {
 	title := fmt.Sprintf("%s -> %s %s %s:", from.node, address, request.kind(), request["key"])
 	odds := 8
 	if request.kind() == "read" {
-		odds = 40 // A node that catches up or starts reads a lot, which would use up the losses.
+		odds = 16 // A node that catches up or starts reads a lot, which would use up the losses.
 	}
 	if from.ready && h.mustLose("store-partition") && rand.N(odds) == 0 {
 		h.logFault("store-partition", "%s FAULT, request lost %s", title, encode(request))
