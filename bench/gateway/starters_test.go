@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"dongne/bench/load"
 	"dongne/bench/proc"
@@ -36,25 +36,39 @@ type backend struct {
 	list   func(conn *load.HTTP, id int, title, region string)
 }
 
-// BenchmarkPocketBase compares the CPU time per request of the starter system and PocketBase.
+// BenchmarkPocketBase compares the CPU time per request of the starter system, with and without
+// -shop, and of PocketBase. If DONGNE_OLD_STARTERS names a directory with the programs of another
+// release, it measures those too.
 // Run it with: go test -run none -bench PocketBase -benchtime 1x -timeout 30m ./gateway
 func BenchmarkPocketBase(b *testing.B) {
 	peer := fill(b, startPocketBase(b))
-	starters := fill(b, startStarters(b)) // last, because its tokens expire after five minutes
-	if got, want := countResults(b, starters), countResults(b, peer); !slices.Equal(got, want) {
-		b.Fatalf("the starters return %v results, and PocketBase %v", got, want)
+	programs := buildStarters(b)
+	users := signUpUsers(b, programs)
+	backends := map[string]backend{
+		"PocketBase": peer,
+		"starters":   fill(b, startStarters(b, programs, users).backend()),
+	}
+	if old := os.Getenv("DONGNE_OLD_STARTERS"); old != "" {
+		backends["old"] = fill(b, startStarters(b, old, users).backend())
+	}
+	backends["shop"] = fill(b, startStarters(b, programs, users, "-shop").backend())
+	for name, s := range backends {
+		if got, want := countResults(b, s), countResults(b, peer); !slices.Equal(got, want) {
+			b.Fatalf("%s returns %v results, and PocketBase %v", name, got, want)
+		}
 	}
 
-	compare := func(name string, send func(s backend, conn *load.HTTP, user int)) {
-		var ours, theirs []float64
+	compare := func(request string, send func(s backend, conn *load.HTTP, user int)) {
+		rounds := map[string][]float64{}
 		for range 5 {
-			ours = append(ours, measureCPU(b.Context(), starters, send))
-			theirs = append(theirs, measureCPU(b.Context(), peer, send))
+			for name, s := range backends {
+				rounds[name] = append(rounds[name], measureCPU(b.Context(), s, send))
+			}
 		}
-		slices.Sort(ours)
-		slices.Sort(theirs)
-		b.Logf("µs per %s: starters %.0f, PocketBase %.0f", name, ours, theirs)
-		b.ReportMetric(report.Median(theirs)/report.Median(ours), name+"-ratio")
+		b.Logf("µs per %s: %v", request, rounds)
+		for name := range backends {
+			b.ReportMetric(report.Median(rounds[name]), name+"-µs/"+request)
+		}
 	}
 	compare("read", func(s backend, conn *load.HTTP, user int) { s.read(conn, user) })
 	compare("search", func(s backend, conn *load.HTTP, user int) {
@@ -63,17 +77,29 @@ func BenchmarkPocketBase(b *testing.B) {
 	compare("post", func(s backend, conn *load.HTTP, user int) {
 		s.post(conn, user, shopText(rand.Int(), 8))
 	})
-	b.ReportMetric(must(starters.Memory()).PSS/1e6, "starters-MB")
-	b.ReportMetric(must(peer.Memory()).PSS/1e6, "PocketBase-MB")
+	for name, s := range backends {
+		b.ReportMetric(must(s.Memory()).PSS/1e6, name+"-MB")
+	}
 }
 
-// measureCPU returns the microseconds per request, for 16 connections and random users.
+// measureCPU returns the microseconds per request. Each connection sends one request for each user,
+// in random order, so five rounds stay within the shop's limit on writes.
 func measureCPU(ctx context.Context, s backend, send func(backend, *load.HTTP, int)) float64 {
-	figures := must(s.MeasureClients(ctx, 16, 2*time.Second, func(conn *load.HTTP, _, _ int) error {
-		send(s, conn, rand.IntN(shopUsers))
-		return nil
-	}))
-	return 1e6 / figures[proc.PerCPU]
+	const connections = 16
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	before := must(s.CPU())
+	var clients sync.WaitGroup
+	for range connections {
+		clients.Go(func() {
+			conn := must(load.DialHTTP(ctx, s.Addr))
+			for _, user := range rand.Perm(shopUsers) {
+				send(s, conn, user)
+			}
+		})
+	}
+	clients.Wait()
+	return math.Round((must(s.CPU()) - before).Seconds() * 1e6 / (connections * shopUsers))
 }
 
 func shopRegion(n int) string { return fmt.Sprint("region", n%shopRegions) }
@@ -124,49 +150,3 @@ func stringField(body []byte, name string) string {
 	return fields[name].(string)
 }
 
-func startStarters(b *testing.B) backend {
-	dir := b.TempDir()
-	for name := range strings.FieldsSeq("auth chat geo logs pay search gateway") {
-		program := must(proc.Build(b.Context(), dir, "dongne/starters/mini"+name))
-		must(0, os.Symlink(program, filepath.Join(dir, "mini"+name))) // The gateway needs these names.
-	}
-	gateway := filepath.Join(dir, "minigateway")
-	addr := must(proc.FreeAddr())
-	host, port, _ := strings.Cut(addr, ":")
-	env := []string{"HOST=" + host, "PORT=" + port, "DATA_DIR=" + dir, "TRUSTED_PROXIES=" + host,
-		"ADMIN=user0", "ADMIN_PASSWORD=" + shopPassword}
-	server := must(proc.Serve(b.Context(), addr, env, "sh", "-c", `exec "$0" >/dev/null`, gateway))
-	b.Cleanup(server.Stop)
-
-	conn := must(load.DialHTTP(b.Context(), addr))
-	sendPassword := func(status int, route string, user int) []byte {
-		address := fmt.Sprintf("X-Forwarded-For: 192.0.2.%d\r\n", user) // Logins are limited by address.
-		return sendJSON(conn, status, route, address, `{"login":"user%d","password":%q}`, user, shopPassword)
-	}
-	for user := range shopUsers {
-		sendPassword(202, "POST /auth/signup", user)
-	}
-	var tokens, messages [shopUsers]string
-	for user := range shopUsers {
-		session := sendPassword(200, "POST /auth/login", user)
-		tokens[user] = "Authorization: Bearer " + stringField(session, "access_token") + "\r\n"
-		room := sendJSON(conn, 201, "POST /chat/rooms", tokens[user], `{"kind":"group"}`)
-		messages[user] = "/chat/rooms/" + stringField(room, "id") + "/messages"
-	}
-	return backend{
-		Server: server,
-		read: func(conn *load.HTTP, user int) []byte {
-			return must(conn.Expect(200, "GET", messages[user]+"?limit=20", tokens[user], nil))
-		},
-		search: func(conn *load.HTTP, user int, word, region string) []byte {
-			return must(conn.Expect(200, "GET", "/search/search?q="+word+"&region="+region, tokens[user], nil))
-		},
-		post: func(conn *load.HTTP, user int, text string) {
-			sendJSON(conn, 201, "POST "+messages[user], tokens[user], `{"text":%q}`, text)
-		},
-		list: func(conn *load.HTTP, id int, title, region string) {
-			route := fmt.Sprint("PUT /search/documents/", id)
-			sendJSON(conn, 200, route, tokens[0], `{"title":%q,"region":%q}`, title, region)
-		},
-	}
-}

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dongne/bench/load"
+	"dongne/bench/report"
+)
+
+// BenchmarkIdlePages measures the cores that 500 visible pages of the shop use. Their users have ten
+// rooms each, and all further rooms belong to others.
+// Run it with: go test -run none -bench IdlePages -benchtime 1x -timeout 30m ./gateway
+func BenchmarkIdlePages(b *testing.B) {
+	programs := buildStarters(b)
+	users := signUpUsers(b, programs)
+	shops := map[int]*starterSystem{}
+	for _, rooms := range []int{2000, 20_000} {
+		s := startStarters(b, programs, users, "-shop")
+		conn := must(load.DialHTTP(b.Context(), s.Addr))
+		for n := range rooms - shopUsers {
+			const room = `{"kind":"group","name":%q,"members":["user%d"]}`
+			sendJSON(conn, 201, "POST /chat/rooms", s.token(conn, 0), room, shopText(n, 4), n/9)
+		}
+		for user := range shopUsers {
+			sendJSON(conn, 204, "POST /shop/wallet", s.token(conn, user), "")
+			for n := range 10 {
+				s.backend().post(conn, user, shopText(10*user+n, 8))
+			}
+		}
+		shops[rooms] = s
+	}
+
+	cores := map[int][]float64{}
+	for range 3 {
+		for rooms, s := range shops {
+			cores[rooms] = append(cores[rooms], measureIdlePages(b.Context(), s))
+		}
+	}
+	for rooms := range shops {
+		b.Logf("cores with %d rooms: %.3f", rooms, cores[rooms])
+		b.ReportMetric(report.Median(cores[rooms]), fmt.Sprintf("cores/%d-rooms", rooms))
+	}
+}
+
+func measureIdlePages(ctx context.Context, s *starterSystem) (cores float64) {
+	var pages sync.WaitGroup
+	defer pages.Wait()
+	open, closePages := context.WithCancel(ctx)
+	defer closePages()
+	for page := range 500 {
+		conn := must(load.DialHTTP(ctx, s.Addr))
+		user := 1 + page%(shopUsers-1) // The administrator, user0, is in every room.
+		pages.Go(func() { showPage(open, s, conn, user) })
+		time.Sleep(10 * time.Millisecond)
+	}
+	start, before := time.Now(), must(s.CPU())
+	time.Sleep(15 * time.Second)
+	return (must(s.CPU()) - before).Seconds() / time.Since(start).Seconds()
+}
+
+// showPage sends the requests that index.html sends after each heartbeat, until ctx is canceled.
+func showPage(ctx context.Context, s *starterSystem, conn *load.HTTP, user int) {
+	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.Addr+"/chat/stream", nil))
+	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")
+	request.Header.Set(name, value)
+	stream := must(http.DefaultClient.Do(request))
+	defer stream.Body.Close()
+	for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
+		if lines.Text() == ": heartbeat" {
+			s.get(conn, user, fmt.Sprintf("/pay/accounts/acct_user%d:KRW", user))
+			s.get(conn, user, "/chat/rooms?limit=200")
+			s.get(conn, user, s.messagePaths[user])
+		}
+	}
+	if ctx.Err() == nil {
+		panic("a stream ended early, with the status " + stream.Status)
+	}
+}
