@@ -709,8 +709,8 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 	defer s.journal.file.Close()
 
-	// The gateway sets this variable. It logs each request itself, so a line for each successful
-	// token check would add nothing, and be most of the output.
+	// The gateway sets this variable. It checks the token of every request and open stream, so
+	// successful checks would be most of its output.
 	if getenv("DONGNE_IGNORE_SIGNALS") != "" {
 		s.checkLevel = slog.LevelDebug
 	}

@@ -104,6 +104,7 @@ type gateway struct {
 	log     *slog.Logger
 	client  *http.Client
 	buffers bufferPool
+	slots   sync.Map // by user: a channel with one element for each open request
 
 	addrs   map[string]string // by service; complete before the first request
 	running context.Context   // canceled by a signal, or by stop
@@ -112,7 +113,6 @@ type gateway struct {
 	mu        sync.Mutex     // guards the fields below
 	counts    map[string]int // until windowEnd; see throttle
 	windowEnd time.Time
-	slots     map[string]chan bool // by user: one element for each open request
 }
 
 func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) *gateway {
@@ -129,7 +129,6 @@ func newGateway(ctx context.Context, getenv func(string) string, out io.Writer) 
 		client:  &http.Client{Transport: transport, Timeout: 10 * time.Second},
 		buffers: bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
 		addrs:   map[string]string{},
-		slots:   map[string]chan bool{},
 	}
 	g.client.CheckRedirect = func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // The new path could name another user's data.
@@ -193,7 +192,7 @@ func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 			defer release()
 			result.onStream = release // Otherwise eight open pages would block their user.
 		}
-		if g.isShop && isWrite(r) {
+		if g.isShop && isWrite(r.Method) {
 			defer g.logWrite(result, r, user) // deferred, because reject can panic
 		}
 		if err := handle(result, r, user); err != nil {
@@ -205,9 +204,7 @@ func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 	}
 }
 
-func isWrite(r *http.Request) bool {
-	return r.Method != "GET" && r.Method != "HEAD" && r.Method != "OPTIONS"
-}
+func isWrite(method string) bool { return method != "GET" && method != "HEAD" && method != "OPTIONS" }
 
 // authenticate sends only the request's token to auth, and returns its user. If auth rejects it,
 // response gets auth's challenge. Nothing is cached, so a logout takes effect immediately.
@@ -283,6 +280,11 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user 
 			// After a HEAD of a stream, the service's handler may still run. The next request on
 			// that connection would wait for it, so do not reuse the connection.
 			request.Out.Close = r.Method == "HEAD"
+			// The transport reads once more after the body's end. If a fast response has started
+			// by then, net/http has closed the body, and that error would cut the response off.
+			if r.ContentLength > 0 {
+				request.Out.Body = io.NopCloser(io.LimitReader(request.Out.Body, r.ContentLength))
+			}
 		},
 		ModifyResponse: func(response *http.Response) error {
 			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
@@ -339,17 +341,13 @@ func (g *gateway) watchStream(r *http.Request, user string, closeStream func()) 
 // until its client reads it, so without slots, one user could fill the memory. The caller must hold
 // no lock, because admit waits for a free slot. It is safe to call release more than once.
 func (g *gateway) admit(w http.ResponseWriter, r *http.Request, user string) (release func(), err error) {
-	if isWrite(r) {
+	if isWrite(r.Method) {
 		if err := g.throttle(w, "writes by "+user, maxWrites); err != nil {
 			return nil, err
 		}
 	}
-	g.mu.Lock()
-	if g.slots[user] == nil {
-		g.slots[user] = make(chan bool, maxSlots)
-	}
-	slots := g.slots[user]
-	g.mu.Unlock()
+	stored, _ := g.slots.LoadOrStore(user, make(chan bool, maxSlots))
+	slots := stored.(chan bool)
 	release = sync.OnceFunc(func() { <-slots })
 
 	select {

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 )
@@ -242,6 +243,18 @@ func TestHeadOfStreamBlocksNoOne(t *testing.T) {
 	c.want("GET /chat/rooms", "", 200, "")
 }
 
+func TestBodyIsNotReadAfterItsEnd(t *testing.T) {
+	_, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) })
+	closed := iotest.ErrReader(http.ErrBodyReadAfterClose)
+	r := httptest.NewRequest("POST", "/chat/echo", io.MultiReader(strings.NewReader("hello"), closed))
+	r.ContentLength = 5
+	w := httptest.NewRecorder()
+	mux.ServeHTTP(w, r)
+	if w.Body.String() != "hello" {
+		t.Errorf("the response = %d %s, want hello", w.Code, w.Body)
+	}
+}
+
 func TestUpgradedConnectionEndsAtLogout(t *testing.T) {
 	const upgrade = "Connection: Upgrade\r\nUpgrade: echo\r\n\r\n"
 	c, _ := startFake(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -339,8 +352,8 @@ func TestSlots(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", name, got, test.want)
 			}
 			time.Sleep(time.Hour)
-			if taken := len(g.slots[test.user]); taken > 0 {
-				t.Errorf("%s: %d slots are still taken, want none", name, taken)
+			if slots, found := g.slots.Load(test.user); found && len(slots.(chan bool)) > 0 {
+				t.Errorf("%s: a slot is still taken", name)
 			}
 		})
 	}

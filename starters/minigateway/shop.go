@@ -27,7 +27,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -306,17 +305,13 @@ func (s *shop) openCash() (id string, err error) {
 	if s.isDemo {
 		own, other, otherFlag = other, own, "-shop"
 	}
-	id, hasOwn, err := s.findAsset(own, math.MaxInt)
+	id, hasOwn, err := s.findAsset(own, false)
 	if err != nil {
 		return "", err
 	}
 	// Once this mode has its account, the other mode cannot start. Users could lengthen every later
 	// start by taking the other mode's names, so only the first start checks them all.
-	names := math.MaxInt
-	if hasOwn {
-		names = 1
-	}
-	_, hasOther, err := s.findAsset(other, names)
+	_, hasOther, err := s.findAsset(other, hasOwn)
 	if hasOther {
 		return "", fmt.Errorf("%s has used %s, and play money must not become real; "+
 			"choose another DATA_DIR", otherFlag, s.dataDir)
@@ -331,23 +326,22 @@ func (s *shop) openCash() (id string, err error) {
 	return id, s.callAs(s.admin, "pay", "POST /accounts", key, body, nil)
 }
 
-// findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken, and tries at most
-// maxNames. Users cannot open asset accounts, and no account is ever deleted, so an asset is always
+// findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken, or checks only
+// NAME. Users cannot open asset accounts, and no account is ever deleted, so an asset is always
 // found again.
-func (s *shop) findAsset(name string, maxNames int) (id string, exists bool, err error) {
+func (s *shop) findAsset(name string, onlyFirst bool) (id string, exists bool, err error) {
 	id = name
-	for n := range maxNames {
+	for n := 2; ; n++ {
 		var account struct{ Kind string }
 		err := s.callAs(s.admin, "pay", "GET /accounts/"+id, "", "", &account)
 		if hasCode(err, "account-unknown") {
-			break
+			return id, false, nil
 		}
-		if err != nil || account.Kind == "asset" {
-			return id, err == nil, err
+		if err != nil || account.Kind == "asset" || onlyFirst {
+			return id, account.Kind == "asset", err
 		}
-		id = fmt.Sprintf("%s-%d", name, n+2)
+		id = fmt.Sprintf("%s-%d", name, n)
 	}
-	return id, false, nil
 }
 
 // load reads or creates the journal, which has the same format as a service's. It drops an
