@@ -7,19 +7,15 @@ import (
 )
 
 // numberSeparators maps the punctuation between two digits of a query to the text that a listing
-// may have in its place. Other punctuation matches any separator.
+// may have in its place. Other punctuation matches any separator, because sellers use / - ~ , : and
+// a space for the same list or range.
 var numberSeparators = map[string]*regexp.Regexp{
-	".": regexp.MustCompile(`^[.,·ㆍ]$`),       // 1.5 is 1,5 in German
-	",": regexp.MustCompile(`^[.,·ㆍ'’\pZ]+$`), // 1,000 is also 1.000, 1'000 and 1 000
-	"-": regexp.MustCompile(`^[^.,/:+]+$`),    // a range, or a model such as i5-750 or i5 750
-	"~": regexp.MustCompile(`[-~‐-―−∼〜]`),
-	"/": regexp.MustCompile(`[/⁄]`),
-	":": regexp.MustCompile(`:`),
+	".": regexp.MustCompile(`^[.,·ㆍ]$`), // 1.5 is 1,5 in German
 	"+": regexp.MustCompile(`\+`),
 }
 
 var (
-	numberPair = regexp.MustCompile(`\d([-.,~/:+])\d`)
+	numberPair = regexp.MustCompile(`\d([.+])\d`)
 	// dateOrPhone matches a long number, or three numbers. People write these with any separator.
 	dateOrPhone = regexp.MustCompile(`\d{4}|\d[-.,~/:+]\d.*[-.,~/:+]\d`)
 )
