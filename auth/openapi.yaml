@@ -2655,7 +2655,7 @@ components:
       description: |
         The user's ID (`sub`), or `@` followed by their login. A value without `@` is also tried as a login, unless it is
         the ID of a user, a deleted user or a client in `CLIENTS`. If both `bob` and `@bob` are logins, `@bob` fails
-        with 400 `request-invalid`, which gives both IDs.
+        with 400 `request-invalid`, which gives both IDs. A new or changed login counts as taken if it would form such a pair.
       schema:
         type: string
       example: junho

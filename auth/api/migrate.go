@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -67,7 +68,7 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 	lines := bufio.NewScanner(r.Body)
 	lines.Buffer(nil, maxLineBytes)
 	for ; lines.Scan(); line++ {
-		if len(lines.Bytes()) == 0 {
+		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
 		}
 		row, err := parseLegacyToken(lines.Bytes())

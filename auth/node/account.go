@@ -89,6 +89,9 @@ func (n *Node) ChangeProfile(
 		}
 		req.Checked = checked.Version
 	}
+	if req.Login != u.Login && n.isLoginConfusable(req.Login, user) {
+		return &RejectedError{realm.LoginTaken}
+	}
 	if _, err := n.Do(ctx, req); err != nil {
 		return err
 	}
@@ -157,6 +160,9 @@ func (n *Node) AcceptInvitation(
 	accept.Password, err = n.hashWorkers.Hash(ctx, req.Password)
 	if err != nil {
 		return "", err
+	}
+	if n.isLoginConfusable(login, "") {
+		return "", &RejectedError{realm.LoginTaken}
 	}
 	result, err := n.Do(ctx, accept)
 	if result.Code == realm.UserExists { // the login is another user's ID

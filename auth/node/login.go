@@ -105,7 +105,7 @@ func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) {
 	free := false
 	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(req.Login) })
-	if free {
+	if free && !n.isLoginConfusable(req.Login, "") {
 		_, err := n.Do(ctx, req)
 		if err == nil {
 			return true, nil
@@ -121,6 +121,15 @@ func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) 
 		Detail:  req.Login + ": " + realm.LoginTaken.String(),
 	})
 	return false, err
+}
+
+// isLoginConfusable reports whether a user other than self has the login with one more or one fewer
+// leading "@". Such a login counts as taken, because the name "@hana" would match both users. The
+// realm does not check this, so that stored pairs still replay.
+func (n *Node) isLoginConfusable(login, self string) bool {
+	isOther := func(id string) bool { return id != "" && id != self }
+	// UserID removes one "@" from a name.
+	return isOther(n.UserID("@@"+login)) || strings.HasPrefix(login, "@") && isOther(n.UserID(login))
 }
 
 // checkSignUp returns the normalized login, or the error for the first invalid field. If the login is

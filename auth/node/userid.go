@@ -58,10 +58,11 @@ func isReservedID(id string) bool {
 }
 
 // canBeID reports whether a login is public and valid as an ID, and is not the ID of a current
-// client or a deleted user.
+// client or a deleted user. It must not be confusable either, which covers providers' usernames.
 func (n *Node) canBeID(login string) bool {
 	taken := false
 	n.Read(func(s *realm.State) { taken = n.findClient(s, login).App.ID != "" || s.Retired(login) })
+	taken = taken || n.isLoginConfusable(login, "")
 	return !taken && realm.IsPublicLogin(login) && realm.ValidUser(login) == nil
 }
 

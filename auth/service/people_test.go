@@ -175,17 +175,47 @@ func TestLoginDoesNotTakeOverAClientID(t *testing.T) {
 func TestLoginsThatContainAnAt(t *testing.T) {
 	a := startAuth(t)
 	for name, login := range map[string]string{
-		"a@example.com": "a@example.com", "@b@example.com": "b@example.com", "@@ana": "@ana",
+		"a@example.com": "a@example.com", "@b@example.com": "b@example.com", "@@hana": "@hana",
 	} {
 		a.signUp(login).Want(202)
 		a.clientOf("root").Get("/users/" + name).Want(200).WantText(`"` + login + `"`)
 	}
 }
 
+func TestLoginThatDiffersByAnAtIsTaken(t *testing.T) {
+	a, upstream := startWithProvider(t)
+	root, bo := a.clientOf("root"), a.clientOf("bo")
+	a.signUp("@hana").Want(202)
+	code := created[object](root.Post("/invitations", object{}))["code"]
+	for _, login := range []string{"@Ana", "hana", "@@hana"} {
+		a.signUp(login).Want(202)
+		a.Post("/invitations/accept", object{"code": code, "login": login, "password": testPassword}).
+			WantProblem(409, "login-taken")
+		bo.Patch("/account", object{"login": login}).WantProblem(409, "login-taken")
+		upstream.Claims = object{"sub": login, "preferred_username": login}
+		a.Post("/login/by-code", a.visitProvider("/")).Want(200)
+		root.Get("/users/@" + login).Want(404)
+	}
+	root.Put("/users/@ana/disabled", nil).Want(204)
+
+	for _, login := range []string{"@bo", "bo", "@@ana"} { // None of these forms a pair.
+		bo.Patch("/account", object{"login": login}).Want(200)
+	}
+}
+
+func TestMigrateSkipsBlankLines(t *testing.T) {
+	const line = `{"token":"t","user":"ana","expires_at":"2200-01-01T00:00:00Z"}`
+	startAuth(t).clientOf("root").Post("/migrate", "\n \t\r\n"+line+"\n ").Want(200).WantText(`"added":1`)
+}
+
 func TestNameThatMatchesTwoLogins(t *testing.T) {
 	a := startAuth(t)
+	a.env["SEED"] = `[{"id":"other","login":"@ana","password":"` + testPassword + `"}]`
+	a.restart()
 	root := a.clientOf("root")
-	a.signUp("@ana").Want(202)
+	for _, login := range []string{"ana", "@ana"} {
+		a.clientOf(login).Patch("/account", object{"login": login, "name": "A"}).Want(200)
+	}
 	other := a.node.UserID("@@ana")
 	for _, reply := range []*servetest.Reply{
 		root.Put("/users/@ana/disabled", nil),
