@@ -1534,8 +1534,9 @@ components:
         A value without `@` is an ID if auth has or had that ID, if someone has used chat under it, or while auth is down.
         Otherwise it is tried as a login, which can fail with the same 429 or 503, and is used as an ID if no user has that
         login. To export or delete a user's messages, a login needs its `@`, or the request fails with 400
-        `request-invalid`. So does a login without `@` that is another ID in one of your rooms or, for a removal, if
-        the list has both. A request with over 500 names gets that 400 instead of the 429.
+        `request-invalid`. So does a login without `@` that is another ID in one of your rooms, which any user can
+        cause. A block is exempt, and acts on the login's user. A removal fails only if the list has both.
+        A request with over 500 names gets that 400 instead of the 429.
       pattern: "^([A-Za-z0-9._-]{1,64}|@[A-Za-z0-9._+-]{1,64})$"
       examples: [junho, "@sujin"]
     Kind:

@@ -131,12 +131,13 @@ func checkLoginCount(names []string) error {
 }
 
 // isAmbiguous reports whether the caller could mean a stored ID by a name that is also the login of
-// the user with the given ID. Other users' rooms do not count, or anyone could make a name fail.
+// the user with the given ID. Anyone can add the caller and such an ID to a room, and so make the
+// name fail. That is better than a private message to the wrong user, but it must not stop a block.
 func (h handlers) isAmbiguous(ctx context.Context, e *room.Event, name, id string) bool {
 	if e.Kind == room.Left || e.Kind == room.Unblocked {
 		return h.removes(ctx, e, name) && h.removes(ctx, e, id)
 	}
-	return h.node.SharesRoom(name, e.By)
+	return e.Kind != room.Blocked && h.node.SharesRoom(name, e.By)
 }
 
 // removes reports whether an event would expel a member or remove a block if its target were

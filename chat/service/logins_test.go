@@ -213,11 +213,12 @@ func TestMentionedNameIsNotAUser(t *testing.T) {
 		bo.Post("/rooms", groupWith("dami")).Want(201).WantText(`["bo","u_2"]`)
 		wantAmbiguous(ana.Post("/rooms", `{"kind":"direct","members":["dami"]}`))
 		wantAmbiguous(ana.Post(group+"/members", `{"user":"dami"}`))
-		wantAmbiguous(ana.Put("/blocks/dami", nil))
 		wantAmbiguous(ana.Put("/users/dami/silence", `{"days":1}`))
 		ana.Post("/rooms?exact=true", groupWith("dami")).Want(201).WantText(`["ana","dami"]`)
 		ana.Post("/rooms", groupWith("@dami")).Want(201).WantText(`["ana","u_2"]`)
 		ana.Post("/rooms", groupWith("dami"), "Idempotency-Key", "k").Want(201).WantText(`["ana","dami"]`)
+		ana.Put("/blocks/dami", nil).Want(204)
+		ana.Get("/blocks").WantText(`"u_2"`)
 	})
 }
 
