@@ -58,7 +58,9 @@ func (s *Store) reindex(ctx context.Context, visited map[string]bool) (bool, err
 		if affected {
 			_, err = s.rewrite(ctx, split.Merge, chooseByID(info.ID))
 		}
-		if err != nil && !isDamage(err) { // searches report damage
+		if isDamage(err) {
+			s.options.Logger.Error("a split is damaged", "split", info.ID, "error", err)
+		} else if err != nil {
 			errs = append(errs, err)
 			continue
 		}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
@@ -125,8 +126,19 @@ func TestOlderSplitsAreCheckedOnce(t *testing.T) {
 func TestDamagedSplitDoesNotStopTheCheck(t *testing.T) {
 	dir := go127Data(t)
 	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "splits", unaffectedSplit), 100))
-	s := open(t, dir, nil)
+	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	testcheck.NoError(t, err)
+	defer output.Close()
+	s := open(t, dir, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(output, nil)) })
 	awaitCheck(t, s, 1)
+	var logged []byte
+	testwait.Eventually(t, "the check has ended", func() bool {
+		logged, _ = os.ReadFile(output.Name())
+		return strings.Contains(string(logged), "left=0")
+	})
+	if !strings.Contains(string(logged), "a split is damaged") {
+		t.Errorf("the check logged %s, want the damage", logged)
+	}
 	found, err := s.Search(t.Context(), Search{Query: parse(t, "alpha"), Limit: 10})
 	if err != nil || len(found.Hits) != 3 || len(found.Coverage.Failed) != 1 {
 		t.Errorf("Search() = %q, %+v, %v; want 3 lines and 1 failed split",
