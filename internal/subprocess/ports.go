@@ -8,32 +8,32 @@ import "net"
 func ReserveAddrs(n int) ([]string, error) {
 	var addrs []string
 	for range n {
-		addr, err := reserveAddr()
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return nil, err
 		}
-		addrs = append(addrs, addr)
+		// FreeBSD 14 has no TIME-WAIT on loopback (nolocaltimewait in tcp(4)), so only an open
+		// listener keeps it from returning a port twice.
+		defer listener.Close()
+		if err := reservePort(listener); err != nil {
+			return nil, err
+		}
+		addrs = append(addrs, listener.Addr().String())
 	}
 	return addrs, nil
 }
 
-// reserveAddr leaves a free port in the state TIME-WAIT, which the end that closes a connection
-// first enters (RFC 9293, section 3.6). The technique is from Yelp's ephemeral-port-reserve.
-func reserveAddr() (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// reservePort leaves a port in the state TIME-WAIT, which the end that closes a connection first
+// enters (RFC 9293, section 3.6). The technique is from Yelp's ephemeral-port-reserve.
+func reservePort(listener net.Listener) error {
+	client, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
-		return "", err
-	}
-	defer listener.Close()
-	addr := listener.Addr().String()
-	client, err := net.Dial("tcp", addr)
-	if err != nil {
-		return "", err
+		return err
 	}
 	defer client.Close()
 	server, err := listener.Accept()
 	if err != nil {
-		return "", err
+		return err
 	}
-	return addr, server.Close()
+	return server.Close()
 }

@@ -26,10 +26,11 @@ func TestReservedAddrsGoToNoOtherListener(t *testing.T) {
 	}
 }
 
+// With this many, a system without TIME-WAIT would repeat a port whose listener was already closed.
 func TestReservedAddrsCanAllBeUsed(t *testing.T) {
-	addrs, err := ReserveAddrs(64)
-	if len(addrs) != 64 || err != nil {
-		t.Fatalf("ReserveAddrs(64) = %v, %v, want 64 addresses", addrs, err)
+	addrs, err := ReserveAddrs(400)
+	if len(addrs) != 400 || err != nil {
+		t.Fatalf("ReserveAddrs(400) = %v, %v, want 400 addresses", addrs, err)
 	}
 	for _, addr := range addrs {
 		l, err := net.Listen("tcp", addr)
