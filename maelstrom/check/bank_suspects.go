@@ -40,6 +40,8 @@ func (b *bankRun) findWrongRead(j *judge) {
 	}
 	r := b.reads[first]
 	account, problem := b.findWrongAccount(r.balances, r.invoked, r.done)
+	appliedTwice, appliedOnce, lost := Mistake{2, 2}, Mistake{1, 1}, Mistake{0, 0}
+	onlyDebited, onlyCredited := Mistake{1, 0}, Mistake{0, 1}
 	var suspects []Suspect
 	for _, req := range slices.Backward(b.requests) {
 		if req.attempts[0] > r.done {
@@ -49,11 +51,11 @@ func (b *bankRun) findWrongRead(j *judge) {
 			continue // the node has no code that could have applied it
 		}
 		// The correct outcome is among these, but cannot fit a wrong read.
-		for _, m := range []Mistake{{2, 2}, {0, 0}, {1, 1}, {1, 0}, {0, 1}} {
+		for _, m := range []Mistake{appliedTwice, lost, appliedOnce, onlyDebited, onlyCredited} {
 			without := r
 			without.undo(req, m)
 			name := req.String()
-			if req.kind == "capture" && m == (Mistake{}) && !b.fits(without, req) {
+			if req.kind == "capture" && m == lost && !b.fits(without, req) {
 				without.balances[req.from].Held += req.amount // as if the hold had been applied
 				name += ", together with its hold,"
 			}
