@@ -1,4 +1,4 @@
-# One image contains all binaries, and the command selects one: docker run dongne chat
+# One image contains all binaries, and the command selects one: docker run --log-driver local dongne chat
 # Build it in the repository root: docker build -f deploy/Dockerfile -t dongne .
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 ARG TARGETARCH

@@ -169,6 +169,18 @@ func TestCommandsCanBePastedIntoZsh(t *testing.T) {
 	rule(zshProblems).check(t, files)
 }
 
+// Docker's default log driver never rotates, so a service's output would fill the disk.
+func TestDockerCommandsRotateTheLog(t *testing.T) {
+	command := regexp.MustCompile(`docker run -.*`)
+	rotates := rule(func(f file) []string {
+		return slices.DeleteFunc(command.FindAllString(f.text, -1), func(line string) bool {
+			return f.isTest() || strings.Contains(line, "--log-driver local")
+		})
+	})
+	rotates.check(t, allFiles())
+	rotates.wantProblems(t, file{"README.md", "docker run -d app"}, "-d app")
+}
+
 func TestZshRuleReportsBadCommands(t *testing.T) {
 	for commands, want := range map[string]string{
 		"go run .    # chat's gossip":            "no comment",
