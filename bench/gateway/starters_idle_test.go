@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -44,6 +45,7 @@ func BenchmarkIdlePages(b *testing.B) {
 		}
 	}
 	for rooms := range shops {
+		slices.Sort(cores[rooms])
 		b.Logf("cores with %d rooms: %.3f", rooms, cores[rooms])
 		b.ReportMetric(report.Median(cores[rooms]), fmt.Sprintf("cores/%d-rooms", rooms))
 	}
@@ -65,7 +67,8 @@ func measureIdlePages(ctx context.Context, s *starterSystem) (cores float64) {
 	return (must(s.CPU()) - before).Seconds() / time.Since(start).Seconds()
 }
 
-// showPage sends the requests that index.html sends after each heartbeat, until ctx is canceled.
+// showPage sends the requests that index.html sends after each heartbeat while a room is open, until
+// ctx is canceled.
 func showPage(ctx context.Context, s *starterSystem, conn *load.HTTP, user int) {
 	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.Addr+"/chat/stream", nil))
 	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")

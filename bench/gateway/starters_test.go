@@ -67,6 +67,7 @@ func BenchmarkPocketBase(b *testing.B) {
 		}
 		b.Logf("µs per %s: %v", request, rounds)
 		for name := range backends {
+			slices.Sort(rounds[name])
 			b.ReportMetric(report.Median(rounds[name]), name+"-µs/"+request)
 		}
 	}
