@@ -188,16 +188,22 @@ func TestREADMEHasTheStartersLineCounts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	generatedName := strings.NewReplacer("starters/minigateway/", "", "starters/mini", "").Replace
 	counted := rule(func(f file) []string {
 		rounded := (strings.Count(f.text, "\n") + 5) / 10 * 10
-		want := fmt.Sprintf("[%d](%s)", rounded, f.name)
+		want := fmt.Sprintf("\n%-18s%5d ", generatedName(f.name), rounded)
 		if !strings.Contains(string(readme), want) {
 			return []string{"README.md lacks " + want}
 		}
 		return nil
 	})
-	counted.check(t, starterFiles("main.go"))
-	counted.wantProblems(t, file{"starters/minichat/main.go", strings.Repeat("\n", 15)}, "[20]")
+	files := starterFiles("main.go")
+	for _, name := range []string{"shop.go", "demo.go", "index.html", "openapi.yaml"} {
+		name = "starters/minigateway/" + name
+		files = append(files, file{name, readText(t, name)})
+	}
+	counted.check(t, files)
+	counted.wantProblems(t, file{"starters/minichat/main.go", strings.Repeat("\n", 15)}, " 20 ")
 }
 
 // test/starters runs the checks in the starters' READMEs, so the tutorial must show the same ones.
