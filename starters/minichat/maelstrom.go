@@ -96,7 +96,10 @@ func (a *adapter) connectUser() error {
 		}
 	}
 	routes := api{node: a.chat, running: context.Background()}.routes()
-	server := httptest.NewServer(newMux(slog.Default(), routes))
+	mux := newMux(slog.Default(), routes)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mux.ServeHTTP(withoutDeadline{w}, r)
+	}))
 	request, err := http.NewRequest("GET", server.URL+"/stream", nil)
 	if err != nil {
 		return err
@@ -109,6 +112,13 @@ func (a *adapter) connectUser() error {
 	go a.readStream(response.Body)
 	return nil
 }
+
+// withoutDeadline keeps the stream open if the machine stalls. A real client would reconnect, but
+// this node would exit, and the harness would blame chat.
+type withoutDeadline struct{ http.ResponseWriter }
+
+func (w withoutDeadline) SetWriteDeadline(time.Time) error { return nil }
+func (w withoutDeadline) Unwrap() http.ResponseWriter      { return w.ResponseWriter }
 
 func (a *adapter) readStream(stream io.Reader) {
 	lines := bufio.NewScanner(stream)

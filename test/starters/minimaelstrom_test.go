@@ -115,3 +115,10 @@ func TestSmallHarnessLeavesNoProcess(t *testing.T) {
 	}
 	awaitExits(t, pids)
 }
+
+// A freeze or a slow disk can make the stream miss its write deadline. Here it always does.
+func TestChatNodeSurvivesAMissedDeadline(t *testing.T) {
+	node := buildNode(t, "chat", sourceEdit{"Add(2 * heartbeat)", "Add(-heartbeat)"})
+	harness := servetest.Process{Binary: servetest.Program(t, smallHarness), Dir: t.TempDir()}
+	harness.MustRun(t, "test", "-w", "broadcast", "--bin", node, "--rate", "100", "--time-limit", "1")
+}
