@@ -205,7 +205,9 @@ func TestLoginThatDiffersByAnAtIsTaken(t *testing.T) {
 
 func TestMigrateSkipsBlankLines(t *testing.T) {
 	const line = `{"token":"t","user":"ana","expires_at":"2200-01-01T00:00:00Z"}`
-	startAuth(t).clientOf("root").Post("/migrate", "\n \t\r\n"+line+"\n ").Want(200).WantText(`"added":1`)
+	root := startAuth(t).clientOf("root")
+	root.Post("/migrate", "\n \t\r\n"+line+"\n ", "Content-Type", "application/x-ndjson").
+		Want(200).WantText(`"added":1`)
 }
 
 func TestNameThatMatchesTwoLogins(t *testing.T) {

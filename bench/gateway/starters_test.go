@@ -150,4 +150,3 @@ func stringField(body []byte, name string) string {
 	must(0, json.Unmarshal(body, &fields))
 	return fields[name].(string)
 }
-

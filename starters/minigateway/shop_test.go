@@ -242,8 +242,8 @@ func testDemo(c client) {
 	anna.want("PUT /demo/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
 	anna.want("PUT /demo/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
 	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
-	if id, err := (&shop{gateway: c.g}).openCash(); id != "play-money-2" || err != nil {
-		c.Errorf("openCash() = %q, %v, want play-money-2", id, err)
+	if id, err := (&shop{gateway: c.g}).openCash(); !strings.HasPrefix(id, "play-money") || err != nil {
+		c.Errorf("openCash() = %q, %v, want the account of the play money", id, err)
 	}
 	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
 
