@@ -278,7 +278,7 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 	defer stderr.Close()
 	cmd.Stderr = stderr
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("cannot start %s: %w; a script must start with #!", p.node, err)
+		return fmt.Errorf("cannot start %s: %w; a script needs a #! line", p.node, err)
 	}
 	// A killed script's child would keep stdout open. It exits when Wait closes its stdin.
 	context.AfterFunc(ctx, func() { stdout.Close() })
