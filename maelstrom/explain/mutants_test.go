@@ -154,7 +154,10 @@ var rareCauses = map[string][]ID{
 
 // lookalikeCauses are not true, but fit the balances, and the report warns of that. For example, if
 // a capture and its refund are both lost, their hold seems to be applied twice.
-var lookalikeCauses = map[string][]ID{"bank-reads-and-writes": {BankAppliedTwice}}
+var lookalikeCauses = map[string][]ID{
+	"bank-reads-and-writes": {BankAppliedTwice},
+	"bank-keyless":          {BankMissing}, // paid twice and refunded once looks like a lost refund
+}
 
 // In this run, capture 75 times out, and is paid after void 89 has released its hold.
 func TestUnacknowledgedCaptureIsTracedToTheIgnoredVoid(t *testing.T) {
