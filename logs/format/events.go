@@ -56,7 +56,7 @@ type Event struct {
 //   - A line that starts with a level or a time of day also starts an event.
 //   - Any other line continues an event that has a timestamp.
 //   - It continues an event without a timestamp only if it is indented or part of a stack trace.
-//   - An event ends at maxEventLines or maxEventBytes.
+//   - An event ends at maxEventLines, maxEventBytes or maxPause.
 //
 // Blank lines between events are dropped.
 func (r *Reader) Events(text []byte, now int64) iter.Seq[Event] {
@@ -70,7 +70,7 @@ func (r *Reader) Events(text []byte, now int64) iter.Seq[Event] {
 // Cut returns the length of a prefix of text that contains only complete events. An event is
 // complete if no text that is appended later can continue it. If possible, Cut cuts just before an
 // event with its own timestamp, so that no event is separated from the event whose time it
-// inherits.
+// inherits. Cut assumes that no container's line is older than the line before it.
 //
 // If there is no such prefix, Cut returns 0. If the text is also longer than any event can be, Cut
 // instead returns the length of all its complete lines.
@@ -208,7 +208,9 @@ func (s *splitter) findStream(name string) *stream {
 func (s *splitter) flush(includeOpen bool) {
 	done := 0
 	for _, e := range s.queue {
-		if s.stopped || !includeOpen && s.isOpen(e) {
+		// Only Cut trusts the time of another stream, or a quiet stream would hold back the rest.
+		isComplete := !s.isOpen(e) || s.growing && s.hasPaused(e)
+		if s.stopped || !includeOpen && !isComplete {
 			break
 		}
 		e.closed = true
@@ -224,17 +226,20 @@ func (s *splitter) flush(includeOpen bool) {
 	}
 }
 
-// isOpen reports whether the event can still be continued by the current line.
+// isOpen reports whether the event has not been closed, and has room for the current line.
 func (s *splitter) isOpen(e *pendingEvent) bool {
 	switch {
 	case e.closed:
 		return false
 	case e.partial:
 		return s.offset-e.Start <= maxLineBytes
-	case e.lastLineTime != 0 && s.latestTime-e.lastLineTime > maxPause:
-		return false
 	}
 	return e.lines+e.blanks < maxEventLines && s.offset-e.Start <= maxEventBytes
+}
+
+// hasPaused reports whether the latest line from a container is too late to continue the event.
+func (s *splitter) hasPaused(e *pendingEvent) bool {
+	return e.lastLineTime != 0 && s.latestTime-e.lastLineTime > maxPause
 }
 
 // addJSON adds the JSON objects that start on the current line, which has no envelope, and reports
@@ -359,7 +364,7 @@ func (s *splitter) addPart(source *stream, out unwrappedLine, start int) {
 // addLine adds a whole line to the last event of its stream, or starts an event with it.
 func (s *splitter) addLine(source *stream, out unwrappedLine, start int) {
 	e := source.event
-	open := e != nil && s.isOpen(e)
+	open := e != nil && s.isOpen(e) && !s.hasPaused(e)
 	trimmed := bytes.TrimSpace(out.text)
 	if len(trimmed) == 0 {
 		if open {

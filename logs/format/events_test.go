@@ -136,6 +136,13 @@ func TestEventTimesAndContainers(t *testing.T) {
 		{"a pause", cri(1, "stdout F "+firstLine) + cri(9, "stdout F a"),
 			[]string{"stdout @1 " + firstLine, "stdout @9 a"}},
 		{
+			"another container's later time is no pause",
+			"a-1  | 2026-12-21T11:00:01.000000000Z " + firstLine + "\n" +
+				"b-1  | 2026-12-21T11:00:09.000000000Z ready\n" +
+				"a-1  | 2026-12-21T11:00:01.000000000Z more\n",
+			[]string{"a-1 @1 " + firstLine + "\nmore", "b-1 @9 ready"},
+		},
+		{
 			"partial lines",
 			cri(1, `stdout P {"a":`) + cri(2, "stderr F x") + cri(3, "stdout P 1") + cri(4, "stdout F }") +
 				cri(5, "stderr P \tat ") + cri(5, "stderr F y") + cri(6, "stdout P unfinished"),
@@ -198,12 +205,14 @@ func TestCut(t *testing.T) {
 }
 
 // TestCutKeepsEvents checks that cutting a file with Cut does not change its events, no matter how
-// much of the file Cut has seen.
+// much of the file Cut has seen. As Cut requires, the runtime's clock does not go back after a pause.
 func TestCutKeepsEvents(t *testing.T) {
+	paused := cri(9, "stderr F e")
+	advanceClock := strings.NewReplacer("T11:00:01", "T11:00:09", "T11:00:03", "T11:00:09")
 	pieces := []string{
 		firstLine + "\n", javaTrace + "\n", goPanic + "\n", pythonChain + "\n", "\n", "text\n", "{}\n",
 		cri(1, "stdout F "+firstLine), cri(1, "stdout F a"), cri(1, "stdout P b"), cri(1, "stdout F"),
-		cri(1, "stderr F \tc"), cri(1, "stderr P d"), cri(9, "stderr F e"), docker("f\n"), "db-1 | g\n",
+		cri(1, "stderr F \tc"), cri(1, "stderr P d"), paused, docker("f\n"), "db-1 | g\n",
 		"db  | h\n", "db  | {}\n", "a-b | " + firstLine + " | ERROR\n", "db  | " + firstLine + "\n",
 	}
 	texts := func(file string) (all []string) {
@@ -214,6 +223,9 @@ func TestCutKeepsEvents(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		file := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 4, 20).Draw(t, "pieces"), "")
+		if i := strings.Index(file, paused); i >= 0 {
+			file = file[:i] + advanceClock.Replace(file[i:])
+		}
 		want := texts(file)
 		for end := 0; end < len(file); end += 1 + len(file)/8 {
 			cut := new(Reader).Cut([]byte(file[:end]), now)
