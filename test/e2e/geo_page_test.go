@@ -51,7 +51,10 @@ func uploadDataset(t *testing.T, base, geoJSON, validFrom string) {
 }
 
 // mapReadyJS is true once the map has stopped moving and has drawn all visible tiles.
-const mapReadyJS = "dataset && !animation && !pendingFrame && tilesInView().every((tile) => tile.image && tile.theme === theme)"
+// On a narrow screen, the panel's content resizes the map, and the canvas follows one frame later.
+const mapReadyJS = "dataset && !animation && !pendingFrame && " +
+	"map.height === Math.round(map.clientHeight * pixelRatio) && " +
+	"tilesInView().every((tile) => tile.image && tile.theme === theme)"
 
 // pressKey presses and releases a key.
 func (p *tab) pressKey(key string) {
@@ -277,7 +280,9 @@ func TestGeoPageLayoutAndContrast(t *testing.T) {
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)
 				}
-				if overlapping := eval[[]string](p, overlappingLabelsJS); len(overlapping) > 0 {
+				// Labels overlap while they fade, so read them at a moment when the map is at rest.
+				p.waitFor("the labels", mapReadyJS+" && (window.overlapping = "+overlappingLabelsJS+")")
+				if overlapping := eval[[]string](p, "window.overlapping"); len(overlapping) > 0 {
 					t.Errorf("%s, %d px: these map labels overlap: %q", part, width, overlapping)
 				}
 				if pageWidth := eval[int64](p, "document.documentElement.scrollWidth"); pageWidth > width {
