@@ -36,7 +36,7 @@ const (
 type process struct {
 	cmd          *exec.Cmd
 	group        subprocess.Group
-	stdin        *os.File
+	stdin        io.WriteCloser
 	exited       chan struct{} // closed when the process has exited and its output has been read
 	exitExpected atomic.Bool   // the harness has killed the process or asked it to exit
 	dumping      atomic.Bool   // the process was sent SIGQUIT, so its stdout goes to its log

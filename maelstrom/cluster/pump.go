@@ -42,8 +42,8 @@ func (c *cluster) startPump(p *pump) {
 }
 
 // takeDue takes the endpoint's due messages from the network. For a node, it appends them to batch,
-// one per line. For a service, it lets the service handle them and appends nothing. If the returned
-// batch is empty, the second result is the time at which the next message is due.
+// one per line. For a service, it lets the service handle them and appends nothing. The second
+// result is the time at which the next message is due.
 func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -70,11 +70,6 @@ func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 		}
 		batch = m.AppendLine(batch)
 	}
-	if len(batch) > 0 {
-		// Do not call Network.Due yet. The network would assume that the pump is waiting for the
-		// next message, and would count the time spent writing this batch as delivery lag.
-		return batch, 0
-	}
 	return batch, c.Network.Due(c.now(), p.name)
 }
 
@@ -86,6 +81,10 @@ func (c *cluster) writeToNode(n *node, batch []byte) {
 	if p != nil {
 		p.stdin.Write(batch) // fails if the process has exited, which watchExit reports
 	}
+	writtenAt := c.now()
+	c.mu.Lock()
+	c.Network.RecordBusy(writtenAt, n.name)
+	c.mu.Unlock()
 }
 
 // send passes a message to the network. A message to a client is delivered immediately. send fails

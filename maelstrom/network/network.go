@@ -71,8 +71,8 @@ type Network struct {
 type endpoint struct {
 	queue   queue
 	current *queuedMessage // the message that the endpoint is waiting for, if any
-	// readyAt is the earliest time at which the current message could be taken. That is its due
-	// time or the start of the wait, whichever is later.
+	// readyAt is the earliest time at which the current message could be taken. That is the latest
+	// of its due time, the start of the wait, and the time passed to RecordBusy.
 	readyAt time.Duration
 
 	state        initState
@@ -254,6 +254,14 @@ func (n *Network) Block(cuts ...map[string][]string) {
 func (n *Network) RecordLag(lag time.Duration) {
 	n.recentLag = max(n.recentLag, lag)
 	n.lagStats.Worst = max(n.lagStats.Worst, lag)
+}
+
+// RecordBusy records that an endpoint could take no message until the given time, for example
+// because a node did not read its input. That delay is not the driver's, so it is no lag.
+func (n *Network) RecordBusy(until time.Duration, name string) {
+	if e := n.endpoints[name]; e != nil {
+		e.readyAt = max(e.readyAt, until)
+	}
 }
 
 // Lag returns the worst lag since the previous call of Lag. A lag is either a value passed to
