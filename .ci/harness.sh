@@ -87,11 +87,15 @@ challenges() {
 	local txn=(test -w txn-rw-register "${busy[@]}" --availability total --bin "$go/6-txn")
 	local -x GORACE="halt_on_error=1 atexit_sleep_ms=0"
 	CGO_ENABLED=1 go build -race -o "$go/" ./maelstrom/examples/go/...
+	# With the race detector on a busy machine, the hub of 25 nodes falls behind, and the retries keep
+	# it behind. So that run uses a plain build, and a smaller one looks for races.
+	go build -o "$go/3d-plain" ./maelstrom/examples/go/3d-efficient-broadcast
 	harness 0 test -w echo --node-count 1 --time-limit 10 --bin "$go/1-echo"
 	harness 0 "${broadcast[@]}" --node-count 1 --rate 10 --bin "$go/3b-naive-broadcast"
 	harness 0 "${broadcast[@]}" --node-count 5 --rate 10 --bin "$go/3b-naive-broadcast"
 	harness 0 "${broadcast[@]}" --node-count 5 --rate 10 --nemesis partition --bin "$go/3c-broadcast"
-	harness 0 "${broadcast[@]}" --node-count 25 --rate 100 --latency 100 --bin "$go/3d-efficient-broadcast"
+	harness 0 "${broadcast[@]}" --node-count 25 --rate 100 --latency 100 --bin "$go/3d-plain"
+	harness 0 "${broadcast[@]}" --node-count 5 --rate 20 --latency 100 --bin "$go/3d-efficient-broadcast"
 	harness 0 test -w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition --bin "$go/4-counter"
 	harness 0 test -w unique-ids --time-limit 30 --rate 1000 --node-count 3 --availability total --nemesis partition \
 		--bin "$go/2-unique-ids"

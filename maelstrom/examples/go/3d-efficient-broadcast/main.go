@@ -5,7 +5,8 @@
 // with all the values that the neighbor has not acknowledged. A lost value is therefore sent again
 // in the next batch.
 //
-// The price is that no value spreads while the hub is cut off.
+// The price is that no value spreads while the hub is cut off. Retries have no backoff either, so
+// a hub that falls behind gets even more work.
 package main
 
 import (
