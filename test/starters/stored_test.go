@@ -25,6 +25,7 @@ const (
 	release050 = "c12b911c" // introduced the starters
 	release060 = "e72738e2" // added miniauth's password changes and minichat's idempotency keys
 	release070 = "5166247d" // added the shop's sales and miniauth's bans
+	release080 = "cf3d9819" // added the title and the time of a sale
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -253,4 +254,24 @@ func TestShopStored(t *testing.T) {
 		WantText(`[{"listing":"minji:sofa","title":"소파","price":9000,`).
 		WantText(`{"listing":"minji:lamp","price":5000,"seller":"minji","buyer":"junho"},` +
 			`{"listing":"minji:bike","price":30000,"seller":"minji","buyer":"junho"}]`)
+}
+
+// The sales are the same as in TestShopStored. The journal's last line was removed, as if the shop
+// had crashed before writing it, so the lamp is paid for, and only its open sale has its title.
+func TestShopStoredTitles(t *testing.T) {
+	const sales = `{"items":[` +
+		`{"listing":"minji:lamp","title":"Desk lamp","price":5000,` +
+		`"seller":"minji","buyer":"junho","time":"2027-01-02T00:57:22.594039569Z"},` +
+		`{"listing":"minji:bike","title":"자전거 26\"","price":30000,` +
+		`"seller":"minji","buyer":"junho","time":"2027-01-02T00:57:22.574644045Z"}]}`
+	p := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", release080))
+	c := p.Client(t)
+	junho := c.Bearer(gatewayToken(c, "junho"))
+	junho.Get("/shop/sales").WantText(sales)
+	junho.Get("/search/documents/minji:sofa").WantText("소파")
+	junho.Post("/shop/purchases", `{"listing":"minji:lamp","price":5000}`).Want(204)
+	junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"15000"`)
+
+	c = restart(t, p)
+	c.Bearer(gatewayToken(c, "minji")).Get("/shop/sales").WantText(sales)
 }
