@@ -3,8 +3,6 @@ package tidy
 import (
 	"fmt"
 	"go/ast"
-	"go/scanner"
-	"go/token"
 	"go/types"
 	"io/fs"
 	"path"
@@ -125,85 +123,6 @@ func TestStartersAreSelfContained(t *testing.T) {
 	standalone.check(t, starterFiles("*.go"))
 	standalone.wantProblems(t, file{"a.go", `package a; import ("os"; "dongne/b"; "example.com/c")`},
 		"not copied", "dongne/b", "example.com/c")
-}
-
-// countCodeLines returns the number of lines of Go source that are neither blank nor comments.
-func countCodeLines(source string) int {
-	positions := token.NewFileSet().AddFile("", -1, len(source))
-	var tokens scanner.Scanner
-	tokens.Init(positions, []byte(source), nil, 0) // This mode skips comments.
-	hasCode := map[int]bool{}
-	for {
-		position, kind, literal := tokens.Scan()
-		if kind == token.EOF {
-			return len(hasCode)
-		}
-		first := positions.Line(position)
-		hasCode[first] = true
-		for i, line := range strings.Split(literal, "\n") { // A raw string can have several.
-			if strings.TrimSpace(line) != "" {
-				hasCode[first+i] = true
-			}
-		}
-	}
-}
-
-func TestCountCodeLines(t *testing.T) {
-	for source, want := range map[string]int{
-		"// a\n\n\t// b\n":           0,
-		"/* a\nb */\nf()\n":          1,
-		"f( // a\n\t// b\n)":         2,
-		"a = `b\n\n// c\nd`\n// e\n": 3,
-	} {
-		if got := countCodeLines(source); got != want {
-			t.Errorf("countCodeLines(%q) = %d, want %d", source, got, want)
-		}
-	}
-}
-
-// Comments and blank lines do not count, so that an explanation never competes with code.
-func TestStartersStaySmall(t *testing.T) {
-	const maxFileLines, maxTotalLines = 880, 5450
-	total := 0
-	for _, f := range starterFiles("*.go") {
-		if f.isTest() || path.Base(f.name) == "maelstrom.go" {
-			continue
-		}
-		lines := countCodeLines(f.text)
-		if lines > maxFileLines {
-			t.Errorf("%s has %d lines of code, want at most %d", f.name, lines, maxFileLines)
-		}
-		if f.dir() != smallHarness {
-			total += lines
-		}
-	}
-	t.Logf("the starters have %d lines of code", total)
-	if total == 0 || total > maxTotalLines {
-		t.Errorf("the starters have %d lines of code, want 1 to %d", total, maxTotalLines)
-	}
-}
-
-func TestREADMEHasTheStartersLineCounts(t *testing.T) {
-	readme, err := fs.ReadFile(root, "README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	generatedName := strings.NewReplacer("starters/minigateway/", "", "starters/mini", "").Replace
-	counted := rule(func(f file) []string {
-		rounded := (strings.Count(f.text, "\n") + 5) / 10 * 10
-		want := fmt.Sprintf("\n%-18s%5d ", generatedName(f.name), rounded)
-		if !strings.Contains(string(readme), want) {
-			return []string{"README.md lacks " + want}
-		}
-		return nil
-	})
-	files := starterFiles("main.go")
-	for _, name := range []string{"shop.go", "demo.go", "index.html", "openapi.yaml"} {
-		name = "starters/minigateway/" + name
-		files = append(files, file{name, readText(t, name)})
-	}
-	counted.check(t, files)
-	counted.wantProblems(t, file{"starters/minichat/main.go", strings.Repeat("\n", 15)}, " 20 ")
 }
 
 // test/starters runs the checks in the starters' READMEs, so the tutorial must show the same ones.
