@@ -62,9 +62,16 @@ const (
 	maxClients      = 200
 	maxQueuedLines  = 100_000
 	maxMessageBytes = 64 << 20
+)
 
+// These are Maelstrom's error codes.
+const (
+	codeTimeout      = 0
+	codeNotSupported = 10
 	codeCrash        = 13
+	codeKeyMissing   = 20
 	codePrecondition = 22
+	codeFirstCustom  = 1000
 )
 
 // Part 1: a run.
@@ -79,17 +86,16 @@ type workload interface {
 	finish()
 }
 
+var workloads = map[string]func(*harness) workload{
+	"broadcast": newBroadcast,
+	"g-counter": newCounter,
+	"bank":      newBank,
+}
+
 // A harness is one run. Its goroutines take turns: each holds mu, and releases it only to wait. So
 // the code between two waits is atomic, and the workloads need no locks of their own.
 type harness struct {
-	// parseOptions describes these.
-	workloadName, bin, dir            string // dir gets the logs and the nodes' data
-	args, nodes, faults               []string
-	clients                           int
-	causal                            bool
-	rate, latencyMillis               float64
-	limitSeconds, intervalSeconds     float64
-	recoverySeconds, stalenessSeconds float64
+	options
 
 	log     *os.File
 	running sync.WaitGroup // the processes, and injectFaults, which starts more
@@ -118,8 +124,9 @@ type harness struct {
 	counts     map[string]int // of the faults and replies
 }
 
-func newHarness(ctx context.Context) *harness {
+func newHarness(ctx context.Context, o options) *harness {
 	h := &harness{
+		options:   o,
 		processes: map[string]*process{},
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
 		replies:   map[string]body{},
@@ -162,9 +169,11 @@ func (h *harness) run(w workload) {
 
 // keepTime advances the clock until the run ends.
 func (h *harness) keepTime() {
-	for ticks := time.Tick(tick); h.ctx.Err() == nil; <-ticks {
+	ticks := time.Tick(tick)
+	for h.ctx.Err() == nil {
 		h.inTurn(func() { h.now += tick.Seconds() })
 		h.changed.Broadcast()
+		<-ticks
 	}
 	h.inTurn(h.changed.Broadcast)
 }
@@ -192,12 +201,18 @@ func (h *harness) sleep(seconds float64) bool {
 // after runs a task later. Without a delay it runs it now, so that such tasks stay in order. A timer
 // can fire before the run's clock has reached the end, and is then set again.
 func (h *harness) after(seconds float64, task func()) {
-	if end := h.now + seconds; seconds <= 0 {
+	if seconds <= 0 {
 		task()
-	} else if seconds < forever && h.ctx.Err() == nil {
-		again := func() { h.after(end-h.now, task) }
-		time.AfterFunc(time.Duration(1+1000*seconds)*time.Millisecond, func() { h.inTurn(again) })
+		return
 	}
+	if seconds >= forever || h.ctx.Err() != nil {
+		return
+	}
+	end := h.now + seconds
+	delay := time.Duration(1+1000*seconds) * time.Millisecond
+	time.AfterFunc(delay, func() {
+		h.inTurn(func() { h.after(end-h.now, task) })
+	})
 }
 
 // together runs task(0) to task(n-1), each in its own goroutine, and waits for all of them.
@@ -229,6 +244,15 @@ type (
 
 func (b body) kind() string { return strings.Trim(string(b["type"]), `"`) }
 
+// code returns an error's code. Maelstrom's Go library omits the field if it is 0.
+func (b body) code() int {
+	code, err := strconv.Atoi(string(b["code"]))
+	if err != nil {
+		return codeTimeout
+	}
+	return code
+}
+
 func (b body) String() string { return b.kind() + " " + encode(b) }
 
 func encode(value any) string {
@@ -238,10 +262,11 @@ func encode(value any) string {
 
 // A process is one life of a node.
 type process struct {
-	node          string
-	inbox         chan string // lines for its stdin, so that a slow reader blocks no one
-	kill          func()
-	ready, exited bool // It is ready once it has replied to init.
+	node   string
+	inbox  chan string // lines for its stdin, so that a slow reader blocks no one
+	kill   func()
+	ready  bool // whether it has replied to init
+	exited bool
 }
 
 // start starts a node's process. Nothing is routed while the caller holds mu, so init is the first
@@ -252,7 +277,8 @@ func (h *harness) start(node string) {
 	h.processes[node] = p
 	h.deliver("c0", p, object{"type": "init", "msg_id": 1, "node_id": node, "node_ids": h.nodes})
 	h.running.Go(func() {
-		if err := h.runProcess(ctx, p); ctx.Err() == nil { // The harness did not kill it.
+		err := h.runProcess(ctx, p)
+		if ctx.Err() == nil { // The harness did not kill it.
 			h.stop(err)
 		}
 		h.inTurn(func() { p.exited = true })
@@ -264,19 +290,28 @@ func (h *harness) start(node string) {
 // It mostly waits for the program, so it does not hold mu.
 func (h *harness) runProcess(ctx context.Context, p *process) error {
 	dir := filepath.Join(h.dir, p.node)
-	dirErr := os.MkdirAll(dir, 0o700)
-	cmd := exec.CommandContext(ctx, h.bin, h.args...)
-	if slices.Contains(h.faults, "kill") { // The node's next process gets the same directory.
-		cmd.Env = append(os.Environ(), "MAELSTROM_NODE_DIR="+dir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
 	}
-	stdin, stdinErr := cmd.StdinPipe()
-	stdout, stdoutErr := cmd.StdoutPipe()
-	stderr, stderrErr := os.OpenFile(dir+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err := cmp.Or(dirErr, stdinErr, stdoutErr, stderrErr); err != nil {
+	stderr, err := os.OpenFile(dir+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
 		return err
 	}
 	defer stderr.Close()
+
+	cmd := exec.CommandContext(ctx, h.bin, h.args...)
 	cmd.Stderr = stderr
+	if slices.Contains(h.faults, "kill") { // The node's next process gets the same directory.
+		cmd.Env = append(os.Environ(), "MAELSTROM_NODE_DIR="+dir)
+	}
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("cannot start %s: %w; a script needs a #! line", p.node, err)
 	}
@@ -285,7 +320,7 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 
 	go func() {
 		for line := range p.inbox {
-			fmt.Fprintln(stdin, line)
+			fmt.Fprintln(stdin, line) // If this fails, the node's exit or silence is reported.
 		}
 	}()
 	lines := bufio.NewScanner(stdout)
@@ -293,7 +328,7 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 	for lines.Scan() && ctx.Err() == nil { // A kill can leave half a line.
 		h.inTurn(func() { h.route(p, lines.Bytes()) })
 	}
-	cmd.Wait()
+	cmd.Wait() // Any exit is a failure, and ProcessState describes it.
 	return invalid("%s exited by itself: %v.", p.node, cmd.ProcessState).at(p.node).show(`> ` + p.node)
 }
 
@@ -305,11 +340,13 @@ func (h *harness) route(from *process, line []byte) {
 		Body      body
 	}
 	err := json.Unmarshal(line, &m)
-	peer := h.processes[m.Dest]
-	switch {
-	case err != nil || m.Src != from.node || m.Body == nil:
+	if err != nil || m.Src != from.node || m.Body == nil {
 		h.stop(invalid("Each line on stdout must be JSON with the node's own src, a dest and a "+
 			"body, but %s printed %#.200q. Use stderr for logs.", from.node, line))
+		return
+	}
+	peer := h.processes[m.Dest]
+	switch {
 	case h.stores[m.Dest] != nil:
 		h.callStore(from, m.Dest, m.Body)
 	case peer != nil && slices.Contains(h.cutOff, m.Src) != slices.Contains(h.cutOff, m.Dest):
@@ -355,7 +392,9 @@ func (h *harness) injectFaults() {
 
 		order := rand.Perm(len(h.nodes))
 		if slices.Contains(h.faults, "partition") {
-			for _, i := range order[:1+rand.N((len(order)+1)/2)] {
+			half := (len(order) + 1) / 2
+			size := 1 + rand.N(half)
+			for _, i := range order[:size] {
 				h.cutOff = append(h.cutOff, h.nodes[i])
 			}
 			h.logFault("partition", "FAULT: %v cannot reach the other nodes", h.cutOff)
@@ -363,7 +402,8 @@ func (h *harness) injectFaults() {
 		}
 		// The victim is first in order, so it is still cut off when it restarts. Otherwise its
 		// peers would refill it, and hide what its disk has lost.
-		if victim := h.processes[h.nodes[order[0]]]; slices.Contains(h.faults, "kill") {
+		if slices.Contains(h.faults, "kill") {
+			victim := h.processes[h.nodes[order[0]]]
 			h.logFault("kill", "FAULT: %s is killed and restarted", victim.node)
 			victim.kill()
 			h.wait(func() bool { return victim.exited })
@@ -378,7 +418,10 @@ func (h *harness) injectFaults() {
 
 	h.sleep(end - h.now)
 	// This needs a limit, or nodes that use no store would run forever.
-	for i := 0; i < 20*intervals && (h.mustLose("store-partition") || h.mustLose("lost-reply")); i++ {
+	for range 20 * intervals {
+		if !h.mustLose("store-partition") && !h.mustLose("lost-reply") {
+			break
+		}
 		h.letClientsWork(0)
 	}
 	h.faultsOver = true
@@ -469,35 +512,42 @@ func (s *store) execute(node string, request body) (reply object, changed bool) 
 	}
 
 	// A request that changes nothing stays in the past, even a write of the same value.
-	if reply, next := apply(request, value); next == value {
+	reply, next := apply(request, value)
+	if next == value {
 		s.seen[node] = state
 		return reply, false
 	}
 	// The past cannot change, so any other request runs again on the newest state.
 	value = s.values[key]
-	reply, s.values[key] = apply(request, value)
+	reply, next = apply(request, value)
+	s.values[key] = next
 	s.changes = append(s.changes, change{key, value})
 	s.seen[node] = len(s.changes)
-	return reply, s.values[key] != value
+	return reply, next != value
 }
 
 // apply returns the reply to a request for a key with the given value, and the key's next value.
 // A missing key has the value "".
 func apply(request body, value string) (reply object, next string) {
 	creates := value == "" && string(request["create_if_not_exists"]) == "true"
-	switch kind := request.kind(); {
+	kind := request.kind()
+	switch {
 	case kind == "write":
 		return object{"type": "write_ok"}, canonical(request["value"])
 	case kind == "cas" && (creates || value == canonical(request["from"])):
 		return object{"type": "cas_ok"}, canonical(request["to"])
 	case kind != "cas" && kind != "read":
-		return object{"type": "error", "code": 10, "text": "not supported"}, value
+		return errorReply(codeNotSupported, "not supported"), value
 	case value == "":
-		return object{"type": "error", "code": 20, "text": "key does not exist"}, ""
+		return errorReply(codeKeyMissing, "key does not exist"), ""
 	case kind == "cas":
-		return object{"type": "error", "code": codePrecondition, "text": "value differs"}, value
+		return errorReply(codePrecondition, "value differs"), value
 	}
 	return object{"type": "read_ok", "value": json.RawMessage(value)}, value
+}
+
+func errorReply(code int, text string) object {
+	return object{"type": "error", "code": code, "text": text}
 }
 
 // canonical returns the same text for JSON values that differ only in spacing or field order.
@@ -505,7 +555,9 @@ func canonical(data json.RawMessage) string {
 	decoder := json.NewDecoder(strings.NewReader(string(data)))
 	decoder.UseNumber() // A float64 would round large integers.
 	var value any
-	decoder.Decode(&value) // A missing field counts as null.
+	if err := decoder.Decode(&value); err != nil {
+		return "null" // The field is missing.
+	}
 	return encode(value)
 }
 
@@ -523,15 +575,17 @@ const (
 // call sends a request once. Silence is never INVALID, because a busy machine can cause it. After a
 // fault it leaves the outcome open, and otherwise it makes the verdict UNKNOWN.
 func (h *harness) call(client int, node string, request object) (body, outcome) {
-	p, sent := h.processes[node], h.now
+	p := h.processes[node]
+	sent := h.now
 	givesUp := func() bool {
 		waited := h.now - sent
 		return p.exited || waited > silenceSeconds || (waited > timeoutSeconds && h.hadFault(sent))
 	}
 	h.lastMsgID++
 	request["msg_id"] = h.lastMsgID
+	id := fmt.Sprintf("c%d %d", client, h.lastMsgID)
 	// A node gets no request before its reply to init, so that is the first reply to wait for.
-	id, kind := fmt.Sprintf("c%d %d", client, h.lastMsgID), "init"
+	kind := "init"
 	h.wait(func() bool { return p.ready || givesUp() })
 	if p.ready {
 		kind = fmt.Sprint(request["type"])
@@ -545,7 +599,8 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	h.counts[cmp.Or(reply.kind(), "no reply")]++
 
 	// An error is a rejection, except for a timeout (0), a crash, and a node's own codes from 1000.
-	switch code, _ := strconv.Atoi(string(reply["code"])); {
+	code := reply.code()
+	switch {
 	case reply == nil && h.now-sent > silenceSeconds:
 		f := unknown("%s has not replied to c%d's %s for %d seconds without faults. Is it stuck, or "+
 			"did it omit in_reply_to or a flush of stdout?", node, client, kind, silenceSeconds)
@@ -554,7 +609,7 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
 		h.stop(invalid("The reply to %s must be %[1]s_ok, but %s sent %.200v.", kind, node, reply))
-	case code != 0 && code != codeCrash && code < 1000:
+	case code != codeTimeout && code != codeCrash && code < codeFirstCustom:
 		return reply, rejected
 	}
 	return reply, open
@@ -569,7 +624,7 @@ func (h *harness) retry(client int, node string, request object) (reply body, re
 	for failures := 0; failures < maxAttempts && h.ctx.Err() == nil; {
 		sent := h.now
 		reply, result = h.call(client, node, request)
-		isFinal := request["type"] == "transfer" && string(reply["code"]) == encode(codePrecondition)
+		isFinal := request["type"] == "transfer" && reply.code() == codePrecondition
 		if result == acknowledged || isFinal {
 			return reply, result
 		}
@@ -588,12 +643,17 @@ type sender func(client int, node string, request object) (body, outcome)
 // read stores one field of a node's reply in value, and reports whether the read succeeded.
 func (h *harness) read(send sender, client int, node, field string, value any) bool {
 	reply, result := send(client, node, object{"type": "read"})
-	err := json.Unmarshal(reply[field], value)
-	if result == acknowledged && err != nil {
-		h.stop(invalid("A read must have the field %q, of the Go type %s, but %s sent %.200v.",
-			field, fmt.Sprintf("%T", value)[1:], node, reply).show(node + ` .*FAULT`))
+	if result != acknowledged {
+		return false
 	}
-	return result == acknowledged && err == nil
+	if err := json.Unmarshal(reply[field], value); err != nil {
+		goType := strings.TrimPrefix(fmt.Sprintf("%T", value), "*")
+		f := invalid("A read must have the field %q, of the Go type %s, but %s sent %.200v.",
+			field, goType, node, reply)
+		h.stop(f.show(node + ` .*FAULT`))
+		return false
+	}
+	return true
 }
 
 // Part 6: the workloads.
@@ -607,13 +667,24 @@ type broadcast struct {
 	returned map[string][]int // by node: the values of all its reads; only appended to
 }
 
+func newBroadcast(h *harness) workload {
+	return &broadcast{
+		harness:  h,
+		outcomes: map[int]outcome{},
+		causes:   map[int][]int{},
+		returned: map[string][]int{},
+	}
+}
+
 // setup suggests Maelstrom's default topology, a square grid in which neighbors have the distance 1.
 func (b *broadcast) setup(node string) {
 	width := int(math.Ceil(math.Sqrt(float64(len(b.nodes)))))
 	neighbors := map[string][]string{node: {}}
 	for i, one := range b.nodes {
 		for j, other := range b.nodes {
-			if rows, columns := i/width-j/width, i%width-j%width; rows*rows+columns*columns == 1 {
+			rows := i/width - j/width
+			columns := i%width - j%width
+			if rows*rows+columns*columns == 1 {
 				neighbors[one] = append(neighbors[one], other)
 			}
 		}
@@ -637,7 +708,8 @@ func (b *broadcast) checkRead(send sender, client int, node string) (values []in
 	if !b.read(send, client, node, "messages", &values) {
 		return nil
 	}
-	copies, known := countValues(values), countValues(b.returned[node])
+	copies := countValues(values)
+	known := countValues(b.returned[node])
 	isMissing := func(value int) bool { return copies[value] == 0 }
 	if i := slices.IndexFunc(earlier, isMissing); i >= 0 && b.causal {
 		b.stop(invalid("A node must keep what it has returned, but %s has lost %d. It had %d values, "+
@@ -672,10 +744,12 @@ func (b *broadcast) finish() {
 		for idle := 0.0; b.sleep(pauseSeconds); idle += pauseSeconds {
 			b.log.Sync() // If the disk is stalling the nodes, it stalls the harness too.
 			before := len(b.returned[node])
-			f := b.findMissing(node, b.checkRead(b.retry, 0, node))
+			values := b.checkRead(b.retry, 0, node)
+			f := b.findMissing(node, values)
 			if f == nil {
 				break
-			} else if len(b.returned[node]) > before {
+			}
+			if len(b.returned[node]) > before {
 				idle = 0
 			} else if idle >= b.recoverySeconds {
 				b.stop(f)
@@ -687,7 +761,12 @@ func (b *broadcast) finish() {
 // findMissing returns a failure if a read lacks a value that was acknowledged or ever returned.
 func (b *broadcast) findMissing(node string, values []int) *failure {
 	copies := countValues(values)
-	seenOn := countValues(slices.Concat(slices.Collect(maps.Values(b.returned))...))
+	seenOn := map[int]int{} // by value: how many nodes have returned it
+	for _, returned := range b.returned {
+		for _, value := range returned {
+			seenOn[value]++
+		}
+	}
 	for _, value := range slices.Sorted(maps.Keys(b.outcomes)) {
 		if copies[value] == 0 && (b.outcomes[value] == acknowledged || seenOn[value] > 0) {
 			f := invalid("A value must reach every node, but %s still lacks %d, which was on %d of "+
@@ -715,13 +794,16 @@ type counter struct {
 	lastRead     [maxClients]int // by client
 }
 
+func newCounter(h *harness) workload { return &counter{harness: h} }
+
 func (c *counter) setup(string) {}
 
 func (c *counter) step(client int, node string) {
 	c.checkRead(c.call, client, node)
 	delta := 10_000 + rand.N(90_000) // Such deltas let a wrong sum reveal which add is at fault.
 	c.most += delta
-	switch _, result := c.call(client, node, object{"type": "add", "delta": delta}); result {
+	_, result := c.call(client, node, object{"type": "add", "delta": delta})
+	switch result {
 	case rejected:
 		c.most -= delta
 	case acknowledged:
@@ -734,7 +816,8 @@ func (c *counter) step(client int, node string) {
 // checkRead reads the sum, and checks it. Adds can overlap the read, so the lower bound is from
 // before the request, and the upper bound is from after the reply.
 func (c *counter) checkRead(send sender, client int, node string) {
-	least, value := c.least, 0
+	least := c.least
+	var value int
 	if !c.read(send, client, node, "value", &value) {
 		return
 	}
@@ -774,6 +857,10 @@ type bank struct {
 
 const openingBalance = 1000
 
+func newBank(h *harness) workload {
+	return &bank{harness: h, balances: slices.Repeat([]int{openingBalance}, 2*h.clients)}
+}
+
 type transfer struct {
 	id               string
 	from, to, amount int
@@ -795,25 +882,28 @@ func (b *bank) send(client int, t transfer) transfer {
 func pick[T any](choices ...T) T { return choices[rand.N(len(choices))] }
 
 func (b *bank) setup(node string) {
-	b.balances = slices.Repeat([]int{openingBalance}, 2*b.clients)
-	b.retry(0, node, object{"type": "open", "accounts": maps.Collect(slices.All(b.balances))})
+	accounts := maps.Collect(slices.All(b.balances))
+	b.retry(0, node, object{"type": "open", "accounts": accounts})
 }
 
 // step lets two transfers compete for one balance, repeats a request, and reads the balances.
 func (b *bank) step(client int, node string) {
-	from := 2*client + pick(0, 1) // Flipping the last bit gives the client's other account.
+	side := pick(0, 1)
+	from := 2*client + side
+	to := 2*client + 1 - side
 	var pair [2]transfer
 	b.together(len(pair), func(i int) {
 		id := fmt.Sprintf("t%d-%d", client, len(b.transfers[client])+i)
 		balance := max(b.balances[from], 1)
 		amount := pick(balance, balance+1, 1+rand.N(balance), 1+balance/3, 1+balance/10)
-		pair[i] = b.send(client, transfer{id, from, from ^ 1, amount, open})
+		pair[i] = b.send(client, transfer{id, from, to, amount, open})
 	})
 	b.checkTransfers(client, pair[:])
 	b.checkRead(b.retry, client, node, pair[:]...)
 
 	first := pick(b.transfers[client]...)
-	if again := b.send(client, first); again != first {
+	again := b.send(client, first)
+	if again != first {
 		b.stop(invalid("A repeated request must keep its outcome, but %v was now %s.",
 			first, again.outcome).traceTransfers(first))
 	}
@@ -845,7 +935,8 @@ func (b *bank) checkRead(send sender, client int, node string, recent ...transfe
 	b.read(send, client, node, "balances", &all) // If retry fails, it ends the run.
 	for owner := range b.clients {
 		i, j := 2*owner, 2*owner+1
-		got, want := []int{all[i].Posted, all[j].Posted}, []int{b.balances[i], b.balances[j]}
+		got := []int{all[i].Posted, all[j].Posted}
+		want := []int{b.balances[i], b.balances[j]}
 		if owner == client && !slices.Equal(got, want) {
 			f := invalid("A transfer must happen exactly once, but %s shows %v instead of %v in the "+
 				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
@@ -932,7 +1023,8 @@ func excerpt(path string, limit int, patterns ...string) string {
 	lines := strings.Split(string(data), "\n")
 	chosen := make([]string, len(lines))
 	for _, pattern := range patterns {
-		compiled, found := regexp.MustCompile(pattern), 0
+		compiled := regexp.MustCompile(pattern)
+		found := 0
 		for i, line := range slices.Backward(lines) {
 			match := compiled.FindStringIndex(line)
 			if match == nil || found == limit || noise.MatchString(line) {
@@ -957,7 +1049,8 @@ func run(args []string, out io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error
-	switch line := strings.Join(args, " "); {
+	line := strings.Join(args, " ")
+	switch {
 	case line == "check" || line == "check chat" || line == "check pay":
 		err = check(ctx, args[1:], out)
 	case len(args) > 0 && args[0] == "test":
@@ -1011,7 +1104,10 @@ func buildNode(ctx context.Context, dir, bin string) error {
 	if err != nil {
 		return fmt.Errorf("%w\nRun check in the module's root directory", err)
 	}
-	bin, _ = filepath.Abs(bin)
+	bin, err = filepath.Abs(bin)
+	if err != nil {
+		return err
+	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-C", dir, "-o", bin)
 	if _, err := os.Stat(dir + "/maelstrom.mod"); err == nil { // It has the adapter's library.
 		cmd.Args = append(cmd.Args, "-modfile", "maelstrom.mod")
@@ -1025,23 +1121,31 @@ func buildNode(ctx context.Context, dir, bin string) error {
 
 // test makes one run, and returns nil if it is valid.
 func test(ctx context.Context, args []string, out io.Writer) error {
-	h := newHarness(ctx)
-	w, err := h.parseOptions(args, out)
+	o, err := parseOptions(args, out)
 	if err != nil {
 		return err
 	}
+	h := newHarness(ctx, o)
 	latest := filepath.Join(h.dir, "latest-"+h.workloadName)
-	h.dir, _ = filepath.Abs(fmt.Sprint(latest, "-", rand.Uint32())) // Runs may overlap.
-	dirErr := os.MkdirAll(h.dir, 0o755)
+	h.dir, err = filepath.Abs(fmt.Sprint(latest, "-", rand.Uint32())) // Runs may overlap.
+	if err != nil {
+		return fmt.Errorf("--store: %w", err)
+	}
+	if err := os.MkdirAll(h.dir, 0o755); err != nil {
+		return fmt.Errorf("--store: %w", err)
+	}
 	h.log, err = os.Create(h.dir + "/messages.log")
 	if err != nil {
-		return fmt.Errorf("--store: %w", cmp.Or(dirErr, err))
+		return fmt.Errorf("--store: %w", err)
 	}
 
+	w := workloads[h.workloadName](h)
 	h.inTurn(func() { h.run(w) })
 	verdict := context.Cause(h.ctx)
 	h.stop(nil) // This kills the nodes.
 	h.running.Wait()
+
+	// The verdict stands even if these steps fail. The logs then stay in the numbered directory.
 	h.log.Close()
 	os.RemoveAll(latest)
 	if err := os.Rename(h.dir, latest); err == nil {
@@ -1056,63 +1160,97 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	return verdict
 }
 
-// parseOptions sets the options, and returns the workload that they select. They are a subset of
-// the full harness's options, with the same defaults.
-func (h *harness) parseOptions(args []string, out io.Writer) (workload, error) {
-	faults := []string{"partition", "kill", "store-partition", "lost-reply"}
+// options has a subset of the full harness's options, with the same defaults. parseOptions
+// describes them.
+type options struct {
+	workloadName     string
+	bin              string
+	args             []string // for bin
+	dir              string   // for the logs and the nodes' data
+	nodes            []string
+	faults           []string
+	clients          int
+	causal           bool
+	rate             float64
+	latencyMillis    float64
+	limitSeconds     float64
+	intervalSeconds  float64
+	recoverySeconds  float64
+	stalenessSeconds float64
+}
+
+var allFaults = []string{"partition", "kill", "store-partition", "lost-reply"}
+
+// parseOptions returns the options of the command "test", or flag.ErrHelp after printing them.
+func parseOptions(args []string, out io.Writer) (options, error) {
+	var o options
 	flags := flag.NewFlagSet("test", flag.ContinueOnError)
 	flags.SetOutput(out)
-	flags.StringVar(&h.workloadName, "w", "", "the `workload`: broadcast, g-counter or bank")
-	flags.StringVar(&h.bin, "bin", "", "the `path` of the node's program")
-	flags.StringVar(&h.dir, "store", "store", "the `directory` for the logs of the latest runs")
-	flags.BoolVar(&h.causal, "causal", false, "require broadcast to keep causal order")
-	flags.Float64Var(&h.rate, "rate", 5, "the `number` of operations per second of all clients")
-	flags.Float64Var(&h.latencyMillis, "latency", 0, "the network's delay, in `milliseconds`")
-	flags.Float64Var(&h.limitSeconds, "time-limit", 60, "send requests for at least these `seconds`")
-	flags.Float64Var(&h.intervalSeconds, "nemesis-interval", 10, "the `seconds` per partition")
-	flags.Float64Var(&h.recoverySeconds, "recovery", 10, "the `seconds` in which nodes must converge")
-	flags.Float64Var(&h.stalenessSeconds, "staleness", forever, "the `seconds` that a counter may lag")
+	flags.StringVar(&o.workloadName, "w", "", "the `workload`: broadcast, g-counter or bank")
+	flags.StringVar(&o.bin, "bin", "", "the `path` of the node's program")
+	flags.StringVar(&o.dir, "store", "store", "the `directory` for the logs of the latest runs")
+	flags.BoolVar(&o.causal, "causal", false, "require broadcast to keep causal order")
+	flags.Float64Var(&o.rate, "rate", 5, "the `number` of operations per second of all clients")
+	flags.Float64Var(&o.latencyMillis, "latency", 0, "the network's delay, in `milliseconds`")
+	flags.Float64Var(&o.limitSeconds, "time-limit", 60, "send requests for at least these `seconds`")
+	flags.Float64Var(&o.intervalSeconds, "nemesis-interval", 10, "the `seconds` per partition")
+	flags.Float64Var(&o.recoverySeconds, "recovery", 10, "the `seconds` in which nodes must converge")
+	flags.Float64Var(&o.stalenessSeconds, "staleness", forever, "the `seconds` that a counter may lag")
 	nodeCount := flags.Int("node-count", 5, "the `number` of nodes")
 	concurrency := flags.String("concurrency", "1n", "the `number` of clients; 2n is two per node")
-	nemesis := flags.String("nemesis", "", "the `faults` to inject: "+strings.Join(faults, ","))
+	nemesis := flags.String("nemesis", "", "the `faults` to inject: "+strings.Join(allFaults, ","))
 	err := flags.Parse(args)
-
-	h.args = flags.Args()
-	h.faults = strings.Fields(strings.ReplaceAll(*nemesis, ",", " "))
-	h.bin, _ = filepath.Abs(h.bin) // Otherwise "node" would mean Node.js in PATH.
-	_, binErr := exec.LookPath(h.bin)
-	clients, perNode := strings.CutSuffix(*concurrency, "n")
-	h.clients, _ = strconv.Atoi(clients)
-	if perNode {
-		h.clients *= *nodeCount
+	if err == flag.ErrHelp {
+		return o, err
 	}
-	w := map[string]workload{
-		"broadcast": &broadcast{h, map[int]outcome{}, map[int][]int{}, map[string][]int{}},
-		"g-counter": &counter{harness: h},
-		"bank":      &bank{harness: h},
-	}[h.workloadName]
+	if err != nil {
+		return o, usageError("%v", err)
+	}
+
+	o.args = flags.Args()
+	if len(o.args) > 0 && slices.Index(args, "--") != len(args)-len(o.args)-1 {
+		return o, usageError("unexpected %q; put the node's arguments after --", o.args[0])
+	}
+	if workloads[o.workloadName] == nil || (o.causal && o.workloadName != "broadcast") {
+		return o, usageError("-w %q: use broadcast [--causal], g-counter or bank", o.workloadName)
+	}
+	o.faults = strings.Fields(strings.ReplaceAll(*nemesis, ",", " "))
+	for _, fault := range o.faults {
+		if !slices.Contains(allFaults, fault) {
+			return o, usageError("--nemesis %q: the only faults are %v", *nemesis, allFaults)
+		}
+	}
+	o.clients = countClients(*concurrency, *nodeCount)
 	switch {
-	case err == flag.ErrHelp:
-		return nil, err
-	case err != nil:
-		return nil, usageError("%v", err)
-	case len(h.args) > 0 && slices.Index(args, "--") != len(args)-len(h.args)-1:
-		return nil, usageError("unexpected %q; put the node's arguments after --", h.args[0])
-	case w == nil || (h.causal && h.workloadName != "broadcast"):
-		return nil, usageError("-w %q: use broadcast [--causal], g-counter or bank", h.workloadName)
-	case slices.ContainsFunc(h.faults, func(f string) bool { return !slices.Contains(faults, f) }):
-		return nil, usageError("--nemesis %q: the only faults are %v", *nemesis, faults)
-	case min(*nodeCount, h.clients) < 1 || max(*nodeCount, h.clients) > maxClients:
-		return nil, usageError("--node-count and --concurrency must be from 1 to %d", maxClients)
-	case !(min(h.rate, h.intervalSeconds) > 0 && h.limitSeconds >= 1): // This also rejects NaN.
-		return nil, usageError("use --rate > 0, --nemesis-interval > 0 and --time-limit >= 1")
-	case !(min(h.latencyMillis, h.recoverySeconds, h.stalenessSeconds) >= 0):
-		return nil, usageError("--latency, --recovery and --staleness must be at least 0")
-	case binErr != nil:
-		return nil, usageError("--bin must be the path of the node's program: %v", binErr)
+	case min(*nodeCount, o.clients) < 1 || max(*nodeCount, o.clients) > maxClients:
+		return o, usageError("--node-count and --concurrency must be from 1 to %d", maxClients)
+	case !(min(o.rate, o.intervalSeconds) > 0 && o.limitSeconds >= 1): // This also rejects NaN.
+		return o, usageError("use --rate > 0, --nemesis-interval > 0 and --time-limit >= 1")
+	case !(min(o.latencyMillis, o.recoverySeconds, o.stalenessSeconds) >= 0):
+		return o, usageError("--latency, --recovery and --staleness must be at least 0")
 	}
 	for i := range *nodeCount {
-		h.nodes = append(h.nodes, fmt.Sprint("n", i))
+		o.nodes = append(o.nodes, fmt.Sprint("n", i))
 	}
-	return w, nil
+	o.bin, err = filepath.Abs(o.bin) // Otherwise "node" would mean Node.js in PATH.
+	if err != nil {
+		return o, usageError("--bin: %v", err)
+	}
+	if _, err := exec.LookPath(o.bin); err != nil {
+		return o, usageError("--bin must be the path of the node's program: %v", err)
+	}
+	return o, nil
+}
+
+// countClients returns the number of clients for a text such as 10 or 2n, and 0 for any other text.
+func countClients(concurrency string, nodeCount int) int {
+	number, perNode := strings.CutSuffix(concurrency, "n")
+	clients, err := strconv.Atoi(number)
+	if err != nil {
+		return 0
+	}
+	if perNode {
+		return clients * nodeCount
+	}
+	return clients
 }

@@ -56,15 +56,15 @@ func runNode(flaw string) {
 
 // newTestHarness returns a harness whose nodes are only inboxes.
 func newTestHarness(t *testing.T, options string) (*harness, workload) {
-	h := newHarness(t.Context())
-	w, err := h.parseOptions(append(strings.Fields(options), "--bin", os.Args[0]), io.Discard)
+	o, err := parseOptions(append(strings.Fields(options), "--bin", os.Args[0]), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
+	h := newHarness(t.Context(), o)
 	for _, node := range h.nodes {
 		h.processes[node] = &process{node: node, inbox: make(chan string, 1000), ready: true}
 	}
-	return h, w
+	return h, workloads[o.workloadName](h)
 }
 
 func parse(text string) (b body) {
