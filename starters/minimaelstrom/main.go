@@ -160,7 +160,8 @@ func (h *harness) run(w workload) {
 
 	// A node that does nothing breaks no rule, so VALID needs evidence.
 	if h.counts["broadcast_ok"]+h.counts["add_ok"]+h.counts["transfer_ok"] == 0 {
-		h.stop(unknown("The run tested nothing, because no write was acknowledged.").show(` error `))
+		f := unknown("The run tested nothing, because no write was acknowledged.")
+		h.stop(f.show(messages(anyNode, anyClient).with("error")))
 	}
 	if slices.ContainsFunc(h.faults, func(fault string) bool { return h.counts[fault] == 0 }) {
 		h.stop(unknown("A fault of the stores never happened, because the nodes hardly used them."))
@@ -329,7 +330,8 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 		h.inTurn(func() { h.route(p, lines.Bytes()) })
 	}
 	cmd.Wait() // Any exit is a failure, and ProcessState describes it.
-	return invalid("%s exited by itself: %v.", p.node, cmd.ProcessState).at(p.node).show(`> ` + p.node)
+	f := invalid("%s exited by itself: %v.", p.node, cmd.ProcessState)
+	return f.showStderr(p.node).show(messages(anyone, p.node))
 }
 
 // route passes a line from a node's stdout to a store, another node or a client. This is the entire
@@ -360,7 +362,7 @@ func (h *harness) route(from *process, line []byte) {
 	case !strings.HasPrefix(m.Dest, "c"):
 		h.stop(invalid("%s sent a message to %q, which does not exist: %.200s", m.Src, m.Dest, line))
 	case !from.ready && (m.Body.kind() != "init_ok" || string(m.Body["in_reply_to"]) != "1"):
-		h.stop(invalid("%s must send init_ok with in_reply_to 1, but sent %v.", m.Src, m.Body).at(m.Src))
+		h.stop(invalid("%s must send init_ok with in_reply_to 1, but sent %v.", m.Src, m.Body).showStderr(m.Src))
 	default:
 		h.logf("%s -> %s %v", m.Src, m.Dest, m.Body)
 		from.ready = true
@@ -371,7 +373,7 @@ func (h *harness) route(from *process, line []byte) {
 
 func (h *harness) deliver(src string, to *process, content any) {
 	if len(to.inbox) == cap(to.inbox) {
-		h.stop(unknown("%s has %d unread messages.", to.node, cap(to.inbox)).at(to.node))
+		h.stop(unknown("%s has %d unread messages.", to.node, cap(to.inbox)).showStderr(to.node))
 	} else if !to.exited {
 		to.inbox <- encode(object{"src": src, "dest": to.node, "body": content})
 	}
@@ -583,14 +585,15 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	}
 	h.lastMsgID++
 	request["msg_id"] = h.lastMsgID
-	id := fmt.Sprintf("c%d %d", client, h.lastMsgID)
+	src := fmt.Sprint("c", client)
+	id := fmt.Sprint(src, " ", h.lastMsgID)
 	// A node gets no request before its reply to init, so that is the first reply to wait for.
 	kind := "init"
 	h.wait(func() bool { return p.ready || givesUp() })
 	if p.ready {
 		kind = fmt.Sprint(request["type"])
-		h.logf("c%d -> %s %s %s", client, node, kind, encode(request))
-		h.deliver(fmt.Sprint("c", client), p, request)
+		h.logf("%s -> %s %s %s", src, node, kind, encode(request))
+		h.deliver(src, p, request)
 	}
 	h.wait(func() bool { return h.replies[id] != nil || givesUp() })
 	reply := h.replies[id]
@@ -604,7 +607,8 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	case reply == nil && h.now-sent > silenceSeconds:
 		f := unknown("%s has not replied to c%d's %s for %d seconds without faults. Is it stuck, or "+
 			"did it omit in_reply_to or a flush of stdout?", node, client, kind, silenceSeconds)
-		h.stop(f.at(node).show(node+` -> `, fmt.Sprintf(`c%d -> %s |%[2]s -> c%[1]d `, client, node)))
+		f.show(messages(node, anyone), messages(src, node).or(messages(node, src)))
+		h.stop(f.showStderr(node))
 	case reply.kind() == kind+"_ok":
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
@@ -633,7 +637,7 @@ func (h *harness) retry(client int, node string, request object) (reply body, re
 		}
 		h.sleep(0.1 + float64(failures)/2)
 	}
-	h.stop(unknown("%s keeps replying to %s with %.200v.", node, request["type"], reply).at(node))
+	h.stop(unknown("%s keeps replying to %s with %.200v.", node, request["type"], reply).showStderr(node))
 	return nil, open
 }
 
@@ -650,7 +654,7 @@ func (h *harness) read(send sender, client int, node, field string, value any) b
 		goType := strings.TrimPrefix(fmt.Sprintf("%T", value), "*")
 		f := invalid("A read must have the field %q, of the Go type %s, but %s sent %.200v.",
 			field, goType, node, reply)
-		h.stop(f.show(node + ` .*FAULT`))
+		h.stop(f.show(messages(node, anyone).with("FAULT")))
 		return false
 	}
 	return true
@@ -771,7 +775,7 @@ func (b *broadcast) findMissing(node string, values []int) *failure {
 		if copies[value] == 0 && (b.outcomes[value] == acknowledged || seenOn[value] > 0) {
 			f := invalid("A value must reach every node, but %s still lacks %d, which was on %d of "+
 				"the nodes. It has %d of %d.", node, value, seenOn[value], len(values), len(b.outcomes))
-			return f.trace(node, value).show(node + ` -> n`).at(node)
+			return f.trace(node, value).show(messages(node, anyNode)).showStderr(node)
 		}
 	}
 	return nil
@@ -824,11 +828,11 @@ func (c *counter) checkRead(send sender, client int, node string) {
 	if excess := max(least-value, value-c.most); excess > 0 {
 		f := invalid("A read must count each add once, but %s returned %d. That is %d outside the "+
 			"possible range, from %d to %d.", node, value, excess, least, c.most)
-		c.stop(f.show(`FAULT`, node+` -> `, fmt.Sprintf(`\b%d\b`, excess)))
+		c.stop(f.show(anyLine.with("FAULT"), messages(node, anyone), anyLine.with(excess)))
 	}
 	if value < c.lastRead[client] {
 		c.stop(invalid("A counter must not decrease, but %s returned %d and then %d to c%d.",
-			node, c.lastRead[client], value, client).show(node + ` -> `))
+			node, c.lastRead[client], value, client).show(messages(node, anyone)))
 	}
 	c.lastRead[client] = value
 }
@@ -940,12 +944,13 @@ func (b *bank) checkRead(send sender, client int, node string, recent ...transfe
 		if owner == client && !slices.Equal(got, want) {
 			f := invalid("A transfer must happen exactly once, but %s shows %v instead of %v in the "+
 				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
-			b.stop(f.show(node + ` .*FAULT`).traceTransfers(recent...))
+			b.stop(f.show(messages(node, anyone).with("FAULT")).traceTransfers(recent...))
 		}
 		if got[0]+got[1] != 2*openingBalance {
 			f := invalid("The accounts %d and %d must always have %d together, but %s shows %v.",
 				i, j, 2*openingBalance, node, got)
-			b.stop(f.show(fmt.Sprintf(`"t%d-\d+"`, owner)))
+			idPrefix := fmt.Sprint("t", owner)
+			b.stop(f.show(anyLine.with(idPrefix)))
 		}
 	}
 }
@@ -962,8 +967,8 @@ func (b *bank) finish() {
 type failure struct {
 	text     string
 	exitCode int
-	patterns []string // regular expressions for the lines of the message log that concern it
-	node     string   // the node whose stderr concerns it, if any
+	patterns []pattern // for the lines of the message log that concern it
+	node     string    // the node whose stderr concerns it, if any
 }
 
 func (f *failure) Error() string { return f.text }
@@ -980,58 +985,89 @@ func usageError(format string, args ...any) *failure {
 	return &failure{text: fmt.Sprintf(format+"\n"+usage, args...), exitCode: exitArguments}
 }
 
-// at adds the end of a node's stderr to the explanation.
-func (f *failure) at(node string) *failure {
+// showStderr adds the end of a node's stderr to the explanation.
+func (f *failure) showStderr(node string) *failure {
 	f.node = node
 	return f
 }
 
 // show adds the last few lines of the message log that match each pattern.
-func (f *failure) show(patterns ...string) *failure {
+func (f *failure) show(patterns ...pattern) *failure {
 	f.patterns = append(f.patterns, patterns...)
 	return f
 }
 
 // trace adds a value's broadcast, and the messages that carried it to a node.
 func (f *failure) trace(node string, value int) *failure {
-	return f.show(fmt.Sprintf(` c\d+ -> .*:%d\b`, value), fmt.Sprintf(`-> %s .*\b%d\b`, node, value))
+	return f.show(messages(anyClient, anyNode).with(value), messages(anyone, node).with(value))
 }
 
 // traceTransfers adds the transfers' requests, and their writes that succeeded or had a fault.
 func (f *failure) traceTransfers(transfers ...transfer) *failure {
+	writes := anyLine.with("cas_ok").or(anyLine.with("write_ok")).or(anyLine.with("FAULT"))
 	for _, t := range transfers {
-		f.show(` -> n\d+ .*"`+t.id+`"`, `: (FAULT|\S+(cas|write)_ok).*"`+t.id+`\b`)
+		f.show(messages(anyone, anyNode).with(t.id), writes.with(t.id))
 	}
 	return f
 }
 
 // explain adds the evidence from the logs in dir.
 func (f *failure) explain(dir string) {
-	f.text += excerpt(dir+"/messages.log", 3, append(f.patterns, ` FAULT: `)...)
+	f.show(anyLine.with("FAULT:")) // Only partitions and kills have the colon.
+	f.text += excerpt(dir+"/messages.log", 3, f.patterns...)
 	if f.node != "" {
-		f.text += excerpt(dir+"/"+f.node+".log", 15, `^`, `^(panic|fatal error):`)
+		f.text += excerpt(dir+"/"+f.node+".log", 15, anyLine, goCrash)
 	}
 }
+
+// A pattern is a regular expression that selects lines of a log.
+type pattern string
+
+const (
+	anyLine pattern = `^`
+	goCrash pattern = `^(panic|fatal error):`
+
+	// These can replace an address in a call of messages.
+	anyNode   = `n\d+`
+	anyClient = `c\d+`
+	anyone    = `\S+`
+)
+
+// messages selects the messages from one address to another.
+func messages(src, dest string) pattern {
+	return pattern(`^\S+ ` + src + ` -> ` + dest + `\b`)
+}
+
+// with selects the lines in which a word or a value follows. The value 12 does not match 123.
+func (p pattern) with(value any) pattern {
+	return p + pattern(`.*?\W`+regexp.QuoteMeta(fmt.Sprint(value))+`(\W|$)`)
+}
+
+func (p pattern) or(other pattern) pattern { return "(" + p + "|" + other + ")" }
 
 // Maelstrom's Go library logs each message, which would push a node's own output out of view.
 var noise = regexp.MustCompile(`^$|^\S+ \S+ (Sent|Received) \{`)
 
 // excerpt returns the last few lines of a file that match each pattern, with their numbers. It
 // shortens a long line to its start and the text around the end of the match.
-func excerpt(path string, limit int, patterns ...string) string {
-	data, _ := os.ReadFile(path) // The verdict stands without it.
+func excerpt(path string, limit int, patterns ...pattern) string {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "\n\n" + err.Error() // The verdict stands without the evidence.
+	}
 	lines := strings.Split(string(data), "\n")
 	chosen := make([]string, len(lines))
-	for _, pattern := range patterns {
-		compiled := regexp.MustCompile(pattern)
+	for _, p := range patterns {
+		compiled := regexp.MustCompile(strings.ToValidUTF8(string(p), "."))
 		found := 0
-		for i, line := range slices.Backward(lines) {
+		for i := len(lines) - 1; i >= 0 && found < limit; i-- {
+			line := lines[i]
 			match := compiled.FindStringIndex(line)
-			if match == nil || found == limit || noise.MatchString(line) {
+			if match == nil || noise.MatchString(line) {
 				continue
 			}
-			if match[1] > 130 {
-				line = fmt.Sprintf("%.70s ... %s", line, strings.ToValidUTF8(line[match[1]-20:], ""))
+			if end := match[1]; end > 130 {
+				line = fmt.Sprintf("%.70s ... %s", line, strings.ToValidUTF8(line[end-20:], ""))
 			}
 			chosen[i] = fmt.Sprintf("\n%6d  %.190s", i+1, line)
 			found++

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -330,6 +331,25 @@ func TestRuns(t *testing.T) {
 				t.Errorf("got exit code %d and\n%s\nwant %d and %q", code, &out, c.code, c.want)
 			}
 		})
+	}
+}
+
+func TestPatterns(t *testing.T) {
+	const line = `0.50s n10 -> c2 read_ok {"id":"a+b","messages":[123,4]}`
+	for p, want := range map[pattern]bool{
+		messages("n10", "c2"):                                  true,
+		messages("n1", anyone):                                 false,
+		messages(anyone, anyNode):                              false,
+		messages(anyNode, anyClient).with("read_ok").with(123): true,
+		anyLine.with(12):                                       false,
+		anyLine.with(23):                                       false,
+		anyLine.with(`"a+b"`):                                  true,
+		anyLine.with("error").or(anyLine.with(4)):              true,
+		anyLine.with(4).or(anyLine).with("error"):              false,
+	} {
+		if got := regexp.MustCompile(string(p)).MatchString(line); got != want {
+			t.Errorf("%s matches %s: %v, want %v", p, line, got, want)
+		}
 	}
 }
 
