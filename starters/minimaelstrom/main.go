@@ -21,6 +21,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -57,28 +58,39 @@ const (
 	tick            = 5 * time.Millisecond
 	timeoutSeconds  = 5   // how long a client waits for a reply that a fault may have prevented
 	silenceSeconds  = 25  // how long it waits for any other reply
-	maxAttempts     = 6   // for a request that fails although there is no fault
+	maxAttempts     = 7   // for a request that fails without a fault; they span over 10 seconds
 	forever         = 1e9 // in seconds
 	maxClients      = 200
 	maxQueuedLines  = 100_000
 	maxMessageBytes = 64 << 20
+	initMsgID       = 1 // No other request of a client has it.
 )
 
-// These are Maelstrom's error codes.
+// These error codes are from Maelstrom's resources/errors.edn.
 const (
 	codeTimeout      = 0
+	codeNodeMissing  = 1
 	codeNotSupported = 10
-	codeCrash        = 13
+	codeUnavailable  = 11
+	codeMalformed    = 12
+	codeAbort        = 14
 	codeKeyMissing   = 20
+	codeKeyExists    = 21
 	codePrecondition = 22
-	codeFirstCustom  = 1000
+	codeConflict     = 30
 )
+
+// definiteCodes promise that a request had no effect. Any other code leaves that open.
+var definiteCodes = []int{
+	codeNodeMissing, codeNotSupported, codeUnavailable, codeMalformed, codeAbort,
+	codeKeyMissing, codeKeyExists, codePrecondition, codeConflict,
+}
 
 // Part 1: a run.
 
 // A workload is what the clients do, and the rules for the replies that they get.
 type workload interface {
-	// setup prepares a node after its first start.
+	// setup prepares a node, once all nodes have replied to their first init.
 	setup(node string)
 	// step makes a few requests as one client. The steps of different clients overlap.
 	step(client int, node string)
@@ -114,8 +126,9 @@ type harness struct {
 	processes map[string]*process // by node
 	stores    map[string]*store   // by address
 	replies   map[string]body     // by client and msg_id, until the client picks them up
-	lastMsgID int
-	finished  [maxClients]int // by client: how many of its requests have ended
+	lastMsgID int                 // of the clients' requests
+	delivered int                 // how many messages the nodes have got
+	finished  [maxClients]int     // by client: how many of its requests have ended
 
 	cutOff     []string // the nodes on one side of the partition, if there is one
 	maxLosses  int      // how many messages each fault of the stores must lose
@@ -131,22 +144,26 @@ func newHarness(ctx context.Context, o options) *harness {
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
 		replies:   map[string]body{},
 		counts:    map[string]int{"lost between nodes": 0}, // A 0 reveals a useless partition.
-		lastMsgID: 1,                                       // Every init has the msg_id 1.
+		lastMsgID: initMsgID,
 	}
 	h.changed.L = &h.mu
 	h.ctx, h.stop = context.WithCancelCause(ctx)
 	return h
 }
 
-// run starts the nodes, and lets the clients work until the faults are over.
+// run waits for the started nodes, and lets the clients work until the faults are over.
 func (h *harness) run(w workload) {
 	go h.keepTime()
+	// A node may reset a shared key during init, which would erase a client's earlier write.
 	for _, node := range h.nodes {
-		h.start(node)
+		p := h.processes[node]
+		h.wait(func() bool { return p.ready || h.now > silenceSeconds })
+		if !p.ready {
+			h.stop(silence("c0", node, "init"))
+			return
+		}
 	}
-	for _, node := range h.nodes {
-		w.setup(node)
-	}
+	h.together(len(h.nodes), func(i int) { w.setup(h.nodes[i]) }) // One may wait for another.
 
 	h.running.Go(func() { h.inTurn(h.injectFaults) })
 	// A step counts as two operations, and a random pause is half of maxPause on average.
@@ -243,6 +260,14 @@ type (
 	body   map[string]json.RawMessage
 )
 
+func (o object) toBody() body {
+	b := body{}
+	for name, value := range o {
+		b[name] = json.RawMessage(encode(value))
+	}
+	return b
+}
+
 func (b body) kind() string { return strings.Trim(string(b["type"]), `"`) }
 
 // code returns an error's code. Maelstrom's Go library omits the field if it is 0.
@@ -261,6 +286,12 @@ func encode(value any) string {
 	return string(data)
 }
 
+// A message is a line of a node's stdout.
+type message struct {
+	Src, Dest string
+	Body      body
+}
+
 // A process is one life of a node.
 type process struct {
 	node   string
@@ -276,7 +307,8 @@ func (h *harness) start(node string) {
 	ctx, kill := context.WithCancel(h.ctx)
 	p := &process{node: node, inbox: make(chan string, maxQueuedLines), kill: kill}
 	h.processes[node] = p
-	h.deliver("c0", p, object{"type": "init", "msg_id": 1, "node_id": node, "node_ids": h.nodes})
+	request := object{"type": "init", "msg_id": initMsgID, "node_id": node, "node_ids": h.nodes}
+	h.deliver("c0", p, request)
 	h.running.Go(func() {
 		err := h.runProcess(ctx, p)
 		if ctx.Err() == nil { // The harness did not kill it.
@@ -324,58 +356,111 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 			fmt.Fprintln(stdin, line) // If this fails, the node's exit or silence is reported.
 		}
 	}()
-	lines := bufio.NewScanner(stdout)
-	lines.Buffer(nil, maxMessageBytes)
-	for lines.Scan() && ctx.Err() == nil { // A kill can leave half a line.
-		h.inTurn(func() { h.route(p, lines.Bytes()) })
-	}
+	h.readMessages(ctx, p, stdout)
 	cmd.Wait() // Any exit is a failure, and ProcessState describes it.
 	f := invalid("%s exited by itself: %v.", p.node, cmd.ProcessState)
 	return f.showStderr(p.node).show(messages(anyone, p.node))
 }
 
+// readMessages routes the lines of a node's stdout until it ends, or ctx is canceled.
+func (h *harness) readMessages(ctx context.Context, p *process, stdout io.Reader) {
+	limited := &io.LimitedReader{R: stdout}
+	lines := bufio.NewReader(limited)
+	for {
+		limited.N = maxMessageBytes + 1
+		line, err := lines.ReadBytes('\n')
+		switch {
+		case len(line) > maxMessageBytes:
+			h.stop(unknown("%s printed a line that is too long. The limit is %d MiB, and it "+
+				"starts with %#.100q.", p.node, maxMessageBytes>>20, line))
+			return
+		case err == io.EOF || ctx.Err() != nil: // An exit can leave half a line.
+			return
+		case err != nil:
+			h.stop(fmt.Errorf("cannot read the stdout of %s: %w", p.node, err))
+			return
+		}
+		h.inTurn(func() { h.route(p, bytes.TrimSpace(line)) })
+	}
+}
+
 // route passes a line from a node's stdout to a store, another node or a client. This is the entire
 // network: a partition only means that route does not pass some messages on.
 func (h *harness) route(from *process, line []byte) {
-	var m struct {
-		Src, Dest string
-		Body      body
-	}
-	err := json.Unmarshal(line, &m)
-	if err != nil || m.Src != from.node || m.Body == nil {
-		h.stop(invalid("Each line on stdout must be JSON with the node's own src, a dest and a "+
-			"body, but %s printed %#.200q. Use stderr for logs.", from.node, line))
+	m, err := h.parseMessage(from.node, line)
+	if err != nil {
+		h.stop(err)
 		return
 	}
-	peer := h.processes[m.Dest]
+	isCut := slices.Contains(h.cutOff, from.node) != slices.Contains(h.cutOff, m.Dest)
 	switch {
 	case h.stores[m.Dest] != nil:
-		h.callStore(from, m.Dest, m.Body)
-	case peer != nil && slices.Contains(h.cutOff, m.Src) != slices.Contains(h.cutOff, m.Dest):
-		h.logf("%s -> %s LOST %v", m.Src, m.Dest, m.Body)
+		h.callStore(from, m)
+	case h.processes[m.Dest] != nil && isCut:
+		h.logf("%s -> %s LOST %v", from.node, m.Dest, m.Body)
 		h.counts["lost between nodes"]++
-	case peer != nil:
-		h.logf("%s -> %s %v", m.Src, m.Dest, m.Body)
-		h.after(h.latencyMillis/1000, func() { h.deliver(m.Src, peer, m.Body) })
-	case m.Dest == "lww-kv" || m.Dest == "lin-tso":
-		h.stop(usageError("%s uses %s, but the only stores are seq-kv and lin-kv", m.Src, m.Dest))
-	case !strings.HasPrefix(m.Dest, "c"):
-		h.stop(invalid("%s sent a message to %q, which does not exist: %.200s", m.Src, m.Dest, line))
-	case !from.ready && (m.Body.kind() != "init_ok" || string(m.Body["in_reply_to"]) != "1"):
-		h.stop(invalid("%s must send init_ok with in_reply_to 1, but sent %v.", m.Src, m.Body).showStderr(m.Src))
 	default:
-		h.logf("%s -> %s %v", m.Src, m.Dest, m.Body)
+		h.logf("%s -> %s %v", from.node, m.Dest, m.Body)
+		h.transmit(m)
+	}
+
+	if !from.ready && isClient(m.Dest) && string(m.Body["in_reply_to"]) == encode(initMsgID) {
 		from.ready = true
-		h.replies[m.Dest+" "+string(m.Body["in_reply_to"])] = m.Body
+		if m.Body.kind() != "init_ok" {
+			h.stop(wrongReply(from.node, "init", m.Body))
+		}
+	}
+}
+
+// parseMessage returns a failure unless the line is a message between existing addresses. The src
+// need not be the node itself, as in Maelstrom's net.clj, so a node can forward a request.
+func (h *harness) parseMessage(node string, line []byte) (message, error) {
+	exists := func(address string) bool {
+		return h.processes[address] != nil || h.stores[address] != nil || isClient(address)
+	}
+	var m message
+	err := json.Unmarshal(line, &m)
+	switch {
+	case err != nil || m.Body == nil:
+		return m, invalid("Each line on stdout must be one JSON object with src, dest and body, "+
+			"but %s printed %#.200q. Use stderr for logs.", node, line)
+	case !exists(m.Src):
+		f := invalid("%s sent a message from %q, which does not exist. Did it send this before "+
+			"it had the node_id from init? %.200s", node, m.Src, line)
+		return m, f.show(messages(anyone, node))
+	case m.Dest == "lww-kv" || m.Dest == "lin-tso":
+		return m, usageError("%s uses %s, but the only stores are seq-kv and lin-kv", node, m.Dest)
+	case !exists(m.Dest):
+		return m, invalid("%s sent a message to %q, which does not exist: %.200s", node, m.Dest, line)
+	}
+	return m, nil
+}
+
+func isClient(address string) bool { return strings.HasPrefix(address, "c") }
+
+// transmit passes a message to a node after the latency, or to a client immediately.
+func (h *harness) transmit(m message) {
+	if to := h.processes[m.Dest]; to != nil {
+		h.after(h.latencyMillis/1000, func() { h.deliver(m.Src, to, m.Body) })
+		return
+	}
+	id := m.Dest + " " + string(m.Body["in_reply_to"])
+	if h.replies[id] == nil { // Only the first reply counts, as in Maelstrom's client.clj.
+		h.replies[id] = m.Body
 		h.changed.Broadcast()
 	}
 }
 
+// deliver puts a message into a process's inbox, unless the process has exited.
 func (h *harness) deliver(src string, to *process, content any) {
-	if len(to.inbox) == cap(to.inbox) {
+	switch {
+	case to.exited:
+	case len(to.inbox) == cap(to.inbox):
 		h.stop(unknown("%s has %d unread messages.", to.node, cap(to.inbox)).showStderr(to.node))
-	} else if !to.exited {
-		to.inbox <- encode(object{"src": src, "dest": to.node, "body": content})
+	default:
+		h.delivered++
+		to.inbox <- fmt.Sprintf(`{"id":%d,"src":%s,"dest":%s,"body":%s}`,
+			h.delivered, encode(src), encode(to.node), encode(content))
 	}
 }
 
@@ -453,8 +538,13 @@ func (h *harness) mustLose(fault string) bool {
 // callStore handles a node's request to a store, and may lose the request or the reply. Both look
 // like a timeout to the node, but only in the second case has the write happened. Faults at random
 // times would rarely hit that reply, so these are chosen by message.
-func (h *harness) callStore(from *process, address string, request body) {
-	title := fmt.Sprintf("%s -> %s %s %s:", from.node, address, request.kind(), request["key"])
+func (h *harness) callStore(from *process, m message) {
+	request := m.Body
+	title := fmt.Sprintf("%s -> %s %s %s:", from.node, m.Dest, request.kind(), request["key"])
+	if request.kind() == "error" || strings.HasSuffix(request.kind(), "_ok") {
+		h.logf("%s ignored %s", title, encode(request)) // Replies to replies might never end.
+		return
+	}
 	odds := 8
 	if request.kind() == "read" {
 		odds = 16 // A node that catches up or starts reads a lot, which would use up the losses.
@@ -463,14 +553,14 @@ func (h *harness) callStore(from *process, address string, request body) {
 		h.logFault("store-partition", "%s FAULT, request lost %s", title, encode(request))
 		return
 	}
-	reply, changed := h.stores[address].execute(from.node, request)
+	reply, changed := h.stores[m.Dest].execute(m.Src, request)
 	if changed && h.mustLose("lost-reply") && rand.N(odds) == 0 {
 		h.logFault("lost-reply", "%s FAULT, written but reply lost %s", title, encode(request))
 		return
 	}
 	h.logf("%s %s %s", title, encode(reply), encode(request))
 	reply["in_reply_to"] = request["msg_id"]
-	h.after(h.latencyMillis/1000, func() { h.deliver(address, from, reply) })
+	h.transmit(message{Src: m.Dest, Dest: m.Src, Body: reply.toBody()})
 }
 
 // Part 4: the stores.
@@ -529,9 +619,11 @@ func (s *store) execute(node string, request body) (reply object, changed bool) 
 }
 
 // apply returns the reply to a request for a key with the given value, and the key's next value.
-// A missing key has the value "".
+// A missing key has the value "". It follows Maelstrom's service.clj, also in the text for a failed
+// cas, which some nodes parse.
 func apply(request body, value string) (reply object, next string) {
-	creates := value == "" && string(request["create_if_not_exists"]) == "true"
+	create := canonical(request["create_if_not_exists"])
+	creates := value == "" && create != "null" && create != "false"
 	kind := request.kind()
 	switch {
 	case kind == "write":
@@ -543,7 +635,8 @@ func apply(request body, value string) (reply object, next string) {
 	case value == "":
 		return errorReply(codeKeyMissing, "key does not exist"), ""
 	case kind == "cas":
-		return errorReply(codePrecondition, "value differs"), value
+		text := fmt.Sprintf("current value %s is not %s", value, canonical(request["from"]))
+		return errorReply(codePrecondition, text), value
 	}
 	return object{"type": "read_ok", "value": json.RawMessage(value)}, value
 }
@@ -587,7 +680,7 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	request["msg_id"] = h.lastMsgID
 	src := fmt.Sprint("c", client)
 	id := fmt.Sprint(src, " ", h.lastMsgID)
-	// A node gets no request before its reply to init, so that is the first reply to wait for.
+	// A restarted node gets no request before its reply to init, so wait for that reply first.
 	kind := "init"
 	h.wait(func() bool { return p.ready || givesUp() })
 	if p.ready {
@@ -598,25 +691,33 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	h.wait(func() bool { return h.replies[id] != nil || givesUp() })
 	reply := h.replies[id]
 	delete(h.replies, id)
-	h.finished[client]++
+	h.finished[client%h.clients]++ // A step may use client+h.clients as a second name.
 	h.counts[cmp.Or(reply.kind(), "no reply")]++
 
-	// An error is a rejection, except for a timeout (0), a crash, and a node's own codes from 1000.
-	code := reply.code()
 	switch {
 	case reply == nil && h.now-sent > silenceSeconds:
-		f := unknown("%s has not replied to c%d's %s for %d seconds without faults. Is it stuck, or "+
-			"did it omit in_reply_to or a flush of stdout?", node, client, kind, silenceSeconds)
-		f.show(messages(node, anyone), messages(src, node).or(messages(node, src)))
-		h.stop(f.showStderr(node))
+		h.stop(silence(src, node, kind))
 	case reply.kind() == kind+"_ok":
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
-		h.stop(invalid("The reply to %s must be %[1]s_ok, but %s sent %.200v.", kind, node, reply))
-	case code != codeTimeout && code != codeCrash && code < codeFirstCustom:
+		h.stop(wrongReply(node, kind, reply))
+	case slices.Contains(definiteCodes, reply.code()):
 		return reply, rejected
 	}
 	return reply, open
+}
+
+func wrongReply(node, kind string, reply body) *failure {
+	f := invalid("The reply to %s must be %[1]s_ok, but %s sent %.200v.", kind, node, reply)
+	return f.showStderr(node)
+}
+
+// silence returns the failure for a node that has not replied to a client's request.
+func silence(client, node, kind string) *failure {
+	f := unknown("%s has not replied to %s's %s for %d seconds without faults. Is it stuck, or "+
+		"did it omit in_reply_to or a flush of stdout?", node, client, kind, silenceSeconds)
+	f.show(messages(node, anyone), messages(client, node).or(messages(node, client)))
+	return f.showStderr(node)
 }
 
 // hadFault reports whether a fault may have affected a request that was sent at the given time.
@@ -698,11 +799,14 @@ func (b *broadcast) setup(node string) {
 
 func (b *broadcast) step(client int, node string) {
 	b.checkRead(b.call, client, node)
-	b.together(pick(1, 2), func(int) { // Requests that arrive together expose a missing lock.
+	// Requests that arrive together expose a missing lock. They come from different addresses,
+	// because a node may rely on Maelstrom's clients, which send one request at a time.
+	b.together(pick(1, 2), func(i int) {
 		value := 10_001 + len(b.outcomes) // In the log, a small value would look like a msg_id.
 		b.causes[value] = b.returned[node]
 		b.outcomes[value] = open // Other clients can read it before this one gets its reply.
-		_, b.outcomes[value] = b.call(client, node, object{"type": "broadcast", "message": value})
+		request := object{"type": "broadcast", "message": value}
+		_, b.outcomes[value] = b.call(client+i*b.clients, node, request)
 	})
 }
 
@@ -1176,7 +1280,12 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	}
 
 	w := workloads[h.workloadName](h)
-	h.inTurn(func() { h.run(w) })
+	h.inTurn(func() {
+		for _, node := range h.nodes {
+			h.start(node)
+		}
+		h.run(w)
+	})
 	verdict := context.Cause(h.ctx)
 	h.stop(nil) // This kills the nodes.
 	h.running.Wait()

@@ -42,6 +42,12 @@ func runNode(flaw string) {
 		}
 		reply := object{"type": m.Body.Type + "_ok", "in_reply_to": m.Body.ID, "value": sum}
 		switch m.Body.Type + " " + flaw {
+		case "init fails":
+			reply["type"] = "error"
+		case "init chatters":
+			fmt.Println(`{"src":"n0","dest":"c0","body":{"type":"init_ok"}}`)
+		case "read floods":
+			fmt.Println(strings.Repeat("x", maxMessageBytes))
 		case "add doubles":
 			sum += 2 * m.Body.Delta
 		case "add rejects":
@@ -137,6 +143,12 @@ func TestCounterChecker(t *testing.T) {
 	}
 }
 
+func TestCounterMayStartAtNull(t *testing.T) {
+	h, w := newTestHarness(t, "-w g-counter")
+	w.(*counter).checkRead(replying("value", "null"), 0, "n0")
+	wantFailure(t, h, "null", "")
+}
+
 func TestCounterAllowsAnAddDuringARead(t *testing.T) {
 	for _, value := range []string{"0", "5"} {
 		h, _ := newTestHarness(t, "-w g-counter")
@@ -189,6 +201,9 @@ func TestSequentialStore(t *testing.T) {
 		{"n0", `"write","key":"y","value":7`, "write_ok"},
 		{"n0", `"read","key":"x"`, "9007199254740993"},
 		{"n0", `"cas","key":"x","from":{"b":2, "a":9007199254740993},"to":3`, "cas_ok"},
+		{"n0", `"cas","key":"x","from":2,"to":4`, "current value 3 is not 2"},
+		{"n0", `"cas","key":"z","from":0,"to":1,"create_if_not_exists":false`, `"code":20`},
+		{"n0", `"cas","key":"z","from":0,"to":1,"create_if_not_exists":1`, "cas_ok"},
 		{"n0", `"delete","key":"x"`, `"code":10`},
 	} {
 		s.unlucky = c.node
@@ -203,7 +218,7 @@ func TestReadsNeverGoBack(t *testing.T) {
 	for _, maxLag := range []int{0, 31} {
 		s, last := newStore(maxLag), 0
 		for newest := 1; newest < 200; newest++ {
-			s.execute("n0", parse(encode(object{"type": "write", "key": 1, "value": newest})))
+			s.execute("n0", object{"type": "write", "key": 1, "value": newest}.toBody())
 			reply, _ := s.execute("n1", parse(`{"type":"read","key":1}`))
 			got := 0
 			fmt.Sscan(encode(reply["value"]), &got)
@@ -222,7 +237,12 @@ func TestRoute(t *testing.T) {
 		{`{"src":"n0","dest":"seq-kv","body":{"type":"read"}}`, "n0", ""},
 		{`{"src":"n0","dest":"n9","body":{}}`, "", "does not exist"},
 		{`{"src":"n0","dest":"lww-kv","body":{}}`, "", "full harness"},
-		{`{"src":"n1","dest":"n1","body":{}}`, "", "own src"},
+		{`{"src":"c3","dest":"n1","body":{}}`, "n1", ""}, // A node may forward a request,
+		{`{"src":"n3","dest":"n2","body":{}}`, "", ""},   // but not across a partition.
+		{`{"src":"n1","dest":"lin-kv","body":{"type":"read"}}`, "n1", ""},
+		{`{"src":"n0","dest":"lin-kv","body":{"type":"error"}}`, "", ""},
+		{`{"src":"n0","dest":"lin-kv","body":{"type":"read_ok"}}`, "", ""},
+		{`{"dest":"n1","body":{}}`, "", "before it had the node_id"},
 		{`starting`, "", "Use stderr"},
 	} {
 		h, _ := newTestHarness(t, "-w broadcast")
@@ -237,13 +257,116 @@ func TestRoute(t *testing.T) {
 	}
 }
 
+func TestMessagesKeepTheirSrcAndGetAnID(t *testing.T) {
+	h, _ := newTestHarness(t, "-w broadcast")
+	for i, dest := range []string{"n1", "n1", "n2"} {
+		fields := `"src":"c3","dest":"` + dest + `","body":{}}`
+		h.route(h.processes["n0"], []byte("{"+fields))
+		got := <-h.processes[dest].inbox
+		if want := fmt.Sprintf(`{"id":%d,%s`, i+1, fields); got != want {
+			t.Errorf("%s got %s, want %s", dest, got, want)
+		}
+	}
+}
+
+// A node that is restarting can already reply to a request that a peer has forwarded.
+func TestFirstReplyCounts(t *testing.T) {
+	h, _ := newTestHarness(t, "-w g-counter")
+	restarting := h.processes["n1"]
+	restarting.ready = false
+	for _, kind := range []string{"add_ok", "error"} {
+		const line = `{"src":"n1","dest":"c0","body":{"type":%q,"code":11,"in_reply_to":2}}`
+		h.route(restarting, fmt.Appendf(nil, line, kind))
+	}
+	if _, got := h.call(0, "n0", object{"type": "add"}); got != acknowledged || restarting.ready {
+		t.Errorf("the add is %s, and n1.ready is %v; want acknowledged and false", got, restarting.ready)
+	}
+	wantFailure(t, h, "two replies", "")
+}
+
+// simulate runs a workload in virtual time, and calls handle for each request to a node. The node
+// n4 needs initSeconds for its init. In handle, h.wait and h.sleep delay only that reply.
+func simulate(t *testing.T, h *harness, initSeconds float64, handle func(message) object) {
+	for _, p := range h.processes {
+		go func() {
+			for line := range p.inbox {
+				var m message
+				json.Unmarshal([]byte(line), &m)
+				go h.inTurn(func() {
+					reply := object{"type": m.Body.kind() + "_ok", "in_reply_to": m.Body["msg_id"]}
+					maps.Copy(reply, handle(m))
+					h.transmit(message{m.Dest, m.Src, reply.toBody()})
+				})
+			}
+		}()
+		defer close(p.inbox)
+	}
+	t.Cleanup(func() { time.Sleep(time.Second) }) // The clock stops at its next tick.
+	h.inTurn(func() {
+		h.processes["n4"].ready = false
+		h.after(initSeconds, func() { h.processes["n4"].ready = true })
+		h.run(workloads[h.workloadName](h))
+	})
+}
+
+// These nodes rely on everything that Maelstrom's clients guarantee.
+func TestOrderOfRequests(t *testing.T) {
+	for initSeconds, want := range map[float64]string{24: "", 26: "n4 has not replied to c0's init"} {
+		synctest.Test(t, func(t *testing.T) {
+			h, _ := newTestHarness(t, "-w broadcast --time-limit 2 --rate 100")
+			var values []json.RawMessage
+			topologies := 0
+			isBusy := map[string]bool{} // by client
+			simulate(t, h, initSeconds, func(m message) object {
+				if h.now < initSeconds {
+					t.Errorf("%s got %v before n4 had replied to init", m.Dest, m.Body)
+				}
+				switch m.Body.kind() {
+				case "topology":
+					topologies++
+					h.wait(func() bool { return topologies == len(h.nodes) })
+				case "broadcast":
+					if isBusy[m.Src] {
+						t.Errorf("%s has two requests in progress", m.Src)
+					}
+					isBusy[m.Src] = true
+					h.sleep(0.01)
+					isBusy[m.Src] = false
+					values = append(values, m.Body["message"])
+				}
+				return object{"messages": values}
+			})
+			wantFailure(t, h, initSeconds, want)
+		})
+	}
+}
+
+// Maelstrom leaves the nodes alone for 10 seconds before its final reads.
+func TestFinalReadsMayFailDuringTheRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := newTestHarness(t, "-w broadcast --time-limit 2 --rate 100")
+		var values []json.RawMessage
+		simulate(t, h, 0, func(m message) object {
+			if m.Body.kind() == "read" && h.now < 2+10 {
+				return errorReply(codeUnavailable, "no leader")
+			}
+			if m.Body.kind() == "broadcast" {
+				values = append(values, m.Body["message"])
+			}
+			return object{"messages": values}
+		})
+		wantFailure(t, h, "no leader", "")
+	})
+}
+
 func TestStoreFaults(t *testing.T) {
 	for fault, wantStored := range map[string]int{"store-partition": 997, "lost-reply": 1000} {
 		h, _ := newTestHarness(t, "-w bank --nemesis "+fault)
 		h.maxLosses = 3
 		p := h.processes["n0"]
 		for key := range 1000 {
-			h.callStore(p, "seq-kv", parse(encode(object{"type": "write", "key": key, "value": 1})))
+			write := object{"type": "write", "key": key, "value": 1}
+			h.callStore(p, message{"n0", "seq-kv", write.toBody()})
 		}
 		if stored := len(h.stores["seq-kv"].values); stored != wantStored || len(p.inbox) != 997 {
 			t.Errorf("%s: %d keys and %d replies, want %d and 997", fault, stored, len(p.inbox), wantStored)
@@ -261,6 +384,7 @@ func TestOutcomes(t *testing.T) {
 		{`{"type":"add_ok"}`, nil, acknowledged, ""},
 		{`{"type":"error","code":11}`, nil, rejected, ""},
 		{`{"type":"error","code":13}`, nil, open, ""},
+		{`{"type":"error","code":500}`, nil, open, ""},
 		{`{"type":"error","code":1000}`, nil, open, ""},
 		{`{"type":"error"}`, nil, open, ""},
 		{`{"type":"read_ok"}`, nil, open, "INVALID: The reply to add must be add_ok, but n0 sent read_ok"},
@@ -307,6 +431,9 @@ func TestRuns(t *testing.T) {
 		want    string
 	}{
 		{"-- node correct", 0, "VALID, with"},
+		{"-- node chatters", 0, "VALID, with"},
+		{"-- node fails", exitInvalid, "must be init_ok"},
+		{"-- node floods", exitUnknown, "too long"},
 		{"-- node doubles", exitInvalid, `c0 -> n0 add {"delta"`},
 		{"-- node panics", exitInvalid, "panic: out of luck"},
 		{"-- node rejects", exitUnknown, "no write was acknowledged"},
