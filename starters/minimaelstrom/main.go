@@ -540,7 +540,8 @@ func (h *harness) mustLose(fault string) bool {
 // times would rarely hit that reply, so these are chosen by message.
 func (h *harness) callStore(from *process, m message) {
 	request := m.Body
-	title := fmt.Sprintf("%s -> %s %s %s:", from.node, m.Dest, request.kind(), request["key"])
+	key := canonical(request["key"])
+	title := fmt.Sprintf("%s -> %s %s %s:", from.node, m.Dest, request.kind(), key)
 	if request.kind() == "error" || strings.HasSuffix(request.kind(), "_ok") {
 		h.logf("%s ignored %s", title, encode(request)) // Replies to replies might never end.
 		return
@@ -557,6 +558,9 @@ func (h *harness) callStore(from *process, m message) {
 	if changed && h.mustLose("lost-reply") && rand.N(odds) == 0 {
 		h.logFault("lost-reply", "%s FAULT, written but reply lost %s", title, encode(request))
 		return
+	}
+	if _, isStale := h.stores[m.Dest].stale[access{m.Src, key}]; isStale {
+		title += " STALE"
 	}
 	h.logf("%s %s %s", title, encode(reply), encode(request))
 	reply["in_reply_to"] = request["msg_id"]
@@ -578,13 +582,22 @@ type store struct {
 	values  map[string]string // the newest state
 	changes []change          // Change n led from state n to state n+1.
 	seen    map[string]int    // by node: the last state that it saw
+	stale   map[access]int    // the state that a node last saw a key in, if its value there was old
 	unlucky string            // the node whose next request gets the oldest state that is allowed
 }
 
-type change struct{ key, oldValue string }
+type (
+	change struct{ key, oldValue string }
+	access struct{ node, key string }
+)
 
 func newStore(maxLag int) *store {
-	return &store{maxLag: maxLag, values: map[string]string{}, seen: map[string]int{}}
+	return &store{
+		maxLag: maxLag,
+		values: map[string]string{},
+		seen:   map[string]int{},
+		stale:  map[access]int{},
+	}
 }
 
 // execute runs a read, a write or a compare-and-swap, and reports whether it changed a value.
@@ -603,10 +616,14 @@ func (s *store) execute(node string, request body) (reply object, changed bool) 
 		}
 	}
 
+	delete(s.stale, access{node, key})
 	// A request that changes nothing stays in the past, even a write of the same value.
 	reply, next := apply(request, value)
 	if next == value {
 		s.seen[node] = state
+		if value != s.values[key] {
+			s.stale[access{node, key}] = state
+		}
 		return reply, false
 	}
 	// The past cannot change, so any other request runs again on the newest state.
@@ -860,7 +877,7 @@ func (b *broadcast) finish() {
 			if len(b.returned[node]) > before {
 				idle = 0
 			} else if idle >= b.recoverySeconds {
-				b.stop(f)
+				b.stop(b.addStaleRead(f, node, b.newestState()))
 			}
 		}
 	}
@@ -925,18 +942,24 @@ func (c *counter) step(client int, node string) {
 // before the request, and the upper bound is from after the reply.
 func (c *counter) checkRead(send sender, client int, node string) {
 	least := c.least
+	sentIn := c.newestState()
 	var value int
 	if !c.read(send, client, node, "value", &value) {
 		return
 	}
-	if excess := max(least-value, value-c.most); excess > 0 {
-		f := invalid("A read must count each add once, but %s returned %d. That is %d outside the "+
-			"possible range, from %d to %d.", node, value, excess, least, c.most)
-		c.stop(f.show(anyLine.with("FAULT"), messages(node, anyone), anyLine.with(excess)))
-	}
-	if value < c.lastRead[client] {
-		c.stop(invalid("A counter must not decrease, but %s returned %d and then %d to c%d.",
-			node, c.lastRead[client], value, client).show(messages(node, anyone)))
+	switch {
+	case value > c.most:
+		f := invalid("A read must count each add once, but %s returned %d. That is %d more than "+
+			"all adds that may have happened.", node, value, value-c.most)
+		c.stop(f.traceSum(node, value-c.most))
+	case value < least:
+		f := invalid("A read must include the acknowledged adds, but %s returned %d, which is %d "+
+			"too low.", node, value, least-value)
+		c.stop(c.addStaleRead(f, node, sentIn).traceSum(node, least-value))
+	case value < c.lastRead[client]:
+		f := invalid("A counter must not decrease, but %s returned %d and then %d to c%d.",
+			node, c.lastRead[client], value, client)
+		c.stop(c.addStaleRead(f, node, sentIn).show(messages(node, anyone)))
 	}
 	c.lastRead[client] = value
 }
@@ -948,7 +971,6 @@ func (c *counter) finish() {
 	c.sleep(c.recoverySeconds)
 	c.least = c.acknowledged
 	for client, node := range c.nodes {
-		c.logf("FAULT: if %s now uses seq-kv, it gets the oldest state that is allowed", node)
 		c.stores["seq-kv"].unlucky = node
 		c.checkRead(c.retry, client, node) // Polling would bring it up to date, and hide the bug.
 	}
@@ -1039,6 +1061,7 @@ func (b *bank) checkTransfers(client int, transfers []transfer) {
 // checkRead checks a client's own balances. Other clients may be in the middle of a step, so it
 // knows only the total of theirs. The client has sent the recent transfers since its last read.
 func (b *bank) checkRead(send sender, client int, node string, recent ...transfer) {
+	sentIn := b.newestState()
 	var all map[int]struct{ Posted int }
 	b.read(send, client, node, "balances", &all) // If retry fails, it ends the run.
 	for owner := range b.clients {
@@ -1048,6 +1071,7 @@ func (b *bank) checkRead(send sender, client int, node string, recent ...transfe
 		if owner == client && !slices.Equal(got, want) {
 			f := invalid("A transfer must happen exactly once, but %s shows %v instead of %v in the "+
 				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
+			b.addStaleRead(f, node, sentIn)
 			b.stop(f.show(messages(node, anyone).with("FAULT")).traceTransfers(recent...))
 		}
 		if got[0]+got[1] != 2*openingBalance {
@@ -1106,6 +1130,11 @@ func (f *failure) trace(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(anyone, node).with(value))
 }
 
+// traceSum adds the faults, a node's last messages, and any add whose delta is the difference.
+func (f *failure) traceSum(node string, difference int) *failure {
+	return f.show(anyLine.with("FAULT"), messages(node, anyone), anyLine.with(difference))
+}
+
 // traceTransfers adds the transfers' requests, and their writes that succeeded or had a fault.
 func (f *failure) traceTransfers(transfers ...transfer) *failure {
 	writes := anyLine.with("cas_ok").or(anyLine.with("write_ok")).or(anyLine.with("FAULT"))
@@ -1113,6 +1142,28 @@ func (f *failure) traceTransfers(transfers ...transfer) *failure {
 		f.show(messages(anyone, anyNode).with(t.id), writes.with(t.id))
 	}
 	return f
+}
+
+// newestState returns the number of seq-kv's newest state.
+func (h *harness) newestState() int { return len(h.stores["seq-kv"].changes) }
+
+// addStaleRead adds the probable cause of a read that lacks something, if the node still has an old
+// value from seq-kv. The read was sent in the state sentIn, so later states lack nothing for it.
+func (h *harness) addStaleRead(f *failure, node string, sentIn int) *failure {
+	key := ""
+	latest := -1
+	for read, state := range h.stores["seq-kv"].stale {
+		if read.node == node && latest < state && state < sentIn {
+			key = read.key
+			latest = state
+		}
+	}
+	if key == "" {
+		return f
+	}
+	f.text += fmt.Sprintf(" seq-kv gave %s an old value of the key %.100s, as it may do to any "+
+		"read. To get the newest one, first write a unique value to another key.", node, key)
+	return f.show(messages(node, "seq-kv").with(key).with("STALE"))
 }
 
 // explain adds the evidence from the logs in dir.

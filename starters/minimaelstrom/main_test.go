@@ -129,8 +129,8 @@ func TestBroadcastChecker(t *testing.T) {
 func TestCounterChecker(t *testing.T) {
 	for reads, want := range map[string]string{
 		"10 10 15": "",
-		"9":        "1 outside the possible range, from 10 to 15",
-		"20":       "5 outside",
+		"9":        "1 too low",
+		"20":       "5 more",
 		"15 10":    "returned 15 and then 10",
 		"10.5":     `must have the field "value"`,
 	} {
@@ -140,6 +140,45 @@ func TestCounterChecker(t *testing.T) {
 			c.checkRead(replying("value", read), 0, "n0")
 		}
 		wantFailure(t, h, reads, want)
+	}
+}
+
+// The sum must be 2. The node n0 first gets the old value 1, and then reads some keys again.
+func TestStaleReadIsExplained(t *testing.T) {
+	for _, c := range []struct {
+		node, value, rereadKey string
+		wantHint               bool
+	}{
+		{"n0", "1", "other", true},
+		{"n0", "1", "sum", false},
+		{"n0", "3", "other", false},
+		{"n1", "1", "other", false},
+	} {
+		h, _ := newTestHarness(t, "-w g-counter")
+		dir := t.TempDir()
+		h.log, _ = os.Create(dir + "/messages.log")
+		send := func(node, kind, key string, value int) {
+			h.stores["seq-kv"].unlucky = node
+			request := object{"type": kind, "key": key, "value": value}
+			h.callStore(h.processes[node], message{node, "seq-kv", request.toBody()})
+		}
+		send("n0", "write", "sum", 1)
+		send("n1", "write", "sum", 2)
+		send("n0", "read", "sum", 0)
+		send("n0", "write", "other", 7)
+		for range 5 {
+			send("n0", "read", c.rereadKey, 0)
+		}
+		(&counter{harness: h, least: 2, most: 2}).checkRead(replying("value", c.value), 0, c.node)
+		h.log.Close()
+
+		f := context.Cause(h.ctx).(*failure)
+		f.explain(dir)
+		hasHint := strings.Contains(f.text, `an old value of the key "sum"`)
+		hasRead := strings.Contains(f.text, `n0 -> seq-kv read "sum": STALE {"type":"read_ok","value":1}`)
+		if hasHint != c.wantHint || (hasHint && !hasRead) {
+			t.Errorf("%+v: the explanation is\n%s", c, f.text)
+		}
 	}
 }
 
