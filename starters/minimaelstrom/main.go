@@ -98,10 +98,17 @@ type workload interface {
 	finish()
 }
 
-var workloads = map[string]func(*harness) workload{
-	"broadcast": newBroadcast,
-	"g-counter": newCounter,
-	"bank":      newBank,
+// workloads has the names for -w. To add one, write it in a new file, as in the README's exercise 5.
+var workloads = map[string]workloadEntry{
+	"bank":      {create: newBank, proof: "transfer_ok"},
+	"broadcast": {create: newBroadcast, proof: "broadcast_ok"},
+	"g-counter": {create: newCounter, proof: "add_ok"},
+}
+
+type workloadEntry struct {
+	create func(*harness) workload
+	// A node that does nothing breaks no rule, so VALID needs at least one reply of this type.
+	proof string
 }
 
 // A harness is one run. Its goroutines take turns: each holds mu, and releases it only to wait. So
@@ -126,6 +133,7 @@ type harness struct {
 	processes map[string]*process // by node
 	stores    map[string]*store   // by address
 	replies   map[string]body     // by client and msg_id, until the client picks them up
+	lastReply map[string]body     // by the request's type
 	lastMsgID int                 // of the clients' requests
 	delivered int                 // how many messages the nodes have got
 	finished  [maxClients]int     // by client: how many of its requests have ended
@@ -143,6 +151,7 @@ func newHarness(ctx context.Context, o options) *harness {
 		processes: map[string]*process{},
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
 		replies:   map[string]body{},
+		lastReply: map[string]body{},
 		counts:    map[string]int{"lost between nodes": 0}, // A 0 reveals a useless partition.
 		lastMsgID: initMsgID,
 	}
@@ -152,7 +161,8 @@ func newHarness(ctx context.Context, o options) *harness {
 }
 
 // run waits for the started nodes, and lets the clients work until the faults are over.
-func (h *harness) run(w workload) {
+func (h *harness) run(entry workloadEntry) {
+	w := entry.create(h)
 	go h.keepTime()
 	// A node may reset a shared key during init, which would erase a client's earlier write.
 	for _, node := range h.nodes {
@@ -170,15 +180,21 @@ func (h *harness) run(w workload) {
 	maxPause := 4 * float64(h.clients) / h.rate
 	h.together(h.clients, func(client int) {
 		for h.sleep(maxPause*rand.Float64()) && !h.faultsOver {
+			before := h.finished[client]
 			w.step(client, h.nodes[client%len(h.nodes)])
+			if h.finished[client] == before { // Without requests, injectFaults would wait forever.
+				h.finished[client]++
+			}
 		}
 	})
 	w.finish()
 
-	// A node that does nothing breaks no rule, so VALID needs evidence.
-	if h.counts["broadcast_ok"]+h.counts["add_ok"]+h.counts["transfer_ok"] == 0 {
-		f := unknown("The run tested nothing, because no write was acknowledged.")
-		h.stop(f.show(messages(anyNode, anyClient).with("error")))
+	if h.counts[entry.proof] == 0 {
+		f := unknown("The run tested nothing, because no node replied with %s.", entry.proof)
+		if reply := h.lastReply[strings.TrimSuffix(entry.proof, "_ok")]; reply != nil {
+			f.text += fmt.Sprintf(" The last reply was %.300v.", reply)
+		}
+		h.stop(f.show(messages(anyNode, anyClient)))
 	}
 	if slices.ContainsFunc(h.faults, func(fault string) bool { return h.counts[fault] == 0 }) {
 		h.stop(unknown("A fault of the stores never happened, because the nodes hardly used them."))
@@ -710,6 +726,9 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	delete(h.replies, id)
 	h.finished[client%h.clients]++ // A step may use client+h.clients as a second name.
 	h.counts[cmp.Or(reply.kind(), "no reply")]++
+	if reply != nil {
+		h.lastReply[kind] = reply
+	}
 
 	switch {
 	case reply == nil && h.now-sent > silenceSeconds:
@@ -755,7 +774,8 @@ func (h *harness) retry(client int, node string, request object) (reply body, re
 		}
 		h.sleep(0.1 + float64(failures)/2)
 	}
-	h.stop(unknown("%s keeps replying to %s with %.200v.", node, request["type"], reply).showStderr(node))
+	f := unknown("%s keeps replying to %s with %.300v.", node, request["type"], reply)
+	h.stop(f.showStderr(node))
 	return nil, open
 }
 
@@ -1330,12 +1350,11 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 		return fmt.Errorf("--store: %w", err)
 	}
 
-	w := workloads[h.workloadName](h)
 	h.inTurn(func() {
 		for _, node := range h.nodes {
 			h.start(node)
 		}
-		h.run(w)
+		h.run(workloads[h.workloadName])
 	})
 	verdict := context.Cause(h.ctx)
 	h.stop(nil) // This kills the nodes.
@@ -1380,9 +1399,10 @@ var allFaults = []string{"partition", "kill", "store-partition", "lost-reply"}
 // parseOptions returns the options of the command "test", or flag.ErrHelp after printing them.
 func parseOptions(args []string, out io.Writer) (options, error) {
 	var o options
+	names := strings.Join(slices.Sorted(maps.Keys(workloads)), ", ")
 	flags := flag.NewFlagSet("test", flag.ContinueOnError)
 	flags.SetOutput(out)
-	flags.StringVar(&o.workloadName, "w", "", "the `workload`: broadcast, g-counter or bank")
+	flags.StringVar(&o.workloadName, "w", "", "the `workload`: "+names)
 	flags.StringVar(&o.bin, "bin", "", "the `path` of the node's program")
 	flags.StringVar(&o.dir, "store", "store", "the `directory` for the logs of the latest runs")
 	flags.BoolVar(&o.causal, "causal", false, "require broadcast to keep causal order")
@@ -1407,8 +1427,11 @@ func parseOptions(args []string, out io.Writer) (options, error) {
 	if len(o.args) > 0 && slices.Index(args, "--") != len(args)-len(o.args)-1 {
 		return o, usageError("unexpected %q; put the node's arguments after --", o.args[0])
 	}
-	if workloads[o.workloadName] == nil || (o.causal && o.workloadName != "broadcast") {
-		return o, usageError("-w %q: use broadcast [--causal], g-counter or bank", o.workloadName)
+	if _, exists := workloads[o.workloadName]; !exists {
+		return o, usageError("-w %q: the only workloads are %s", o.workloadName, names)
+	}
+	if o.causal && o.workloadName != "broadcast" {
+		return o, usageError("--causal needs -w broadcast")
 	}
 	o.faults = strings.Fields(strings.ReplaceAll(*nemesis, ",", " "))
 	for _, fault := range o.faults {

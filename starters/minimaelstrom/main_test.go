@@ -71,7 +71,7 @@ func newTestHarness(t *testing.T, options string) (*harness, workload) {
 	for _, node := range h.nodes {
 		h.processes[node] = &process{node: node, inbox: make(chan string, 1000), ready: true}
 	}
-	return h, workloads[o.workloadName](h)
+	return h, workloads[o.workloadName].create(h)
 }
 
 func parse(text string) (b body) {
@@ -344,7 +344,7 @@ func simulate(t *testing.T, h *harness, initSeconds float64, handle func(message
 	h.inTurn(func() {
 		h.processes["n4"].ready = false
 		h.after(initSeconds, func() { h.processes["n4"].ready = true })
-		h.run(workloads[h.workloadName](h))
+		h.run(workloads[h.workloadName])
 	})
 }
 
@@ -395,6 +395,22 @@ func TestFinalReadsMayFailDuringTheRecovery(t *testing.T) {
 			return object{"messages": values}
 		})
 		wantFailure(t, h, "no leader", "")
+	})
+}
+
+type idleWorkload struct{}
+
+func (idleWorkload) setup(string)     {}
+func (idleWorkload) step(int, string) {}
+func (idleWorkload) finish()          {}
+
+func TestWorkloadWithoutRequestsIsNotValid(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := newTestHarness(t, "-w bank --time-limit 1")
+		entry := workloadEntry{func(*harness) workload { return idleWorkload{} }, "work_ok"}
+		h.inTurn(func() { h.run(entry) })
+		wantFailure(t, h, "no requests", "UNKNOWN: The run tested nothing, because no node replied with work_ok")
+		time.Sleep(time.Second) // The clock stops at its next tick.
 	})
 }
 
@@ -475,13 +491,13 @@ func TestRuns(t *testing.T) {
 		{"-- node floods", exitUnknown, "too long"},
 		{"-- node doubles", exitInvalid, `c0 -> n0 add {"delta"`},
 		{"-- node panics", exitInvalid, "panic: out of luck"},
-		{"-- node rejects", exitUnknown, "no write was acknowledged"},
+		{"-- node rejects", exitUnknown, `no node replied with add_ok. The last reply was error {"code":11`},
 		{"--nemesis kill -- node correct", exitInvalid, "n0 is killed and restarted"},
 		{"--nemesis lost-reply -- node correct", exitUnknown, "never happened"},
-		{"-w kafka", exitArguments, "full harness"},
+		{"-w missing", exitArguments, "full harness"},
 		{"--nemesis pause", exitArguments, "full harness"},
 		{"--seed 1", exitArguments, "full harness"},
-		{"--causal", exitArguments, "broadcast [--causal]"},
+		{"--causal", exitArguments, "needs -w broadcast"},
 		{"--rate NaN", exitArguments, "--rate > 0"},
 		{"--concurrency two", exitArguments, "must be from 1"},
 		{"--bin missing", exitArguments, "--bin must be"},
