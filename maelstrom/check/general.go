@@ -23,6 +23,8 @@ type opCounts struct {
 	all       completionCounts
 	byF       map[string]*completionCounts
 	succeeded map[string]bool // whether any operation of the kind succeeded; see markBankOpsSucceeded
+
+	rejectedAdds int // a counter's adds that got the error bankRejection
 }
 
 // completionCounts counts completions, indexed by history.Type.
@@ -44,6 +46,9 @@ func countOps(ops *operations) opCounts {
 		// The kafka workload crashes its clients on purpose, so a crash counts as a success.
 		c.succeeded[op.F] = c.succeeded[op.F] || op.Type == history.OK || op.F == "crash"
 		c.all[op.Type]++
+		if op.F == "add" && op.Error.Name == bankRejection && ops.Workload != "g-set" {
+			c.rejectedAdds++
+		}
 	}
 	if ops.Workload == "bank" {
 		markBankOpsSucceeded(ops, c.succeeded)
@@ -68,7 +73,11 @@ func (c completionCounts) mayFailByChance(f string) bool {
 func (c opCounts) requireSuccess(faultsRequested bool, j *judge) {
 	var failures []string
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
-		if completions := c.byF[f]; !c.succeeded[f] && !completions.mayFailByChance(f) {
+		completions := c.byF[f]
+		// A counter may be a ledger whose limits reject every deposit. That is no bug, and
+		// counterRun.requireEvidence reports that the run tested nothing.
+		isLimited := f == "add" && c.rejectedAdds == completions.total()
+		if !c.succeeded[f] && !isLimited && !completions.mayFailByChance(f) {
 			failures = append(failures, fmt.Sprintf("no %s succeeded in %s",
 				f, units.Count(completions.total(), "attempt")))
 		}

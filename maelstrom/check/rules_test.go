@@ -51,6 +51,22 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 			good:     partition + "\nn1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]",
 		},
 		{
+			name:     "a limit rejects every add",
+			workload: "g-counter",
+			bad:      "n1 info add precondition-failed 2\nfinal\nn1 read 0",
+			reason:   "no add was acknowledged",
+			want:     Unknown,
+			good:     "n1 info add precondition-failed 2\nn1 add 1\nfinal\nn1 read 1",
+		},
+		{
+			name:     "adds also fail for another reason",
+			workload: "g-counter",
+			bad:      "n1 info add precondition-failed 2\nn1 info add crash 1\nfinal\nn1 read 0",
+			reason:   "no add succeeded in 2 attempts",
+			want:     False,
+			good:     "n1 add 2\nn1 info add crash 1\nfinal\nn1 read 2",
+		},
+		{
 			name:     "loss is a fault",
 			workload: "unique-ids",
 			options:  Options{FaultsRequested: true},
