@@ -10,9 +10,11 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"fmt"
 	"log"
 	"maps"
 	"os"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -21,6 +23,14 @@ import (
 
 // storeTimeout is long, so that a busy machine does not look like a partition.
 const storeTimeout = time.Second
+
+// The bank's account 7 has the ID harness-7, which keeps it apart from the ledger's own accounts.
+const (
+	idPrefix  = "harness-"
+	counterID = idPrefix + "counter"
+)
+
+var bankID = regexp.MustCompile(`^` + idPrefix + `(\d+)$`)
 
 // kvLog is a slotLog with one key per slot.
 type kvLog struct{ kv *maelstrom.KV }
@@ -57,6 +67,8 @@ type adapter struct {
 func init() {
 	harness := maelstrom.NewNode()
 	a := adapter{harness, newLedger(kvLog{maelstrom.NewSeqKV(harness)}, "admin")}
+	// The workloads expect no fees, and no limits on transfers, so turn yours off here.
+
 	harness.Handle("init", a.start)
 	harness.Handle("add", a.add)
 	harness.Handle("open", a.open)
@@ -73,20 +85,28 @@ func init() {
 	os.Exit(0)
 }
 
-// commit repeats a request until its outcome is known, as an HTTP client should.
-func (a adapter) commit(key string, cmd command) *record {
+// commit repeats a request until its outcome is known, as an HTTP client should. It returns an
+// error if the ledger has rejected the request.
+func (a adapter) commit(key string, cmd command) error {
 	for {
 		rec, _, err := a.ledger.commit(requestID{a.ledger.admin, key}, cmd)
-		if err == nil {
-			return rec
+		switch {
+		case err != nil:
+			log.Printf("retrying %s: %v", key, err)
+		case rec.Rejection != nil:
+			text := fmt.Sprintf("%s: %s", rec.Rejection.Code, rec.Rejection.Detail)
+			return maelstrom.NewRPCError(maelstrom.PreconditionFailed, text)
+		default:
+			return nil
 		}
-		log.Printf("retrying %s: %v", key, err)
 	}
 }
 
+// start ignores rejections, because the ledger may already have a cash account. If an account is
+// missing, the deposits report that.
 func (a adapter) start(maelstrom.Message) error {
 	a.commit("open-cash", &openAccount{ID: "cash", Currency: "KRW", Kind: "asset"})
-	a.commit("open-counter", &openAccount{ID: "counter", Currency: "KRW", Kind: "liability"})
+	a.commit("open-counter", &openAccount{ID: counterID, Currency: "KRW", Kind: "liability"})
 	return nil
 }
 
@@ -95,7 +115,10 @@ func (a adapter) add(msg maelstrom.Message) error {
 	if err := json.Unmarshal(msg.Body, &body); err != nil {
 		return err
 	}
-	a.commit(rand.Text(), &moveMoney{From: "cash", To: "counter", Amount: money{body.Delta, "KRW"}})
+	deposit := &moveMoney{From: "cash", To: counterID, Amount: money{body.Delta, "KRW"}}
+	if err := a.commit(rand.Text(), deposit); err != nil {
+		return err
+	}
 	return a.harness.Reply(msg, map[string]any{"type": "add_ok"})
 }
 
@@ -105,9 +128,15 @@ func (a adapter) open(msg maelstrom.Message) error {
 	if err := json.Unmarshal(msg.Body, &body); err != nil {
 		return err
 	}
-	for id, amount := range body.Accounts {
-		a.commit("open-"+id, &openAccount{ID: id, Currency: "KRW", Kind: "liability"})
-		a.commit("fund-"+id, &moveMoney{From: "cash", To: id, Amount: money{amount, "KRW"}})
+	for name, amount := range body.Accounts {
+		opening := &openAccount{ID: idPrefix + name, Currency: "KRW", Kind: "liability"}
+		if err := a.commit("open-"+name, opening); err != nil {
+			return err
+		}
+		deposit := &moveMoney{From: "cash", To: opening.ID, Amount: money{amount, "KRW"}}
+		if err := a.commit("fund-"+name, deposit); err != nil {
+			return err
+		}
 	}
 	return a.harness.Reply(msg, map[string]any{"type": "open_ok"})
 }
@@ -121,10 +150,10 @@ func (a adapter) transfer(msg maelstrom.Message) error {
 	if err := json.Unmarshal(msg.Body, &body); err != nil {
 		return err
 	}
-	cmd := &moveMoney{From: body.From, To: body.To, Amount: money{body.Amount, "KRW"}}
-	rec := a.commit(body.ID, cmd)
-	if rec.Rejection != nil {
-		return maelstrom.NewRPCError(maelstrom.PreconditionFailed, rec.Rejection.Detail)
+	amount := money{body.Amount, "KRW"}
+	cmd := &moveMoney{From: idPrefix + body.From, To: idPrefix + body.To, Amount: amount}
+	if err := a.commit(body.ID, cmd); err != nil {
+		return err
 	}
 	return a.harness.Reply(msg, map[string]any{"type": "transfer_ok"})
 }
@@ -140,13 +169,13 @@ func (a adapter) read(msg maelstrom.Message) error {
 
 	balances := map[string]any{}
 	for id, account := range accounts {
-		if id != "cash" && id != "counter" {
-			balances[id] = map[string]int64{"posted": account.Posted.Amount, "held": 0}
+		if match := bankID.FindStringSubmatch(id); match != nil {
+			balances[match[1]] = map[string]int64{"posted": account.Posted.Amount, "held": 0}
 		}
 	}
 	if len(balances) > 0 {
 		return a.harness.Reply(msg, map[string]any{"type": "read_ok", "balances": balances})
 	}
-	sum := accounts["counter"].Posted.Amount
+	sum := accounts[counterID].Posted.Amount
 	return a.harness.Reply(msg, map[string]any{"type": "read_ok", "value": sum})
 }
