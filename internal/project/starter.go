@@ -121,7 +121,7 @@ const (
 var adapterEdits = strings.NewReplacer(
 	"//go:build maelstrom", "//go:build ignore",
 	"go build -tags maelstrom -o bin/node .",
-	"go build "+adapterBuildArgs,
+	"GOWORK=off go build "+adapterBuildArgs, // A workspace does not allow -modfile.
 	"go run ../../maelstrom", "maelstrom",
 	"## Check it under partitions\n", "## Check your copy under partitions\n",
 	"use dongne's full harness.", "use dongne's full harness, and download one library. Run\n"+

@@ -507,9 +507,10 @@ func (h *harness) injectFaults() {
 		// peers would refill it, and hide what its disk has lost.
 		if slices.Contains(h.faults, "kill") {
 			victim := h.processes[h.nodes[order[0]]]
-			h.logFault("kill", "FAULT: %s is killed and restarted", victim.node)
 			victim.kill()
 			h.wait(func() bool { return victim.exited })
+			// The fault lasts until now, because a peer may have forwarded a request in the meantime.
+			h.logFault("kill", "FAULT: %s is killed and restarted", victim.node)
 			h.start(victim.node)
 			h.letClientsWork(0)
 		}
@@ -750,8 +751,9 @@ func wrongReply(node, kind string, reply body) *failure {
 
 // silence returns the failure for a node that has not replied to a client's request.
 func silence(client, node, kind string) *failure {
-	f := unknown("%s has not replied to %s's %s for %d seconds without faults. Is it stuck, or "+
-		"did it omit in_reply_to or a flush of stdout?", node, client, kind, silenceSeconds)
+	f := unknown("%s has not replied to %s's %s for %d seconds without faults. Is it stuck, did "+
+		"it omit in_reply_to or a flush of stdout, or did it leave a line in its buffer for stdin?",
+		node, client, kind, silenceSeconds)
 	f.show(messages(node, anyone), messages(client, node).or(messages(node, client)))
 	return f.showStderr(node)
 }
@@ -1005,7 +1007,10 @@ type bank struct {
 	transfers [maxClients][]transfer // by client
 }
 
-const openingBalance = 1000
+const (
+	openingBalance = 1000
+	noFeesHint     = " If your ledger has a fee or a limit on transfers, turn it off in the adapter."
+)
 
 func newBank(h *harness) workload {
 	return &bank{harness: h, balances: slices.Repeat([]int{openingBalance}, 2*h.clients)}
@@ -1071,9 +1076,17 @@ func (b *bank) checkTransfers(client int, transfers []transfer) {
 		}
 	}
 	for _, t := range transfers {
-		if left := b.balances[t.from]; left < 0 || (t.outcome == rejected && t.amount <= left) {
-			b.stop(invalid("A transfer must succeed if and only if the money is there, but account "+
-				"%d has %d after %v.", t.from, left, transfers).traceTransfers(transfers...))
+		left := b.balances[t.from]
+		switch {
+		case left < 0:
+			f := invalid("A transfer must fail if the money is not there, but account %d has %d "+
+				"after %v.", t.from, left, transfers)
+			b.stop(f.traceTransfers(transfers...))
+		case t.outcome == rejected && t.amount <= left:
+			f := invalid("A transfer must succeed if the money is there, but account %d has %d "+
+				"after %v."+noFeesHint, t.from, left, transfers)
+			f.show(messages(anyNode, fmt.Sprint("c", client)).with("error"))
+			b.stop(f.traceTransfers(transfers...))
 		}
 	}
 }
@@ -1082,23 +1095,23 @@ func (b *bank) checkTransfers(client int, transfers []transfer) {
 // knows only the total of theirs. The client has sent the recent transfers since its last read.
 func (b *bank) checkRead(send sender, client int, node string, recent ...transfer) {
 	sentIn := b.newestState()
-	var all map[int]struct{ Posted int }
+	var all map[string]struct{ Posted int }      // The node may also list accounts of its own.
 	b.read(send, client, node, "balances", &all) // If retry fails, it ends the run.
 	for owner := range b.clients {
 		i, j := 2*owner, 2*owner+1
-		got := []int{all[i].Posted, all[j].Posted}
+		got := []int{all[strconv.Itoa(i)].Posted, all[strconv.Itoa(j)].Posted}
 		want := []int{b.balances[i], b.balances[j]}
+		if got[0]+got[1] != 2*openingBalance {
+			f := invalid("The accounts %d and %d must always have %d together, but %s shows %v."+
+				noFeesHint, i, j, 2*openingBalance, node, got)
+			idPrefix := fmt.Sprint("t", owner)
+			b.stop(b.addStaleRead(f, node, sentIn).show(anyLine.with(idPrefix)))
+		}
 		if owner == client && !slices.Equal(got, want) {
 			f := invalid("A transfer must happen exactly once, but %s shows %v instead of %v in the "+
 				"accounts %d and %d. Their latest requests were %v.", node, got, want, i, j, recent)
 			b.addStaleRead(f, node, sentIn)
 			b.stop(f.show(messages(node, anyone).with("FAULT")).traceTransfers(recent...))
-		}
-		if got[0]+got[1] != 2*openingBalance {
-			f := invalid("The accounts %d and %d must always have %d together, but %s shows %v.",
-				i, j, 2*openingBalance, node, got)
-			idPrefix := fmt.Sprint("t", owner)
-			b.stop(f.show(anyLine.with(idPrefix)))
 		}
 	}
 }
@@ -1322,6 +1335,7 @@ func buildNode(ctx context.Context, dir, bin string) error {
 	cmd := exec.CommandContext(ctx, "go", "build", "-C", dir, "-o", bin)
 	if _, err := os.Stat(dir + "/maelstrom.mod"); err == nil { // It has the adapter's library.
 		cmd.Args = append(cmd.Args, "-modfile", "maelstrom.mod")
+		cmd.Env = append(os.Environ(), "GOWORK=off") // A workspace does not allow -modfile.
 	}
 	cmd.Args = slices.Concat(cmd.Args, service.GoFiles, []string{"maelstrom.go"})
 	if output, err := cmd.CombinedOutput(); err != nil {

@@ -213,14 +213,15 @@ func TestBankChecker(t *testing.T) {
 		{400, rejected, nil, "account 0 has 400 after"},
 		{100, acknowledged, []int{200, 1800, 1000, 1000}, "[200 1800] instead of [300 1700]"},
 		{100, acknowledged, []int{400, 1600, 1000, 1000}, "[400 1600] instead of [300 1700]"},
+		{100, acknowledged, []int{300, 1693, 1000, 1000}, "If your ledger has a fee"},
 		{100, acknowledged, []int{300, 1700, 900, 1000}, "accounts 2 and 3 must always have 2000"},
 	} {
 		h, _ := newTestHarness(t, "-w bank --concurrency 2")
 		b := &bank{harness: h, balances: []int{1000, 1000, 1000, 1000}}
 		b.checkTransfers(0, []transfer{{"a", 0, 1, c.amount, c.outcome}, {"b", 0, 1, 600, acknowledged}})
-		balances := map[int]object{}
+		balances := map[string]object{"fees": {"posted": 7}}
 		for account, posted := range c.balances {
-			balances[account] = object{"posted": posted}
+			balances[fmt.Sprint(account)] = object{"posted": posted}
 		}
 		b.checkRead(replying("balances", encode(balances)), 0, "n0")
 		wantFailure(t, h, c, c.want)
