@@ -19,35 +19,6 @@ import (
 
 const smallHarness = "dongne/starters/minimaelstrom"
 
-// TestSmallHarnessExercises makes each edit in a generated module, as that module's README says.
-func TestSmallHarnessExercises(t *testing.T) {
-	for i, want := range []string{
-		"A value must reach every node", "A node must keep", "INVALID: A ", "must happen exactly once",
-	} {
-		t.Run(strconv.Itoa(i+1), func(t *testing.T) {
-			t.Parallel()
-			dongne := servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: t.TempDir()}
-			dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop", "-from", "all")
-			read := func(name string) string {
-				text, err := os.ReadFile(filepath.Join(dongne.Dir, name))
-				testcheck.NoError(t, err)
-				return string(text)
-			}
-			exercise := strings.Split(read("maelstrom/README.md"), "\n### ")[i+1]
-			file := regexp.MustCompile("In `(.*?)`").FindStringSubmatch(exercise)[1]
-			edit := firstDiff(exercise)
-			source := strings.Replace(read(file), edit.old, edit.new, 1)
-			testcheck.NoError(t, os.WriteFile(filepath.Join(dongne.Dir, file), []byte(source), 0o600))
-
-			goTool := servetest.Process{Binary: "go", Dir: dongne.Dir, Env: []string{"GOWORK=off"}}
-			got := goTool.Run(t, "run", "./maelstrom", "check", filepath.Dir(file))
-			if got.Code != 1 || !strings.Contains(got.Stdout, want) {
-				t.Errorf("got %+v, want exit code 1 and %q", got, want)
-			}
-		})
-	}
-}
-
 // The first four counters are correct in different ways, so the stale final read must not hurt them.
 func TestSmallHarnessOnOtherNodes(t *testing.T) {
 	counter := "-w g-counter --bin " + servetest.Program(t, "dongne/maelstrom/cluster/testdata/counters")

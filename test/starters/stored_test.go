@@ -124,13 +124,20 @@ func TestAuthBanSurvivesRollback(t *testing.T) {
 	authLogIn(c, "anna")
 }
 
-// buildReleasedStarter builds a starter from the git history, and returns the program's path.
-func buildReleasedStarter(t *testing.T, service, commit string) string {
+// gitWithCommit returns the git command, or skips the test if the history lacks a commit.
+func gitWithCommit(t *testing.T, commit string) *servetest.Process {
 	t.Helper()
 	git := &servetest.Process{Binary: "git", Dir: "../.."}
 	if git.Run(t, "cat-file", "-e", commit).Code != 0 {
 		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
 	}
+	return git
+}
+
+// buildReleasedStarter builds a starter from the git history, and returns the program's path.
+func buildReleasedStarter(t *testing.T, service, commit string) string {
+	t.Helper()
+	git := gitWithCommit(t, commit)
 	dir, source := t.TempDir(), "./starters/mini"+service
 	git.MustRun(t, "archive", "--output", filepath.Join(dir, "source.tar"), commit, "go.mod", source)
 	(&servetest.Process{Binary: "tar", Dir: dir}).MustRun(t, "-xf", "source.tar")

@@ -1,0 +1,207 @@
+//go:build system
+
+package starters
+
+// These tests change a generated module as its owner would, and run its harness.
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
+)
+
+// An ownedModule is the result of new -from all. It is in a workspace, which forbids -modfile.
+type ownedModule struct {
+	t   *testing.T
+	dir string
+}
+
+func newOwnedModule(t *testing.T) ownedModule {
+	dongne := servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: t.TempDir()}
+	dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop", "-from", "all")
+	m := ownedModule{t, dongne.Dir}
+	m.run("go work init .", 0, "")
+	return m
+}
+
+func (m ownedModule) read(name string) string {
+	text, err := os.ReadFile(filepath.Join(m.dir, name))
+	testcheck.NoError(m.t, err)
+	return string(text)
+}
+
+func (m ownedModule) write(name, text string) {
+	path := filepath.Join(m.dir, name)
+	testcheck.NoError(m.t, os.MkdirAll(filepath.Dir(path), 0o700))
+	testcheck.NoError(m.t, os.WriteFile(path, []byte(text), 0o600))
+}
+
+func (m ownedModule) edit(name string, edit sourceEdit) {
+	m.t.Helper()
+	source := m.read(name)
+	if count := strings.Count(source, edit.old); count != 1 {
+		m.t.Fatalf("%s has %q %d times, want once", name, edit.old, count)
+	}
+	m.write(name, strings.Replace(source, edit.old, edit.new, 1))
+}
+
+// section returns the part of the harness's README whose heading starts with a prefix.
+func (m ownedModule) section(prefix string) string {
+	_, text, _ := strings.Cut(m.read("maelstrom/README.md"), "# "+prefix)
+	text, _, _ = strings.Cut(text, "\n##")
+	return text
+}
+
+// applyDiff makes the edit in a section, and returns the name of the file.
+func (m ownedModule) applyDiff(section string) string {
+	m.t.Helper()
+	file := regexp.MustCompile("[Ii]n `(\\S+\\.go)`").FindStringSubmatch(section)[1]
+	m.edit(file, firstDiff(section))
+	return file
+}
+
+func (m ownedModule) run(command string, wantCode int, wantText string) {
+	m.t.Helper()
+	shell := servetest.Process{Binary: "sh", Dir: m.dir, Env: []string{"GOWORK="}}
+	got := shell.Run(m.t, "-c", command)
+	if got.Code != wantCode || !strings.Contains(got.Stdout, wantText) {
+		m.t.Errorf("%s: got %+v, want exit code %d and %q", command, got, wantCode, wantText)
+	}
+}
+
+func TestSmallHarnessExercises(t *testing.T) {
+	for i, want := range []string{
+		"A value must reach every node", "A node must keep", "INVALID: A ", "must happen exactly once",
+	} {
+		number := strconv.Itoa(i + 1)
+		t.Run(number, func(t *testing.T) {
+			t.Parallel()
+			m := newOwnedModule(t)
+			file := m.applyDiff(m.section(number + "."))
+			m.run("go run ./maelstrom check "+filepath.Dir(file), 1, want)
+		})
+	}
+}
+
+func TestSmallHarnessWorkloadExercise(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	exercise := m.section("5.")
+	namedBlock := regexp.MustCompile("(?s)`(\\S+)`:\n\n```go\n(.*?)```")
+	for _, match := range namedBlock.FindAllStringSubmatch(exercise, -1) {
+		m.write(match[1], match[2])
+	}
+	m.applyDiff(exercise)
+	m.run("go fmt ./... | grep .", 1, "")
+	m.run("go vet ./maelstrom/... && go test ./maelstrom", 0, "")
+
+	commands := regexp.MustCompile(`(?m)^go .*`).FindAllString(exercise, -1)
+	if len(commands) != 3 {
+		t.Fatalf("the exercise has the commands %q, want three", commands)
+	}
+	m.run(commands[0], 0, "")
+	m.run(commands[1], 0, "VALID, with")
+	m.run(commands[2], 1, "INVALID: An ID must be unique")
+
+	m.edit("maelstrom/idnode/main.go", sourceEdit{`"generate_ok"`, `"error"`})
+	m.run(commands[0], 0, "")
+	m.run(commands[1], 1, "no node replied with generate_ok")
+}
+
+func TestAdapterBuildsAsDocumented(t *testing.T) {
+	m := newOwnedModule(t)
+	command := regexp.MustCompile(`.*-modfile.*`).FindString(m.read("pay/README.md"))
+	m.run("cd pay && "+command, 0, "")
+}
+
+// extraAccounts gives the ledger accounts of its own, whose IDs the harness might also use.
+var extraAccounts = sourceEdit{"map[string]account{},", `map[string]account{
+	"fees":    {ID: "fees", Currency: "KRW", Kind: "liability"},
+	"cash":    {ID: "cash", Currency: "KRW", Kind: "asset"},
+	"counter": {ID: "counter", Currency: "KRW", Kind: "liability", Posted: money{5, "KRW"}},
+	"1":       {ID: "1", Currency: "USD", Kind: "asset"},
+	"4000":    {ID: "4000", Currency: "KRW", Kind: "liability"},
+},`}
+
+// depositLimit rejects the deposits whose amount meets a condition.
+func depositLimit(condition string) sourceEdit {
+	const start = "func (c *moveMoney) decide(l *ledger, user string) *record {"
+	return sourceEdit{start, start + `
+		if amount := c.Amount.Amount; c.From == "cash" && (` + condition + `) {
+			return reject(409, "deposit-limit", "not this amount")
+		}`}
+}
+
+func TestLedgerRulesAreNeverInvalid(t *testing.T) {
+	extra := buildNode(t, "pay", extraAccounts)
+	some := buildNode(t, "pay", depositLimit("amount == 4 || amount > 50_000"))
+	all := buildNode(t, "pay", depositLimit("amount < 1_000_000"))
+	small, full := servetest.Program(t, smallHarness), servetest.Program(t, "dongne/maelstrom")
+	var runs sync.WaitGroup // A run mostly waits, so it need not count toward -parallel.
+	defer runs.Wait()
+	for i, c := range []struct {
+		harness, node, workload string
+		code                    int
+		text                    string
+	}{
+		{small, extra, "bank", 0, "VALID"},
+		{small, extra, "g-counter", 0, "VALID"},
+		{small, some, "g-counter", 0, `"error":`},
+		{small, all, "bank", 2, "deposit-limit: not this amount"},
+		{small, all, "g-counter", 2, "deposit-limit: not this amount"},
+		{full, extra, "bank", 0, "VALID"},
+		{full, extra, "g-counter", 0, "VALID"},
+		{full, some, "g-counter", 0, "VALID"},
+		{full, all, "bank", 255, "deposit-limit: not this amount"},
+		{full, all, "g-counter", 2, "no add was acknowledged"},
+	} {
+		runs.Go(func() {
+			t.Run(strconv.Itoa(i), func(t *testing.T) {
+				harness := servetest.Process{Binary: c.harness, Dir: t.TempDir()}
+				args := strings.Fields("test --node-count 2 --rate 50 --time-limit 4 --recovery 1")
+				got := harness.Run(t, append(args, "-w", c.workload, "--bin", c.node)...)
+				output := got.Stdout + got.Stderr
+				if got.Code != c.code || !strings.Contains(output, c.text) || strings.Contains(output, "INVALID") {
+					t.Errorf("got %+v, want exit code %d and %q", got, c.code, c.text)
+				}
+			})
+		})
+	}
+}
+
+func TestFeeCanBeTurnedOff(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.edit("pay/main.go", extraAccounts)
+	m.edit("pay/main.go", sourceEdit{"type ledger struct {", "type ledger struct {\nfeePercent int64"})
+	m.edit("pay/main.go", sourceEdit{"&ledger{", "&ledger{\nfeePercent: 10,"})
+	m.edit("pay/main.go", sourceEdit{"{c.To, c.Amount}}", `{c.To, c.Amount}}
+		fee := c.Amount.Amount * l.feePercent / 100
+		legs[1].Amount.Amount -= fee
+		legs = append(legs, leg{"fees", money{fee, "KRW"}})`})
+	m.run("go run ./maelstrom check pay", 1, "turn it off in the adapter")
+	m.applyDiff(m.section("Fees and limits"))
+	m.run("go run ./maelstrom check pay", 0, "VALID")
+}
+
+func TestOldAdaptersKeepWorking(t *testing.T) {
+	for _, commit := range []string{release070, release080} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			git := gitWithCommit(t, commit)
+			m := newOwnedModule(t)
+			for _, service := range []string{"chat", "pay"} {
+				adapter := service + "/maelstrom.go"
+				m.write(adapter, git.MustRun(t, "show", commit+":starters/mini"+adapter))
+			}
+			m.run("go run ./maelstrom check", 0, "VALID")
+		})
+	}
+}
