@@ -166,9 +166,13 @@ func newMux(log *slog.Logger, routes map[string]handler) *http.ServeMux {
 func serve(log *slog.Logger, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
-		r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+		// If r.Body itself were replaced, net/http would wait for a rejected upload that a client
+		// with "Expect: 100-continue" never sends.
+		limited := *r
+		limited.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 		response := &recorder{ResponseWriter: w, status: http.StatusOK}
-		err := callHandler(h, response, r)
+		err := callHandler(h, response, &limited)
+		r.MultipartForm = limited.MultipartForm // so that net/http removes its temporary files
 		incomplete := err != nil && response.started
 		if err != nil && !response.started {
 			writeProblem(response, err)
@@ -178,7 +182,9 @@ func serve(log *slog.Logger, h handler) http.HandlerFunc {
 		if incomplete || response.status >= 500 {
 			level = slog.LevelError
 		}
-		attrs := []any{"client", r.RemoteAddr, "method", r.Method, "path", r.URL.Path,
+		// The client's text is shortened, so that long requests cannot fill the disk.
+		attrs := []any{"client", r.RemoteAddr,
+			"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
 			"status", response.status, "bytes", response.bytes, "seconds", time.Since(start).Seconds()}
 		if err != nil {
 			attrs = append(attrs, "error", err)
@@ -220,7 +226,13 @@ func (r *recorder) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// Unwrap lets http.ResponseController flush the response and set deadlines.
+// FlushError is called by http.ResponseController. A flush starts the response, even without data.
+func (r *recorder) FlushError() error {
+	r.started = true
+	return http.NewResponseController(r.ResponseWriter).Flush()
+}
+
+// Unwrap lets http.ResponseController set deadlines.
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 // A problem is an error that the client may see, in the format of RFC 9457.
@@ -230,7 +242,8 @@ type problem struct {
 	Detail string `json:"detail"`
 }
 
-func (p problem) Error() string { return p.Detail }
+// Error returns the text for the log. It shortens the detail, which can quote the request.
+func (p problem) Error() string { return fmt.Sprintf("%.300s", p.Detail) }
 
 func problemf(status int, format string, args ...any) problem {
 	return problem{status, http.StatusText(status), fmt.Sprintf(format, args...)}

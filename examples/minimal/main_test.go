@@ -12,9 +12,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
@@ -119,19 +121,74 @@ func TestPanicIsLoggedButNotShown(t *testing.T) {
 	}
 }
 
+func TestLongRequestHasAShortLogLine(t *testing.T) {
+	var logs strings.Builder
+	mux := newMux(slog.New(slog.NewJSONHandler(&logs, nil)), routes(&profileAPI{}))
+	long := strings.Repeat("A", 100_000)
+	mux.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(long, "/"+long, nil))
+	if logs.Len() > 2000 {
+		t.Errorf("the log has %d bytes, want at most 2000", logs.Len())
+	}
+}
+
 func TestLateErrorDisconnects(t *testing.T) {
+	for name, start := range map[string]func(http.ResponseWriter){
+		"status": func(w http.ResponseWriter) { w.WriteHeader(200) },
+		"write":  func(w http.ResponseWriter) { fmt.Fprint(w, "first half") },
+		"flush":  func(w http.ResponseWriter) { http.NewResponseController(w).Flush() },
+	} {
+		server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), map[string]handler{
+			"GET /export": func(w http.ResponseWriter, _ *http.Request) error {
+				start(w)
+				return errors.New("no second half")
+			},
+		}))
+		defer server.Close()
+		response, err := server.Client().Get(server.URL + "/export")
+		if err != nil {
+			continue
+		}
+		defer response.Body.Close()
+		if body, err := io.ReadAll(response.Body); err == nil {
+			t.Errorf("an error after a %s gave the complete body %q, want an error", name, body)
+		}
+	}
+}
+
+func TestUploadIsRejectedBeforeItIsSent(t *testing.T) {
+	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), routes(&profileAPI{})))
+	defer server.Close()
+	conn, err := net.Dial("tcp", server.Listener.Addr().String())
+	must(t, err)
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(time.Minute)) // A server that waits for the body never responds.
+	fmt.Fprint(conn, "PUT /profile HTTP/1.1\r\nHost: localhost\r\n",
+		"Content-Length: 9\r\nExpect: 100-continue\r\n\r\n")
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	must(t, err)
+	if response.StatusCode != 401 {
+		t.Errorf("got %s, want 401", response.Status)
+	}
+}
+
+func TestUploadLeavesNoTemporaryFile(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
 	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), map[string]handler{
-		"GET /export": func(w http.ResponseWriter, _ *http.Request) error {
-			fmt.Fprint(w, "first half")
-			return errors.Join(http.NewResponseController(w).Flush(), errors.New("no second half"))
+		"POST /photo": func(_ http.ResponseWriter, r *http.Request) error {
+			return r.ParseMultipartForm(0)
 		},
 	}))
-	defer server.Close()
-	response, err := server.Client().Get(server.URL + "/export")
+	const form = "--b\r\nContent-Disposition: form-data; name=a; filename=a\r\n\r\ndata\r\n--b--"
+	const contentType = "multipart/form-data; boundary=b"
+	response, err := http.Post(server.URL+"/photo", contentType, strings.NewReader(form))
 	must(t, err)
-	defer response.Body.Close()
-	if body, err := io.ReadAll(response.Body); err == nil {
-		t.Errorf("got the complete body %q, want an error", body)
+	response.Body.Close()
+	server.Close()
+	files, err := os.ReadDir(dir)
+	must(t, err)
+	if response.StatusCode != 200 || len(files) > 0 {
+		t.Errorf("got %s and the files %v, want 200 and none", response.Status, files)
 	}
 }
 
