@@ -287,7 +287,7 @@ func (x *exchange) record(r *http.Request) {
 	if s.spans != nil && x.trace.sampled {
 		s.spans.add(span{
 			trace: x.trace.id, id: x.trace.span, parent: x.trace.parent, kind: spanServer,
-			name: x.route.pattern, method: r.Method, route: x.route.pattern,
+			name: x.route.pattern, method: shortMethod(r), route: x.route.pattern,
 			status: x.status, start: x.start, end: end, failed: x.status >= 500 || x.aborted,
 		})
 	}
@@ -297,6 +297,12 @@ func (x *exchange) record(r *http.Request) {
 		// source line, which is slow.
 		s.log.Handler().Handle(r.Context(), x.logRecord(r, level, end))
 	}
+}
+
+// shortMethod returns the method for logs and traces. A client can send one of many kilobytes.
+func shortMethod(r *http.Request) string {
+	const maxMethodBytes = 20
+	return r.Method[:min(len(r.Method), maxMethodBytes)]
 }
 
 // logLevel returns the level of the request's line in the access log.
@@ -319,7 +325,7 @@ func (x *exchange) logLevel(r *http.Request) slog.Level {
 // logRecord returns the request's line in the access log.
 func (x *exchange) logRecord(r *http.Request, level slog.Level, end time.Time) slog.Record {
 	attrs := make([]slog.Attr, 0, 12)
-	attrs = append(attrs, slog.String("method", r.Method), slog.String("route", x.route.pattern))
+	attrs = append(attrs, slog.String("method", shortMethod(r)), slog.String("route", x.route.pattern))
 	if x.conn != nil {
 		attrs = append(attrs, slog.Bool("hijacked", true))
 	} else {

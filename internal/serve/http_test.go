@@ -41,6 +41,19 @@ func TestAccessLog(t *testing.T) {
 	})
 }
 
+func TestLongRequestHasAShortLogLine(t *testing.T) {
+	c := serveHandler(t, Service{Routes: routes{"GET /a": okHandler}})
+	long := strings.Repeat("A", maxURIBytes)
+	c.Get("/" + long[1:]).Want(404)
+	c.Get("/" + long).Want(414)
+	c.Do(long, "/a", nil).Want(405)
+	for i := range 3 {
+		if line := fmt.Sprint(c.logLine("request", i)); len(line) > 1000 {
+			t.Errorf("log line %d has %d bytes, want at most 1000", i, len(line))
+		}
+	}
+}
+
 // At the default level, a route in DebugLogRoutes logs only its failures.
 func TestDebugLogRoutes(t *testing.T) {
 	c := serveHandler(t, Service{DebugLogRoutes: []string{"GET /quiet"},
@@ -80,6 +93,10 @@ func TestHandlerErrors(t *testing.T) {
 		"GET /because": failWith(Problem(507, "disk-full", "the disk is full").Because(cause)),
 		"GET /silent":  failWith(nil),
 		"GET /unjson":  func(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, func() {}) },
+		"GET /flushed": func(w http.ResponseWriter, r *http.Request) error {
+			flush(w)
+			return cause
+		},
 		"GET /partial": func(w http.ResponseWriter, r *http.Request) error {
 			io.WriteString(w, "half")
 			return cause
@@ -100,6 +117,7 @@ func TestHandlerErrors(t *testing.T) {
 	c.Get("/unjson").WantProblem(500, "internal")
 	c.wantAborted("/partial")
 	c.wantLogged(5, "aborted", true, "status", 200.0, "error", "disk on fire")
+	c.wantAborted("/flushed")
 }
 
 func TestPanics(t *testing.T) {

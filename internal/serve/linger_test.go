@@ -32,6 +32,19 @@ func TestServerLingersAfterEarlyResponse(t *testing.T) {
 	})
 }
 
+func TestUploadIsRejectedBeforeItIsSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := runServer(t, Service{Routes: routes{"PUT /a": echoUser}}).
+			dial("PUT /a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n")
+		defer conn.Close()
+		sent := time.Now()
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil || response.StatusCode != 401 || time.Since(sent) > 0 {
+			t.Errorf("got %v, %v after %v; want an immediate 401", response, err, time.Since(sent))
+		}
+	})
+}
+
 // After a body has timed out, the bytes that arrive later must not be parsed as a new request,
 // whether the handler closed the body or read it.
 func TestStalledBodyClosesConnection(t *testing.T) {
