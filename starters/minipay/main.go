@@ -347,6 +347,16 @@ func (c *moveMoney) validate() error {
 
 func (c *moveMoney) decide(l *ledger, user string) *record {
 	legs := []leg{{c.From, money{-c.Amount.Amount, c.Amount.Currency}}, {c.To, c.Amount}}
+	if rejection := l.checkLegs(user, legs); rejection != nil {
+		return rejection
+	}
+	id := "tr_" + strconv.Itoa(l.nextSlot)
+	return &record{Transfer: &transfer{id, legs, time.Now().UTC()}}
+}
+
+// checkLegs returns a rejection, or nil if the user may apply the legs in this order. An account can
+// have several legs, such as a price and a fee, so each leg starts from the balance after the last.
+func (l *ledger) checkLegs(user string, legs []leg) *record {
 	for _, leg := range legs {
 		a, found := l.accounts[leg.Account]
 		if !found {
@@ -357,9 +367,11 @@ func (c *moveMoney) decide(l *ledger, user string) *record {
 		}
 	}
 
+	changes := map[string]int64{} // by account
 	for _, leg := range legs {
 		a := l.accounts[leg.Account]
-		balance := a.Posted.Amount + a.change(leg)
+		changes[a.ID] += a.change(leg)
+		balance := a.Posted.Amount + changes[a.ID]
 		switch {
 		case (leg.Amount.Amount < 0 || a.Kind == "asset") && !l.controls(user, a):
 			return reject(403, "forbidden", "%s is not your account", a.ID)
@@ -369,8 +381,7 @@ func (c *moveMoney) decide(l *ledger, user string) *record {
 			return reject(409, "balance-overflow", "%s would exceed the maximum balance", a.ID)
 		}
 	}
-	id := "tr_" + strconv.Itoa(l.nextSlot)
-	return &record{Transfer: &transfer{id, legs, time.Now().UTC()}}
+	return nil
 }
 
 type api struct {

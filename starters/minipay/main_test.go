@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,6 +20,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // A step is a request and the expected response. It is a POST if it has a body.
@@ -65,6 +68,21 @@ func TestAPI(t *testing.T) {
 		{"minji", "", "/accounts/" + wallet + "/entries?limit=1", "", 200, `"next":"1"`},
 		{"minji", "", "/accounts/" + wallet + "/entries?cursor=1", "", 200, `"balance":"70"`},
 		{"minji", "", "/accounts/" + wallet + "/entries?cursor=3", "", 400, "cursor-invalid"},
+		{"minji", "", "/accounts/" + wallet + "/entries?cursor=-1", "", 400, "cursor-invalid"},
+		{"minji", "", "/accounts/" + wallet + "/entries?cursor=x", "", 400, "cursor-invalid"},
+		{"minji", "", "/accounts/shop/entries", "", 404, "account-unknown"},
+		{"admin", "", "/accounts/shop/entries", "", 200, `"transfer":"tr_5"`},
+		{"minji", "g", "/transfers", pay(wallet, "missing", 1), 404, "account-unknown"},
+		{"minji", "h", "/transfers", pay(wallet, "shop", 71), 409, "insufficient-funds"},
+		{"minji", "i", "/transfers", pay(wallet, "shop", 70), 201, `"amount":"-70"`},
+		{"minji", "i", "/transfers", pay(wallet, "cash", 70), 422, "idempotency-key-reused"},
+		{"minji", "i", "/transfers", pay("cash", "shop", 70), 422, "idempotency-key-reused"},
+		{"minji", "i", "/accounts", `{"id":"x","currency":"KRW"}`, 422, "idempotency-key-reused"},
+		{"junho", "i", "/transfers", pay(wallet, "shop", 70), 403, "forbidden"}, // Keys are per user.
+		{"admin", "e", "/transfers", pay("shop", "cash", 100), 201, ""},         // a payout
+		{"admin", "", "/accounts/cash", "", 200, `"amount":"0"`},
+		{"admin", "f", "/transfers", pay("cash", wallet, maxAmount), 201, ""},
+		{"", "a", "/accounts", `{"id":"x","currency":"KRW"}`, 401, "unauthenticated"},
 		{"", "", "/accounts/shop", "", 401, "unauthenticated"},
 	})
 }
@@ -90,7 +108,214 @@ func TestAccountRules(t *testing.T) {
 		{"minji", "h", "/transfers", pay(wallet, long, 2), 422, "idempotency-key-reused"},
 		{"minji", "H", "/transfers", pay(wallet, long, 2), 201, ""},
 		{"minji", "", "/accounts/" + wallet + "/entries?limit=1&cursor=1", "", 200, `"next":"2"`},
+		{"minji", "k", "/accounts", `{"user":"bo","currency":"KRW"}`, 403, "forbidden"},
+		{"admin", "k", "/accounts", `{"user":"bo","currency":"KRW"}`, 201, `"owner":"bo"`},
+		{"bo", "k", "/accounts", `{"user":"bo","currency":"USD"}`, 201, "acct_bo:USD"},
+		{"b", "ok", "/accounts", `{"user":"bo","currency":"USD"}`, 409, "account-exists"},
+		{long, "k", "/accounts", `{"user":"` + long + `","currency":"KRW"}`, 201, ""},
+		{"minji", "l", "/transfers", pay(wallet, "acct_"+long+":KRW", 1), 201, ""},
+		{"minji", "m", "/transfers", pay("dollars", wallet, 1), 400, "currency-mismatch"},
+		{"Minji", "", "/accounts/" + wallet, "", 404, "account-unknown"},
+		{"min", "", "/accounts/" + wallet, "", 404, "account-unknown"},
+		{"Admin", "", "/accounts/" + wallet, "", 404, "account-unknown"},
 	})
+}
+
+func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	valid := pay(wallet, "shop", 1)
+	for _, c := range []struct{ path, body string }{
+		{"/accounts", `{"id":"x","currency":"KRW","kind":"unknown"}`},
+		{"/accounts", `{"id":"x","currency":"XXX"}`},
+		{"/accounts", `{"id":"a/b","currency":"KRW"}`},
+		{"/accounts", `{"id":"` + strings.Repeat("a", 65) + `","currency":"KRW"}`},
+		{"/accounts", `{"currency":"KRW"}`},
+		{"/accounts", `{"user":"a:b","currency":"KRW"}`},
+		{"/accounts", `{"user":"minji","id":"acct_bo:KRW","currency":"KRW"}`},
+		{"/accounts", `{"user":"minji","kind":"asset","currency":"USD"}`},
+		{"/transfers", pay("", "shop", 1)},
+		{"/transfers", pay(wallet, "a b", 1)},
+		{"/transfers", pay(wallet, "shop", 0)},
+		{"/transfers", strings.Replace(valid, `"KRW"`, `"XXX"`, 1)},
+	} {
+		s.check(t, []step{{"minji", "c", c.path, c.body, 400, "request-invalid"}})
+	}
+	s.check(t, []step{
+		{"minji", "c", "/transfers", valid + "{}", 400, "json-syntax"},
+		{"minji", "c", "/transfers", "\"\xff\"", 400, "json-encoding"},
+		{"minji", "c", "/transfers", strings.Repeat(" ", maxBodyBytes+1), 413, "body-too-large"},
+		{"minji", "c", "/transfers?dry_run=1", valid, 400, "query-invalid"},
+		{"minji", "c d", "/transfers", valid, 400, "idempotency-key-invalid"},
+		{"minji", strings.Repeat("c", 256), "/transfers", valid, 400, "idempotency-key-invalid"},
+		{"minji", strings.Repeat("c", 255), "/transfers", pay(wallet, "shop", 2), 201, ""},
+		{"minji", strings.Repeat("c", 254), "/transfers", pay(wallet, "shop", 3), 201, ""},
+	})
+	for _, c := range []struct {
+		header, value string
+		status        int
+		code          string
+	}{
+		{"Idempotency-Key", "second", 400, "idempotency-key-invalid"},
+		{"X-User", "admin", 400, "user-invalid"},
+		{"If-Match", `"1"`, 400, "if-match-invalid"},
+		{"Content-Type", "text/plain", 415, "content-type"},
+		{"Host", "localhost.example", 421, "host-not-loopback"},
+	} {
+		s.with(c.header, c.value).send(t, step{"minji", "c", "/transfers", valid, c.status, c.code})
+	}
+	s.send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 95), 201, ""})
+}
+
+func TestStatementOptions(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	const path = "/accounts/cash/entries"
+	s.send(t, step{"admin", "", path, "", 200, `"amount":"100"`})
+	s.with("Accept", "text/csv").send(t, step{"admin", "", path, "", 406, "not-acceptable"})
+	for _, query := range []string{"limit=0", "limit=501", "limit=x", "limit=1&limit=2", "%zz"} {
+		s.send(t, step{"admin", "", path + "?" + query, "", 400, "query-invalid"})
+	}
+}
+
+func TestRetryGetsTheSameResponse(t *testing.T) {
+	t.Chdir(t.TempDir())
+	first := map[step]string{}
+	for range 2 {
+		s := start(t, "admin")
+		for _, request := range slices.Repeat(setup, 2) {
+			body, header := s.send(t, request)
+			want, isRetry := first[request]
+			if got := header.Get("Idempotency-Replayed"); (got == "true") != isRetry {
+				t.Errorf("%+v: Idempotency-Replayed = %q, want true only for a retry", request, got)
+			}
+			if !isRetry {
+				first[request] = body
+			} else if body != want {
+				t.Errorf("the retry of %+v got %s, want %s", request, body, want)
+			}
+		}
+		s.send(t, step{"admin", "b", "/transfers", pay("cash", wallet, 1), 422, "key-reused"})
+		s.stop()
+	}
+}
+
+// An earlier version wrote this journal for the requests in setup. If this test fails, your stored
+// data no longer opens, or a retry across the upgrade is rejected. See the comment on command.
+func TestOldJournal(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must(t, os.Mkdir("data", 0o700))
+	must(t, os.WriteFile("data/journal", []byte(oldJournal), 0o600))
+	s := start(t, "admin")
+	balance := step{"minji", "", "/accounts/" + wallet, "", 200, `"amount":"100"`}
+	s.send(t, balance)
+	s.check(t, setup)
+	s.send(t, balance)
+}
+
+func TestLegsOfOneAccountAddUp(t *testing.T) {
+	for _, c := range []struct {
+		price, fee, shopBalance int64 // The buyer has 100.
+		want                    string
+	}{
+		{90, 10, 0, ""},
+		{90, 11, 0, "insufficient-funds"},
+		{90, 10, maxAmount - 100, ""},
+		{90, 10, maxAmount - 99, "balance-overflow"},
+	} {
+		l := newLedger(&memoryLog{}, "admin")
+		for id, balance := range map[string]int64{"buyer": 100, "shop": c.shopBalance} {
+			l.apply(&record{Account: &account{ID: id, Currency: "KRW", Posted: money{balance, "KRW"}}})
+		}
+		rec := l.checkLegs("admin", []leg{
+			{"buyer", money{-c.price, "KRW"}}, {"shop", money{c.price, "KRW"}},
+			{"buyer", money{-c.fee, "KRW"}}, {"shop", money{c.fee, "KRW"}},
+		})
+		got := ""
+		if rec != nil {
+			got = rec.Rejection.Code
+		}
+		if got != c.want {
+			t.Errorf("%+v: the rejection is %q", c, got)
+		}
+	}
+}
+
+// No key and no entry is ever forgotten. The ledger starts in memory, which saves the syncs.
+func TestLargeLedger(t *testing.T) {
+	const deposits = 12_000
+	log := &memoryLog{}
+	l := newLedger(log, "admin")
+	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{ledger: l}.routes()))
+	defer server.Close()
+	s := testServer{url: server.URL}
+	s.check(t, setup)
+	deposit := &moveMoney{From: "cash", To: "shop", Amount: money{1, "KRW"}}
+	for i := range deposits {
+		_, _, err := l.commit(requestID{"admin", fmt.Sprint(i)}, deposit)
+		must(t, err)
+	}
+	checkDeposits(t, s, deposits)
+
+	var lines []byte
+	for slot := range len(setup) + deposits {
+		rec, _ := log.read(slot)
+		data, err := json.Marshal(rec)
+		must(t, err)
+		lines = append(lines, journalLine(data)...)
+	}
+	t.Chdir(t.TempDir())
+	must(t, os.Mkdir("data", 0o700))
+	must(t, os.WriteFile("data/journal", lines, 0o600))
+	s = start(t, "admin")
+	s.send(t, step{"admin", "new", "/transfers", pay("cash", "shop", 1), 201, ""})
+	checkDeposits(t, s, deposits+1)
+}
+
+// checkDeposits repeats old requests, and checks that the shop got each deposit of 1 KRW once.
+func checkDeposits(t *testing.T, s testServer, want int) {
+	t.Helper()
+	s.check(t, setup)
+	for i := 0; i < want; i += 997 {
+		s.send(t, step{"admin", fmt.Sprint(i), "/transfers", pay("cash", "shop", 1), 201, ""})
+	}
+	s.send(t, step{"junho", "", "/accounts/shop", "", 200, fmt.Sprintf(`"amount":"%d"`, want)})
+	s.send(t, step{"junho", "", "/accounts/shop/entries", "", 200, `"next":"50"`})
+
+	transfers := map[string]bool{}
+	for cursor := "0"; cursor != ""; {
+		path := "/accounts/shop/entries?limit=500&cursor=" + cursor
+		body, _ := s.send(t, step{"junho", "", path, "", 200, `"transfer"`})
+		var page struct {
+			Items []entry
+			Next  string
+		}
+		must(t, json.Unmarshal([]byte(body), &page))
+		for _, e := range page.Items {
+			if transfers[e.Transfer] || e.Amount != 1 || e.Balance != int64(len(transfers)+1) {
+				t.Fatalf("entry %d is %+v, want a new transfer that adds 1", len(transfers), e)
+			}
+			transfers[e.Transfer] = true
+		}
+		if t.Failed() {
+			return
+		}
+		cursor = page.Next
+	}
+	if len(transfers) != want {
+		t.Errorf("the statement has %d entries, want %d", len(transfers), want)
+	}
+}
+
+func TestUserHeader(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin", "USER_HEADER=X-Proxy-User").with("Host", "shop.example")
+	s.send(t, step{"admin", "a", "/accounts", setup[0].body, 401, "unauthenticated"})
+	s.send(t, step{"admin", "", "/accounts/cash", "", 401, "unauthenticated"})
+	s = s.with("X-Proxy-User", "minji")
+	s.send(t, step{"admin", "a", "/accounts", setup[0].body, 403, "forbidden"})
 }
 
 func TestRestartWithAnotherAdmin(t *testing.T) {
@@ -117,16 +342,15 @@ func TestDataDirectory(t *testing.T) {
 	s.stop()
 
 	data, err := os.ReadFile("data/journal")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	write := func(text string) {
-		if err := os.WriteFile("data/journal", []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile("data/journal", []byte(text), 0o600))
 	}
 	write(strings.Replace(string(data), `"100"`, `"900"`, 1))
 	checkStartFails(t, "wrong checksum")
+
+	write(string(data) + string(journalLine([]byte(`{"slot":5,"newer":true}`))))
+	checkStartFails(t, "newer")
 
 	_, withoutFirst, _ := strings.Cut(string(data), "\n")
 	write(withoutFirst)
@@ -151,19 +375,13 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 	for i, request := range setup {
 		s.check(t, []step{request, request}) // The retry must store nothing.
 		data, err := os.ReadFile("data/journal")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile("copy", data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
+		must(t, os.WriteFile("copy", data, 0o600))
 		var stored []record
 		j, err := openJournal("copy", slog.New(slog.DiscardHandler), func(rec record) {
 			stored = append(stored, rec)
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		j.file.Close()
 		if len(stored) != i+1 || stored[i].ID != (requestID{request.user, request.key}) {
 			t.Fatalf("after %+v, the journal is\n%swant that request in line %d", request, data, i+1)
@@ -173,12 +391,8 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 
 func TestFailedWriteIsInvisible(t *testing.T) {
 	file, err := os.CreateTemp(t.TempDir(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := file.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, file.Close())
 	l := newLedger(&fileLog{journal: &journal{file: file}}, "admin")
 	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{ledger: l}.routes()))
 	defer server.Close()
@@ -253,6 +467,19 @@ func TestConcurrentSpending(t *testing.T) {
 	if !reflect.DeepEqual(reader.accounts, writer.accounts) {
 		t.Error("the reader and the writer have different accounts or entries")
 	}
+}
+
+func TestConcurrentRetriesPayOnce(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	var clients sync.WaitGroup
+	for i := range 40 {
+		request := step{"minji", fmt.Sprint(i / 8), "/transfers", pay(wallet, "shop", 1), 201, ""}
+		clients.Go(func() { s.send(t, request) })
+	}
+	clients.Wait()
+	s.send(t, step{"junho", "", "/accounts/shop", "", 200, `"amount":"5"`})
 }
 
 func TestStaleLedgerDoesNotReopenAnAccount(t *testing.T) {
@@ -332,6 +559,106 @@ func TestTwoLedgersActLikeOneMap(t *testing.T) {
 	}
 }
 
+// The following tests are for the plumbing, which is the same in all starters.
+
+func TestLock(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"short", strings.Repeat("long", 30)} {
+		if dir != "short" && runtime.GOOS == "windows" {
+			continue // A long path needs a link, which needs a privilege.
+		}
+		must(t, os.MkdirAll(dir+"/locking", 0o700))
+		if _, err := lockDir(dir, log); err == nil {
+			t.Fatalf("lockDir(%s) succeeded while another process was starting", dir)
+		}
+		must(t, os.Remove(dir+"/locking"))
+		must(t, os.WriteFile(dir+"/lock", nil, 0o600)) // A killed process leaves this behind.
+		unlock, err := lockDir(dir, log)
+		must(t, err)
+		if _, err := lockDir(dir, log); err == nil {
+			t.Errorf("lockDir(%s) succeeded twice", dir)
+		}
+		must(t, unlock())
+	}
+}
+
+func TestResponsesAndTheirLogLines(t *testing.T) {
+	routes := []route{
+		{"GET /created", func(w http.ResponseWriter, _ *http.Request) error { return writeJSON(w, 201, 7) }, ""},
+		{"GET /error", func(http.ResponseWriter, *http.Request) error { return errors.New("secret") }, ""},
+		{"GET /panic", func(http.ResponseWriter, *http.Request) error { panic("secret") }, ""},
+	}
+	long := strings.Repeat("a", 100_000)
+	for _, c := range []struct {
+		path             string
+		status           int
+		response, logged string
+	}{
+		{"/", 302, "Location: openapi.yaml", "INFO"},
+		{"/health", 200, `"ok"`, "INFO"},
+		{"/openapi.yaml", 200, "openapi: 3", "INFO"},
+		{"/created", 201, "application/json", `"status":201`},
+		{"/error", 500, "application/problem+json", "ERROR"},
+		{"/panic", 500, `"internal"`, "secret"},
+		{"/" + long, 404, "", `"status":404`},
+		{"/created?" + long, 400, "query-invalid", `"status":400`},
+	} {
+		var logs, response strings.Builder
+		mux := newMux(slog.New(slog.NewJSONHandler(&logs, nil)), routes)
+		w := httptest.NewRecorder()
+		mux(w, httptest.NewRequest("GET", c.path, nil))
+		must(t, w.Result().Write(&response))
+		got := response.String()
+		if w.Code != c.status || !strings.Contains(got, c.response) || strings.Contains(got, "secret") {
+			t.Errorf("GET %.20s = %.300s, want %d with %s", c.path, got, c.status, c.response)
+		}
+		if !strings.Contains(logs.String(), c.logged) || logs.Len() > 10_000 {
+			t.Errorf("GET %.20s logged %.300s, want a short line with %s", c.path, &logs, c.logged)
+		}
+	}
+}
+
+func TestLateErrorDisconnects(t *testing.T) {
+	for name, start := range map[string]func(http.ResponseWriter){
+		"status": func(w http.ResponseWriter) { w.WriteHeader(200) },
+		"write":  func(w http.ResponseWriter) { fmt.Fprint(w, "first half") },
+		"flush":  func(w http.ResponseWriter) { http.NewResponseController(w).Flush() },
+	} {
+		export := func(w http.ResponseWriter, _ *http.Request) error {
+			start(w)
+			return errors.New("no second half")
+		}
+		mux := newMux(slog.New(slog.DiscardHandler), []route{{"GET /export", export, ""}})
+		server := httptest.NewServer(mux)
+		defer server.Close()
+		response, err := server.Client().Get(server.URL + "/export")
+		if err != nil {
+			continue
+		}
+		defer response.Body.Close()
+		if body, err := io.ReadAll(response.Body); err == nil {
+			t.Errorf("an error after a %s gave the complete body %q, want an error", name, body)
+		}
+	}
+}
+
+func TestUploadIsRejectedBeforeItIsSent(t *testing.T) {
+	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{}.routes()))
+	defer server.Close()
+	conn, err := net.Dial("tcp", server.Listener.Addr().String())
+	must(t, err)
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(time.Minute)) // A server that waits for the body never responds.
+	fmt.Fprint(conn, "POST /transfers HTTP/1.1\r\nHost: localhost\r\n",
+		"Content-Length: 9\r\nExpect: 100-continue\r\n\r\n")
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	must(t, err)
+	if response.StatusCode != 401 {
+		t.Errorf("got %s, want 401", response.Status)
+	}
+}
+
 func TestRoutesMatchSpec(t *testing.T) {
 	served := []string{"GET /health", "GET /openapi.yaml"}
 	for _, route := range (api{}).routes() {
@@ -355,23 +682,34 @@ func TestRoutesMatchSpec(t *testing.T) {
 }
 
 type testServer struct {
-	url  string
-	stop func()
+	url   string
+	stop  func()
+	extra [][2]string // headers for each request
 }
 
-func settings(admin string) func(string) string {
+func (s testServer) with(header, value string) testServer {
+	s.extra = append(slices.Clone(s.extra), [2]string{header, value})
+	return s
+}
+
+func settings(admin string, others ...string) func(string) string {
 	env := map[string]string{"PORT": "0", "DATA_DIR": "data", "ADMIN": admin}
+	for _, setting := range others {
+		name, value, _ := strings.Cut(setting, "=")
+		env[name] = value
+	}
 	return func(name string) string { return env[name] }
 }
 
 // start runs the service until stop is called or the test ends.
-func start(t *testing.T, admin string) testServer {
+func start(t *testing.T, admin string, others ...string) testServer {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	logs, output := io.Pipe()
 	var running sync.WaitGroup
 	running.Go(func() {
-		output.CloseWithError(run(ctx, settings(admin), slog.New(slog.NewJSONHandler(output, nil))))
+		log := slog.New(slog.NewJSONHandler(output, nil))
+		output.CloseWithError(run(ctx, settings(admin, others...), log))
 	})
 	stop := func() {
 		cancel()
@@ -382,11 +720,12 @@ func start(t *testing.T, admin string) testServer {
 	defer logs.Close()
 	var line struct{ Addr string }
 	for decoder := json.NewDecoder(logs); line.Addr == ""; {
-		if err := decoder.Decode(&line); err != nil {
-			t.Fatal(err)
-		}
+		must(t, decoder.Decode(&line))
 	}
-	return testServer{"http://" + line.Addr, stop}
+	if !strings.HasPrefix(line.Addr, "127.0.0.1:") {
+		t.Fatalf("the default address is %s, want loopback, because X-User is trusted", line.Addr)
+	}
+	return testServer{url: "http://" + line.Addr, stop: stop}
 }
 
 func checkStartFails(t *testing.T, want string) {
@@ -402,32 +741,53 @@ func checkStartFails(t *testing.T, want string) {
 func (s testServer) check(t *testing.T, steps []step) {
 	t.Helper()
 	for _, step := range steps {
-		method := "GET"
-		if step.body != "" {
-			method = "POST"
-		}
-		request, err := http.NewRequest(method, s.url+step.path, strings.NewReader(step.body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		request.Close = true
-		request.Header.Set("Content-Type", "application/json")
-		request.Header.Set("X-User", step.user)
-		if step.key != "" {
-			request.Header.Set("Idempotency-Key", step.key)
-		}
-
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(response.Body)
-		response.Body.Close()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if response.StatusCode != step.status || !strings.Contains(string(body), step.contains) {
-			t.Errorf("got %d %s, want %+v", response.StatusCode, body, step)
-		}
+		s.send(t, step)
 	}
 }
+
+// send checks the response to a step, and returns its body and header.
+func (s testServer) send(t *testing.T, step step) (string, http.Header) {
+	t.Helper()
+	method := "GET"
+	if step.body != "" {
+		method = "POST"
+	}
+	request, err := http.NewRequest(method, s.url+step.path, strings.NewReader(step.body))
+	must(t, err)
+	request.Close = true
+	request.Header.Set("X-User", step.user)
+	if step.key != "" {
+		request.Header.Set("Idempotency-Key", step.key)
+	}
+	for _, header := range s.extra {
+		request.Header.Add(header[0], header[1])
+	}
+	if request.Header.Get("Content-Type") == "" {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	request.Host = request.Header.Get("Host")
+
+	response, err := http.DefaultClient.Do(request)
+	must(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	must(t, err)
+	if response.StatusCode != step.status || !strings.Contains(string(body), step.contains) {
+		t.Errorf("got %d %.300s, want %+v", response.StatusCode, body, step)
+	}
+	return string(body), response.Header
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+const oldJournal = `8ed54039 {"slot":0,"id":{"user":"admin","key":"a"},"fingerprint":"bb703b8bc7a373802f2e81c66b9188c027233f868f122c01170773bb33775be4","account":{"id":"cash","currency":"KRW","kind":"asset","owner":"admin","posted":{"amount":"0","currency":"KRW"}}}
+85a983f0 {"slot":1,"id":{"user":"minji","key":"a"},"fingerprint":"34fe68331312e33287c8669f8afc8db7bcb0714316b027f4bf59066f6e20c6c2","account":{"id":"acct_minji:KRW","currency":"KRW","kind":"liability","owner":"minji","posted":{"amount":"0","currency":"KRW"}}}
+cb2035d1 {"slot":2,"id":{"user":"junho","key":"a"},"fingerprint":"3edcc81078ca355bb99ee5060325c109f2c8b1e5d430cd965e4a77769a645893","account":{"id":"shop","currency":"KRW","kind":"liability","owner":"junho","posted":{"amount":"0","currency":"KRW"}}}
+10d366be {"slot":3,"id":{"user":"minji","key":"b"},"fingerprint":"c3ea2e8bfc3c8c0904b499f8d6972991e0d8bc0c3e8d247d7098b36855238b7a","rejection":{"status":409,"code":"insufficient-funds","detail":"acct_minji:KRW has insufficient funds"}}
+ba8fcff9 {"slot":4,"id":{"user":"admin","key":"b"},"fingerprint":"6d1ddddf3f0e3418c94ef7ad2ca8729fec48547d9118df972883b17181fa09d2","transfer":{"id":"tr_4","legs":[{"account":"cash","amount":{"amount":"-100","currency":"KRW"}},{"account":"acct_minji:KRW","amount":{"amount":"100","currency":"KRW"}}],"created_at":"2027-01-02T01:17:20.132031665Z"}}
+`
