@@ -190,11 +190,13 @@ func (h *harness) run(entry workloadEntry) {
 	w.finish()
 
 	if h.counts[entry.proof] == 0 {
-		f := unknown("The run tested nothing, because no node replied with %s.", entry.proof)
-		if reply := h.lastReply[strings.TrimSuffix(entry.proof, "_ok")]; reply != nil {
-			f.text += fmt.Sprintf(" The last reply was %.300v.", reply)
+		f := unknown("The run tested nothing, because no reply had the type %q.", entry.proof)
+		kind := strings.TrimSuffix(entry.proof, "_ok")
+		if reply := h.lastReply[kind]; reply != nil {
+			f.text += fmt.Sprintf(" The last reply to %s was %.300v.", kind, reply)
+			f.show(messages(anyNode, anyClient).with("error"))
 		}
-		h.stop(f.show(messages(anyNode, anyClient)))
+		h.stop(f)
 	}
 	if slices.ContainsFunc(h.faults, func(fault string) bool { return h.counts[fault] == 0 }) {
 		h.stop(unknown("A fault of the stores never happened, because the nodes hardly used them."))
@@ -324,6 +326,7 @@ func (h *harness) start(node string) {
 	p := &process{node: node, inbox: make(chan string, maxQueuedLines), kill: kill}
 	h.processes[node] = p
 	request := object{"type": "init", "msg_id": initMsgID, "node_id": node, "node_ids": h.nodes}
+	h.logf("c0 -> %s init %s", node, encode(request))
 	h.deliver("c0", p, request)
 	h.running.Go(func() {
 		err := h.runProcess(ctx, p)
@@ -705,6 +708,10 @@ const (
 // fault it leaves the outcome open, and otherwise it makes the verdict UNKNOWN.
 func (h *harness) call(client int, node string, request object) (body, outcome) {
 	p := h.processes[node]
+	if p == nil {
+		h.stop(fmt.Errorf("the workload called %q, but the nodes are %v", node, h.nodes))
+		return nil, open
+	}
 	sent := h.now
 	givesUp := func() bool {
 		waited := h.now - sent
@@ -794,7 +801,7 @@ func (h *harness) read(send sender, client int, node, field string, value any) b
 		goType := strings.TrimPrefix(fmt.Sprintf("%T", value), "*")
 		f := invalid("A read must have the field %q, of the Go type %s, but %s sent %.200v.",
 			field, goType, node, reply)
-		h.stop(f.show(messages(node, anyone).with("FAULT")))
+		h.stop(f.show(messages(node, anyClient), messages(node, anyone).with("FAULT")))
 		return false
 	}
 	return true
@@ -864,9 +871,13 @@ func (b *broadcast) checkRead(send sender, client int, node string) (values []in
 	}
 	for _, value := range values {
 		switch {
-		case b.outcomes[value] == "" || b.outcomes[value] == rejected:
-			b.stop(invalid("A value must come from a client, but %s returned %d, which was "+
-				"rejected or never sent.", node, value).trace(node, value))
+		case b.outcomes[value] == "":
+			f := invalid("A value must come from a client, but %s returned %d.", node, value)
+			b.stop(f.show(anyLine.with(value)))
+		case b.outcomes[value] == rejected:
+			f := invalid("A definite error means that a request had no effect, but %s returned %d, "+
+				"which was rejected.", node, value)
+			b.stop(f.trace(node, value).show(messages(anyNode, anyClient).with("error")))
 		case copies[value] > 1:
 			b.stop(invalid("A value must be delivered once, but %s returned %d copies of %d.",
 				node, copies[value], value).trace(node, value))
@@ -1084,7 +1095,8 @@ func (b *bank) checkTransfers(client int, transfers []transfer) {
 			b.stop(f.traceTransfers(transfers...))
 		case t.outcome == rejected && t.amount <= left:
 			f := invalid("A transfer must succeed if the money is there, but account %d has %d "+
-				"after %v."+noFeesHint, t.from, left, transfers)
+				"after %v. Was one applied twice, or despite its rejection?"+noFeesHint,
+				t.from, left, transfers)
 			f.show(messages(anyNode, fmt.Sprint("c", client)).with("error"))
 			b.stop(f.traceTransfers(transfers...))
 		}
@@ -1201,6 +1213,9 @@ func (h *harness) addStaleRead(f *failure, node string, sentIn int) *failure {
 
 // explain adds the evidence from the logs in dir.
 func (f *failure) explain(dir string) {
+	if len(f.patterns) == 0 {
+		f.show(messages(anyClient, anyNode), messages(anyNode, anyClient))
+	}
 	f.show(anyLine.with("FAULT:")) // Only partitions and kills have the colon.
 	f.text += excerpt(dir+"/messages.log", 3, f.patterns...)
 	if f.node != "" {
@@ -1261,7 +1276,7 @@ func excerpt(path string, limit int, patterns ...pattern) string {
 			found++
 		}
 	}
-	return "\n\n" + path + ":" + cmp.Or(strings.Join(chosen, ""), " no line concerns this")
+	return "\n\n" + path + ":" + cmp.Or(strings.Join(chosen, ""), " no matching lines")
 }
 
 // Part 8: the command line.

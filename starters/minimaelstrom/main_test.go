@@ -106,7 +106,7 @@ func TestBroadcastChecker(t *testing.T) {
 		{"--causal", "[1,2] [1]", "has lost 2"},
 		{"", "[1] [1,2,1]", "2 copies of 1"},
 		{"", "[1,2,4]", "returned 4, which was rejected"},
-		{"", "[1,2,5]", "returned 5, which was rejected or never sent"},
+		{"", "[1,2,5]", "must come from a client, but n0 returned 5"},
 		{"", "[1]", "still lacks 2"},
 		{"", "[3] [1,2]", "still lacks 3"},
 		{"", `["1"]`, `must have the field "messages"`},
@@ -410,9 +410,15 @@ func TestWorkloadWithoutRequestsIsNotValid(t *testing.T) {
 		h, _ := newTestHarness(t, "-w bank --time-limit 1")
 		entry := workloadEntry{func(*harness) workload { return idleWorkload{} }, "work_ok"}
 		h.inTurn(func() { h.run(entry) })
-		wantFailure(t, h, "no requests", "UNKNOWN: The run tested nothing, because no node replied with work_ok")
+		wantFailure(t, h, "no requests", `no reply had the type "work_ok"`)
 		time.Sleep(time.Second) // The clock stops at its next tick.
 	})
+}
+
+func TestWorkloadCallsAMissingNode(t *testing.T) {
+	h, _ := newTestHarness(t, "-w bank")
+	h.call(0, "n9", object{"type": "read"})
+	wantFailure(t, h, "n9", `the workload called "n9"`)
 }
 
 func TestStoreFaults(t *testing.T) {
@@ -489,10 +495,11 @@ func TestRuns(t *testing.T) {
 		{"-- node correct", 0, "VALID, with"},
 		{"-- node chatters", 0, "VALID, with"},
 		{"-- node fails", exitInvalid, "must be init_ok"},
+		{"--rate 9 -- node fails", exitInvalid, "c0 -> n0 init"},
 		{"-- node floods", exitUnknown, "too long"},
 		{"-- node doubles", exitInvalid, `c0 -> n0 add {"delta"`},
 		{"-- node panics", exitInvalid, "panic: out of luck"},
-		{"-- node rejects", exitUnknown, `no node replied with add_ok. The last reply was error {"code":11`},
+		{"-- node rejects", exitUnknown, `The last reply to add was error {"code":11`},
 		{"--nemesis kill -- node correct", exitInvalid, "n0 is killed and restarted"},
 		{"--nemesis lost-reply -- node correct", exitUnknown, "never happened"},
 		{"-w missing", exitArguments, "full harness"},

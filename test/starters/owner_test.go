@@ -112,7 +112,7 @@ func TestSmallHarnessWorkloadExercise(t *testing.T) {
 
 	m.edit("maelstrom/idnode/main.go", sourceEdit{`"generate_ok"`, `"error"`})
 	m.run(commands[0], 0, "")
-	m.run(commands[1], 1, "no node replied with generate_ok")
+	m.run(commands[1], 1, `no reply had the type "generate_ok"`)
 }
 
 func TestAdapterBuildsAsDocumented(t *testing.T) {
