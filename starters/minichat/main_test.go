@@ -34,7 +34,11 @@ var discard = slog.New(slog.DiscardHandler)
 func TestAPI(t *testing.T) {
 	a := open(t, t.TempDir())
 	messages := "/rooms/" + addRoom(t, a, "minji", "junho") + "/messages"
-	long := strings.Repeat("a", maxTextBytes+1)
+	text, name := textOfSize(maxTextBytes), textOfSize(maxNameBytes)
+	members := `"u0"`
+	for i := 1; i < maxMembers; i++ {
+		members += fmt.Sprintf(`,"u%d"`, i)
+	}
 	for _, test := range []struct {
 		route, user, body string
 		wantStatus        int
@@ -42,31 +46,49 @@ func TestAPI(t *testing.T) {
 	}{
 		{"GET /rooms", "", "", 401, "unauthenticated"},
 		{"POST /rooms", "minji", `{"kind":"group","name":"new"}`, 201, `"members":\["minji"\]`},
-		{"POST /rooms", "minji", `{"kind":"direct"}`, 400, "kind must be"},
-		{"POST /rooms", "minji", `{"kind":"group","members":["a b"]}`, 400, "each member"},
+		{"POST /rooms", "minji", `{"kind":"direct"}`, 400, "request-invalid"},
+		{"POST /rooms", "minji", `{"kind":"group","members":["a b"]}`, 400, "request-invalid"},
 		{"GET /rooms?limit=1", "minji", "", 200, `"new".*"next"`},
 		{"GET /rooms", "sujin", "", 200, `"items":\[\]`},
 		{"POST " + messages, "minji", `{"text":"one"}`, 201, `"from":"minji"`},
 		{"POST " + messages, "junho", `{"text":"two"}`, 201, `"from":"junho"`},
 		{"POST " + messages, "sujin", `{"text":"three"}`, 403, "not-a-member"},
-		{"POST " + messages, "minji", `{"text":"` + long + `"}`, 400, "exceeds"},
-		{"POST " + messages, "minji", `{"text":"a","reply_to":"b"}`, 400, "json-unknown-field"},
-		{"GET /rooms", "junho", "", 200, `"last":{[^}]*"from":"junho","text":"two"`},
-		{"GET /rooms", "minji", "", 200, `"members":\["minji"\]}`}, // An empty room has no last.
+		{"POST " + messages, "minji", `{"text":"` + text + `a"}`, 400, "request-invalid"},
+		{"POST " + messages, "minji", `{"text":" \n"}`, 400, "request-invalid"},
+		{"POST " + messages, "minji", `{"text":"a","from":"junho"}`, 400, "json-unknown-field"},
+		{"POST /rooms/x/messages", "minji", `{"text":"a"}`, 404, "room-unknown"},
+		{"POST " + messages, "minji", `{"text":"a","unknown":"b"}`, 400, "json-unknown-field"},
+		{"GET /rooms", "junho", "", 200, `"last":{[^}]*"text":"two"`},
 		{"GET " + messages, "junho", "", 200, `"one".*"two"`},
 		{"GET " + messages + "?limit=1", "junho", "", 200, `"two".*"next"`},
-		{"GET " + messages + "?after=x", "junho", "", 400, "query-invalid"},
+		{"GET " + messages + "?unknown=x", "junho", "", 400, "query-invalid"},
 		{"GET " + messages, "sujin", "", 403, "not-a-member"},
 		{"GET " + messages, "Minji", "", 403, "not-a-member"},
 		{"GET /rooms/x/messages", "minji", "", 404, "room-unknown"},
 		{"POST /gossip", "minji", `{}`, 401, "signature-invalid"},
+		{"GET " + messages, "min", "", 403, "not-a-member"},
+		{"GET " + messages, "a b", "", 400, "user-invalid"},
+		{"HEAD /stream", "", "", 401, ""},
+		{"GET " + messages + "?before=x", "minji", "", 400, "query-invalid"},
+		{"GET /rooms?cursor=x", "minji", "", 400, "query-invalid"},
+		{"GET /rooms?limit=0", "minji", "", 400, "query-invalid"},
+		{fmt.Sprint("GET /rooms?limit=", maxPageSize+1), "minji", "", 400, "query-invalid"},
+		{"POST " + messages, "minji", `{"text":"` + text + `"}`, 201, `"at":"2[^"]*Z"`},
+		{"POST " + messages, "minji", `{"text":" A\nb "}`, 201, `"text":" A\\nb "`},
+		{"POST /rooms", "b", `{"kind":"group","members":["c","b","a","c"]}`, 201, `\["a","b","c"\]`},
+		{"GET /rooms", "c", "", 200, `"owner":"b"`},
+		{"POST /rooms", "b", `{"kind":"group","owner":"c"}`, 400, "json-unknown-field"},
+		{"POST /rooms", "b", `{"kind":"group","name":"` + name + `"}`, 201, name},
+		{"POST /rooms", "b", `{"kind":"group","name":"` + name + `a"}`, 400, "request-invalid"},
+		{"POST /rooms", "u0", `{"kind":"group","members":[` + members + `]}`, 201, ""},
+		{"POST /rooms", "b", `{"kind":"group","members":[` + members + `]}`, 400, "request-invalid"},
 	} {
 		got := httptest.NewRecorder()
 		send(a, got, test.route, test.user, test.body)
 		matches := regexp.MustCompile(test.wantPattern).Match(got.Body.Bytes())
 		if got.Code != test.wantStatus || !matches {
-			t.Errorf("%s = %d %s, want %d with %s",
-				test.route, got.Code, got.Body, test.wantStatus, test.wantPattern)
+			t.Fatalf("%s %.80s as %q = %d %.500s, want %d with %s",
+				test.route, test.body, test.user, got.Code, got.Body, test.wantStatus, test.wantPattern)
 		}
 	}
 }
@@ -93,6 +115,14 @@ func TestIdempotencyKey(t *testing.T) {
 		{"/rooms", "minji", "b", `{"kind":"group"}`, 201, true},
 		{"/rooms", "junho", "b", `{"kind":"group"}`, 201, false},
 		{"/rooms", "minji", "b", `{"kind":"group","members":["junho"]}`, 422, false},
+		{"/rooms", "minji", "b", `{"kind":"group","name":"new"}`, 422, false},
+		{"/rooms", "minji", "a", `{"kind":"group"}`, 422, false},
+		{"/rooms", "minj", "ib", `{"kind":"group"}`, 201, false},
+		{"/rooms", "minji", "B", `{"kind":"group","members":["x","y"]}`, 201, false},
+		{"/rooms", "minji", "B", `{"members":["y","x"],"kind":"group"}`, 201, true},
+		{messages, "minji", strings.Repeat("k", 256), `{"text":"one"}`, 400, false},
+		{messages, "minji", strings.Repeat("k", 255), `{"text":""}`, 400, false},
+		{messages, "minji", strings.Repeat("k", 255), `{"text":"one"}`, 201, false},
 	} {
 		got := httptest.NewRecorder()
 		send(open(t, dir), got, "POST "+test.path, test.user, test.body, test.key)
@@ -109,8 +139,93 @@ func TestIdempotencyKey(t *testing.T) {
 	// An event without a key must lack the field, so that older nodes can read it.
 	data, err := os.ReadFile(filepath.Join(dir, "journal"))
 	must(t, err)
-	if strings.Count(string(data), "\n") != 6 || strings.Count(string(data), `"key"`) != 4 {
-		t.Errorf("the journal is\n%swant 6 events, of which 4 have a key", data)
+	if strings.Count(string(data), "\n") != 9 || strings.Count(string(data), `"key"`) != 7 {
+		t.Errorf("the journal is\n%swant 9 events, of which 7 have a key", data)
+	}
+}
+
+// TestManyMessages looks for anything that a node forgets as its history grows or ages.
+func TestManyMessages(t *testing.T) {
+	const total = 10_500
+	dir := t.TempDir()
+	a := open(t, dir)
+	roomID := addRoom(t, a, "minji")
+	path := "/rooms/" + roomID + "/messages"
+
+	// These messages from 1970 arrive from a peer. Each has its number as its text and its key.
+	var events []event
+	for i := range total {
+		m := &message{ID: fmt.Sprintf("%014x-n2", i), Room: roomID, From: "minji", Text: fmt.Sprint(i)}
+		events = append(events, event{Origin: "n2", Number: i + 1, Key: m.Text, Message: m})
+	}
+	for batch := range slices.Chunk(events, 2000) {
+		must(t, a.store(batch))
+	}
+	post := func(a api, i int) {
+		call[message](t, a, "POST "+path, fmt.Sprintf(`{"text":"%d"}`, i), fmt.Sprint(i))
+	}
+	post(a, total)
+
+	for when, a := range map[string]api{"before a restart": a, "after a restart": open(t, dir)} {
+		for i := 0; i <= total; i += 500 {
+			post(a, i) // A retry must add nothing.
+		}
+		history := readPages[message](t, a, path, "before")
+		if len(history[0]) != defaultPageSize {
+			t.Errorf("the first page has %d messages, want %d", len(history[0]), defaultPageSize)
+		}
+		slices.Reverse(history)
+		all := slices.Concat(history...)
+		if len(all) != total+1 {
+			t.Fatalf("%s and retries, the room has %d messages, want %d", when, len(all), total+1)
+		}
+		for i, m := range all {
+			if m.Text != fmt.Sprint(i) {
+				t.Fatalf("%s, message %d is %+v, want that number as its text", when, i, m)
+			}
+		}
+		if got := len(a.missing(canceled(), vector{}, 2*total)); got != total+2 {
+			t.Errorf("%s, a new peer gets %d events, want %d", when, got, total+2)
+		}
+	}
+}
+
+func TestManyRooms(t *testing.T) {
+	const total = defaultPageSize + 6*maxPageSize // The last page is full, but has no next.
+	dir := t.TempDir()
+	a := open(t, dir)
+	var events []event
+	for i := range total {
+		r := &room{ID: fmt.Sprintf("%014x-n2", i), Members: []string{"minji"}}
+		events = append(events, event{Origin: "n2", Number: i + 1, Room: r})
+	}
+	must(t, a.store(events))
+	for _, a := range []api{a, open(t, dir)} {
+		got := slices.Concat(readPages[listedRoom](t, a, "/rooms", "cursor")...)
+		slices.Reverse(got)
+		isEmptyRoom := func(r listedRoom, e event) bool { return r.ID == e.Room.ID && r.Last == nil }
+		if !slices.EqualFunc(got, events, isEmptyRoom) {
+			t.Fatalf("GET /rooms lists %d rooms, want %d empty ones, newest first", len(got), total)
+		}
+		call[page[message]](t, a, "GET /rooms/"+got[0].ID+"/messages", "")
+	}
+}
+
+func TestLateMessageIsNotTheLast(t *testing.T) {
+	a := open(t, t.TempDir())
+	roomID := addRoom(t, a, "minji")
+	path := "/rooms/" + roomID + "/messages"
+	newest := call[message](t, a, "POST "+path, `{"text":"new"}`)
+	readPages[message](t, a, path, "before") // A cache would now be filled.
+	late := &message{ID: "00000000000001-n2", Room: roomID}
+	must(t, a.store([]event{{Origin: "n2", Number: 1, Clock: 1, Message: late}}))
+
+	if got := readPages[message](t, a, path, "before")[0]; len(got) != 2 || got[0].ID != late.ID {
+		t.Errorf("the history is %+v, want the late message and then the new one", got)
+	}
+	last := readPages[listedRoom](t, a, "/rooms", "cursor")[0][0].Last
+	if last == nil || last.ID != newest.ID {
+		t.Errorf("the room's last message is %+v, want %+v", last, newest)
 	}
 }
 
@@ -170,6 +285,103 @@ func TestRoutesMatchSpec(t *testing.T) {
 	}
 }
 
+// A streamResponse acts like a connection. It delivers only flushed data, and only until its
+// write deadline.
+type streamResponse struct {
+	*httptest.ResponseRecorder
+	deadline   time.Time
+	disconnect func()
+
+	mu        sync.Mutex
+	delivered string
+}
+
+func (s *streamResponse) SetWriteDeadline(deadline time.Time) error {
+	s.deadline = deadline
+	return nil
+}
+
+func (s *streamResponse) Flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.deadline.IsZero() || time.Now().Before(s.deadline) {
+		s.delivered = s.Body.String()
+	}
+}
+
+// read waits until the node is idle, and returns everything that the stream has delivered.
+func (s *streamResponse) read() string {
+	synctest.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.delivered
+}
+
+// openStream must be called inside synctest.Test.
+func openStream(t *testing.T, a api, user, lastEventID string) *streamResponse {
+	ctx, cancel := context.WithCancel(t.Context())
+	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/stream", nil)
+	r.Header.Set("X-User", user)
+	r.Header.Set("Last-Event-ID", lastEventID)
+	s := &streamResponse{ResponseRecorder: httptest.NewRecorder(), disconnect: cancel}
+	s.deadline = time.Now().Add(time.Minute) // the server's WriteTimeout
+	go newMux(discard, a.routes()).ServeHTTP(s, r)
+	synctest.Wait()
+	return s
+}
+
+func TestStreamEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, t.TempDir())
+		publish(t, a, event{Message: &message{Room: addRoom(t, a, "minji"), Text: "earlier"}})
+		streams := map[string]*streamResponse{
+			"new":        openStream(t, a, "minji", ""),
+			"resumed":    openStream(t, a, "minji", "-"),
+			"stranger's": openStream(t, a, "sujin", ""),
+		}
+		header := streams["new"].Header()
+		if header.Get("Content-Type") != "text/event-stream" || header.Get("X-Accel-Buffering") != "no" {
+			t.Errorf("the headers are %v, want an event stream without buffering", header)
+		}
+
+		roomID := addRoom(t, a, "minji")
+		for range 2 {
+			call[message](t, a, "POST /rooms/"+roomID+"/messages", `{"text":"retried"}`, "key")
+			time.Sleep(2 * time.Minute)
+		}
+		var burst []event
+		for i := range 1500 {
+			m := &message{ID: fmt.Sprintf("%014x-n2", i), Room: roomID, Text: "burst"}
+			burst = append(burst, event{Origin: "n2", Number: i + 1, Message: m})
+		}
+		a.mu.Lock()
+		err := a.store(burst)
+		a.mu.Unlock()
+		must(t, err)
+
+		for _, test := range []struct {
+			stream, pattern string
+			wantCount       int
+		}{
+			{"new", `id: .+\nevent: ready\ndata: {.*}\n\n`, 1},
+			{"new", `event: reset`, 0},
+			{"new", `earlier`, 0},
+			{"new", `event: room\ndata: .*"room":"` + roomID, 1},
+			{"new", `\n\ndata: .*"retried"`, 1},
+			{"new", `"burst"`, len(burst)},
+			{"resumed", `event: reset\ndata: .*"history-unknown"`, 1},
+			{"resumed", `"retried"`, 1},
+			{"stranger's", roomID, 0},
+		} {
+			got := streams[test.stream].read()
+			count := len(regexp.MustCompile(test.pattern).FindAllString(got, -1))
+			if count != test.wantCount {
+				t.Errorf("got %d matches, want %+v, in the stream %.500q", count, test, got)
+			}
+		}
+	})
+}
+
 // A pipeResponse blocks each write until the test reads it.
 type pipeResponse struct {
 	http.ResponseWriter
@@ -214,6 +426,7 @@ func TestStreamMissesNoMessage(t *testing.T) {
 		a.mu.Unlock()
 		synctest.Wait() // The stream is now blocked in a write.
 		publish(t, a, event{Message: &message{Room: roomID, Text: "two"}})
+		time.AfterFunc(time.Minute, func() { reader.Close() }) // in case there is no heartbeat
 		got := ""
 		for lines.Scan() && lines.Text() != ": heartbeat" {
 			got += lines.Text()
@@ -267,30 +480,50 @@ func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		local, peer := open(t, t.TempDir()), open(t, t.TempDir())
 		healed := time.Now().Add(time.Minute)
+		pulls := 0
 		pull := func(ctx context.Context, have vector) ([]event, error) {
+			pulls++
+			if pulls > 40_000 {
+				t.Error("the node pulls without a pause")
+				<-ctx.Done()
+			}
 			if time.Now().Before(healed) {
 				return nil, errors.New("the peer is unreachable")
 			}
 			return peer.missing(ctx, have, 1), nil
 		}
-		go local.follow(t.Context(), pull, discard)
+		startFollowing(t, local, pull)
 		synctest.Wait()
 		if !local.mu.TryLock() {
 			t.Fatal("the node is locked while its peer is unreachable")
 		}
 		local.mu.Unlock()
 
-		stream := httptest.NewRecorder()
-		go send(local, stream, "GET /stream", "minji", "")
+		stream := openStream(t, local, "minji", "")
 		roomID := addRoom(t, peer, "minji")
 		time.Sleep(2 * time.Minute)
 		synctest.Wait()
-		publish(t, peer, event{Message: &message{Room: roomID, Text: "hello"}})
-		synctest.Wait()
-		if strings.Count(stream.Body.String(), "hello") != 1 {
-			t.Errorf("the stream delivered %q, want the peer's message once", stream.Body)
+		for i := range 5 { // A heartbeat also wakes the stream, but not for each of these messages.
+			publish(t, peer, event{Message: &message{Room: roomID, Text: "hello"}})
+			time.Sleep(maxCopyDelay)
+			if got := stream.read(); strings.Count(got, "hello") != i+1 {
+				t.Fatalf("after %v, the stream has %q, want %d messages", maxCopyDelay, got, i+1)
+			}
 		}
 	})
+}
+
+// Raise these limits if you make the pauses in follow much longer.
+const (
+	maxCopyDelay     = time.Second // for a new event on a healthy peer
+	maxRecoveryDelay = time.Minute // for all events after an outage
+)
+
+// startFollowing runs follow until the test ends. It then lets follow finish a pause, because
+// synctest panics if a goroutine is still asleep.
+func startFollowing(t *testing.T, a api, pull pullFunc) {
+	go a.follow(t.Context(), pull, discard)
+	t.Cleanup(func() { time.Sleep(time.Hour) })
 }
 
 type transportFunc func(*http.Request) (*http.Response, error)
@@ -337,7 +570,7 @@ func testRecovery(t *testing.T, outage transportFunc) {
 	local, peer := open(t, dir), open(t, t.TempDir())
 	local.peerSecret, peer.peerSecret = secret, secret
 	healed := time.Now().Add(time.Hour)
-	var requests atomic.Int64
+	var requests, responses atomic.Int64
 	replaceNetwork(t, func(r *http.Request) (*http.Response, error) {
 		if requests.Add(1) > 40_000 {
 			t.Error("the node sends requests without a pause")
@@ -345,6 +578,10 @@ func testRecovery(t *testing.T, outage transportFunc) {
 		}
 		if time.Now().Before(healed) {
 			return outage(r)
+		}
+		if responses.Add(1) > 500 {
+			t.Error("the node keeps pulling instead of waiting for new events")
+			<-t.Context().Done()
 		}
 		response := httptest.NewRecorder()
 		newMux(discard, peer.routes()).ServeHTTP(response, r)
@@ -356,18 +593,19 @@ func testRecovery(t *testing.T, outage transportFunc) {
 	for i := range 20 * maxGossipEvents { // The peer has copied these from a third node.
 		peer.apply([]event{{Origin: "n3", Number: i + 1, Message: &message{ID: fmt.Sprint(i)}}})
 	}
-	go local.follow(t.Context(), local.pullFrom("http://localhost/gossip"), discard)
+	startFollowing(t, local, local.pullFrom("http://localhost/gossip"))
 	wantCopy := func(when string) {
 		synctest.Wait()
 		if got := open(t, dir).events; !reflect.DeepEqual(got, peer.events) {
 			t.Errorf("%s, the journal has %d events, want the peer's %d", when, len(got), len(peer.events))
 		}
 	}
-	time.Sleep(time.Until(healed) + 15*time.Second)
-	wantCopy("15 seconds after the outage")
+	time.Sleep(time.Until(healed) + maxRecoveryDelay)
+	wantCopy(fmt.Sprint(maxRecoveryDelay, " after the outage"))
 	time.Sleep(time.Minute)
 	publish(t, peer, event{Key: "a", Message: &message{Text: "hello"}})
-	wantCopy("immediately after a new message")
+	time.Sleep(maxCopyDelay)
+	wantCopy(fmt.Sprint(maxCopyDelay, " after a new message"))
 }
 
 func TestRunFollowsEveryPeer(t *testing.T) {
@@ -407,6 +645,15 @@ func TestGossipNeedsTheSecret(t *testing.T) {
 		if events, err := pull(t.Context(), vector{}); err == nil {
 			t.Errorf("the secret %q got %v, want an error", wrong, events)
 		}
+	}
+}
+
+func TestIdleGossipWritesNothing(t *testing.T) {
+	dir := t.TempDir()
+	must(t, open(t, dir).store([]event{}))
+	data, err := os.ReadFile(filepath.Join(dir, "journal"))
+	if err != nil || len(data) > 0 {
+		t.Errorf("the journal is %q, %v, want it empty", data, err)
 	}
 }
 
@@ -458,6 +705,7 @@ func TestHeartbeatsAreSpread(t *testing.T) {
 			reader, writer := io.Pipe()
 			go send(a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
 			lines := bufio.NewScanner(reader)
+			time.AfterFunc(time.Minute, func() { reader.Close() }) // in case there is no heartbeat
 			awaitHeartbeat := func() time.Duration {
 				start := time.Now()
 				for lines.Scan() && lines.Text() != ": heartbeat" {
@@ -479,24 +727,35 @@ func TestHeartbeatsAreSpread(t *testing.T) {
 }
 
 func TestStreamLimit(t *testing.T) {
-	a := open(t, t.TempDir())
-	a.running = canceled() // Each stream ends immediately.
-	a.countStreams("minji", maxStreamsPerUser)
-	for _, want := range []int{429, 200} {
-		got := httptest.NewRecorder()
-		send(a, got, "GET /stream", "minji", "")
-		if got.Code != want {
-			t.Errorf("GET /stream = %d, want %d", got.Code, want)
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, t.TempDir())
+		wantStatus := func(user string, want int) *streamResponse {
+			t.Helper()
+			got := openStream(t, a, user, "")
+			if got.Code != want {
+				t.Fatalf("GET /stream as %s = %d, want %d", user, got.Code, want)
+			}
+			return got
 		}
-		a.countStreams("minji", -1)
-	}
+		first := wantStatus("minji", 200)
+		for range maxStreamsPerUser - 1 {
+			wantStatus("minji", 200)
+		}
+		wantStatus("minji", 429)
+		wantStatus("junho", 200)
+
+		first.disconnect()
+		synctest.Wait()
+		wantStatus("minji", 200)
+		wantStatus("minji", 429)
+	})
 }
 
 func TestPullsTheLargestBatch(t *testing.T) {
 	a := open(t, t.TempDir())
 	a.peerSecret = secret
 	longest := &message{Text: strings.Repeat("a", maxTextBytes)}
-	for i := range maxGossipEvents {
+	for i := range maxGossipEvents + 1 {
 		a.apply([]event{{Origin: "n2", Number: i + 1, Message: longest}})
 	}
 	server := httptest.NewServer(newMux(discard, a.routes()))
@@ -508,15 +767,18 @@ func TestPullsTheLargestBatch(t *testing.T) {
 }
 
 func TestClockExceedsStoredEvents(t *testing.T) {
-	a := open(t, t.TempDir())
+	dir := t.TempDir()
+	a := open(t, dir)
 	future := time.Now().Add(time.Hour).UnixMicro()
 	must(t, a.store([]event{
 		{Origin: "fast", Number: 1, Clock: future, Message: &message{}},
 		{Origin: "slow", Number: 1, Clock: 1, Message: &message{}},
 	}))
-	reply := publish(t, a, event{Message: &message{}})
-	if reply.Clock <= future {
-		t.Errorf("the new event has the clock %d, want more than %d", reply.Clock, future)
+	for _, a := range []api{a, open(t, dir)} {
+		reply := publish(t, a, event{Message: &message{}})
+		if reply.Clock <= future {
+			t.Errorf("the new event has the clock %d, want more than %d", reply.Clock, future)
+		}
 	}
 }
 
@@ -544,19 +806,66 @@ func TestRunFails(t *testing.T) {
 	must(t, os.Mkdir("damaged", 0o700))
 	must(t, os.WriteFile(filepath.Join("damaged", "journal"), []byte("12345678 []\n"), 0o600))
 
-	for want, env := range map[string]map[string]string{
-		"another process": {"DATA_DIR": "used"},
-		"wrong checksum":  {"DATA_DIR": "damaged"},
-		"NODE_ID":         {"NODE_ID": "a/b"},
-		"PEER_SECRET":     {"PEER_SECRET": "short"},
-		"PEERS":           {"PEERS": "n2", "PEER_SECRET": secret},
+	for _, test := range []struct{ dir, nodeID, peers, secret, want string }{
+		{dir: "used", want: "another process"},
+		{dir: "damaged", want: "wrong checksum"},
+		{nodeID: "a/b", want: "NODE_ID"},
+		{secret: secret[:15], want: "PEER_SECRET"},
+		{peers: "n2=http://localhost", want: "PEER_SECRET"},
+		{peers: "n2", secret: secret, want: "PEERS"},
+		{peers: "n2=http://", secret: secret, want: "PEERS"},
+		{peers: "n2=ftp://localhost", secret: secret, want: "PEERS"},
+		{peers: "n2=127.0.0.1:9082", secret: secret, want: "PEERS"},
 	} {
-		env["PORT"] = "0"
+		env := map[string]string{"PORT": "0", "DATA_DIR": test.dir, "NODE_ID": test.nodeID,
+			"PEERS": test.peers, "PEER_SECRET": test.secret}
 		err := run(canceled(), func(name string) string { return env[name] }, discard)
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("run(%v) = %v, want an error with %q", env, err, want)
+		if err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("run(%v) = %v, want an error with %q", env, err, test.want)
 		}
 	}
+}
+
+// An addrWriter receives the service's log, and passes on the address that it listens on.
+type addrWriter chan string
+
+func (w addrWriter) Write(line []byte) (int, error) {
+	var record struct{ Addr string }
+	err := json.Unmarshal(line, &record)
+	if record.Addr != "" {
+		w <- record.Addr
+	}
+	return len(line), err
+}
+
+func TestRunBehindProxy(t *testing.T) {
+	env := map[string]string{"PORT": "0", "DATA_DIR": t.TempDir(), "USER_HEADER": "X-Login"}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	listening := make(addrWriter, 1)
+	log := slog.New(slog.NewJSONHandler(listening, nil))
+	done := make(chan error, 1)
+	go func() { done <- run(ctx, func(name string) string { return env[name] }, log) }()
+	var addr string
+	select {
+	case err := <-done:
+		t.Fatal(err)
+	case addr = <-listening:
+	}
+	for header, want := range map[string]int{"X-Login": 200, "X-User": 401} {
+		r, err := http.NewRequest("GET", "http://"+addr+"/rooms", nil)
+		must(t, err)
+		r.Close = true
+		r.Header.Set(header, "minji")
+		got, err := http.DefaultClient.Do(r)
+		must(t, err)
+		got.Body.Close()
+		if got.StatusCode != want {
+			t.Errorf("GET /rooms with %s = %d, want %d", header, got.StatusCode, want)
+		}
+	}
+	cancel()
+	must(t, <-done)
 }
 
 func open(t *testing.T, dir string) api {
@@ -585,6 +894,40 @@ func send(a api, w http.ResponseWriter, route, user, body string, keys ...string
 	r.Header["Idempotency-Key"] = keys
 	newMux(discard, a.routes()).ServeHTTP(w, r)
 }
+
+// call sends a request as minji, and returns the decoded response, which must be a success.
+func call[T any](t *testing.T, a api, route, body string, keys ...string) (result T) {
+	t.Helper()
+	got := httptest.NewRecorder()
+	send(a, got, route, "minji", body, keys...)
+	if got.Code >= 300 {
+		t.Fatalf("%s %s = %d %s, want a success", route, body, got.Code, got.Body)
+	}
+	must(t, json.Unmarshal(got.Body.Bytes(), &result))
+	return result
+}
+
+// readPages returns all pages of a list. The first has the default size, and the rest the largest.
+func readPages[T any](t *testing.T, a api, path, cursorName string) (pages [][]T) {
+	t.Helper()
+	route := "GET " + path
+	for range 1000 {
+		got := call[page[T]](t, a, route, "")
+		if len(got.Items) == 0 {
+			t.Fatalf("%s returned an empty page", route)
+		}
+		pages = append(pages, got.Items)
+		if got.Next == "" {
+			return pages
+		}
+		route = fmt.Sprintf("GET %s?limit=%d&%s=%s", path, maxPageSize, cursorName, got.Next)
+	}
+	t.Fatalf("GET %s has no last page", path)
+	return nil
+}
+
+// textOfSize returns a string with the given number of bytes, but fewer characters.
+func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
 
 // canceled returns a context with which missing and run do not wait.
 func canceled() context.Context {
