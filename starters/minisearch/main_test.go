@@ -28,6 +28,7 @@ func TestSearch(t *testing.T) {
 		"stand":  `{"region":"mapo","title":"자전 충전거치대"}`,
 		"book":   `{"region":"guro","title":"동화\u110e\u1162\u11a8"}`, // decomposed 책
 		"phone":  `{"region":"mapo","title":"❤️iPhone 아이폰15 Pro, USB-C"}`,
+		"lamp":   `{"region":"Mapo","title":"Café lamps","body":"1,000 中古電気スタンド"}`,
 	} {
 		c.want("PUT /documents/"+id, body, 200, "")
 	}
@@ -40,11 +41,30 @@ func TestSearch(t *testing.T) {
 		{"phone", ""},
 		{"usb-c", "phone"},
 		{"c-usb", ""},
+		{"(pro)(iphone)", "phone"},
+		{"헬멧 팝니다", ""},
+		{"자전거를", "bike"},
+		{"\u110c\u1161\u110c\u1165\u11ab\u1100\u1165", "bike helmet"}, // decomposed 자전거
+		{"CAFÉ", "lamp"},
+		{"cafe", ""},
+		{"lamp", ""},
+		{"1,000", "lamp"},
+		{"000,1", ""},
+		{"lamps-1", ""}, // A phrase cannot continue from the title into the body.
+		{"電気 スタ", "lamp"},
+		{"mapo", ""},
+		{"and or not", ""},
+		{" ", "bike book helmet lamp phone stand"},
+		{strings.Repeat("pro ", maxQueryWords), "phone"},
+		{textOfSize(maxQueryBytes), ""},
 	} {
 		c.wantIDs("q="+url.QueryEscape(test[0]), test[1])
 	}
 	c.wantIDs("region=jung,guro,jung,nowhere", "book helmet")
 	c.wantIDs("limit=1", "bike")
+	c.wantIDs("region=Mapo", "lamp")
+	c.wantIDs("region=map", "")
+	c.wantIDs("region=jung&q="+url.QueryEscape("자전거"), "helmet")
 }
 
 func TestNewestFirst(t *testing.T) {
@@ -66,7 +86,7 @@ func TestRejections(t *testing.T) {
 	for _, q := range []string{
 		"a OR b", "a|b", "a,-b", "－a", `"a b"`, "“a”", "a*", "ㅈㅈㄱ", "자전ㄱ", "!", "a\xff",
 		"a -(b c)", "(-a)", "NOT(a)", "(a)OR(b)", "()",
-		strings.Repeat("a ", maxQueryWords+1),
+		strings.Repeat("a ", maxQueryWords+1), textOfSize(maxQueryBytes + 1), "a AND b",
 	} {
 		c.want("GET /search?q="+url.QueryEscape(q), "", 400, "query-invalid")
 	}
@@ -78,7 +98,175 @@ func TestRejections(t *testing.T) {
 	c.with("X-User", "kim").want("PUT /documents/a", "{}", 403, "scope-missing")
 	c.with("X-User", "kim").want("DELETE /documents/a", "", 403, "scope-missing")
 	c.with("X-User", "").want("GET /search", "", 401, "unauthenticated")
+	c.with("X-User", "").want("GET /documents/a", "", 401, "unauthenticated")
+	c.with("X-User", "").want("DELETE /documents/a", "", 401, "unauthenticated")
+	c.with("X-User", "Admin").want("DELETE /documents/a", "", 403, "scope-missing")
+	c.with("Idempotency-Key", "k").want("PUT /documents/a", "{}", 400, "request-invalid")
+	c.want("GET /search?limit=0", "", 400, "query-invalid")
+	c.want("GET /search?limit=101", "", 400, "query-invalid")
+	c.want("GET /search?unknown=1", "", 400, "query-invalid")
 	c.with("X-User", "kim").wantIDs("", "")
+}
+
+func TestFieldLimits(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	for _, test := range []struct {
+		field          string
+		valid, invalid any
+	}{
+		{"id", "a", "b"},
+		{"title", " A ", " "},
+		{"title", "a b", "a\nb"},
+		{"title", textOfSize(500), textOfSize(501)},
+		{"body", "a\r\n\tb", "a\x00b"},
+		{"body", textOfSize(20_000), textOfSize(20_001)},
+		{"region", "a b", "a,b"},
+		{"region", textOfSize(100), textOfSize(101)},
+		{"price", 0, -1},
+		{"price", int64(maxPrice), int64(maxPrice + 1)},
+	} {
+		fields := map[string]any{"title": "desk", "region": "mapo"}
+		fields[test.field] = test.valid
+		c.want("PUT /documents/a", toJSON(t, fields), 200, "")
+		fields[test.field] = test.invalid
+		c.want("PUT /documents/a", toJSON(t, fields), 400, "document-invalid")
+		c.want("GET /documents/a", "", 200, `"`+test.field+`":`+toJSON(t, test.valid))
+	}
+
+	longest := "/documents/" + textOfSize(128)
+	c.want("PUT "+longest, `{"title":"a","region":"r"}`, 200, "")
+	c.want("PUT "+longest+"a", `{"title":"a","region":"r"}`, 400, "document-invalid")
+	c.want("DELETE "+longest, "", 204, "")
+	c.want("DELETE "+longest+"a", "", 400, "document-invalid")
+}
+
+// TestChangesAreVisible repeats the same searches after each change, and again after a restart.
+func TestChangesAreVisible(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	for _, test := range []struct {
+		request, body       string
+		wantStatus          int
+		wantOak, wantInMapo string
+	}{
+		{"PUT /documents/a", `{"title":"desk","body":"oak","region":"mapo"}`, 200, "a", "a"},
+		{"PUT /documents/b", `{"title":"oak","body":"desk","region":"mapo"}`, 200, "b a", "b a"},
+		{"PUT /documents/a", `{"title":"desk","body":"oak","region":"mapo"}`, 200, "b a", "a b"},
+		{"PUT /documents/a", `{"title":"desk","body":"oak","region":"jung"}`, 200, "b a", "b"},
+		{"PUT /documents/a", `{"title":"desk","region":"jung"}`, 200, "b", "b"},
+		{"DELETE /documents/B", "", 204, "b", "b"},
+		{"DELETE /documents/b", "", 204, "", ""},
+		{"DELETE /documents/b", "", 204, "", ""},
+		{"PUT /documents/b", `{"title":"oak","body":"desk","region":"mapo"}`, 200, "b", "b"},
+	} {
+		c.want(test.request, test.body, test.wantStatus, "")
+		c.with("X-User", "kim").want("DELETE /documents/a", "", 403, "scope-missing")
+		c.with("X-User", "kim").want("GET /documents/a", "", 200, `"id":"a"`)
+		c.wantIDs("q=oak", test.wantOak)
+		c.wantIDs("region=mapo&sort=newest", test.wantInMapo)
+		stop()
+		c, stop = start(t)
+		c.wantIDs("q=oak", test.wantOak)
+		c.wantIDs("region=mapo&sort=newest", test.wantInMapo)
+		if t.Failed() {
+			t.Fatalf("the last change was %s %s", test.request, test.body)
+		}
+	}
+}
+
+// TestManyListings has one large region and many small ones. The best matches are far apart, so a
+// search must rank all of its candidates.
+func TestManyListings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	var records []byte
+	var ids []string
+	for n := range 10_500 {
+		d := document{ID: fmt.Sprintf("%05d", n), Title: "desk", Body: fmt.Sprint(n), Region: "mapo"}
+		if n%5200 == 0 {
+			d.Body = "desk"
+		}
+		if n%35 == 10 {
+			d.Region = d.ID
+		}
+		records = append(records, journalLine([]byte(toJSON(t, change{ID: d.ID, Document: &d})))...)
+		ids = append(ids, d.ID)
+	}
+	must(t, os.MkdirAll(defaultDir, 0o700))
+	must(t, os.WriteFile(filepath.Join(defaultDir, "journal"), records, 0o600))
+
+	c, stop := start(t)
+	c.want("DELETE /documents/00500", "", 204, "")
+	c.want("PUT /documents/00001", `{"title":"chair","region":"mapo"}`, 200, "")
+	c.want("PUT /documents/new", `{"title":"chair","region":"jung"}`, 200, "")
+	check := func() {
+		c.wantIDs("q=desk&limit=4", "00000 05200 10400 00002")
+		c.wantIDs("sort=newest&limit=4", "new 00001 10499 10498")
+		c.wantIDs("q=chair", "00001 new")
+		c.wantIDs("q=500", "")
+		c.wantIDs("", strings.Join(ids[:20], " "))
+		c.wantIDs("limit=100", strings.Join(ids[:100], " "))
+		for n := 2; n < len(ids); n += 499 {
+			c.wantIDs(fmt.Sprint("q=desk+", n), ids[n])
+			c.want("GET /documents/"+ids[n], "", 200, ids[n])
+		}
+	}
+	check()
+	stop()
+	c, _ = start(t)
+	check()
+}
+
+// openService returns the service that run would build from dir.
+func openService(t *testing.T, dir string) *service {
+	x := newIndex()
+	j, err := openJournal(filepath.Join(dir, "journal"), slog.New(slog.DiscardHandler), x.apply)
+	must(t, err)
+	t.Cleanup(func() { j.file.Close() })
+	return &service{admin: "admin", index: x, journal: j}
+}
+
+// TestConcurrentWrites reopens the journal without a shutdown, as after a crash.
+func TestConcurrentWrites(t *testing.T) {
+	dir := t.TempDir()
+	routes := openService(t, dir).routes()
+	var clients sync.WaitGroup
+	for n := range 30 {
+		clients.Go(func() {
+			callDirectly(routes, fmt.Sprint("PUT /documents/", n%15), `{"title":"desk","region":"mapo"}`)
+			callDirectly(routes, "GET /search?q=desk", "")
+			callDirectly(routes, "GET /documents/0", "")
+		})
+	}
+	clients.Wait()
+	var before, after struct{ Items []hit }
+	const search = "GET /search?q=desk&sort=newest"
+	must(t, json.NewDecoder(callDirectly(routes, search, "").Body).Decode(&before))
+	routes = openService(t, dir).routes()
+	must(t, json.NewDecoder(callDirectly(routes, search, "").Body).Decode(&after))
+	if len(before.Items) != 15 || toJSON(t, before) != toJSON(t, after) {
+		t.Errorf("want the same 15 hits after a restart:\n%s\n%s", toJSON(t, before), toJSON(t, after))
+	}
+}
+
+func TestFailedWriteIsInvisible(t *testing.T) {
+	s := openService(t, t.TempDir())
+	const body = `{"title":"desk","region":"mapo"}`
+	callDirectly(s.routes(), "PUT /documents/a", body)
+	s.journal.file.Close()
+	for _, test := range []struct {
+		request, body string
+		want          int
+	}{
+		{"PUT /documents/b", body, 500},
+		{"GET /documents/b", "", 404},
+		{"DELETE /documents/a", "", 500},
+		{"GET /documents/a", "", 200},
+	} {
+		if got := callDirectly(s.routes(), test.request, test.body); got.Code != test.want {
+			t.Errorf("%s = %d %s, want %d", test.request, got.Code, got.Body, test.want)
+		}
+	}
 }
 
 func TestIndexMatchesScan(t *testing.T) {
@@ -135,6 +323,15 @@ func TestScore(t *testing.T) {
 	if got := x.search([]string{"<desk>"}, nil, "relevance", 1)[0].Score; math.Abs(got-want) > 1e-9 {
 		t.Errorf("the score is %v, want %v", got, want)
 	}
+}
+
+func TestLongListingMatchesToItsEnd(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	const words = "b c d e f g h i j k l m n o p q"
+	body := strings.Repeat("a ", 9000) + words
+	c.want("PUT /documents/a", `{"title":"a","region":"r","body":"`+body+`"}`, 200, "")
+	c.wantIDs("q="+url.QueryEscape(words), "a")
 }
 
 func TestScoreOfLongQueryIsBounded(t *testing.T) {
@@ -247,13 +444,37 @@ func TestRoutesMatchSpec(t *testing.T) {
 	}
 }
 
+func TestSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t, "DATA_DIR=other", "ADMIN=kim", "USER_HEADER=X-Login")
+	c = c.with("Host", "shop.example")
+	const body = `{"title":"desk","region":"mapo"}`
+	c.with("X-User", "kim").want("PUT /documents/a", body, 401, "unauthenticated")
+	c.with("X-Login", "admin").want("PUT /documents/a", body, 403, "scope-missing")
+	c.with("X-Login", "kim").want("PUT /documents/a", body, 200, "")
+	c.with("X-Login", "kim").wantIDs("", "a")
+	c.with("X-User", "kim").want("GET /search", "", 401, "unauthenticated")
+
+	c, _ = start(t)
+	c.wantIDs("", "")
+	c.with("Host", "shop.example").want("GET /search", "", 421, "host-not-loopback")
+}
+
 func TestSecondProcess(t *testing.T) {
 	t.Chdir(t.TempDir())
 	start(t)
 	wantFailedStart(t, "another process")
 }
 
-func testEnv(name string) string { return map[string]string{"PORT": "0"}[name] }
+// testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.
+func testEnv(settings ...string) func(string) string {
+	env := map[string]string{"PORT": "0"}
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		env[name] = value
+	}
+	return func(name string) string { return env[name] }
+}
 
 // An addrWriter receives the service's log, and passes on the address that it listens on.
 type addrWriter chan string
@@ -274,12 +495,13 @@ type client struct {
 }
 
 // start runs the service in the current directory, and returns a client for the user admin.
-func start(t *testing.T) (c client, stop func()) {
+func start(t *testing.T, settings ...string) (c client, stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	listening := make(addrWriter, 1)
 	done := make(chan error, 1)
-	go func() { done <- run(ctx, testEnv, slog.New(slog.NewJSONHandler(listening, nil))) }()
+	log := slog.New(slog.NewJSONHandler(listening, nil))
+	go func() { done <- run(ctx, testEnv(settings...), log) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		must(t, <-done)
@@ -298,7 +520,7 @@ func wantFailedStart(t *testing.T, want string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, testEnv, slog.New(slog.DiscardHandler))
+	err := run(ctx, testEnv(), slog.New(slog.DiscardHandler))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}
@@ -317,13 +539,15 @@ func (c client) want(request, body string, status int, part string) []byte {
 	r, err := http.NewRequest(method, c.url+path, strings.NewReader(body))
 	must(c.t, err)
 	r.Header = c.header
+	r.Host = c.header.Get("Host")
 	response, err := http.DefaultClient.Do(r)
 	must(c.t, err)
 	defer response.Body.Close()
 	got, err := io.ReadAll(response.Body)
 	must(c.t, err)
 	if response.StatusCode != status || !strings.Contains(string(got), part) {
-		c.t.Errorf("%s %.80q = %d %s, want %d %s", request, body, response.StatusCode, got, status, part)
+		c.t.Errorf("%s %.80q = %d %.500s, want %d %s",
+			request, body, response.StatusCode, got, status, part)
 	}
 	return got
 }
@@ -348,6 +572,26 @@ func editFile(t *testing.T, name string, edit func(string) string) {
 	content, err := os.ReadFile(path)
 	must(t, err)
 	must(t, os.WriteFile(path, []byte(edit(string(content))), 0o600))
+}
+
+// textOfSize returns a string with the given number of bytes, but fewer characters.
+func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
+
+// callDirectly sends a request as admin to routes that have no server.
+func callDirectly(routes []route, request, body string) *httptest.ResponseRecorder {
+	method, path, _ := strings.Cut(request, " ")
+	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("X-User", "admin")
+	response := httptest.NewRecorder()
+	newMux(slog.New(slog.DiscardHandler), routes).ServeHTTP(response, r)
+	return response
+}
+
+func toJSON(t *testing.T, value any) string {
+	data, err := json.Marshal(value)
+	must(t, err)
+	return string(data)
 }
 
 func must(t *testing.T, err error) {
