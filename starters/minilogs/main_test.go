@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -27,7 +29,7 @@ func TestSearch(t *testing.T) {
 		`{"time":"2025-03-01T10:00:00Z","level":"ERROR","msg":"dial db:5432","http":{"status":503}}`,
 		`{"ts":"2025-03-01T18:00:00+09:00","msg":"\u001b[1merror","tags":["a","b"],"ms":503.5}`,
 		`{"msg":"결제가 실패","msg":"\u110e\u1162\u11a8","id":9007199254740993}`,
-	}, "\r\n"), 200, `{"accepted":3,"rejected_total":0,"without_time":1}`)
+	}, "\r\n"), 200, `"accepted":3`)
 	for _, test := range [][2]string{
 		{"Error", "0 1"},
 		{"err", ""},
@@ -44,28 +46,232 @@ func TestSearch(t *testing.T) {
 	c.wantIDs("from=2025-03-01T09:00:00Z&to=2025-03-01T10:00:00Z", "1")
 }
 
+func TestWordsAndFields(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	// The second line puts words into the index, so that the index cannot hide a wrong match.
+	c.want("POST /ingest", strings.Join([]string{
+		`{"Msg":"timeouts timeout a/b/c user_id orderId가 재결제 支付失败","n":-200,"x":null,"ok":true}`,
+		`{"ts":1740819600,"msg":"out time user orderId 결제 支付","n":200,"list":[{"a":1},{"a":2}],"z":3}`,
+	}, "\n"), 200, "")
+	for _, test := range [][2]string{
+		{"Msg:TIMEOUT", "0"},
+		{"msg:timeout", ""},
+		{"timeout out", ""},
+		{"out", "1"},
+		{"time", "1"},
+		{"user", "1"},
+		{"orderId", "1"},
+		{"결제", "1"},
+		{"\u1100\u1167\u11af\u110c\u1166", "1"}, // decomposed 결제
+		{"支付", "1"},
+		{"/b/", "0"},
+		{"b/a", ""},
+		{"200", "1"},
+		{"n:-200 x:null ok:true", "0"},
+		{"list.a:1 list.a:2 z:3", "1"},
+		{"a:1", ""},
+		{"1740819600", ""},
+		{"ts:1740819600", "1"},
+		{textOfSize(maxQueryBytes), ""},
+	} {
+		c.wantIDs("q="+url.QueryEscape(test[0]), test[1])
+	}
+}
+
+func TestSizeLimits(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	value := textOfSize(maxLineBytes - len(`{"a":""}`))
+	name := textOfSize(maxNameBytes - len("a."))
+	body := "{}" + strings.Repeat(" ", maxBodyBytes-len("{}"))
+	c.want("POST /ingest", `{"a":"`+value+`"}`, 200, "")
+	c.want("POST /ingest", `{"a":"`+value+`a"}`, 400, "request-invalid")
+	c.want("POST /ingest", `{"a":{"`+name+`":1}}`, 200, "")
+	c.want("POST /ingest", `{"a":{"`+name+`a":1}}`, 400, "request-invalid")
+	c.want("POST /ingest", body, 200, "")
+	c.want("POST /ingest", body+" ", 413, "body-too-large")
+	stop()
+	c, _ = start(t)
+	c.wantIDs("", "2 1 0")
+	c.wantIDs("q="+url.QueryEscape("a."+name+":1"), "1")
+	c.want("GET /search", "", 200, value)
+}
+
 func TestRejections(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, _ := start(t)
-	for _, q := range []string{"a OR b", "-a", `"a"`, "a*", "a:>1", "a>1", "a:=b", "a:IN [b]", "a: b"} {
+	for _, q := range []string{
+		"a OR b", "a AND b", "NOT a", "-a", `"a"`, "(a)", "a*", "a?", `a\b`, "a|b", "a&&b", "a!=b",
+		"a:>1", "a>1", "a<1", "a:=b", "a:IN [b]", "a: b", "a\xff", textOfSize(maxQueryBytes + 1),
+	} {
 		c.want("GET /search?q="+url.QueryEscape(q), "", 400, "query-invalid")
 	}
 	for _, line := range []string{
 		"text", "[{}]", "{}\r{}", "{\x00}\x00", "\x1f\x8b", "{\"a\":\"\xb0\xa1\"}",
 		`{"time":0.25}`, `{"ts":20250301}`, `{"ts":20250301090000}`, `{"ts":1740819600000000}`,
 		`{"ts":1e999}`, `{"ts":"2025-03-01T09:00:00"}`, `{"ts":"2999-01-01T00:00:00Z"}`,
-		`{"a":"` + strings.Repeat("a", maxLineBytes) + `"}`,
+		`{"ts":"1969-12-31T23:59:59Z"}`, `{"ts":999999999}`, `{"ts":999999999999}`,
+		`{"ts":"1740819600"}`, `{"ts":"1740819600000"}`, `{"ts":null}`,
 		strings.Repeat(`{"a":`, 200) + "1" + strings.Repeat("}", 200),
 		`{"a":` + strings.Repeat("[", 9997) + strings.Repeat("]", 9997) + "}",
 	} {
 		c.want("POST /ingest", "{}\n"+line, 400, "line 2")
 	}
-	c.want("GET /search?from=-1h", "", 400, "query-invalid")
+	for _, query := range []string{
+		"from=-1h", "to=now", "limit=0", "limit=1001", "unknown=1",
+		"from=2025-03-01T09:00:00Z&to=2025-03-01T09:00:00Z",
+	} {
+		c.want("GET /search?"+query, "", 400, "query-invalid")
+	}
+	c.want("POST /ingest", " \r\n\n", 400, "no-lines")
+	c.want("POST /ingest", strings.Repeat("{}\n", 5500)+"text", 400, "request-invalid")
+	c.with("X-User", "").want("POST /ingest", "{}", 401, "unauthenticated")
+	c.with("X-User", "Admin").want("GET /search", "", 403, "scope-missing")
 	c.with("Content-Encoding", "gzip").want("POST /ingest", "{}", 415, "content-encoding")
 	c.with("Idempotency-Key", "k").want("POST /ingest", "{}", 400, "request-invalid")
 	c.with("X-User", "kim").want("POST /ingest", "{}", 403, "scope-missing")
 	c.with("X-User", "kim").want("GET /search", "", 403, "scope-missing")
 	c.wantIDs("", "")
+}
+
+// TestManyLines fills more than one file. Line n has the ID n and the word n.
+func TestManyLines(t *testing.T) {
+	const total = 10_500
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	var lines, newestIDs []string
+	for n := range total {
+		lines = append(lines, fmt.Sprintf(`{"%s":%d}`, strings.Repeat("n", 60), n))
+		newestIDs = append(newestIDs, fmt.Sprint(total-1-n))
+	}
+	for _, batch := range [][]string{lines[:6000], lines[6000:9400], lines[9400:]} {
+		c.want("POST /ingest", strings.Join(batch, "\n"), 200, fmt.Sprint(`"accepted":`, len(batch)))
+	}
+	check := func() {
+		c.wantIDs("q=0", "0")
+		c.wantIDs("", strings.Join(newestIDs[:100], " "))
+		c.wantIDs("limit=1000", strings.Join(newestIDs[:1000], " "))
+	}
+	check()
+	stop()
+	c, _ = start(t)
+	check()
+	c.wantIDs("q=late", "")
+	c.want("POST /ingest", `{"ts":1000000000,"msg":"late"}`, 200, "")
+	c.wantIDs("q=late", fmt.Sprint(total))
+	c.wantIDs("to=2002-01-01T00:00:00Z", fmt.Sprint(total))
+}
+
+func TestIndexHoldsManyWords(t *testing.T) {
+	s := openService(t, t.TempDir())
+	var body strings.Builder
+	for line := range 12 {
+		body.WriteString(`{"msg":"`)
+		for word := range 1000 {
+			fmt.Fprint(&body, " w", 1000*line+word)
+		}
+		body.WriteString("\"}\n")
+	}
+	callDirectly(s.routes(), "POST /ingest", body.String())
+	for _, q := range []string{"w0", "w5500", "w11999"} {
+		if got := findLines(t, s, "q="+q); len(got) != 1 {
+			t.Errorf("%s matches %d lines, want 1", q, len(got))
+		}
+	}
+}
+
+// openService returns a service without a server, whose files are full after a few lines.
+func openService(t *testing.T, dir string) *service {
+	s := &store{dir: dir, fileBytes: 500, log: slog.New(slog.DiscardHandler)}
+	t.Cleanup(s.close)
+	must(t, s.load())
+	return &service{admin: "admin", store: s}
+}
+
+func findLines(t *testing.T, s *service, query string) []entry {
+	t.Helper()
+	got := callDirectly(s.routes(), "GET /search?"+query, "")
+	var result struct{ Items []entry }
+	err := json.Unmarshal(got.Body.Bytes(), &result)
+	if got.Code != 200 || err != nil {
+		t.Errorf("GET /search?%s = %d %.500s, want 200 with JSON", query, got.Code, got.Body)
+	}
+	return result.Items
+}
+
+// TestConcurrentIngests reopens the files without a shutdown, as after a crash.
+func TestConcurrentIngests(t *testing.T) {
+	dir := t.TempDir()
+	s := openService(t, dir)
+	var clients sync.WaitGroup
+	for n := range 20 {
+		clients.Go(func() {
+			line := fmt.Sprintf(`{"ts":1740819600,"n":%d}`, n)
+			callDirectly(s.routes(), "POST /ingest", line+"\n"+line)
+			if got := findLines(t, s, fmt.Sprint("q=", n)); len(got) != 2 {
+				t.Errorf("client %d found %d of its lines, want 2", n, len(got))
+			}
+		})
+	}
+	clients.Wait()
+	got := findLines(t, openService(t, dir), "")
+	if len(got) != 40 {
+		t.Fatalf("a restart left %d lines, want 40", len(got))
+	}
+	for i, e := range got {
+		if e.ID != int64(39-i) {
+			t.Fatalf("result %d has the ID %d, want %d", i, e.ID, 39-i)
+		}
+	}
+}
+
+func TestFullFileIsClosed(t *testing.T) {
+	s := openService(t, t.TempDir())
+	first := s.store.journal.file
+	for range 2 {
+		callDirectly(s.routes(), "POST /ingest", strings.Repeat("{}\n", 20))
+	}
+	if err := first.Close(); err == nil {
+		t.Error("the first file is still open, so many files would exhaust the descriptors")
+	}
+}
+
+func TestFailedWriteIsInvisible(t *testing.T) {
+	s := openService(t, t.TempDir())
+	s.store.journal.file.Close()
+	got := callDirectly(s.routes(), "POST /ingest", "{}")
+	if lines := findLines(t, s, ""); got.Code != 500 || len(lines) > 0 {
+		t.Errorf("POST /ingest = %d, and stored %d lines, want 500 and none", got.Code, len(lines))
+	}
+}
+
+// TestArrivalTime runs in virtual time, which starts at midnight UTC on January 1, 2000.
+func TestArrivalTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := openService(t, dir)
+		const line = `{"z":1.0,"a":{"time":"A"},"z":9007199254740993}`
+		for _, test := range []struct{ body, want string }{
+			{`{"ts":"2000-01-01T00:30:01Z"}`, "request-invalid"},
+			{`{"ts":"2000-01-01T00:30:00Z"}`, `"rejected_total":0`},
+			{`{"ts":"1970-01-01T00:00:00Z"}` + "\n\n" + line + "\n", `"without_time":1`},
+		} {
+			got := callDirectly(s.routes(), "POST /ingest", test.body).Body.String()
+			if !strings.Contains(got, test.want) {
+				t.Errorf("POST /ingest %s = %s, want %s", test.body, got, test.want)
+			}
+		}
+		arrival := time.Now()
+		time.Sleep(time.Minute)
+		got := findLines(t, openService(t, dir), "")
+		if len(got) != 3 {
+			t.Fatalf("a restart left %d lines, want 3", len(got))
+		}
+		if !got[1].Time.Equal(arrival) || string(got[1].Line) != line {
+			t.Errorf("the second line is %s at %v, want %s at %v", got[1].Line, got[1].Time, line, arrival)
+		}
+	})
 }
 
 // storeFiles writes 20 files of 10 lines. Line n has the time and message that create returns.
@@ -129,6 +335,11 @@ func TestIndexSkipsFiles(t *testing.T) {
 		}
 	}
 	search("order", "", 1000, maxSearchedBytes, coverage{20, 20, true})
+	early, err := parseQuery("", "", "1970-01-01T00:00:20Z")
+	must(t, err)
+	if _, got, err := s.search(early, 1000, maxSearchedBytes); err != nil || got.Searched != 2 {
+		t.Errorf("a search of the first 20 seconds = %+v, %v, want it to read 2 files", got, err)
+	}
 
 	for _, file := range s.splits[:18] { // A search that opens one of these files now fails.
 		must(t, os.Remove(file.path))
@@ -138,6 +349,9 @@ func TestIndexSkipsFiles(t *testing.T) {
 	search("order", "1970-01-01T00:03:00Z", 1000, maxSearchedBytes, coverage{20, 2, true})
 	search("order", "", 15, maxSearchedBytes, coverage{20, 2, true})
 	search("order", "", 1000, 1, coverage{20, 1, false})
+	if _, _, err := s.search(early, 1000, maxSearchedBytes); err == nil {
+		t.Error("a search of deleted files succeeded, want an error")
+	}
 }
 
 func TestMissingFiles(t *testing.T) {
@@ -149,6 +363,17 @@ func TestMissingFiles(t *testing.T) {
 	c, _ := start(t)
 	c.want("POST /ingest", `{"a":25}`, 200, "")
 	c.wantIDs("q=25", "200 25")
+}
+
+func TestFileChangesDuringSearch(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	c.want("POST /ingest", "{}", 200, "")
+	editFile(t, firstFile, func(s string) string { return s + s[:20] }) // a write in progress
+	c.wantIDs("", "0")
+	c.want("GET /search", "", 200, `"complete":true`)
+	editFile(t, firstFile, func(string) string { return "" })
+	c.want("GET /search", "", 500, "internal")
 }
 
 func TestRestart(t *testing.T) {
@@ -175,12 +400,15 @@ func TestRestart(t *testing.T) {
 	wantFailedStart(t, "is damaged")
 }
 
-func TestUnixTimes(t *testing.T) {
+func TestTimeFields(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"ts":1740819600}`:         "2025-03-01T09:00:00Z",
 		`{"ts":1740819600.0263178}`: "2025-03-01T09:00:00.026318Z",
 		`{"ts":1.740819600123e+09}`: "2025-03-01T09:00:00.123Z",
 		`{"time":1740819600227}`:    "2025-03-01T09:00:00.227Z",
+		`{"timestamp":1e9}`:         "2001-09-09T01:46:40Z",
+		`{"@timestamp":1e12}`:       "2001-09-09T01:46:40Z",
+		`{"ts":1e9,"time":"noon"}`:  "2001-09-09T01:46:40Z",
 	} {
 		at, err := checkLine([]byte(line))
 		if got := at.UTC().Format(time.RFC3339Nano); got != want || err != nil {
@@ -211,13 +439,37 @@ func TestRoutesMatchSpec(t *testing.T) {
 	}
 }
 
+func TestSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t, "DATA_DIR=other", "ADMIN=kim", "USER_HEADER=X-Login")
+	c = c.with("Host", "shop.example")
+	const body = `{"msg":"paid"}`
+	c.with("X-User", "kim").want("POST /ingest", body, 401, "unauthenticated")
+	c.with("X-Login", "admin").want("POST /ingest", body, 403, "scope-missing")
+	c.with("X-Login", "kim").want("POST /ingest", body, 200, "")
+	c.with("X-Login", "kim").wantIDs("", "0")
+	c.with("X-User", "kim").want("GET /search", "", 401, "unauthenticated")
+
+	c, _ = start(t)
+	c.wantIDs("", "")
+	c.with("Host", "shop.example").want("GET /search", "", 421, "host-not-loopback")
+}
+
 func TestSecondProcess(t *testing.T) {
 	t.Chdir(t.TempDir())
 	start(t)
 	wantFailedStart(t, "another process")
 }
 
-func testEnv(name string) string { return map[string]string{"PORT": "0"}[name] }
+// testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.
+func testEnv(settings ...string) func(string) string {
+	env := map[string]string{"PORT": "0"}
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		env[name] = value
+	}
+	return func(name string) string { return env[name] }
+}
 
 // An addrWriter receives the service's log, and passes on the address that it listens on.
 type addrWriter chan string
@@ -238,12 +490,13 @@ type client struct {
 }
 
 // start runs the service in the current directory, and returns a client for the user admin.
-func start(t *testing.T) (c client, stop func()) {
+func start(t *testing.T, settings ...string) (c client, stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	listening := make(addrWriter, 1)
 	done := make(chan error, 1)
-	go func() { done <- run(ctx, testEnv, slog.New(slog.NewJSONHandler(listening, nil))) }()
+	log := slog.New(slog.NewJSONHandler(listening, nil))
+	go func() { done <- run(ctx, testEnv(settings...), log) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		must(t, <-done)
@@ -262,7 +515,7 @@ func wantFailedStart(t *testing.T, want string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, testEnv, slog.New(slog.DiscardHandler))
+	err := run(ctx, testEnv(), slog.New(slog.DiscardHandler))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}
@@ -281,13 +534,15 @@ func (c client) want(request, body string, status int, part string) []byte {
 	r, err := http.NewRequest(method, c.url+path, strings.NewReader(body))
 	must(c.t, err)
 	r.Header = c.header
+	r.Host = c.header.Get("Host")
 	response, err := http.DefaultClient.Do(r)
 	must(c.t, err)
 	defer response.Body.Close()
 	got, err := io.ReadAll(response.Body)
 	must(c.t, err)
 	if response.StatusCode != status || !strings.Contains(string(got), part) {
-		c.t.Errorf("%s %.80q = %d %s, want %d %s", request, body, response.StatusCode, got, status, part)
+		c.t.Errorf("%s %.80q = %d %.500s, want %d %s",
+			request, body, response.StatusCode, got, status, part)
 	}
 	return got
 }
@@ -312,6 +567,20 @@ func editFile(t *testing.T, name string, edit func(string) string) {
 	content, err := os.ReadFile(path)
 	must(t, err)
 	must(t, os.WriteFile(path, []byte(edit(string(content))), 0o600))
+}
+
+// textOfSize returns a string with the given number of bytes, but fewer characters.
+func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
+
+// callDirectly sends a request as admin to routes that have no server.
+func callDirectly(routes []route, request, body string) *httptest.ResponseRecorder {
+	method, path, _ := strings.Cut(request, " ")
+	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("X-User", "admin")
+	response := httptest.NewRecorder()
+	newMux(slog.New(slog.DiscardHandler), routes).ServeHTTP(response, r)
+	return response
 }
 
 func must(t *testing.T, err error) {
