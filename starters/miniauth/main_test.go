@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -38,6 +39,9 @@ func TestAPI(t *testing.T) {
 	forgedRefresh := stranger.sign(refreshPrefix, token)
 	token.Expires = time.Now().Unix()
 	expired := s.sign(accessPrefix, token)
+	longLogin := "0._-" + strings.Repeat("a", 60)
+	shortest := strings.Repeat("가", minPasswordRunes) // Each character has three bytes.
+	longest := strings.Repeat("가", maxPasswordRunes)
 
 	for _, test := range []struct {
 		route, token, body string
@@ -51,9 +55,26 @@ func TestAPI(t *testing.T) {
 		{"POST /signup", "", credentials(" Admin", password), 202, "accepted"},
 		{"POST /login", "", credentials("admin", password), 401, "credentials-wrong"},
 		{"POST /signup", "", credentials("a b", password), 400, "login-invalid"},
-		{"POST /signup", "", credentials("cy", "short"), 400, "password-short"},
+		{"POST /signup", "", credentials("", password), 400, "login-invalid"},
+		{"POST /signup", "", credentials(".a", password), 400, "login-invalid"},
+		{"POST /signup", "", credentials("a@b.kr", password), 400, "login-invalid"},
+		{"POST /signup", "", credentials(longLogin+"a", password), 400, "login-invalid"},
+		{"POST /signup", "", credentials(longLogin, shortest), 202, "accepted"},
+		{"POST /signup", "", credentials("c", shortest[3:]), 400, "password-short"},
+		{"POST /signup", "", credentials("c", longest+"!"), 400, "password-long"},
+		{"POST /signup", "", credentials("c", longest), 202, "accepted"},
+		{"POST /login", "", credentials("c", longest[3:]+"나"), 401, "credentials-wrong"},
+		{"POST /login", "", credentials(" C ", longest), 200, "X-Auth-Request-User:[c]"},
+		{"POST /login", "", credentials("bo", password+" "), 401, "credentials-wrong"},
+		{"POST /login", "", credentials("bo", strings.ToUpper(password)), 401, "credentials-wrong"},
+		{"POST /login", "", credentials("bo", ""), 401, "credentials-wrong"},
+		{"POST /login", "", credentials("bo", password), 200, "Cache-Control:[no-store]"},
+		{"POST /login", "", credentials("bo", password), 200, `"token_type":"Bearer"`},
 		{"POST /signup", "", `{"email":"cy@example.com"}`, 400, "json-unknown-field"},
 		{"POST /oauth2/token", "", "grant_type=password", 400, "unsupported_grant_type"},
+		{"POST /oauth2/token", "", "grant_type=refresh_token", 400, "invalid_request"},
+		{"POST /oauth2/token", "", "refresh_token=" + anna.Refresh, 400, "invalid_request"},
+		{"POST /oauth2/token", "", grant + anna.Refresh + "&%", 400, "invalid_request"},
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&refresh_token=a", 400, "invalid_request"},
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&client_id=app", 200, "access_token"},
 		{"POST /oauth2/token", "", grant + anna.Refresh, 200, "X-Auth-Request-User:[anna]"},
@@ -66,11 +87,19 @@ func TestAPI(t *testing.T) {
 		{"GET /userinfo", expired, "", 401, `[Bearer error="invalid_token"]`},
 		{"GET /userinfo", forgedAccess, "", 401, "token-invalid"},
 		{"GET /userinfo", expired, "", 401, "token-invalid"},
+		{"GET /userinfo", strings.TrimPrefix(anna.Access, accessPrefix), "", 401, "token-invalid"},
 		{"GET /userinfo", anna.Refresh, "", 401, "token-invalid"},
 		{"GET /userinfo", anna.Access, "", 200, `"sub":"anna"`},
 		{"GET /authz/auth-request", anna.Access, "", 200, "X-Auth-Request-User:[anna]"},
 		{"GET /authz/auth-request?group=staff", anna.Access, "", 400, "query-invalid"},
 		{"POST /password", anna.Access, passwords("wrong", newPassword), 401, "credentials-wrong"},
+		{"POST /password", anna.Access, passwords(password, longest+"!"), 400, "password-long"},
+		{"POST /password/reset", "", resetBody("anna", "", password), 401, "reset-code-wrong"},
+		{ban, anna.Access, "", 403, "scope-missing"},
+		{"PUT /users/unknown/disabled", anna.Access, "", 403, "scope-missing"},
+		{"GET /authz/auth-request", "", "", 401, "unauthenticated"},
+		{"GET /authz/auth-request", expired, "", 401, "token-invalid"},
+		{"POST /logout", forgedAccess, "", 401, "token-invalid"},
 		{"POST /logout", anna.Access, "", 204, ""},
 		{"GET /authz/auth-request", anna.Access, "", 401, "token-invalid"},
 		{"POST /oauth2/token", "", grant + anna.Refresh, 400, "invalid_grant"},
@@ -82,6 +111,34 @@ func TestAPI(t *testing.T) {
 		if strings.Contains(got.text, "Www-Authenticate") != (got.status == 401) {
 			t.Errorf("%+v: got %s, want a challenge exactly in a 401", test, got.text)
 		}
+	}
+}
+
+// TestPublicKey verifies an access token as another service would, with the key after a restart.
+func TestPublicKey(t *testing.T) {
+	dir := t.TempDir()
+	parts := strings.Split(logIn(t, open(t, dir)).Access, ".")
+	keys := send(open(t, dir), "GET /.well-known/jwks.json", "", "").want(t, 200).Keys
+	if len(parts) != 3 || len(keys) == 0 {
+		t.Fatalf("got the token %q and the keys %v, want a JWT and a key", parts, keys)
+	}
+	decode := func(text string) []byte {
+		data, err := base64URL.DecodeString(text)
+		must(t, err)
+		return data
+	}
+	var token struct {
+		Alg, Kid, Sub string
+		Exp           int64
+	}
+	must(t, json.Unmarshal(decode(parts[0]), &token))
+	must(t, json.Unmarshal(decode(parts[1]), &token))
+	key := keys[0]
+	if token.Alg != key.Alg || token.Kid != key.Kid || token.Sub != "anna" || token.Exp == 0 {
+		t.Errorf("token = %+v, want anna, an expiry and the key %+v", token, key)
+	}
+	if !ed25519.Verify(decode(key.X), []byte(parts[0]+"."+parts[1]), decode(parts[2])) {
+		t.Errorf("the key %+v does not verify the token", key)
 	}
 }
 
@@ -107,12 +164,148 @@ func TestRotation(t *testing.T) {
 			case !revoked && got.Refresh != successor[token]:
 				t.Fatalf("refresh = %q, want %q", got.Refresh, successor[token])
 			}
-			s.journal.file.Close()
-			s = open(t, dir)
+			if random.IntN(2) == 0 {
+				s.journal.file.Close()
+				s = open(t, dir)
+			}
 		}
 		send(s, "POST /oauth2/token", "", grant+issued[len(issued)-1]).want(t, 400)
 		send(s, "GET /userinfo", first.Access, "").want(t, 401)
 	}
+}
+
+func TestConcurrentRefreshes(t *testing.T) {
+	s := open(t, t.TempDir())
+	anna := logIn(t, s)
+	results := concurrently(func(int) response { return refreshWith(s, anna) })
+	for _, got := range results {
+		got.want(t, 200)
+		if got.Refresh != results[0].Refresh {
+			t.Fatalf("refresh = %q, want %q each time", got.Refresh, results[0].Refresh)
+		}
+	}
+	refreshWith(s, results[0]).want(t, 200)
+}
+
+func TestRefreshDuringLogout(t *testing.T) {
+	s := open(t, t.TempDir())
+	for range 20 {
+		anna := logIn(t, s)
+		var group sync.WaitGroup
+		group.Go(func() { refreshWith(s, anna) })
+		send(s, "POST /logout", anna.Access, "").want(t, 204)
+		group.Wait()
+		checkSession(t, s, anna, false)
+	}
+}
+
+// TestRevocation checks which sessions each action revokes, immediately and after a restart.
+func TestRevocation(t *testing.T) {
+	for _, test := range []struct {
+		name                     string
+		keepsCurrent, keepsOther bool
+		act                      func(t *testing.T, s *service, current response)
+	}{
+		{"logout", false, true, func(t *testing.T, s *service, current response) {
+			refreshWith(s, current).want(t, 200)
+			send(s, "POST /logout", current.Access, "").want(t, 204)
+		}},
+		{"old refresh token", false, true, func(t *testing.T, s *service, current response) {
+			newest := current
+			for range 20 {
+				newest = refreshWith(s, newest).want(t, 200)
+			}
+			refreshWith(s, current).want(t, 400)
+			checkSession(t, s, newest, false)
+		}},
+		{"new password", true, false, func(t *testing.T, s *service, current response) {
+			send(s, "POST /password", current.Access, passwords(password, newPassword)).want(t, 204)
+			send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+		}},
+		{"reset", false, false, func(t *testing.T, s *service, _ response) {
+			reset(s, "anna", issueCode(t, s), newPassword).want(t, 204)
+		}},
+		{"ban", false, false, func(t *testing.T, s *service, _ response) {
+			send(s, ban, logInAdmin(t, s), "").want(t, 204)
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			dir := t.TempDir()
+			s := open(t, dir)
+			send(s, "POST /signup", "", credentials("anna2", password)).want(t, 202)
+			stranger := send(s, "POST /login", "", credentials("anna2", password)).want(t, 200)
+			current, other := logIn(t, s), logIn(t, s)
+			checkSession(t, s, current, true) // A cache would now hold these sessions.
+			checkSession(t, s, other, true)
+
+			test.act(t, s, current)
+			for range 2 {
+				checkSession(t, s, current, test.keepsCurrent)
+				checkSession(t, s, other, test.keepsOther)
+				checkSession(t, s, stranger, true)
+				s = open(t, dir)
+			}
+		})
+	}
+}
+
+// TestManyUsers finds bugs that start above some size, such as a map that drops its oldest entries.
+func TestManyUsers(t *testing.T) {
+	const users = 10_500
+	dir := t.TempDir()
+	s := open(t, dir)
+	s.rounds = 1
+	revoked, usedCode := logIn(t, s), issueCode(t, s)
+	reset(s, "anna", usedCode, password).want(t, 204)
+	anna := logIn(t, s)
+
+	// Write the journal directly, because a sync for each record would be slow.
+	var lines []byte
+	write := func(change record) {
+		data, err := json.Marshal(change)
+		must(t, err)
+		lines = append(lines, journalLine(data)...)
+	}
+	account, err := s.newUser("template", password)
+	must(t, err)
+	expires := time.Now().Add(idleLife)
+	var sample []response
+	for n := range users {
+		login := fmt.Sprint("user", n)
+		account.Login = login
+		write(record{User: account})
+		write(record{Session: &session{User: login, ID: login, Generation: 1, Expires: expires}})
+		if n%500 == 0 || n == users-1 {
+			token := s.sign(refreshPrefix, claims{User: login, Session: login, Generation: 1})
+			sample = append(sample, response{User: login, Refresh: token})
+		}
+	}
+	_, err = s.journal.file.Write(lines)
+	must(t, err)
+
+	s = open(t, dir)
+	for i, old := range sample {
+		send(s, "POST /signup", "", credentials(old.User, newPassword)).want(t, 202) // It is taken.
+		sample[i] = refreshWith(s, old).want(t, 200)
+		if i%2 == 1 {
+			send(s, "POST /logout", sample[i].Access, "").want(t, 204)
+		}
+	}
+	send(s, "POST /signup", "", credentials("newest", password)).want(t, 202)
+	code := send(s, "POST /users/user0/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
+	reset(s, "user1", code, newPassword).want(t, 401) // Even an equal salt is not enough.
+	check := func(s *service) {
+		for i, tokens := range sample {
+			send(s, "POST /login", "", credentials(tokens.User, password)).want(t, 200)
+			checkSession(t, s, tokens, i%2 == 0)
+		}
+		send(s, "POST /login", "", credentials("newest", password)).want(t, 200)
+		reset(s, "anna", usedCode, password).want(t, 401)
+		checkSession(t, s, anna, true)
+		checkSession(t, s, revoked, false)
+	}
+	check(s)
+	check(open(t, dir))
 }
 
 func TestReservedLoginsLookTaken(t *testing.T) {
@@ -123,7 +316,8 @@ func TestReservedLoginsLookTaken(t *testing.T) {
 			t.Helper()
 			want := send(s, "POST /signup", "", credentials("anna", password)).want(t, status)
 			for _, login := range []string{"owner", "admin"} {
-				if got := send(s, "POST /signup", "", credentials(login, password)); got != want {
+				got := send(s, "POST /signup", "", credentials(login, password))
+				if got.status != want.status || got.text != want.text {
 					t.Errorf("the sign-up of %s = %v, want %v", login, got, want)
 				}
 				if s.users[login] != nil {
@@ -133,7 +327,7 @@ func TestReservedLoginsLookTaken(t *testing.T) {
 		}
 		compare(password, 202)
 		compare("short", 400)
-		fillUsers(s)
+		fillUsers(s, maxUsers)
 		compare(password, 202)
 		for range maxHashing {
 			s.hashing <- struct{}{}
@@ -145,7 +339,8 @@ func TestReservedLoginsLookTaken(t *testing.T) {
 func TestNewAdminAtMaxUsers(t *testing.T) {
 	s := open(t, t.TempDir())
 	logInAdmin(t, s)
-	fillUsers(s)
+	fillUsers(s, maxUsers-1)
+	send(s, "POST /signup", "", credentials("last", password)).want(t, 202)
 	send(s, "POST /signup", "", credentials("bo", password)).want(t, 507)
 	s.admin = "owner"
 	must(t, s.addUser("owner", password))
@@ -154,8 +349,22 @@ func TestNewAdminAtMaxUsers(t *testing.T) {
 	}
 }
 
-func fillUsers(s *service) {
-	for n := 0; len(s.users) < maxUsers; n++ {
+func TestChangeAdmin(t *testing.T) {
+	s := open(t, t.TempDir())
+	former, anna := logInAdmin(t, s), logIn(t, s)
+	s.admin = "anna"
+	send(s, "POST /users/anna/reset-code", former, "{}").want(t, 403)
+	send(s, ban, anna.Access, "").want(t, 409)
+	send(s, unban, anna.Access, "").want(t, 204)
+	send(s, "PUT /users/admin/disabled", anna.Access, "").want(t, 204)
+
+	s.admin = "admin"
+	must(t, s.addUser("admin", password)) // ADMIN_PASSWORD does not lift a ban.
+	send(s, "POST /login", "", credentials("admin", password)).want(t, 401)
+}
+
+func fillUsers(s *service, count int) {
+	for n := 0; len(s.users) < count; n++ {
 		s.users[fmt.Sprint(n)] = &user{}
 	}
 }
@@ -176,11 +385,43 @@ func TestChangePassword(t *testing.T) {
 
 	s = open(t, dir)
 	for _, revoked := range []response{first, second, thief} {
-		send(s, "POST /oauth2/token", "", grant+revoked.Refresh).want(t, 400)
+		refreshWith(s, revoked).want(t, 400)
 	}
-	send(s, "POST /oauth2/token", "", grant+anna.Refresh).want(t, 200)
+	refreshWith(s, anna).want(t, 200)
 	send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
 	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 200)
+}
+
+func TestConcurrentPasswordChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // A slow machine cannot exceed maxHashWait here.
+		s := open(t, t.TempDir())
+		anna := logIn(t, s)
+		results := concurrently(func(i int) response {
+			body := passwords(password, fmt.Sprint(password, i))
+			return send(s, "POST /password", anna.Access, body)
+		})
+		for i, got := range results {
+			if got.status == 204 { // No other request may overwrite an acknowledged change.
+				send(s, "POST /login", "", credentials("anna", fmt.Sprint(password, i))).want(t, 200)
+			}
+		}
+		send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+	})
+}
+
+func TestConcurrentSignUps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // A slow machine cannot exceed maxHashWait here.
+		s := open(t, t.TempDir())
+		results := concurrently(func(i int) response {
+			body := credentials("bo", fmt.Sprint(password, i))
+			send(s, "POST /signup", "", body)
+			return send(s, "POST /login", "", body)
+		})
+		results = slices.DeleteFunc(results, func(got response) bool { return got.status != 200 })
+		if len(results) != 1 {
+			t.Errorf("%d passwords worked for one login, want 1", len(results))
+		}
+	})
 }
 
 func TestLoginsDuringPasswordChange(t *testing.T) {
@@ -224,13 +465,58 @@ func TestReset(t *testing.T) {
 	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 200)
 }
 
+func TestPasswordChangeCancelsCodes(t *testing.T) {
+	s := open(t, t.TempDir())
+	anna, code := logIn(t, s), issueCode(t, s)
+	send(s, "POST /password", anna.Access, passwords(password, password)).want(t, 204)
+	reset(s, "anna", code, newPassword).want(t, 401)
+}
+
+func TestCodesWorkAfterBanIsLifted(t *testing.T) {
+	s := open(t, t.TempDir())
+	admin, beforeBan := logInAdmin(t, s), issueCode(t, s)
+	send(s, ban, admin, "").want(t, 204)
+	send(s, unban, admin, "").want(t, 204)
+	reset(s, "anna", beforeBan, password).want(t, 204)
+
+	send(s, ban, admin, "").want(t, 204)
+	duringBan := issueCode(t, s)
+	send(s, unban, admin, "").want(t, 204)
+	reset(s, "anna", duringBan, password).want(t, 204)
+	logIn(t, s)
+}
+
+// TestBackup restores a copy of the journal that was taken before bo signed up.
+func TestBackup(t *testing.T) {
+	dir, backup := t.TempDir(), t.TempDir()
+	s := open(t, dir)
+	anna := logIn(t, s)
+	data, err := os.ReadFile(filepath.Join(dir, "journal"))
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(backup, "journal"), data, 0o600))
+	if strings.Contains(string(data), password) {
+		t.Error("the journal contains a password")
+	}
+	send(s, "POST /signup", "", credentials("bo", password)).want(t, 202)
+	bo := send(s, "POST /login", "", credentials("bo", password)).want(t, 200)
+	code := send(s, "POST /users/bo/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
+
+	s = open(t, backup)
+	checkSession(t, s, anna, true)
+	checkSession(t, s, bo, false)
+	reset(s, "bo", code, password).want(t, 401)
+}
+
 func TestResetCodeExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
 		s := open(t, t.TempDir())
-		for age, status := range map[time.Duration]int{time.Hour - time.Second: 204, time.Hour: 401} {
-			code := issueCode(t, s)
-			<-time.After(age)
-			reset(s, "anna", code, password).want(t, status)
+		for age, status := range map[time.Duration]int{resetLife - time.Second: 204, resetLife: 401} {
+			got := send(s, "POST /users/anna/reset-code", logInAdmin(t, s), "{}").want(t, 201)
+			if time.Until(got.ExpiresAt) != resetLife || got.Login != "anna" {
+				t.Errorf("got %s, want a code for anna that expires in %v", got.text, resetLife)
+			}
+			time.Sleep(age)
+			reset(s, "anna", got.Code, password).want(t, status)
 		}
 	})
 }
@@ -242,11 +528,12 @@ func TestGuessesDoNotBlockReset(t *testing.T) {
 		send(s, "POST /login", "", credentials("anna", "wrong")).want(t, 401)
 	}
 	reset(s, "anna", "wrong", password).want(t, 429)
-	reset(s, "a b", "wrong", password).want(t, 400)
-	reset(s, "bo", "wrong", "short").want(t, 400)
-	if len(s.guesses) != 1 {
-		t.Errorf("guesses = %v, want no entry for a request that cost no hash", s.guesses)
+	for range maxGuesses + 1 { // These cost no hash, so counting them could fill the memory.
+		send(s, "POST /login", "", credentials("a b", password)).want(t, 401)
+		reset(s, "a b", "wrong", password).want(t, 400)
+		reset(s, "bo", "wrong", "short").want(t, 400)
 	}
+	reset(s, "bo", "wrong", password).want(t, 401)
 	reset(s, "anna", issueCode(t, s), password).want(t, 204)
 	logIn(t, s)
 }
@@ -279,6 +566,8 @@ func TestBan(t *testing.T) {
 	reset(s, "anna", code, newPassword).want(t, 204)
 	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 401)
 	send(s, unban, admin, "").want(t, 204)
+
+	s = open(t, dir)
 	reset(s, "anna", code, password).want(t, 401)
 	send(s, "POST /login", "", credentials("anna", newPassword)).want(t, 200)
 }
@@ -301,21 +590,23 @@ func TestRequestsDuringBan(t *testing.T) {
 }
 
 func TestConcurrentResets(t *testing.T) {
-	s := open(t, t.TempDir())
-	code := issueCode(t, s)
-	var accepted atomic.Int32
-	var group sync.WaitGroup
-	for range 20 {
-		group.Go(func() {
-			if reset(s, "anna", code, newPassword).status == 204 {
-				accepted.Add(1)
-			}
-		})
-	}
-	group.Wait()
-	if accepted.Load() != 1 {
-		t.Errorf("the code worked %d times, want once", accepted.Load())
-	}
+	synctest.Test(t, func(t *testing.T) { // A slow machine cannot exceed maxHashWait here.
+		s := open(t, t.TempDir())
+		code := issueCode(t, s)
+		var accepted atomic.Int32
+		var group sync.WaitGroup
+		for range 20 {
+			group.Go(func() {
+				if reset(s, "anna", code, newPassword).status == 204 {
+					accepted.Add(1)
+				}
+			})
+		}
+		group.Wait()
+		if accepted.Load() != 1 {
+			t.Errorf("the code worked %d times, want once", accepted.Load())
+		}
+	})
 }
 
 // TestCrashDuringReset tears the last record of a reset. The user must be able to repeat it.
@@ -333,41 +624,95 @@ func TestCrashDuringReset(t *testing.T) {
 	reset(s, "anna", code, newPassword).want(t, 204)
 }
 
-func TestVerifiedTokenStillEnds(t *testing.T) {
-	for name, end := range map[string]func(*testing.T, *service){
-		"expiry": func(*testing.T, *service) { time.Sleep(accessLife) },
-		"reset":  func(t *testing.T, s *service) { reset(s, "anna", issueCode(t, s), newPassword) },
-		"ban": func(t *testing.T, s *service) {
-			send(s, "PUT /users/anna/disabled", logInAdmin(t, s), "")
-		},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			s := open(t, t.TempDir())
-			token := logIn(t, s).Access
-			for range 2 {
-				send(s, "GET /userinfo", token, "").want(t, 200)
-				send(s, "GET /userinfo", token+"A", "").want(t, 401)
-			}
-			end(t, s)
-			if got := send(s, "GET /userinfo", token, ""); got.status != 401 {
-				t.Errorf("after the %s, the token got %d, want 401", name, got.status)
-			}
-		})
-	}
+func TestAccessTokenExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
+		s := open(t, t.TempDir())
+		anna := logIn(t, s)
+		if anna.ExpiresIn != accessLife.Seconds() {
+			t.Errorf("expires_in = %v, want %v", anna.ExpiresIn, accessLife.Seconds())
+		}
+		time.Sleep(accessLife - time.Second)
+		for range 2 { // The second check can use a cache.
+			checkSession(t, s, anna, true)
+			send(s, "GET /userinfo", anna.Access+"A", "").want(t, 401)
+		}
+		time.Sleep(time.Second)
+		send(s, "GET /userinfo", anna.Access, "").want(t, 401)
+		send(s, "GET /authz/auth-request", anna.Access, "").want(t, 401)
+
+		time.Sleep(accessLife) // Even a late retry of the refresh gets a valid access token.
+		checkSession(t, s, refreshWith(s, anna).want(t, 200), true)
+	})
+}
+
+func TestIdleSessionExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
+		dir := t.TempDir()
+		s := open(t, dir)
+		active, idle := logIn(t, s), logIn(t, s)
+		time.Sleep(idleLife - time.Second)
+		active = refreshWith(s, active).want(t, 200)
+		time.Sleep(time.Second)
+		refreshWith(s, idle).want(t, 400)
+
+		s = open(t, dir)
+		refreshWith(s, idle).want(t, 400)
+		time.Sleep(idleLife - 2*time.Second)
+		active = refreshWith(s, active).want(t, 200)
+		time.Sleep(idleLife)
+		refreshWith(s, active).want(t, 400)
+	})
 }
 
 func TestSessionLimits(t *testing.T) {
-	s := open(t, t.TempDir())
-	active, idle := logIn(t, s), logIn(t, s)
-	send(s, "POST /oauth2/token", "", grant+active.Refresh).want(t, 200)
-	for range maxSessions - 1 {
-		logIn(t, s)
+	dir := t.TempDir()
+	s := open(t, dir)
+	admin, active, idle := logInAdmin(t, s), logIn(t, s), logIn(t, s)
+	checkSession(t, s, idle, true)
+	refreshWith(s, active).want(t, 200)
+	sessions := []response{active}
+	for len(sessions) < maxSessions {
+		sessions = append(sessions, logIn(t, s))
 	}
-	send(s, "GET /userinfo", idle.Access, "").want(t, 401)
-	send(s, "GET /userinfo", active.Access, "").want(t, 200)
+	for range 2 {
+		checkSession(t, s, idle, false)
+		checkSession(t, s, active, true)
+		s = open(t, dir)
+	}
 
-	s.sessions["anna"][0].Expires = time.Now()
-	send(s, "POST /oauth2/token", "", grant+active.Refresh).want(t, 400)
+	send(s, ban, admin, "").want(t, 204)
+	s = open(t, dir)
+	for _, revoked := range append(sessions, idle) {
+		send(s, "GET /userinfo", revoked.Access, "").want(t, 401)
+	}
+}
+
+func TestThrottleLastsForItsWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
+		s := open(t, t.TempDir())
+		s.rounds = 1
+		for range maxGuesses {
+			logIn(t, s) // A correct password neither counts nor clears the count.
+			send(s, "POST /login", "", credentials(" Anna", "wrong")).want(t, 401)
+		}
+
+		// Nothing that happens to other logins clears it either.
+		for n := range 10_500 {
+			s.openSession(fmt.Sprint("user", n), "wrong") // This is much faster than send.
+		}
+		code := send(s, "POST /users/admin/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
+		reset(s, "admin", code, password).want(t, 204)
+		for range maxGuesses {
+			send(s, "POST /login", "", credentials("admin", "wrong")).want(t, 401)
+		}
+		send(s, "POST /login", "", credentials("admin", password)).want(t, 429)
+
+		send(s, "POST /signup", "", credentials("anna", password)).want(t, 202)
+		time.Sleep(guessWindow - time.Second)
+		send(s, "POST /login", "", credentials("anna", password)).want(t, 429)
+		time.Sleep(2 * time.Second)
+		logIn(t, s)
+	})
 }
 
 func TestConcurrentGuesses(t *testing.T) {
@@ -389,13 +734,7 @@ func TestConcurrentGuesses(t *testing.T) {
 				t.Errorf("%s: checked %d guesses, want %d", login, checked.Load(), maxGuesses)
 			}
 			send(s, "POST /login", "", credentials(login, password)).want(t, 429)
-			send(s, "POST /oauth2/token", "", grant+anna.Refresh).want(t, 200)
-		}
-
-		s.windowEnd = time.Time{}
-		logIn(t, s)
-		if len(s.guesses) != 1 {
-			t.Errorf("guesses in the next window = %v, want only anna", s.guesses)
+			refreshWith(s, anna).want(t, 200)
 		}
 	})
 }
@@ -410,8 +749,25 @@ func TestHashingIsLimited(t *testing.T) {
 		send(s, "POST /signup", "", credentials("bo", password)).want(t, 503)
 		send(s, "POST /login", "", credentials("bo", password)).want(t, 503)
 		reset(s, "bo", "wrong", password).want(t, 503)
+		send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 503)
+		refreshWith(s, anna).want(t, 200)
 		send(s, "GET /userinfo", anna.Access, "").want(t, 200)
 	})
+}
+
+func TestFailedWriteIsNotAcknowledged(t *testing.T) {
+	s := open(t, t.TempDir())
+	admin, anna, code := logInAdmin(t, s), logIn(t, s), issueCode(t, s)
+	s.journal.file.Close()
+	for range 2 { // A retry must not find the change in memory.
+		send(s, "POST /signup", "", credentials("bo", password)).want(t, 500)
+		send(s, "POST /login", "", credentials("anna", password)).want(t, 500)
+		refreshWith(s, anna).want(t, 500)
+		send(s, "POST /logout", anna.Access, "").want(t, 500)
+		send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 500)
+		reset(s, "anna", code, newPassword).want(t, 500)
+		send(s, ban, admin, "").want(t, 500)
+	}
 }
 
 func TestTornRecordAndDamage(t *testing.T) {
@@ -438,6 +794,11 @@ func TestRun(t *testing.T) {
 	cancel()
 	must(t, run(ctx, getenv, discard))
 	send(open(t, defaultDir), "POST /login", "", credentials("root", password)).want(t, 200)
+
+	env["ADMIN"] = "anna" // ADMIN_PASSWORD never changes an existing user.
+	env["ADMIN_PASSWORD"] = newPassword
+	must(t, run(ctx, getenv, discard))
+	logIn(t, open(t, defaultDir))
 
 	unlock, err := lockDir(defaultDir, discard)
 	must(t, err)
@@ -481,11 +842,16 @@ func open(t *testing.T, dir string) *service {
 }
 
 type response struct {
-	status  int
-	text    string // the headers and the body
-	Access  string `json:"access_token"`
-	Refresh string `json:"refresh_token"`
-	Code    string
+	status    int
+	text      string // the headers and the body
+	Access    string `json:"access_token"`
+	Refresh   string `json:"refresh_token"`
+	Code      string
+	User      string
+	Login     string    `json:"preferred_username"`
+	ExpiresIn float64   `json:"expires_in"`
+	ExpiresAt time.Time `json:"expires_at"`
+	Keys      []struct{ Alg, Kid, X string }
 }
 
 func send(s *service, route, token, body string) response {
@@ -518,6 +884,41 @@ func logIn(t *testing.T, s *service) response {
 	return send(s, "POST /login", "", credentials("anna", password)).want(t, 200)
 }
 
+func refreshWith(s *service, tokens response) response {
+	return send(s, "POST /oauth2/token", "", grant+tokens.Refresh)
+}
+
+// checkSession checks that both tokens work for their user, or that neither does.
+func checkSession(t *testing.T, s *service, tokens response, wantValid bool) {
+	t.Helper()
+	info := send(s, "GET /userinfo", tokens.Access, "")
+	proxied := send(s, "GET /authz/auth-request", tokens.Access, "")
+	refreshed := refreshWith(s, tokens)
+	if !wantValid {
+		info.want(t, 401)
+		proxied.want(t, 401)
+		refreshed.want(t, 400)
+		return
+	}
+	info.want(t, 200)
+	for _, got := range []response{proxied, refreshed} {
+		if got.status != 200 || !strings.Contains(got.text, "User:["+tokens.User+"]") {
+			t.Fatalf("got %d %s, want 200 for %s", got.status, got.text, tokens.User)
+		}
+	}
+}
+
+// concurrently runs as many requests as the throttle allows, and returns their responses.
+func concurrently(request func(i int) response) []response {
+	results := make([]response, maxGuesses)
+	var group sync.WaitGroup
+	for i := range results {
+		group.Go(func() { results[i] = request(i) })
+	}
+	group.Wait()
+	return results
+}
+
 // logInAdmin creates the administrator, and returns their access token.
 func logInAdmin(t *testing.T, s *service) string {
 	t.Helper()
@@ -532,8 +933,11 @@ func issueCode(t *testing.T, s *service) string {
 }
 
 func reset(s *service, login, code, password string) response {
-	body := fmt.Sprintf(`{"login":%q,"code":%q,"new_password":%q}`, login, code, password)
-	return send(s, "POST /password/reset", "", body)
+	return send(s, "POST /password/reset", "", resetBody(login, code, password))
+}
+
+func resetBody(login, code, password string) string {
+	return fmt.Sprintf(`{"login":%q,"code":%q,"new_password":%q}`, login, code, password)
 }
 
 func credentials(login, password string) string {
