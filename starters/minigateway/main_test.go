@@ -17,7 +17,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/iotest"
 	"testing/synctest"
 	"time"
 )
@@ -37,7 +36,7 @@ func TestSystem(t *testing.T) {
 
 	// Each step restarts the system with the data of the step before.
 	step := func(name string, flags mode, test func(client)) {
-		t.Run(name, func(t *testing.T) { test(start(t, binDir, flags)) })
+		t.Run(name, func(t *testing.T) { test(start(t, binDir, flags, "admin")) })
 	}
 	t.Chdir(t.TempDir())
 	step("spec", mode{}, testSpec)
@@ -52,6 +51,7 @@ func TestSystem(t *testing.T) {
 	step("failures", mode{isShop: true}, testFailures)
 	step("recovery", mode{isShop: true}, testRecovery)
 	step("limits", mode{isShop: true}, testLimits)
+	t.Run("new admin", func(t *testing.T) { testNewAdmin(start(t, binDir, mode{isShop: true}, "cy")) })
 	wantNoStart(t, binDir, mode{isDemo: true})
 }
 
@@ -61,6 +61,11 @@ func testSpec(c client) {
 	internal := []string{"/health", "/openapi.yaml", "/gossip", "/authz/auth-request"}
 	escape := strings.NewReplacer("/", "~1", "{", "%7B", "}", "%7D").Replace
 	root := strings.ReplaceAll(c.want("GET /openapi.yaml", "", 200, ""), "\r", "")
+	c.want("GET /", "", 200, "openapi: 3")
+	c.want("GET /health", "", 200, `"ok"`)
+	c.wantHeader("GET /health", "Content-Type", "application/json")
+	c.wantHeader("GET /missing", "Content-Type", "application/problem+json")
+
 	var operations []string
 	for name := range services {
 		spec := c.want("GET /"+name+"/openapi.yaml", "", 200, "paths:")
@@ -93,7 +98,11 @@ func testIdentity(c client) {
 	} {
 		c.want(route, "", 401, "unauthenticated")
 	}
+	c.wantHeader("GET /chat/rooms", "WWW-Authenticate", "Bearer")
 	anna := c.logIn("anna")
+	for _, id := range []string{"a%2Fb", "a%5cb", "a%252Fb", "%2e%2e;"} {
+		anna.want("GET /search/documents/"+id, "", 400, "path-invalid")
+	}
 	anna.want("GET /logs/search", "", 403, "scope-missing")
 	anna.want("POST /chat/gossip", "{}", 401, "signature-invalid")
 	anna.want("POST /demo/wallet", "", 404, "not-found")
@@ -132,6 +141,9 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 		g.routes().ServeHTTP(w, r)
 		if w.Code != want {
 			t.Errorf("POST %s from %s = %d, want %d", path, from, w.Code, want)
+		}
+		if want == 429 && w.Header().Get("Retry-After") == "" {
+			t.Error("a 429 lacks Retry-After")
 		}
 	}
 	for range maxAttempts {
@@ -200,6 +212,8 @@ func TestProductRoutes(t *testing.T) {
 			http.Redirect(w, r, "/bo:1", http.StatusTemporaryRedirect)
 		case "/anna:1":
 			fmt.Fprint(w, "7")
+		case "/anna:odd": // The shop would cancel a sale if it took this for a rejection.
+			http.Error(w, `{"status":409}`, http.StatusInternalServerError)
 		case "/anna:text":
 			fmt.Fprint(w, "not JSON")
 		default:
@@ -220,6 +234,13 @@ func TestProductRoutes(t *testing.T) {
 	c.want("GET /own/50%25", "", 400, "path-invalid")
 	c.want("GET /own/moved", "", 500, "internal")
 	c.want("GET /own/text", "", 500, "internal")
+	c.want("GET /own/odd", "", 500, "internal")
+	for service, route := range map[string]string{"missing": "GET /rooms", "chat": "/rooms"} {
+		_, err := c.g.call(canceled(), service, route, http.Header{}, "", nil)
+		if _, isProblem := errors.AsType[problem](err); err == nil || isProblem {
+			t.Errorf("call(%q, %q) = %v, want an internal error", service, route, err)
+		}
+	}
 
 	mux.HandleFunc("GET /panic", func(http.ResponseWriter, *http.Request) { panic("boom") })
 	c.want("GET /panic", "", 500, "internal")
@@ -227,9 +248,27 @@ func TestProductRoutes(t *testing.T) {
 		fmt.Fprint(w, "half")
 		panic("boom")
 	})
-	if response, err := http.Get(c.url + "/half"); err == nil {
-		t.Errorf("a panic during the response gave %s, want a broken connection", response.Status)
+	mux.HandleFunc("GET /abort", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	mux.HandleFunc("GET /flush", c.g.withUser(func(w http.ResponseWriter, _ *http.Request, _ string) error {
+		http.NewResponseController(w).Flush()
+		return errors.New("too late")
+	}))
+	for _, path := range []string{"/half", "/abort", "/flush"} {
+		response, err := http.Get(c.url + path)
+		if err != nil {
+			continue
+		}
+		defer response.Body.Close()
+		if _, err := io.ReadAll(response.Body); err == nil {
+			t.Errorf("GET %s = %s, want a broken connection", path, response.Status)
+		}
 	}
+}
+
+func canceled() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
 }
 
 func TestHeadOfStreamBlocksNoOne(t *testing.T) {
@@ -245,13 +284,13 @@ func TestHeadOfStreamBlocksNoOne(t *testing.T) {
 
 func TestBodyIsNotReadAfterItsEnd(t *testing.T) {
 	_, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) })
-	closed := iotest.ErrReader(http.ErrBodyReadAfterClose)
-	r := httptest.NewRequest("POST", "/chat/echo", io.MultiReader(strings.NewReader("hello"), closed))
+	body := strings.NewReader("hello, and more")
+	r := httptest.NewRequest("POST", "/chat/echo", body)
 	r.ContentLength = 5
 	w := httptest.NewRecorder()
 	mux.ServeHTTP(w, r)
-	if w.Body.String() != "hello" {
-		t.Errorf("the response = %d %s, want hello", w.Code, w.Body)
+	if w.Body.String() != "hello" || body.Len() == 0 {
+		t.Errorf("got %d %s with %d unread bytes, want hello and the rest", w.Code, w.Body, body.Len())
 	}
 }
 
@@ -286,6 +325,38 @@ func (a *tokenIsLogin) RoundTrip(r *http.Request) (*http.Response, error) {
 		http.Error(w, `{"status":401}`, http.StatusUnauthorized)
 	}
 	return w.Result(), nil
+}
+
+func TestOnlyPrivateStreamsNeedAToken(t *testing.T) {
+	for user, want := range map[string]time.Duration{"anna": recheckInterval, "": time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			g, auth := newTestGateway(t), &tokenIsLogin{}
+			g.client.Transport = auth
+			g.addrs["auth"] = "127.0.0.1:0"
+			auth.isRevoked.Store(true)
+			ctx, leave := context.WithTimeout(t.Context(), time.Minute)
+			defer leave()
+			start := time.Now()
+			g.watchStream(httptest.NewRequestWithContext(ctx, "GET", "/", nil), user, leave)
+			if got := time.Since(start); got != want {
+				t.Errorf("the stream of %q ended after %v, want %v", user, got, want)
+			}
+		})
+	}
+}
+
+func TestWriteWithAnEmptyResponseIsLogged(t *testing.T) {
+	var out strings.Builder
+	g := newTestGateway(t)
+	g.isShop = true
+	g.out = &out
+	g.client.Transport = &tokenIsLogin{}
+	g.addrs["auth"] = "127.0.0.1:0"
+	handler := g.withUser(func(http.ResponseWriter, *http.Request, string) error { return nil })
+	handler(httptest.NewRecorder(), httptest.NewRequest("POST", "/own", nil))
+	if !strings.Contains(out.String(), `"status":200`) {
+		t.Errorf("the output is %q, want a write with the status 200", &out)
+	}
 }
 
 func TestSlots(t *testing.T) {
@@ -331,6 +402,9 @@ func TestSlots(t *testing.T) {
 				r, w := httptest.NewRequestWithContext(ctx, "GET", path, nil), httptest.NewRecorder()
 				r.Header.Set("Authorization", user)
 				handler(w, r)
+				if w.Code == 429 && ctx.Err() == nil && w.Header().Get("Retry-After") == "" {
+					t.Errorf("%s: the 429 lacks Retry-After", name)
+				}
 				return w.Code
 			}
 			for range maxSlots {
@@ -409,11 +483,12 @@ func newTestGateway(t *testing.T) *gateway {
 }
 
 // start runs the system until the test ends.
-func start(t *testing.T, binDir string, flags mode) client {
+func start(t *testing.T, binDir string, flags mode, admin string) client {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	g := newTestGateway(t)
 	g.mode = flags
+	g.admin = admin
 	g.client.Transport = &faultyTransport{RoundTripper: g.client.Transport}
 	stopped := make(chan error, 1)
 	go func() {
@@ -501,6 +576,15 @@ func (c client) want(route, body string, status int, part string) string {
 		c.Errorf("%s = %d %.200s, want %d and %q", route, response.StatusCode, got, status, part)
 	}
 	return string(got)
+}
+
+func (c client) wantHeader(route, name, part string) {
+	c.Helper()
+	response := c.send(route, "")
+	response.Body.Close()
+	if got := response.Header.Get(name); !strings.Contains(got, part) {
+		c.Errorf("%s has %s: %s, want %s", route, name, got, part)
+	}
 }
 
 func must(t *testing.T, err error) {

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -24,6 +25,7 @@ const (
 
 func testSales(c client) {
 	c.with("Host", "shop.example").want("GET /", "", 200, "<html")
+	c.wantHeader("GET /", "X-Frame-Options", "DENY")
 	c.buy("anna:1", 1000, 401, "unauthenticated")
 	admin, anna, bo, cy := c.logIn("admin"), c.logIn("anna"), c.logIn("bo"), c.logIn("cy")
 	bo.want("POST /demo/wallet", "", 404, "")
@@ -62,6 +64,7 @@ func testSales(c client) {
 	const sold = `[{"listing":"anna:1","title":"bike","price":1000,"seller":"anna","buyer":"bo","time":"`
 	anna.want("GET /shop/sales", "", 200, sold)
 	bo.want("GET /shop/sales", "", 200, sold)
+	bo.wantHeader("GET /shop/sales", "Content-Type", "application/json")
 	cy.want("GET /shop/sales", "", 200, `{"items":[]}`) // Their purchase was canceled.
 	bo.buy("anna:1", 999, 409, "listing-sold")
 	cy.buy("anna:1", 1000, 409, "listing-sold")
@@ -163,6 +166,13 @@ func testLimits(c client) {
 		c.Errorf("logs has %s, want the first listing and the logout", lines)
 	}
 	admin.want("GET /logs/search?q=login", "", 200, `"items":[]`)
+}
+
+// testNewAdmin runs with cy as ADMIN, who takes over the cash account.
+func testNewAdmin(c client) {
+	cy := c.logIn("cy")
+	cy.deposit("ed", 1)
+	cy.wantBalance("ed", 7001)
 }
 
 func testRefreshLimit(c client) {
@@ -286,6 +296,40 @@ func TestShopJournal(t *testing.T) {
 		must(t, s.load())
 		if s.sales["a:1"].State != saleSold || s.sales["a:2"].State != saleOpen {
 			t.Errorf("after %q, the sales are %v, want a sold and an open one", content, s.sales)
+		}
+	}
+}
+
+// A payment without its record could be made twice. The process ends, so this test starts another.
+func TestFailedWriteEndsTheShop(t *testing.T) {
+	if dir := os.Getenv("JOURNAL_IS_DIR"); dir != "" {
+		s := &shop{journal: filepath.Join(dir, "journal")}
+		must(t, s.load())
+		s.journal = dir
+		s.store(sale{Listing: "a:1"}, saleOpen)
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^TestFailedWriteEndsTheShop$")
+	child.Env = append(os.Environ(), "JOURNAL_IS_DIR="+t.TempDir())
+	output, err := child.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "check the disk") {
+		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
+	}
+}
+
+func TestOldSalesStaySold(t *testing.T) {
+	const total = 10_500
+	var lines []byte
+	for n := range total {
+		const sold = `{"Listing":"a:%d","Seller":"a","Buyer":"b","Price":5,"Key":"K","State":"sold"}`
+		lines = append(lines, journalLine(fmt.Appendf(nil, sold, n))...)
+	}
+	s := &shop{gateway: newTestGateway(t), journal: filepath.Join(t.TempDir(), "journal")}
+	must(t, os.WriteFile(s.journal, lines, 0o600))
+	must(t, s.load())
+	for n := range total {
+		if err := s.sell(fmt.Sprint("a:", n), "c", 5, nil); !hasCode(err, "listing-sold") {
+			t.Fatalf("a second purchase of a:%d = %v, want listing-sold", n, err)
 		}
 	}
 }
