@@ -209,6 +209,38 @@ func TestManyRooms(t *testing.T) {
 		}
 		call[page[message]](t, a, "GET /rooms/"+got[0].ID+"/messages", "")
 	}
+
+	oldest := events[0].Room.ID
+	call[message](t, a, "POST /rooms/"+oldest+"/messages", `{"text":"a"}`)
+	for _, a := range []api{a, open(t, dir)} {
+		got := slices.Concat(readPages[listedRoom](t, a, "/rooms", "cursor")...)
+		if len(got) != total || got[0].ID != oldest {
+			t.Errorf("got %d rooms from %s, want %d from %s, which has a new message",
+				len(got), got[0].ID, total, oldest)
+		}
+	}
+}
+
+func TestStrangerLearnsNothing(t *testing.T) {
+	a := open(t, t.TempDir())
+	const group = `{"kind":"group","name":"secret","members":["secret"]}`
+	path := "/rooms/" + call[room](t, a, "POST /rooms", group, "room").ID + "/messages"
+	call[message](t, a, "POST "+path, `{"text":"secret"}`, "message")
+	readPages[message](t, a, path, "before") // A cache would now be filled.
+	readPages[listedRoom](t, a, "/rooms", "cursor")
+	for _, request := range []struct{ route, body, key string }{
+		{"GET /rooms", "", ""},
+		{"GET " + path, "", ""},
+		{"POST " + path, `{"text":"a"}`, "message"},
+		{"POST /rooms", `{"kind":"group"}`, "room"},
+	} {
+		got := httptest.NewRecorder()
+		send(a, got, request.route, "sujin", request.body, request.key)
+		text := fmt.Sprint(got.Header(), got.Body)
+		if strings.Contains(text, "secret") || strings.Contains(text, "minji") {
+			t.Errorf("%s = %s, want nothing about minji's room", request.route, text)
+		}
+	}
 }
 
 func TestLateMessageIsNotTheLast(t *testing.T) {

@@ -49,6 +49,7 @@ func TestSystem(t *testing.T) {
 	t.Chdir(t.TempDir())
 	step("sales", mode{isShop: true}, testSales)
 	step("failures", mode{isShop: true}, testFailures)
+	ageSales(t)
 	step("recovery", mode{isShop: true}, testRecovery)
 	step("limits", mode{isShop: true}, testLimits)
 	t.Run("new admin", func(t *testing.T) { testNewAdmin(start(t, binDir, mode{isShop: true}, "cy")) })

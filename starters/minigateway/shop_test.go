@@ -119,6 +119,33 @@ func testFailures(c client) {
 	admin.buy("di:unpaid", 1000, 502, "service-down") // This buyer has no money.
 }
 
+// readSales returns the records of the shop's journal, and the journal's path.
+func readSales(t *testing.T) (records []sale, path string) {
+	path = filepath.Join(defaultDir, "shop", "journal")
+	content, err := os.ReadFile(path)
+	must(t, err)
+	for line := range strings.Lines(string(content)) {
+		_, data, _ := strings.Cut(line, " ")
+		var record sale
+		must(t, json.Unmarshal([]byte(data), &record))
+		records = append(records, record)
+	}
+	return records, path
+}
+
+// ageSales makes all sales ten years old, as after a very long outage.
+func ageSales(t *testing.T) {
+	records, path := readSales(t)
+	var lines []byte
+	for _, record := range records {
+		record.Time = record.Time.AddDate(-10, 0, 0)
+		data, err := json.Marshal(record)
+		must(t, err)
+		lines = append(lines, journalLine(data)...)
+	}
+	must(t, os.WriteFile(path, lines, 0o600))
+}
+
 func testRecovery(c client) {
 	admin, buyer := c.logIn("admin"), c.logIn("ed")
 	admin.wantBalance("di", 12*sellerGets)
@@ -132,6 +159,12 @@ func testRecovery(c client) {
 	sales := buyer.want("GET /shop/sales", "", 200, `[{"listing":"di:unpaid"`)
 	if got := strings.Count(sales, `"title":"bike"`); got != 13 {
 		c.Errorf("the buyer has %d purchases, want 13", got)
+	}
+	records, _ := readSales(c.T)
+	for _, record := range records {
+		if strings.Contains(sales, record.Key) {
+			c.Errorf("the buyer can see the idempotency key of %s", record.Listing)
+		}
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -168,6 +169,33 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 	s.send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 95), 201, ""})
 }
 
+func TestStrangerLearnsNoBalance(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	s.check(t, []step{
+		{"admin", "c", "/transfers", pay("cash", wallet, 7777777777_000), 201, ""},
+		{"admin", "d", "/transfers", pay("cash", "shop", 1), 201, ""},
+		{"minji", "", "/accounts/" + wallet, "", 200, "7777777777"}, // A cache would now be filled.
+		{"minji", "", "/accounts/" + wallet + "/entries", "", 200, "7777777777"},
+	})
+	for _, request := range []step{
+		{"junho", "", "/accounts/" + wallet, "", 404, ""},
+		{"junho", "", "/accounts/" + wallet + "/entries", "", 404, ""},
+		{"junho", "b", "/accounts", `{"user":"minji","currency":"KRW"}`, 409, ""},
+		{"junho", "c", "/transfers", pay(wallet, "shop", 1), 403, ""},
+		{"junho", "d", "/transfers", pay(wallet, "shop", maxAmount), 403, ""},
+		{"junho", "e", "/transfers", pay("shop", wallet, 2), 409, ""},
+		{"junho", "f", "/transfers", pay("shop", wallet, 1), 201, ""},
+		{"junho", "", "/accounts/shop/entries", "", 200, ""},
+	} {
+		body, header := s.send(t, request)
+		if strings.Contains(fmt.Sprint(body, header), "7777777777") {
+			t.Errorf("%+v got %s %v, which has minji's balance", request, body, header)
+		}
+	}
+}
+
 func TestStatementOptions(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t, "admin")
@@ -253,10 +281,13 @@ func TestLargeLedger(t *testing.T) {
 	s := testServer{url: server.URL}
 	s.check(t, setup)
 	deposit := &moveMoney{From: "cash", To: "shop", Amount: money{1, "KRW"}}
-	for i := range deposits {
-		_, _, err := l.commit(requestID{"admin", fmt.Sprint(i)}, deposit)
-		must(t, err)
-	}
+	synctest.Test(t, func(t *testing.T) { // This clock starts in 2000, so the deposits are also old.
+		for i := range deposits {
+			_, _, err := l.commit(requestID{"admin", fmt.Sprint(i)}, deposit)
+			must(t, err)
+			time.Sleep(time.Hour)
+		}
+	})
 	checkDeposits(t, s, deposits)
 
 	var lines []byte
