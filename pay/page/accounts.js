@@ -157,8 +157,10 @@ $('open').onsubmit = writeAction(
     } else if (body.kind === 'liability') {
       body.user = me;
     }
+    const readFields = () => String([...$('open').elements].map((field) => field.value));
+    const submitted = readFields();
     const account = await post('accounts', body, key);
-    $('open').reset();
+    if (readFields() === submitted) $('open').reset();
     refreshAccounts([account.id]);
   },
 );

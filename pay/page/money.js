@@ -13,7 +13,8 @@ function minorUnits(text, currency) {
   const decimals = decimalsOf(currency);
   // A full-width digit or mark is 0xfee0 code points above its ASCII equivalent.
   const toHalfWidth = (c) => String.fromCharCode(c.charCodeAt(0) - 0xfee0);
-  const ascii = text.trim().replace(/[０-９．，]/g, toHalfWidth);
+  let ascii = text.trim().replace(/[０-９．，]/g, toHalfWidth);
+  if (currency === 'KRW') ascii = ascii.replace(/^[₩￦]|원$/g, '').trim();
   const matches = [withPoint, withComma]
     .map((pattern) => pattern.exec(ascii))
     .filter((match) => match && (match[2] ?? '').length <= decimals);

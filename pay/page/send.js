@@ -5,6 +5,10 @@
 // sends exactly the same request.
 let confirmed = null;
 
+// The IDs of the fields that were edited since the last submit. Their text belongs to the next
+// transfer, so a slow response must not clear it.
+const editedFields = new Set();
+
 const typedReceiver = () => $('to').value.trim();
 
 // findPayee returns the user with the given login, with a label such as "수진 (@sujin)".
@@ -65,6 +69,7 @@ $('transfer').onsubmit = writeAction(
   { form: $('transfer'), button: $('send'), errorNode: $('transfer-error') },
   async (key) => {
     $('transfer-status').textContent = '';
+    editedFields.clear();
     if (confirmed?.key !== key) {
       const transfer = await confirmTransfer();
       if (!transfer) return;
@@ -72,14 +77,20 @@ $('transfer').onsubmit = writeAction(
     }
     const { body, label } = confirmed;
     const transfer = await post('transfers', body, key);
-    for (const id of ['amount', 'memo', 'reference']) $(id).value = '';
+    for (const id of ['amount', 'memo', 'reference']) {
+      if (!editedFields.has(id)) $(id).value = '';
+    }
+    // The paid amount never stays, or one more Enter would pay it again.
+    const { amount, currency } = body.amount;
+    if (minorUnits($('amount').value, currency) === amount) $('amount').value = '';
     // Choose the key of the success message in texts.js.
     const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
     $('transfer-status').textContent = t(result, formatMoney(transfer.amount), label);
   },
 );
 
-$('transfer').oninput = () => {
+$('transfer').oninput = ({ target }) => {
+  editedFields.add(target.id);
   $('transfer-status').textContent = '';
 };
 // Expand the options if one of their fields is invalid, because the browser can report the error

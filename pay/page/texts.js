@@ -69,7 +69,10 @@ const words = {
   heldFor: ['{0} is on hold for {1}.', '{1}에게 보낼 금액({0})을 보류했어요.'],
   keptFor: ['{0} is waiting for {1} to claim it.', '{1} 님이 받을 때까지 금액({0})을 보관해요.'],
   goesTo: ['You are paying {0}.', '{0} 님에게 보내요.'],
-  whole: ['Enter the {0} amount without decimals.', '{0} 금액은 소수점 없이 입력해 주세요.'],
+  whole: [
+    'Enter the {0} amount in digits without decimals, such as 30,000.',
+    '{0} 금액은 소수점 없이 숫자로 입력해 주세요. 예: 30,000',
+  ],
   decimals: [
     'Enter the {0} amount with at most {1} decimal places, such as {2}.',
     '{0} 금액은 소수점 아래 {1}자리까지 입력할 수 있어요. 예: {2}',

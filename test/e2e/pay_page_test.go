@@ -89,7 +89,7 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.waitFor("the rejection", `$('transfer-error').textContent === 'This account does not exist.'`)
 	minji.submitTransfer("minji", "junho", "1.5", "")
 	minji.waitFor("the error about decimals",
-		`$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
+		`$('transfer-error').textContent === 'Enter the KRW amount in digits without decimals, such as 30,000.'`)
 	minji.screenshot("refused")
 	minji.waitForBalance("minji", "₩38,000")
 
@@ -237,6 +237,8 @@ func TestPayPageParsesAmounts(t *testing.T) {
 		{"1,25,0", "EUR", ""}, {"12,50,00", "EUR", ""}, {"1,250,00", "EUR", ""}, {"12 50", "EUR", ""},
 		{"1250", "KRW", "1250"}, {"1,250", "KRW", "1250"}, {"1 250", "KRW", "1250"},
 		{"１，２５０", "KRW", "1250"}, {"12,50", "KRW", ""}, {"1.250", "KRW", ""}, {"12.0", "KRW", ""},
+		{" ₩30,000 ", "KRW", "30000"}, {" 30000원 ", "KRW", "30000"}, {"₩30", "USD", ""},
+		{"3만", "KRW", ""}, {"3만원", "KRW", ""}, {"30k", "KRW", ""}, {"3,0", "KRW", ""},
 		{"1.250", "KWD", "1250"}, {"1,25", "KWD", "1250"}, {"1,250", "KWD", ""}, {"1,250.000", "KWD", "1250000"},
 		{"１２．５", "USD", "1250"}, {"", "USD", ""}, {"-1", "USD", ""}, {"1e3", "USD", ""},
 		{",50", "USD", ""}, {"12,", "USD", ""}, {"٣", "USD", ""},
