@@ -54,6 +54,7 @@ function makeChannelRow(channel) {
 // enterChannel joins a channel if the user is not a member yet, and opens it.
 async function enterChannel({ id, joined }) {
   if (!joined) await joinRoom(id);
+  if (!$('channels').open) return; // the user may be typing in another room by now
   $('channels').close();
   goToRoom(id);
 }

@@ -43,7 +43,9 @@ async function openRoom() {
   const divider = $('messages').querySelector('.new');
   if (divider) divider.scrollIntoView({ block: 'center' });
   else scrollToEnd();
-  if (matchMedia('(hover: hover)').matches) $('text').focus();
+  // Taking the focus from the search box would turn the rest of a query into a message.
+  const isSearching = document.activeElement === $('words');
+  if (matchMedia('(hover: hover)').matches && !isSearching) $('text').focus();
   markRead();
 }
 

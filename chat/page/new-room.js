@@ -19,10 +19,13 @@ async function createRoom() {
   const kind = newRoomForm.elements.kind.value;
   const usernames = $('room-members').value.match(/[^\s,]+/g) ?? [];
   if (kind === 'direct' && usernames.length !== 1) throw new Error(t('Enter one username.'));
-  const members = await Promise.all(usernames.map(findUser));
   const name = (kind !== 'direct' && $('room-name').value.trim()) || undefined;
-  const room = await request('POST', 'rooms', { kind, name, members }, newRoomKey);
+  const key = newRoomKey;
+  const members = await Promise.all(usernames.map(findUser));
+  const room = await request('POST', 'rooms', { kind, name, members }, key);
   mergeRoom(room);
+  // If the user has moved on, opening the room would put the rest of their typing into it.
+  if (!$('new-room').open) return;
   $('new-room').close();
   goToRoom(room.id);
 }

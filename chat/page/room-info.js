@@ -44,9 +44,8 @@ function memberItem(room, user) {
   return { key: user, view, build };
 }
 
-// changeRoom sends a request to a path under the open room, and fetches the room again.
-async function changeRoom(method, segments, body) {
-  const id = currentRoomId;
+// changeRoom sends a request to a path under a room, and fetches the room again.
+async function changeRoom(method, segments, body, id = currentRoomId) {
   const key = method === 'POST' ? newKey() : undefined;
   const exact = method === 'DELETE' || undefined; // the member to remove is a stored ID
   await request(method, withQuery(pathOf('rooms', id, ...segments), { exact }), body, key);
@@ -61,9 +60,11 @@ function changeSettings(changes) {
 }
 
 async function addMember() {
-  const user = await findUser($('add-name').value);
-  await changeRoom('POST', ['members'], { user });
-  $('add-name').value = '';
+  const id = currentRoomId; // the user can open another room during the lookup
+  const typed = $('add-name').value;
+  const user = await findUser(typed);
+  await changeRoom('POST', ['members'], { user }, id);
+  if ($('add-name').value === typed) $('add-name').value = '';
 }
 
 async function hideRoom() {

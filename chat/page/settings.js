@@ -20,9 +20,10 @@ function blockedItem(user) {
 }
 
 async function blockByUsername() {
-  const user = await findUser($('block-name').value);
+  const typed = $('block-name').value;
+  const user = await findUser(typed);
   await setBlocked(user, true);
-  $('block-name').value = '';
+  if ($('block-name').value === typed) $('block-name').value = '';
 }
 
 $('settings-button').onclick = () => {
