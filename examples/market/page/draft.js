@@ -14,6 +14,10 @@ const deleteDraft = (draft) => sessionStorage.removeItem(draftName(draft.id));
 
 const isEqual = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 
+// isStored reports whether the tab has stored this draft's values. During a slow request, the user
+// can open the form again and store other values.
+const isStored = (draft) => isEqual(loadDraft(draft.id)?.values, draft.values);
+
 // newDraft returns a draft for editing the given listing. Without a listing, it returns an empty
 // draft.
 function newDraft(listing) {
@@ -73,9 +77,8 @@ async function saveEdit(draft) {
 // saveNew creates the listing of a draft, and returns it. If a response was lost, an earlier
 // attempt might already have created the listing, possibly with other values. All attempts use the
 // same idempotency key, so there is never a second listing. Instead, saveNew edits the existing
-// listing to match the draft.
-async function saveNew(draft) {
-  const offer = offerOf(draft.values);
+// listing to match the offer.
+async function saveNew(draft, offer) {
   const earlier = draft.attempts;
   draft.key ??= newIdempotencyKey();
   draft.attempts = [offer, ...earlier.filter((attempt) => !isEqual(attempt, offer))];
@@ -86,14 +89,14 @@ async function saveNew(draft) {
     listing = await sendAttempts(draft);
   } catch (error) {
     if (isRejection(error)) draft.attempts = earlier;
-    storeDraft(draft);
+    if (isStored(draft)) storeDraft(draft);
     throw error;
   }
   if (!listing) {
     // The key cannot be used again. Its listing has been deleted, or was created by a duplicate of
     // this browser tab. Start over with a new key.
     Object.assign(draft, { key: undefined, attempts: [] });
-    return saveNew(draft);
+    return saveNew(draft, offer);
   }
   const upToDate = earlier.length === 0 || isEqual(offerOf(valuesOf(listing)), offer);
   return upToDate ? listing : editListing(listing, offer);

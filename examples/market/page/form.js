@@ -39,18 +39,38 @@ async function formScreen({ id, signal }) {
   form.oninput = ({ target }) => target.name && update({ [target.name]: target.value });
   form.onsubmit = (event) => {
     event.preventDefault();
-    if (draft.values.point) whileBusy(save, () => submitDraft(draft, signal));
+    if (draft.values.point) whileBusy(save, () => submitDraft(draft, save, signal));
     else openPlaceDialog();
   };
   return [form];
 }
 
-async function submitDraft(draft, signal) {
-  const saved = draft.base ? await saveEdit(draft) : await saveNew(draft);
-  if (saved) deleteDraft(draft);
+async function submitDraft(draft, save, signal) {
+  const sent = structuredClone(draft); // the user can keep typing during the requests
+  const offer = offerOf(sent.values);
+  const saved = draft.base ? await saveEdit(sent) : await saveNew(draft, offer);
+  if (saved && (!signal.aborted || isStored(draft))) deleteDraft(draft);
+  const isUploading = save.disabled;
+  if (saved && (isUploading || !isEqual(draft.values, sent.values))) {
+    // The later changes become an edit of the saved listing, so they cannot create a second one. An
+    // edit keeps its old version, so that the next save also merges the changes of other tabs.
+    const base = { ...(draft.base ?? saved), ...offer };
+    Object.assign(draft, { id: saved.id, base, attempts: [] });
+    if (!loadDraft(draft.id)) storeDraft(draft);
+    toast(t('savedEarlier'));
+    if (!signal.aborted) relabelAsEdit(draft, save);
+    return;
+  }
   toast(t(saved ? 'saved' : 'notSavedYet'));
   if (signal.aborted) return;
   await (saved ? navigate(`#l/${saved.id}`, { replace: true }) : redraw());
+}
+
+// relabelAsEdit turns the open form into the form for an edit. A redraw would interrupt typing.
+function relabelAsEdit(draft, save) {
+  if (showsCurrentEntry()) replaceHash(`#edit/${draft.id}`);
+  save.form.querySelector('h1').textContent = t('editTitle');
+  save.textContent = t('save');
 }
 
 const draftText = (draft) => t(draft.attempts?.length > 0 ? 'draftMayBePosted' : 'draftRestored');
@@ -65,7 +85,9 @@ function conflictNote(conflicts, listing) {
     photos: listing.photos.length,
     point: placeName(listing.region),
   };
-  const rows = conflicts.map((name) => make('li', {}, `${t(name, CURRENCY_SYMBOL)}: ${current[name]}`));
+  const rows = conflicts.map((name) =>
+    make('li', {}, `${t(name, CURRENCY_SYMBOL)}: ${current[name]}`),
+  );
   const properties = { className: 'note', role: 'alert' };
   return make('div', properties, t('conflict'), make('ul', {}, rows));
 }

@@ -235,10 +235,7 @@ const t = translator({
   title: ['Title', '제목'],
   price: ['Price ({0})', '가격({0})'],
   priceHint: ['0 to give it away', '나눔은 0'],
-  priceFormat: [
-    'Enter a price up to {0}, such as {1}',
-    '{1}처럼 {0} 이하의 금액을 입력해 주세요',
-  ],
+  priceFormat: ['Enter a price up to {0}, such as {1}', '{1}처럼 {0} 이하의 금액을 입력해 주세요'],
   category: ['Category', '카테고리'],
   text: ['Description', '설명'],
   photos: ['Photos', '사진'],
@@ -277,6 +274,10 @@ const t = translator({
     '이미 등록되었을 수 있는 글이에요. 다시 등록하면 그 글이 수정돼요.',
   ],
   discard: ['Discard', '내용 지우기'],
+  savedEarlier: [
+    'Saved without your latest changes. Save again to add them.',
+    '저장했어요. 그 뒤에 바꾼 내용은 한 번 더 저장해 주세요.',
+  ],
   notSavedYet: [
     'Not saved yet. Check what has changed, and save again.',
     '아직 저장되지 않았어요. 바뀐 내용을 확인하고 다시 저장해 주세요.',

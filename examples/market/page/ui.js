@@ -36,16 +36,18 @@ function dropdown(properties, options, chosen) {
   return make('select', properties, options.map(option));
 }
 
-// priceInput returns a field for a price, with or without commas.
+// priceInput returns a field for a price, with or without commas. Won may have ₩ or 원.
 function priceInput(value) {
   const fraction = DECIMALS > 0 ? `([.,][0-9]{1,${DECIMALS}})?` : '';
+  const number = `([0-9]{1,9}|[1-9][0-9]{0,2}(,[0-9]{3}){1,2}|1,?000,?000,?000)${fraction}`;
+  const amount = CURRENCY === 'KRW' ? `([₩￦] ?)?${number}( ?원)?` : number;
   return make('input', {
     name: 'price',
     value,
     required: true,
     inputMode: DECIMALS > 0 ? 'decimal' : 'numeric',
     autocomplete: 'off',
-    pattern: `([0-9]{1,9}|[0-9]{1,3}(,[0-9]{3}){1,2}|1,?000,?000,?000)${fraction}`,
+    pattern: `\\s*${amount}\\s*`,
     title: t('priceFormat', formatMoney(1e9), priceText(12500)),
   });
 }
@@ -53,7 +55,7 @@ function priceInput(value) {
 // priceText and parsePrice convert between minor units and the text of a priceInput.
 const priceText = (price) => (price / 10 ** DECIMALS).toFixed(DECIMALS);
 const parsePrice = (text) =>
-  Math.round(text.replace(/,(?=\d{3})/g, '').replace(',', '.') * 10 ** DECIMALS);
+  Math.round(text.replace(/[₩￦원]|,(?=\d{3})/g, '').replace(',', '.') * 10 ** DECIMALS);
 
 let toastTimer;
 
