@@ -25,6 +25,40 @@ function showViews(current) {
   $('views').replaceChildren(...names.map(link));
 }
 
+// composition resolves when the input method has finished its syllable. Replacing the field before
+// that would split the syllable.
+let composition;
+addEventListener('compositionstart', ({ target }) => {
+  if (!target.dataset.draft) return;
+  composition = new Promise((resolve) => {
+    target.addEventListener('compositionend', resolve, { once: true });
+    target.addEventListener('blur', resolve, { once: true });
+  });
+});
+
+// replaceScreen shows a screen's elements. A field takes over the text, selection and focus of the
+// old field with the same data-draft, which names its room or case.
+function replaceScreen(content) {
+  const draftFields = () => [...$('main').querySelectorAll('[data-draft]')];
+  const oldFields = draftFields();
+  const focused = document.activeElement;
+  $('main').replaceChildren(...content.flat().filter(Boolean));
+  for (const field of draftFields()) {
+    const old = oldFields.find(({ dataset }) => dataset.draft === field.dataset.draft);
+    if (!old) continue;
+    field.value = old.value;
+    field.setSelectionRange(old.selectionStart, old.selectionEnd);
+    if (old === focused) field.focus({ preventScroll: true });
+  }
+}
+
+// refreshScreen shows the result of a request. It leaves the report form alone, which shows no
+// cases and would lose its text.
+async function refreshScreen() {
+  const [name] = location.hash.slice(1).split('/');
+  if (screens.has(name)) await showScreen();
+}
+
 async function showScreen() {
   const { hash } = location;
   const [name, id] = hash.slice(1).split('/');
@@ -35,9 +69,10 @@ async function showScreen() {
   } catch (error) {
     content = [make('p', { className: 'error' }, errorText(error, problems))];
   }
+  await composition;
   if (hash !== location.hash) return; // the user has opened another screen in the meantime
   showViews(name);
-  $('main').replaceChildren(...content.flat().filter(Boolean));
+  replaceScreen(content);
   siteHeader.setTitle(`${$('main').querySelector('h1')?.firstChild.data ?? t('desk')} · 동네`);
 }
 
@@ -55,6 +90,7 @@ async function start() {
   $('user').onchange = switchUser;
   if (caller.open) siteHeader.setUser(currentUser());
   addEventListener('popstate', async () => {
+    document.activeElement.blur(); // ends a composition, which would delay the next screen
     $('notice').replaceChildren();
     await showScreen();
     $('main').focus({ preventScroll: true });

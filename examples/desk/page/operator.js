@@ -164,8 +164,12 @@ function renderAction(c, action) {
   const run = handler(async () => {
     if (!(await confirmWith(dialog, yes, no))) return;
     const path = `cases/${c.id}/actions/${action.name}`;
-    const { answer } = await request('POST', path, {}).finally(showScreen);
-    notify('card narrow', `${titleOf(action)}: ${t('step.done')}`, answer && renderResource(answer));
+    const { answer } = await request('POST', path, {}).finally(refreshScreen);
+    notify(
+      'card narrow',
+      `${titleOf(action)}: ${t('step.done')}`,
+      answer && renderResource(answer),
+    );
   });
   const { last } = action;
   const row = make('div', { className: 'action' }, dialog);
@@ -180,8 +184,8 @@ function renderAction(c, action) {
 
 async function addStep(c, step) {
   const { notified } = await request('POST', `cases/${c.id}/steps`, step);
-  await showScreen();
-  $('main').focus({ preventScroll: true });
+  await refreshScreen();
+  if (document.activeElement === document.body) $('main').focus({ preventScroll: true });
   if (notified === false) notify('error', t('notNotified'));
 }
 
@@ -201,6 +205,7 @@ function renderAssignment(c) {
 
 function renderDecisionForm(c) {
   const input = make('textarea', { id: 'decision', required: true, maxLength: 2000 });
+  input.dataset.draft = 'decision/' + c.id;
   return make(
     'form',
     { className: 'card', onsubmit: handler(() => addStep(c, { do: 'decide', note: input.value })) },

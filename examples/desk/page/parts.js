@@ -155,12 +155,50 @@ function caseDetails(c) {
 
 const conversationPollMs = 5000;
 
+// outboxes has a { list, queue, error, onSent } for each room. The list shows pending and rejected
+// messages. An outbox outlives its screen, so a rejection is still there when the user returns.
+const outboxes = new Map();
+
+// queueMessage sends a message after the room's earlier ones, and shows it until it is sent.
+function queueMessage(room, text) {
+  const outbox = outboxes.get(room);
+  const headers = { 'Idempotency-Key': Date.now() + '-' + Math.random() };
+  const item = make('li');
+  async function post(errorWhenQueued) {
+    try {
+      // The messages that waited for a failed one fail too, so that they do not overtake it.
+      if (outbox.error !== errorWhenQueued) throw outbox.error;
+      await request('POST', room + '/messages', { text }, headers);
+      item.remove();
+      outbox.onSent();
+    } catch (error) {
+      outbox.error = error;
+      const reason = make('p', { className: 'error' }, t('notSent', errorText(error)));
+      item.replaceChildren(text, reason, button(t('retry'), enqueue));
+    }
+  }
+  function enqueue() {
+    item.replaceChildren(text, ' ', make('span', { className: 'hint' }, t('sending')));
+    const { error } = outbox;
+    outbox.queue = outbox.queue.then(() => post(error));
+  }
+  enqueue();
+  outbox.list.append(item);
+}
+
 // conversation shows the latest messages of a case's chat room, with a form to reply.
 function conversation(roomID) {
   const room = '../chat/rooms/' + roomID;
   const list = make('ol', { ariaLive: 'polite' });
   const input = make('input', { ariaLabel: t('message'), required: true, maxLength: 2000 });
+  input.dataset.draft = room;
   const shown = new Set();
+  if (!outboxes.has(room)) {
+    const unsent = make('ol', { className: 'unsent', ariaLive: 'polite' });
+    outboxes.set(room, { list: unsent, queue: Promise.resolve() });
+  }
+  const outbox = outboxes.get(room);
+  outbox.onSent = () => load().catch(() => {}); // the next poll tries again
 
   async function load() {
     const fresh = (await getItems(room + '/messages')).filter(({ id }) => !shown.has(id));
@@ -175,11 +213,10 @@ function conversation(roomID) {
     await request('PUT', room + '/read', { message: fresh.at(-1).id });
   }
 
-  async function send() {
-    const headers = { 'Idempotency-Key': Date.now() + '-' + Math.random() };
-    await request('POST', room + '/messages', { text: input.value }, headers);
+  function send(event) {
+    event.preventDefault();
+    queueMessage(room, input.value);
     input.value = '';
-    await load();
   }
 
   const timer = setInterval(() => {
@@ -187,6 +224,6 @@ function conversation(roomID) {
     else if (!document.hidden) load().catch(() => {}); // the next poll tries again
   }, conversationPollMs);
   load().catch((error) => notify('error', errorText(error)));
-  const form = make('form', { onsubmit: handler(send) }, input, make('button', {}, t('send')));
-  return make('div', { className: 'talk' }, list, form);
+  const form = make('form', { onsubmit: send }, input, make('button', {}, t('send')));
+  return make('div', { className: 'talk' }, list, outbox.list, form);
 }

@@ -149,9 +149,11 @@ async function findUserID(typed) {
   return person?.id ?? typed;
 }
 
-async function submitReport(kind, values) {
+async function submitReport(form, kind, values) {
   const { id } = await request('POST', 'cases', { kind: kind.name, values });
-  if (currentUser()) {
+  if (!form.isConnected) {
+    await refreshScreen(); // the user has opened another screen, and may be typing there
+  } else if (currentUser()) {
     history.pushState(null, '', location.pathname + '#mine');
     await showScreen();
   } else {
@@ -174,7 +176,7 @@ function reportScreen() {
   function chooseKind(kind) {
     const { fieldsets, readValues } = renderFields(kind, { type, id });
     fields.replaceChildren(...fieldsets, make('button', { className: 'main-button' }, t('send')));
-    form.onsubmit = handler(async () => submitReport(kind, await readValues()));
+    form.onsubmit = handler(async () => submitReport(form, kind, await readValues()));
   }
   const choices = offered.map((k) => radio('which kind', k.name, titleOf(k), () => chooseKind(k)));
   form.append(make('fieldset', {}, make('legend', {}, t('about')), choices), fields);

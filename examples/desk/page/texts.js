@@ -24,6 +24,9 @@ const t = translator({
   none: ['No cases.', '내역이 없어요.'],
   talk: ['Conversation', '대화'],
   message: ['Message', '메시지'],
+  sending: ['sending…', '보내는 중…'],
+  notSent: ['Not sent. {0}', '보내지 못했어요. {0}'],
+  retry: ['Try again', '다시 보내기'],
   outcome: ['Decision', '처리 결과'],
 
   // The states of a case
