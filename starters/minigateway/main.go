@@ -656,7 +656,9 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 	g.log.Info("stopping; open requests have 15 seconds to finish")
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
-	server.Shutdown(ctx)
+	if err := server.Shutdown(ctx); err != nil {
+		g.log.Warn("cutting off the requests that are still open", "error", err)
+	}
 	server.Close()
 	return context.Cause(g.running)
 }

@@ -18,7 +18,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	_ "embed"
@@ -107,9 +106,12 @@ func (s *shop) postWallet(w http.ResponseWriter, _ *http.Request, user string) e
 // changeListing passes a PUT or DELETE of the user's own listing to search, unless it is sold.
 func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string) error {
 	id := user + ":" + r.PathValue("key")
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
-	if err != nil || !listingID.MatchString(id) {
-		return problem{400, "request-invalid", `send at most 4 KiB, and a key that matches [\w-]{1,40}`}
+	if !listingID.MatchString(id) {
+		return invalidRequest(`the key %.50q must match [\w-]{1,40}`, r.PathValue("key"))
+	}
+	body, err := readBody(w, r)
+	if err != nil {
+		return err
 	}
 
 	s.mu.Lock()
@@ -129,10 +131,19 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 		Price   int64
 		Title   *string
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
-	err = cmp.Or(err, decodeStrictly(body, &order))
-	if err != nil || !listingID.MatchString(order.Listing) || order.Price < 1 {
-		return problem{400, "request-invalid", `send a body like {"listing":"anna:k1","price":30000}`}
+	body, err := readBody(w, r)
+	if err != nil {
+		return err
+	}
+	const advice = `; send a body like {"listing":"anna:k1","price":30000}`
+	err = decodeStrictly(body, &order)
+	switch {
+	case err != nil:
+		return invalidRequest("%.200v"+advice, err)
+	case !listingID.MatchString(order.Listing):
+		return invalidRequest("the listing %.110q is not SELLER:KEY"+advice, order.Listing)
+	case order.Price < 1:
+		return invalidRequest("the price must be at least 1, but is %d"+advice, order.Price)
 	}
 	return noContent(w, s.sell(order.Listing, user, order.Price, order.Title))
 }
@@ -250,6 +261,22 @@ func (s *shop) callAs(user, service, route, key, body string, result any) error 
 	}
 	_, err := s.call(context.Background(), service, route, header, body, result)
 	return err
+}
+
+// readBody returns the request's body, or a problem if it is too large or incomplete.
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, invalidRequest("the body exceeds %d bytes", maxBodyBytes)
+	}
+	if err != nil {
+		return nil, invalidRequest("cannot read the body: %v", err)
+	}
+	return body, nil
+}
+
+func invalidRequest(format string, args ...any) problem {
+	return problem{400, "request-invalid", fmt.Sprintf(format, args...)}
 }
 
 func hasCode(err error, code string) bool {
@@ -419,8 +446,8 @@ func appendFile(path string, data []byte) error {
 
 // decodeStrictly rejects unknown fields, so that older code cannot misread a newer sale.
 func decodeStrictly(data []byte, value any) error {
-	if !json.Valid(data) {
-		return errors.New("it is not one JSON value")
+	if err := json.Unmarshal(data, new(json.RawMessage)); err != nil {
+		return fmt.Errorf("not one JSON value: %w", err)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()

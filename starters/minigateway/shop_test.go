@@ -48,12 +48,22 @@ func testSales(c client) {
 	bo.buy("anna:deleted", 1000, 404, "unknown")
 	bo.buy("anna:1", 999, 409, "price-changed")
 	bo.buy("anna:1", 1001, 409, "price-changed")
-	for _, body := range []string{
-		order("anna:1?", 1000), order("anna:%31", 1000), order("anna:1", -1), `{"listing":"anna:1"}`,
-		order("anna:1", 1000) + "{}", `{"listing":"anna:1","price":1000,"count":2}`,
+	tooLong := strings.Repeat(" ", maxBodyBytes+1)
+	for body, cause := range map[string]string{
+		order("anna:1?", 1000):                         "anna:1?",
+		order("anna:%31", 1000):                        "anna:%31",
+		order("anna:1", -1):                            "at least 1",
+		`{"listing":"anna:1"}`:                         "at least 1",
+		order("anna:1", 1000) + "{}":                   "JSON",
+		`{"listing":"anna:1","price":1000,"titel":""}`: "titel",
+		tooLong: fmt.Sprint(maxBodyBytes),
 	} {
-		bo.want("POST /shop/purchases", body, 400, "request-invalid")
+		got := bo.want("POST /shop/purchases", body, 400, "request-invalid")
+		if !strings.Contains(got, cause) {
+			c.Errorf("the purchase %.60s got %s, want the cause %q", body, got, cause)
+		}
 	}
+	bo.want("PUT /shop/listings/1", tooLong, 400, fmt.Sprint(maxBodyBytes))
 
 	const titled = `{"listing":"anna:1","price":1000,"title":%q}`
 	bo.want("POST /shop/purchases", fmt.Sprintf(titled, "car"), 409, "title-changed")
@@ -90,6 +100,21 @@ func testSales(c client) {
 		}
 	}
 	admin.wantBalance("anna", 11*sellerGets)
+
+	for i := range 8 {
+		path := fmt.Sprint("/shop/listings/withdrawn", i)
+		anna.want("PUT "+path, bike, 204, "")
+		var deletion *http.Response
+		var seller sync.WaitGroup
+		seller.Go(func() { deletion = anna.send("DELETE "+path, "") })
+		purchase := cy.send("POST /shop/purchases", order(fmt.Sprint("anna:withdrawn", i), 1000))
+		seller.Wait()
+		purchase.Body.Close()
+		deletion.Body.Close()
+		if (purchase.StatusCode == 204) == (deletion.StatusCode == 204) {
+			c.Errorf("a purchase got %s, and a deletion %s, want one 204", purchase.Status, deletion.Status)
+		}
+	}
 }
 
 var saleFaults = []*fault{
