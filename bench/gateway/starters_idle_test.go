@@ -67,8 +67,7 @@ func measureIdlePages(ctx context.Context, s *starterSystem) (cores float64) {
 	return (must(s.CPU()) - before).Seconds() / time.Since(start).Seconds()
 }
 
-// showPage sends the requests that index.html sends after each heartbeat while a room is open, until
-// ctx is canceled.
+// showPage sends the request that index.html sends after each heartbeat, until ctx is canceled.
 func showPage(ctx context.Context, s *starterSystem, conn *load.HTTP, user int) {
 	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.Addr+"/chat/stream", nil))
 	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")
@@ -78,8 +77,6 @@ func showPage(ctx context.Context, s *starterSystem, conn *load.HTTP, user int) 
 	for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
 		if lines.Text() == ": heartbeat" {
 			s.get(conn, user, fmt.Sprintf("/pay/accounts/acct_user%d:KRW", user))
-			s.get(conn, user, "/chat/rooms?limit=200")
-			s.get(conn, user, s.messagePaths[user])
 		}
 	}
 	if ctx.Err() == nil {

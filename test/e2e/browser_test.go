@@ -58,6 +58,7 @@ func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (conte
 		"disable-background-networking", "disable-component-update", "disable-sync",
 		"hide-scrollbars", "disable-dev-shm-usage", "disable-backgrounding-occluded-windows",
 		"disable-background-timer-throttling", "disable-renderer-backgrounding",
+		"disable-popup-blocking",
 	} {
 		options = append(options, chromedp.Flag(name, true))
 	}

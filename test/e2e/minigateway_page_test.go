@@ -282,8 +282,8 @@ func TestMinigatewayShopPage(t *testing.T) {
 	anna.shows("#listings li", "Sofa")
 	anna.checkAccessibility(axe, "shop")
 
-	// Eight tabs share a login and six connections.
-	anna.runJS(`window.tabs = Array.from({ length: 7 }, () => open('/'))`)
+	// Eight tabs share a login and six connections. Each has its own window, or it would be hidden.
+	anna.runJS(`window.tabs = Array.from({ length: 7 }, () => open('/', '_blank', 'popup'))`)
 	allTabsShow := func(text string) {
 		anna.waitFor(text, `tabs.every((tab) => tab.document.body?.innerText.includes(`+quoted(text)+`))`)
 	}
