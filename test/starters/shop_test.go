@@ -87,6 +87,24 @@ func TestShopWorksWhileLogsHangs(t *testing.T) {
 	p.AwaitLog(t, "logs did not confirm a line")
 }
 
+func TestShutdownReportsARequestThatItCutsOff(t *testing.T) {
+	t.Parallel()
+	p := startShop(t)
+	token := gatewayToken(p.Client(t), "anna")
+	conn, err := net.Dial("tcp", p.Addr)
+	testcheck.NoError(t, err)
+	defer conn.Close()
+	fmt.Fprint(conn, "POST /shop/purchases HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n",
+		"Expect: 100-continue\r\nAuthorization: Bearer ", token, "\r\n\r\n")
+	_, err = conn.Read(make([]byte, 1)) // The handler now waits for the body.
+	testcheck.NoError(t, err)
+	p.Signal(t, syscall.SIGTERM)
+	p.AwaitLine(t, `"WARN".*cutting off`)
+	if code := p.Wait(t); code != 0 {
+		t.Errorf("the exit code is %d, want 0", code)
+	}
+}
+
 func TestReleasedDemoStaysADemo(t *testing.T) {
 	p := installMinigateway(t)
 	current := p.Binary
@@ -120,7 +138,8 @@ func TestReleasedDemoStaysADemo(t *testing.T) {
 }
 
 func TestShopAdministrationInREADME(t *testing.T) {
-	p := startShop(t)
+	dataDir := unpackStored(t, "gateway", release080) // It has two sales and a canceled one.
+	p := startShop(t, "DATA_DIR="+dataDir)
 	c := p.Client(t)
 	admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
 	anna.Post("/shop/wallet", nil).Want(204)
@@ -136,8 +155,12 @@ func TestShopAdministrationInREADME(t *testing.T) {
 
 	shell := &servetest.Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
 	script := strings.ReplaceAll(shopBlocks(t, "Administer", "sh"), "localhost:8080", p.Addr)
-	if got := shell.MustRun(t, "-ec", script); !strings.Contains(got, `"code":"reset_`) {
-		t.Errorf("the commands printed %s, want a reset code", got)
+	script = strings.NewReplacer("data/live", dataDir, "receipt-1", "receipt-2").Replace(script)
+	got := shell.MustRun(t, "-ec", script)
+	for text, want := range map[string]int{`"code":"reset_`: 1, `"Buyer":"junho"`: 2, `"Key"`: 0} {
+		if strings.Count(got, text) != want {
+			t.Errorf("the commands printed %s, want %s %d times", got, text, want)
+		}
 	}
 	stream.Rest()
 	anna.Get("/chat/rooms").Want(401)
