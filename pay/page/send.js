@@ -80,9 +80,6 @@ $('transfer').onsubmit = writeAction(
     for (const id of ['amount', 'memo', 'reference']) {
       if (!editedFields.has(id)) $(id).value = '';
     }
-    // The paid amount never stays, or one more Enter would pay it again.
-    const { amount, currency } = body.amount;
-    if (minorUnits($('amount').value, currency) === amount) $('amount').value = '';
     // Choose the key of the success message in texts.js.
     const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
     $('transfer-status').textContent = t(result, formatMoney(transfer.amount), label);

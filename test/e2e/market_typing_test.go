@@ -22,13 +22,13 @@ func TestMarketKeepsLaterText(t *testing.T) {
 		"1,000,000,000": "1000000000", "1000000001": "", "0": "0",
 		"3만": "", "30k": "", "30.000": "", "3,0": "", "0,500": "", " ": "", "₩": "",
 	} {
-		p.fullType("[name=price]", text)
-		p.fullWant(price+".checkValidity() ? parsePrice("+quoted(text)+") : ''", want)
+		p.retype("[name=price]", text)
+		p.wantJS(price+".checkValidity() ? parsePrice("+quoted(text)+") : ''", want)
 	}
 	submit := func(method, title string) {
-		p.fullType("[name=price]", "5000")
-		p.fullTrack("submitDraft")
-		p.fullHold(method, "listings", func() { p.fullSubmit("[name=title]", title) })
+		p.retype("[name=price]", "5000")
+		p.trackCall("submitDraft")
+		p.holdRequest(method, "listings", func() { p.retypeAndEnter("[name=title]", title) })
 	}
 
 	// Neither a failure nor a success touches the draft of the next listing.
@@ -38,21 +38,21 @@ func TestMarketKeepsLaterText(t *testing.T) {
 		p.showScreen("sell")
 		p.runJS("document.querySelector('[data-key=discard]').click()")
 		p.waitFor("an empty form", price+".value === ''")
-		p.fullType("[name=title]", "Table")
+		p.retype("[name=title]", "Table")
 		p.runJS(release)
 		p.waitFor("the response", "finished")
-		p.fullWant("loadDraft('')?.values.title", "Table")
+		p.wantJS("loadDraft('')?.values.title", "Table")
 	}
 
 	// Later text becomes an edit of the new listing.
 	submit("POST", "Slow lamp")
 	p.do(enter) // must not post twice
-	p.fullType("[name=text]", "늘 ")
-	p.fullCompose("ㄱ")
-	p.fullRelease()
-	p.fullInsert("감")
-	p.fullWant(offerFormJS+"?.elements.text.value", "늘 감")
-	p.fullCheckWidths("later")
+	p.retype("[name=text]", "늘 ")
+	p.startSyllable("ㄱ")
+	p.releaseRequest()
+	p.insert("감")
+	p.wantJS(offerFormJS+"?.elements.text.value", "늘 감")
+	p.checkBothWidths("later")
 
 	// Merging another tab's edit does not save a half-typed price.
 	id := eval[string](p, "currentRoute().id")
@@ -61,13 +61,13 @@ func TestMarketKeepsLaterText(t *testing.T) {
 	}
 	p.editElsewhere(id, "{ category: 'home' }")
 	submit("PUT", "Slow lamp")
-	p.fullType("[name=price]", "3")
-	p.fullRelease()
+	p.retype("[name=price]", "3")
+	p.releaseRequest()
 	p.wantStored(id, "l.price", "5000")
-	p.fullInsert("0000원")
+	p.insert("0000원")
 	p.pressControl("Save")
 	p.waitForListing("Slow lamp")
-	p.fullWant(`(await api('GET', 'listings?mine')).items.filter((l) => l.title === 'Slow lamp')
+	p.wantJS(`(await api('GET', 'listings?mine')).items.filter((l) => l.title === 'Slow lamp')
 		.map((l) => [l.price, l.text, l.category])`, "30000,늘 감,home")
-	p.fullWant("loadDraft('')", "null")
+	p.wantJS("loadDraft('')", "null")
 }

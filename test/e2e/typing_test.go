@@ -7,10 +7,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// fullHold holds the next request that has this method, and this text in its URL. It calls trigger,
+// holdRequest holds the next request that has this method, and this text in its URL. It calls trigger,
 // and waits for the request. In the page, release() then sends the request, and release(status)
 // fails it.
-func (p *tab) fullHold(method, path string, trigger func()) {
+func (p *tab) holdRequest(method, path string, trigger func()) {
 	p.t.Helper()
 	p.runJS(fmt.Sprintf(`((real) => {
 		globalThis.release = undefined;
@@ -26,9 +26,9 @@ func (p *tab) fullHold(method, path string, trigger func()) {
 	p.waitFor(method+" "+path, "release")
 }
 
-// fullTrack makes the page set its variable "finished" when the next call of a global async
+// trackCall makes the page set its variable "finished" when the next call of a global async
 // function has ended, so that a test can check that the call left something alone.
-func (p *tab) fullTrack(function string) {
+func (p *tab) trackCall(function string) {
 	p.t.Helper()
 	p.runJS(fmt.Sprintf(`((real) => {
 		globalThis.finished = false;
@@ -39,52 +39,52 @@ func (p *tab) fullTrack(function string) {
 	})(%[1]s)`, function))
 }
 
-// fullRelease sends the held request, and waits for the function that fullTrack named.
-func (p *tab) fullRelease() {
+// releaseRequest sends the held request, and waits for the function that trackCall named.
+func (p *tab) releaseRequest() {
 	p.t.Helper()
 	p.runJS("release()")
 	p.waitFor("the response", "finished")
 }
 
-// fullType focuses a field and replaces its text.
-func (p *tab) fullType(selector, text string) {
+// retype focuses a field and replaces its text.
+func (p *tab) retype(selector, text string) {
 	p.t.Helper()
 	field := "document.querySelector(" + quoted(selector) + ")"
 	p.waitFor("the field "+selector, field)
 	p.runJS(field + ".focus(), " + field + ".select()")
-	p.fullInsert(text)
+	p.insert(text)
 }
 
-// fullSubmit replaces the text of a field, and presses Enter.
-func (p *tab) fullSubmit(selector, text string) {
+// retypeAndEnter replaces the text of a field, and presses Enter.
+func (p *tab) retypeAndEnter(selector, text string) {
 	p.t.Helper()
-	p.fullType(selector, text)
+	p.retype(selector, text)
 	p.do(enter)
 }
 
-// fullCompose shows an unfinished Korean syllable in the focused field.
-func (p *tab) fullCompose(syllable string) {
+// startSyllable shows an unfinished Korean syllable in the focused field.
+func (p *tab) startSyllable(syllable string) {
 	p.t.Helper()
 	devTools(p, input.ImeSetComposition,
 		input.ImeSetCompositionParams{Text: syllable, SelectionStart: 1, SelectionEnd: 1})
 }
 
-// fullInsert types text into the focused field, in place of any unfinished syllable.
-func (p *tab) fullInsert(text string) {
+// insert types text into the focused field, in place of any unfinished syllable.
+func (p *tab) insert(text string) {
 	p.t.Helper()
 	devTools(p, input.InsertText, input.InsertTextParams{Text: text})
 }
 
-// fullWant checks the value of a JavaScript expression, which may use await, as a string.
-func (p *tab) fullWant(expression, want string) {
+// wantJS checks the value of a JavaScript expression, which may use await, as a string.
+func (p *tab) wantJS(expression, want string) {
 	p.t.Helper()
 	if got := eval[string](p, "(async () => String("+expression+"))()"); got != want {
 		p.t.Errorf("%s = %q, want %q", expression, got, want)
 	}
 }
 
-// fullCheckWidths checks for horizontal overflow on a phone and on a wide screen.
-func (p *tab) fullCheckWidths(name string) {
+// checkBothWidths checks for horizontal overflow on a phone and on a wide screen.
+func (p *tab) checkBothWidths(name string) {
 	p.t.Helper()
 	for _, width := range []int64{390, 1280} {
 		p.do(chromedp.EmulateViewport(width, 1000))
