@@ -396,16 +396,17 @@ func TestConcurrentPasswordChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // A slow machine cannot exceed maxHashWait here.
 		s := open(t, t.TempDir())
 		anna := logIn(t, s)
-		results := concurrently(func(i int) response {
+		s.rounds = 300_000 // The new hashes take so long that both requests see the old password.
+		var statuses [2]int
+		var group sync.WaitGroup
+		for i := range statuses {
 			body := passwords(password, fmt.Sprint(password, i))
-			return send(s, "POST /password", anna.Access, body)
-		})
-		for i, got := range results {
-			if got.status == 204 { // No other request may overwrite an acknowledged change.
-				send(s, "POST /login", "", credentials("anna", fmt.Sprint(password, i))).want(t, 200)
-			}
+			group.Go(func() { statuses[i] = send(s, "POST /password", anna.Access, body).status })
 		}
-		send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
+		group.Wait()
+		if (statuses[0] == 204) == (statuses[1] == 204) {
+			t.Errorf("two changes of one password got %v, want one 204", statuses)
+		}
 	})
 }
 
