@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"dongne/internal/serve/servetest"
@@ -83,24 +82,6 @@ func (p demoTab) choose(room shopRoom) {
 	p.runJS(`rooms.value = ` + quoted(room.ID) + `, rooms.dispatchEvent(new Event('change'))`)
 }
 
-// insert types text into the focused field, or completes a composition with it.
-func (p demoTab) insert(text string) {
-	devTools(p.tab, input.InsertText, input.InsertTextParams{Text: text})
-}
-
-// compose shows an unfinished Korean syllable in the focused field.
-func (p demoTab) compose(text string) {
-	params := input.ImeSetCompositionParams{Text: text, SelectionStart: 1, SelectionEnd: 1}
-	devTools(p.tab, input.ImeSetComposition, params)
-}
-
-func (p demoTab) wantValue(field, want string) {
-	p.t.Helper()
-	if got := eval[string](p.tab, field+".value"); got != want {
-		p.t.Errorf("%s has %q, want %q", field, got, want)
-	}
-}
-
 func TestMinigatewayPrices(t *testing.T) {
 	t.Parallel()
 	_, anna := openSellersPhone(t, 0)
@@ -109,7 +90,7 @@ func TestMinigatewayPrices(t *testing.T) {
 	} {
 		anna.submit("#sell", "item", "Desk", "price", price)
 		anna.shows("#status", "such as 30000")
-		anna.wantValue("sell.price", price)
+		anna.wantJS("sell.price.value", price)
 	}
 	anna.waitFor("no listing", `!sent.some((route) => route.startsWith('PUT'))`)
 	for price, want := range map[string]string{
@@ -118,7 +99,7 @@ func TestMinigatewayPrices(t *testing.T) {
 	} {
 		anna.submit("#sell", "item", "("+price+")", "price", price)
 		anna.shows("#listings li", "("+price+")\n"+want+" ·")
-		anna.wantValue("sell.price", "")
+		anna.wantJS("sell.price.value", "")
 	}
 }
 
@@ -130,19 +111,27 @@ func TestMinigatewaySlowResponsesKeepLaterText(t *testing.T) {
 	anna.runJS(`search.q.focus()`)
 	anna.insert("Pia")
 	anna.runJS(`sell.item.focus(), sell.item.select()`)
-	anna.compose("ㄱ")
+	anna.startSyllable("ㄱ")
 	anna.runJS(`release()`)
 	anna.shows("#listings li", "Desk\n₩500")
 	anna.insert("감")
-	anna.wantValue("sell.item", "감")
-	anna.wantValue("search.q", "Pia")
+	anna.wantJS("sell.item.value", "감")
+	anna.wantJS("search.q.value", "Pia")
 
 	// A room that opens late does not take the keyboard.
 	anna.runJS(`held = /POST .chat/, listings.lastChild.querySelector('button').click()`)
 	anna.runJS(`sell.item.focus(), release()`)
 	anna.waitFor("the room", `!chat.hidden && !document.querySelector('[aria-busy]')`)
 	anna.insert("자")
-	anna.wantValue("sell.item", "감자")
+	anna.wantJS("sell.item.value", "감자")
+
+	// The next listing need not wait, but a second Enter lists nothing twice.
+	anna.runJS(`held = /PUT/`)
+	anna.do(enter, enter)
+	anna.retypeAndEnter("#sell [name=item]", "Lamp")
+	anna.waitFor("two requests", `waiting.length === 2`)
+	anna.runJS(`release()`)
+	anna.waitFor("both listings", `listings.children.length === 4 && sell.item.value === ''`)
 }
 
 func TestMinigatewayDraftsAndSending(t *testing.T) {
@@ -158,12 +147,12 @@ func TestMinigatewayDraftsAndSending(t *testing.T) {
 	anna.choose(bike)
 	anna.runJS(`send.text.focus()`)
 	anna.insert("주")
-	anna.compose("소")
+	anna.startSyllable("소")
 	phone.say("Hello")
 	anna.openUnread()
-	anna.wantValue("send.text", "")
+	anna.wantJS("send.text.value", "")
 	anna.choose(bike)
-	anna.wantValue("send.text", "주소")
+	anna.wantJS("send.text.value", "주소")
 
 	// Three messages wait in order, and their responses leave the next one alone.
 	anna.runJS(`held = /POST/`)
@@ -172,11 +161,11 @@ func TestMinigatewayDraftsAndSending(t *testing.T) {
 	}
 	anna.waitFor("one request for three messages", `waiting.length === 1 && unsent.children.length === 3`)
 	anna.insert("네")
-	anna.compose("ㄱ")
+	anna.startSyllable("ㄱ")
 	anna.runJS(`release()`)
 	anna.waitFor("three sent messages", `messages.children.length === 3 && !unsent.checkVisibility()`)
 	anna.insert("고")
-	anna.wantValue("send.text", "네고")
+	anna.wantJS("send.text.value", "네고")
 
 	// A slow message does not delay another room, and its rejection stays in its own.
 	anna.runJS(`held = rejected = /POST.*` + bike.ID + `/`)
@@ -192,8 +181,11 @@ func TestMinigatewayDraftsAndSending(t *testing.T) {
 	anna.checkAccessibility(loadAxe(t), "rejected")
 	anna.press("#unsent button")
 	anna.shows("#messages", "네고?")
-	send(" ")
+	anna.runJS(`rejected = /POST/`)
+	send("Never mind")
 	anna.shows("#unsent", "Not sent")
+	anna.runJS(`confirm = (text) => { window.question = text }, logout.click()`)
+	anna.wantJS("question.includes('unsent')", "true")
 	anna.press("#unsent button:last-of-type")
 	anna.waitFor("no unsent message", `!unsent.checkVisibility()`)
 	bike.wantTexts(t, "주소!", "네", "네", "네고?")
