@@ -135,7 +135,7 @@ type harness struct {
 	replies   map[string]body     // by client and msg_id, until the client picks them up
 	lastReply map[string]body     // by the request's type
 	lastMsgID int                 // of the clients' requests
-	delivered int                 // how many messages the nodes have got
+	delivered int                 // the id of the last message to a node
 	finished  [maxClients]int     // by client: how many of its requests have ended
 
 	cutOff     []string // the nodes on one side of the partition, if there is one
@@ -381,7 +381,8 @@ func (h *harness) runProcess(ctx context.Context, p *process) error {
 	return f.showStderr(p.node).show(messages(anyone, p.node))
 }
 
-// readMessages routes the lines of a node's stdout until it ends, or ctx is canceled.
+// readMessages routes the lines of a node's stdout until it ends, or ctx is canceled. A
+// bufio.Scanner would search a long line again after each read from the pipe.
 func (h *harness) readMessages(ctx context.Context, p *process, stdout io.Reader) {
 	limited := &io.LimitedReader{R: stdout}
 	lines := bufio.NewReader(limited)

@@ -287,6 +287,9 @@ func TestRoute(t *testing.T) {
 	} {
 		h, _ := newTestHarness(t, "-w broadcast")
 		h.cutOff = []string{"n0", "n1"}
+		for _, p := range h.processes {
+			p.ready = false // A node can use its peers and the stores during init.
+		}
 		h.route(h.processes["n0"], []byte(c.line))
 		wantFailure(t, h, c.line, c.want)
 		for node, p := range h.processes {
