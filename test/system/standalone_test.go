@@ -92,7 +92,7 @@ func TestStandaloneStarters(t *testing.T) {
 func checkUnderPartitions(t *testing.T, dir string) {
 	t.Helper()
 	readme := strings.ReplaceAll(readFile(t, filepath.Join(dir, "README.md")), "\\\n", "")
-	build := regexp.MustCompile(`(?m)^go build .*`).FindString(readme)
+	build := regexp.MustCompile(`(?m)^GOWORK=off go build .*`).FindString(readme)
 	check := regexp.MustCompile(`(?m)^maelstrom test .*`).FindString(readme)
 	path := servetest.Programs(t, "dongne/maelstrom") + ":" + os.Getenv("PATH")
 	shell := servetest.Process{Binary: "sh", Dir: dir, Env: []string{"PATH=" + path, "GOWORK=off"}}
