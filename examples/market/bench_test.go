@@ -54,7 +54,8 @@ func openIdle(b testing.TB, dir string) *market {
 	env := map[string]string{"DATA_DIR": dir, "GATEWAY_URL": gateway.URL}
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
-	m, err := open(ctx, serve.Env(vars, func(name string) string { return env[name] }), io.Discard)
+	getenv := serve.Env(vars, func(name string) string { return env[name] })
+	m, err := open(ctx, getenv, io.Discard, time.Now)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -142,9 +142,9 @@ func (m *market) findPayments(ctx context.Context, l *Listing, guard feed.Step) 
 
 // watchPurchases periodically sends reminders and releases unpaid purchases, until ctx is done. It
 // needs a timer, because pay sends no event when either of these is due.
-func (m *market) watchPurchases(ctx context.Context) {
+func (m *market) watchPurchases(ctx context.Context, reminderClock func() time.Time) {
 	for ctx.Err() == nil {
-		m.sendReminders(ctx, time.Now())
+		m.sendReminders(ctx, reminderClock())
 		if m.checkPayAccess(ctx) {
 			if err := m.releaseUnpaid(ctx, time.Now()); err != nil && ctx.Err() == nil {
 				m.logger.Warn("cannot check the pending purchases; will try again", "error", err)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
@@ -54,7 +55,9 @@ func start(t *testing.T, dir, gateway string, settings map[string]string) proces
 	maps.Copy(env, settings)
 	getenv := serve.Env(vars, func(name string) string { return env[name] })
 	ctx, cancel := context.WithCancel(t.Context())
-	m, err := open(ctx, getenv, io.Discard)
+	// With the real clock, a hold in testdata would get a reminder on the days before it expires.
+	longAgo := func() time.Time { return time.Unix(0, 0) }
+	m, err := open(ctx, getenv, io.Discard, longAgo)
 	if err != nil {
 		t.Fatal(err)
 	}
