@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"dongne/internal/charset"
+	"dongne/internal/disk"
 	"dongne/internal/serve"
 )
 
@@ -34,7 +35,7 @@ type kindLoader struct {
 // last valid version stays in effect.
 func (l *kindLoader) load() (map[string]kind, []string) {
 	kinds, problems := map[string]kind{}, []string{}
-	files, _ := filepath.Glob(filepath.Join(l.dir, "*.json"))
+	files, _ := disk.Glob(l.dir, "*.json") // the pattern is valid
 	for _, file := range files {
 		k, err := readKind(file)
 		if err != nil {

@@ -57,7 +57,7 @@ func openDirectory(path string) (*directory, error) {
 // removeAbandonedFiles deletes the temporary files of crashed processes. A running writer holds a
 // lock on its file, so a file that can be locked is abandoned.
 func (d *directory) removeAbandonedFiles() error {
-	paths, err := filepath.Glob(filepath.Join(d.path, tempDirName, "*"))
+	paths, err := disk.Glob(d.path, tempDirName+"/*")
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {

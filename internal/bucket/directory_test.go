@@ -17,7 +17,7 @@ func tempFiles(t *testing.T, dir string) []os.DirEntry {
 }
 
 func TestOpenRemovesOnlyAbandonedTempFiles(t *testing.T) {
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "data[1]") // must not be read as a pattern
 	d := mustOpen(t, "dir", dir, nil).(*directory)
 	writing, err := d.writeTemp([]byte("alive"))
 	must(t, err)

@@ -121,7 +121,7 @@ func checkMainPackage(dir string) error {
 	if _, err := os.Stat(spec); err != nil {
 		return nil // the working directory is not the root of the checkout
 	}
-	names, _ := filepath.Glob(filepath.Join(dir, "*.go"))
+	names, _ := disk.Glob(dir, "*.go") // the pattern is valid
 	for _, name := range names {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.PackageClauseOnly)
 		if err != nil || file.Name.Name == "main" {

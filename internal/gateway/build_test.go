@@ -35,6 +35,8 @@ func TestSpecWithoutProgram(t *testing.T) {
 		"shop/openapi.yaml":   {},
 		"shop/a_test.go":      {Data: []byte("package main_test")},
 		"shop/server.go":      {Data: []byte("package main")},
+		"v[1]/openapi.yaml":   {},
+		"v[1]/main.go":        {Data: []byte("package main")},
 		"typo/openapi.yaml":   {},
 		"typo/main.go":        {Data: []byte("packge main")},
 	})
@@ -47,7 +49,7 @@ func TestSpecWithoutProgram(t *testing.T) {
 			t.Errorf("checkMainPackage(%q) = %v, want an error that names the spec", dir, err)
 		}
 	}
-	for _, dir := range []string{"shop", "typo", "elsewhere"} {
+	for _, dir := range []string{"shop", "v[1]", "typo", "elsewhere"} {
 		if err := checkMainPackage(dir); err != nil {
 			t.Errorf("checkMainPackage(%q) = %v, want nil", dir, err)
 		}

@@ -78,7 +78,7 @@ func (s *fileSet) addPattern(workDir, arg string, follow bool) error {
 			"such as '*/*.log'", arg)
 	}
 	// Escape the special characters in the working directory's name, so that they match literally.
-	escape := strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
+	escape := strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]", `\`, `\\`)
 	negated := strings.ReplaceAll(arg, "[!", "[^") // Go negates a character class only with ^
 	pattern := absolutePath(escape.Replace(workDir), negated)
 	matches, err := expandPattern(pattern)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/wire"
@@ -141,7 +142,7 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	if len(lost) == 0 {
 		return os.RemoveAll(damagedDir) // all of its lines are in the new journal or in splits
 	}
-	files, err := filepath.Glob(filepath.Join(damagedDir, "*.log"))
+	files, err := disk.Glob(damagedDir, "*.log")
 	for _, file := range files {
 		// A backup checks every *.log file and would fail on the damage, so change the extension.
 		err = errors.Join(err, os.Rename(file, file+".damaged"))
@@ -192,7 +193,7 @@ func copySlot(
 // lostLines returns a Failure for each damaged journal from which lines were lost. It finds them by
 // the "lost" files that salvage wrote.
 func lostLines(dir string) (lost []Failure, err error) {
-	files, err := filepath.Glob(filepath.Join(dir, damagedJournal+"*", lostFile))
+	files, err := disk.Glob(dir, damagedJournal+"*/"+lostFile)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/disk"
 	"dongne/internal/testutil/testcheck"
 )
 
@@ -22,7 +23,7 @@ func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJourna
 // exactly once, and their idempotency keys must still be known. If lines were lost, searches must
 // report the loss until the damaged journal's directory is removed.
 func damagedJournalTest(t *testing.T) {
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "data[1]") // must not be read as a pattern
 	s := open(t, dir, nil)
 	// add appends a batch with the given key, and reports whether the store treated it as a retry.
 	add := func(key string) (replayed bool) {
@@ -54,7 +55,7 @@ func damagedJournalTest(t *testing.T) {
 	restartWithDamage := func(text string) {
 		t.Helper()
 		err := s.Close()
-		files, _ := filepath.Glob(filepath.Join(dir, "journal", "*.log"))
+		files, _ := disk.Glob(dir, "journal/*.log")
 		data, readErr := os.ReadFile(files[0])
 		offset := bytes.Index(data, []byte(text))
 		if err = errors.Join(err, readErr); err != nil || offset < 0 {
@@ -80,7 +81,10 @@ func damagedJournalTest(t *testing.T) {
 		t.Error("Append() of keys a, c, e and d: want replays for all but the lost key d")
 	}
 	checkKeys("sent again", 1, "a", "b", "c", "d", "e")
-	lost, _ := filepath.Glob(filepath.Join(dir, damagedJournal+"*"))
+	if files, _ := disk.Glob(dir, damagedJournal+"*/*.log"); len(files) > 0 {
+		t.Errorf("%q would fail a backup, want another extension", files)
+	}
+	lost, _ := disk.Glob(dir, damagedJournal+"*")
 	for _, damagedDir := range lost {
 		testcheck.NoError(t, os.RemoveAll(damagedDir))
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 	"dongne/internal/wait"
 	"dongne/search/base"
@@ -211,7 +212,7 @@ func (n *Node) shardDir(key string) string {
 // removeStaleShardDirs deletes the directories of shards that were dropped while this node was
 // down, or that belong to another log.
 func (n *Node) removeStaleShardDirs() error {
-	dirs, err := filepath.Glob(filepath.Join(n.config.Dir, "shards", "*"))
+	dirs, err := disk.Glob(n.config.Dir, "shards/*")
 	for _, dir := range dirs {
 		usesDir := func(local *localShard) bool { return n.shardDir(local.key) == dir }
 		if !slices.ContainsFunc(n.shards(), usesDir) {

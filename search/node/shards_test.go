@@ -225,3 +225,21 @@ func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 		t.Errorf("Search after the rebuild: total %d, error %v; want 200", f.Total, err)
 	}
 }
+
+// As a pattern, "data[1]" would match "data1" and not itself.
+func TestStaleShardsAreRemovedOnlyFromOwnDirectory(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	stale := filepath.Join(root, "data[1]", "shards", "old")
+	foreign := filepath.Join(root, "data1", "shards", "old")
+	testcheck.NoError(t, os.MkdirAll(stale, 0o700))
+	testcheck.NoError(t, os.MkdirAll(foreign, 0o700))
+	n := open(t, node.Config{Dir: filepath.Join(root, "data[1]"), Shards: 1})
+	testcheck.NoError(t, n.Close())
+	if _, err := os.Stat(foreign); err != nil {
+		t.Errorf("Stat(another directory's shard) = %v, want nil", err)
+	}
+	if _, err := os.Stat(stale); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Stat(stale shard) = %v, want ErrNotExist", err)
+	}
+}

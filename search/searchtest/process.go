@@ -5,10 +5,10 @@ import (
 	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"dongne/internal/disk"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
 )
@@ -57,7 +57,7 @@ func (p *Process) relay(from net.Listener) {
 // removes that file when it notices the damage.
 func (p *Process) Damage(t testing.TB, alsoIndex bool) (file string) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(p.Dir, "shards", "*", "*.segment"))
+	files, err := disk.Glob(p.Dir, "shards/*/*.segment")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there is no segment to damage: %v", err)
 	}

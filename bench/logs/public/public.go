@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"dongne/internal/disk"
 )
 
 // Files holds sample logs, with one file per program.
@@ -24,7 +26,7 @@ type file struct {
 // Read reads the *.log files in dir. A file's name up to the first underscore is its program's
 // name.
 func Read(dir string) (Files, error) {
-	names, err := filepath.Glob(filepath.Join(dir, "*.log"))
+	names, err := disk.Glob(dir, "*.log")
 	if err != nil || len(names) == 0 {
 		return nil, fmt.Errorf("no *.log files in %q", dir)
 	}
