@@ -931,6 +931,7 @@ paths:
       description: |
         Omitted fields do not change, and the user ID (`sub`) never does. To change `login` or `email`, send `password`,
         unless you logged in during the last 15 minutes. Your previous login stays reserved for `NAME_KEPT`.
+        During that time, you can take `hana` back even if another user now has `@hana`, but not the reverse.
 
         If you have already verified the new `email`, it becomes your primary address. Otherwise auth sends a code to it,
         and it is unverified until you send that code to `POST /identities`. Meanwhile, a verified address stays your
@@ -2655,7 +2656,8 @@ components:
       description: |
         The user's ID (`sub`), or `@` followed by their login. A value without `@` is also tried as a login, unless it is
         the ID of a user, a deleted user or a client in `CLIENTS`. If both `bob` and `@bob` are logins, `@bob` fails
-        with 400 `request-invalid`, which gives both IDs. A new or changed login counts as taken if it would form such a pair.
+        with 400 `request-invalid`, which gives both IDs. A new or changed login counts as taken if it would form such a pair,
+        unless it is the user's own reserved login and has no leading `@`.
       schema:
         type: string
       example: junho

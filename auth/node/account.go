@@ -89,7 +89,8 @@ func (n *Node) ChangeProfile(
 		}
 		req.Checked = checked.Version
 	}
-	if req.Login != u.Login && n.isLoginConfusable(req.Login, user) {
+	isNewLogin := req.Login != u.Login && !n.canReclaimLogin(req.Login, user)
+	if isNewLogin && n.isLoginConfusable(req.Login, user) {
 		return &RejectedError{realm.LoginTaken}
 	}
 	if _, err := n.Do(ctx, req); err != nil {

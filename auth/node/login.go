@@ -132,6 +132,16 @@ func (n *Node) isLoginConfusable(login, self string) bool {
 	return isOther(n.UserID("@@"+login)) || strings.HasPrefix(login, "@") && isOther(n.UserID(login))
 }
 
+// canReclaimLogin reports whether a user may take a login back even if it is confusable. Otherwise,
+// a sign-up as "@hana" would defeat the reservation of "hana". The reverse is not allowed, because
+// a return to "@hana" would make the name of the user "hana" ambiguous.
+func (n *Node) canReclaimLogin(login, user string) bool {
+	now := n.config.Now().UnixMilli()
+	reserved := false
+	n.Read(func(s *realm.State) { reserved = s.IsLoginReservedFor(login, user, now) })
+	return reserved && !strings.HasPrefix(login, "@")
+}
+
 // checkSignUp returns the normalized login, or the error for the first invalid field. If the login is
 // an e-mail address and the request has no other, it sets req.Email, so that the user can verify it.
 func (n *Node) checkSignUp(req *SignUp) (login string, err error) {

@@ -203,6 +203,41 @@ func TestLoginThatDiffersByAnAtIsTaken(t *testing.T) {
 	}
 }
 
+func TestReservedLoginCanFormAPair(t *testing.T) {
+	a, _ := startWithProvider(t)
+	root, ana, bo := a.clientOf("root"), a.clientOf("ana"), a.clientOf("bo")
+	ana.Patch("/account", object{"login": "ana2"}).Want(200)
+	bo.Patch("/account", object{"login": "@ana"}).Want(200)
+	root.Patch("/account", object{"login": "ana"}).WantProblem(409, "login-taken")
+	ana.Patch("/account", object{"login": "ana"}).Want(200)
+
+	// The name is now ambiguous, but an ID bans exactly one of the two users.
+	root.Put("/users/@ana/disabled", nil).WantProblem(400, "request-invalid")
+	root.Put("/users/ana/disabled", nil).Want(204)
+	ana.Get("/userinfo").Want(401)
+	bo.Get("/userinfo").Want(200)
+	root.Delete("/users/ana/disabled").Want(204)
+	root.Put("/users/bo/disabled", nil).Want(204)
+	bo.Get("/userinfo").Want(401)
+	a.logIn("ana")
+}
+
+func TestOtherReservationsCannotFormAPair(t *testing.T) {
+	a, _ := startWithProvider(t)
+	ana, bo := a.clientOf("ana"), a.clientOf("bo")
+	for _, login := range []string{"@dana", "hana", "ana"} {
+		ana.Patch("/account", object{"login": login}).Want(200)
+	}
+	bo.Patch("/account", object{"login": "dana"}).Want(200)
+	ana.Patch("/account", object{"login": "@dana"}).WantProblem(409, "login-taken")
+
+	bo.Patch("/account", object{"login": "@hana"}).Want(200)
+	ana.Patch("/account", object{"login": "hana"}).Want(200)
+	ana.Patch("/account", object{"login": "ana"}).Want(200)
+	a.advance(31 * 24 * time.Hour) // the reservation expires
+	a.clientOf("ana").Patch("/account", object{"login": "hana"}).WantProblem(409, "login-taken")
+}
+
 func TestMigrateSkipsBlankLines(t *testing.T) {
 	const line = `{"token":"t","user":"ana","expires_at":"2200-01-01T00:00:00Z"}`
 	root := startAuth(t).clientOf("root")
