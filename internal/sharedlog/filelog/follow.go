@@ -81,14 +81,17 @@ func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 }
 
 // Check returns an error that wraps sharedlog.ErrDamaged if the invalid bytes at the end are
-// followed by a valid record. Open makes the same check. Check may read the entire segment into
+// followed by a valid record. Open makes the same check. Check reads the entire segment into
 // memory.
 func (f *Follower) Check() error {
-	if _, clean, err := f.End(); clean || err != nil {
-		return err
-	}
 	content, err := sharedlog.ReadFile(f.segment.file, nil)
 	if err != nil {
+		return err
+	}
+	// Find the end after the read. Otherwise, records that the writer finished in between would
+	// seem to follow an invalid one.
+	_, clean, err := f.End()
+	if clean || err != nil {
 		return err
 	}
 	f.segment.size = int64(len(content))

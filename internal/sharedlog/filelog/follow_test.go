@@ -70,3 +70,37 @@ func followContent(t *testing.T, content []byte) *Follower {
 	must(t, err)
 	return f
 }
+
+// sizeHookFile calls a hook when Check is about to read the entire segment.
+type sizeHookFile struct {
+	file
+	hook func()
+}
+
+func (f sizeHookFile) Size() (int64, error) {
+	f.hook()
+	return f.file.Size()
+}
+
+// A writer stalls in slot 2, and finishes slots 2 and 3 while Check runs.
+func TestCheckAcceptsConcurrentAppends(t *testing.T) {
+	dir := t.TempDir()
+	log, _, err := Open(dir, Options{grow: 256})
+	must(t, err)
+	defer log.Close()
+	const payloadBytes = 400
+	for slot := uint64(1); slot <= 3; slot++ {
+		_, err := log.Create(t.Context(), slot, bytes.Repeat([]byte{7}, payloadBytes))
+		must(t, err)
+	}
+	complete, err := os.ReadFile(filepath.Join(dir, fileName(1, segmentSuffix)))
+	must(t, err)
+	stalled := bytes.Clone(complete)
+	clear(stalled[segmentHeaderBytes+recordBytes(payloadBytes)+payloadBytes/2:])
+	f := followContent(t, stalled)
+	finishWrites := func() { must(t, os.WriteFile(f.segment.name, complete, 0o600)) }
+	f.segment.file = sizeHookFile{f.segment.file, finishWrites}
+	if err := f.Check(); err != nil {
+		t.Errorf("Check() of an intact log = %v, want nil", err)
+	}
+}
