@@ -1362,7 +1362,7 @@ components:
           $ref: "#/components/schemas/Parent"
         lon:
           type: number
-          description: The longitude of a label point, which is inside the region and far from its borders.
+          description: The longitude of a label point, which is inside the region and far from its borders. The label of a sliver may be on its border or outside it.
         lat:
           type: number
         area_km2:

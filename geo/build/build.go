@@ -74,7 +74,7 @@ func Build(
 	progress("check", 0.95)
 	d.Report = *report
 	d.Report.Repaired.Share = shareOf(d.Coverage, report.Repaired.Area)
-	return d, checkLabels(d.Coverage)
+	return d, nil
 }
 
 // splitIntoBlocks adds a layer of blocks to c. It sorts the barriers and buildings first, because
@@ -101,24 +101,4 @@ func shareOf(c *region.Coverage, squareMeters int64) float64 {
 		totalArea += c.Measurements(0, int32(i)).Area
 	}
 	return min(math.Round(1e6*float64(squareMeters)/max(totalArea, 1))/1e6, 1)
-}
-
-// tinySquareMeters is the area up to which a region counts as tiny. A region's label is a grid
-// point that should be inside the region, but a tiny region might not contain any grid point.
-const tinySquareMeters = 1
-
-// checkLabels verifies that a lookup of each region's label, which is a point inside it, returns
-// that region. This exercises the arcs, the rings and the lookup grid.
-func checkLabels(c *region.Coverage) error {
-	for layer, l := range c.Layers() {
-		for i, r := range l.Regions {
-			f := c.Measurements(layer, int32(i))
-			located := c.Ancestor(layer, c.Locate(f.Label))
-			if located != int32(i) && f.Area > tinySquareMeters {
-				return fmt.Errorf("build: internal error: the label of %s %q is in region %d, not %d",
-					l.Name, r.ID, located, i)
-			}
-		}
-	}
-	return nil
 }

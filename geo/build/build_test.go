@@ -26,6 +26,7 @@ func mustBuild(t testing.TB, file string) *dataset.Dataset {
 	d, err := build.File(t.Context(), strings.NewReader(file), int64(len(file)), source.Options{},
 		"2026-01-01", func(string, float64) {})
 	testcheck.NoError(t, err)
+	checkLabels(t, d.Coverage)
 	return d
 }
 

@@ -36,7 +36,12 @@ func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.
 			ReadCloser: io.NopCloser(strings.NewReader(namesAndTexts[i+1])), Name: namesAndTexts[i],
 		})
 	}
-	return build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01", func(string, float64) {})
+	d, err := build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01",
+		func(string, float64) {})
+	if err == nil {
+		checkLabels(t, d.Coverage)
+	}
+	return d, err
 }
 
 // describePlaces summarizes a dataset in the form "LAYERS: PLACES; KINDS":

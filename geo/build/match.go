@@ -24,6 +24,11 @@ func (v layerView) locate(p plane.Point) int32 {
 	return v.coverage.Ancestor(v.layer, v.coverage.Locate(p))
 }
 
+// isSliver reports whether a region is tiny, or too thin to contain its label.
+func (v layerView) isSliver(n int32) bool {
+	return v.facts(n).Area <= region.TinySquareMeters || v.locate(v.facts(n).Label) != n
+}
+
 // A matcher finds out which regions of a new layer also exist in the corresponding layer of the
 // previous dataset.
 type matcher struct {
@@ -48,8 +53,10 @@ type rule struct {
 func (m *matcher) rules() []rule {
 	byFileID := indexByFileID(m.before.regions())
 	byBox := map[plane.Box]int32{}
+	byFacts := map[region.Measurements]int32{}
 	for old := range int32(len(m.before.regions())) {
 		byBox[m.before.facts(old).Box] = old
+		byFacts[*m.before.facts(old)] = old
 	}
 	nameUses := map[string]int{}
 	for _, r := range m.regions {
@@ -57,8 +64,13 @@ func (m *matcher) rules() []rule {
 	}
 	withSameID := func(n int32) int32 { return findRegion(byFileID, m.regions[n].ID) }
 	withSameBox := func(n int32) int32 { return findRegion(byBox, m.after.facts(n).Box) }
+	withSameFacts := func(n int32) int32 { return findRegion(byFacts, *m.after.facts(n)) }
 	atLabel := func(n int32) int32 { return m.before.locate(m.after.facts(n).Label) }
 	return []rule{
+		// Unchanged regions come first, because a sliver can have its label in a neighbor, and can
+		// share its box with another sliver. If even the measurements are shared, the ID decides.
+		{withSameID, m.hasSameFacts},
+		{withSameFacts, m.hasSameFacts},
 		{atLabel, m.hasSameShape},
 		{withSameBox, m.isSameSliver},
 		{withSameID, m.overlaps},
@@ -151,10 +163,15 @@ func similarBoxes(a, b plane.Box) bool {
 	return 20*dx <= distance(a.Min.X, a.Max.X) && 20*dy <= distance(a.Min.Y, a.Max.Y)
 }
 
-// isSameSliver reports whether two regions with the same bounding box are both tiny. Such regions
-// might not contain their labels, so the other rules cannot match them.
+// hasSameFacts reports whether two regions have exactly the same box, area, centroid and label.
+func (m *matcher) hasSameFacts(old, n int32) bool {
+	return *m.before.facts(old) == *m.after.facts(n)
+}
+
+// isSameSliver reports whether two regions with the same bounding box are both slivers, which the
+// rules that look up a label cannot match.
 func (m *matcher) isSameSliver(old, n int32) bool {
-	return max(m.before.facts(old).Area, m.after.facts(n).Area) <= tinySquareMeters
+	return m.before.isSliver(old) && m.after.isSliver(n)
 }
 
 // overlaps reports whether either region contains the other's label, as after a split or a merger.

@@ -104,16 +104,23 @@ func clampToBox(b plane.Box, x, y float64) plane.Point {
 func (c *Coverage) computeFacts(layer int, region int32, s *shape, moments []moment) {
 	sum := sumMoments(moments, slices.Concat(slices.Concat(s.polygons...)...))
 	s.facts = Measurements{Box: sum.box, Area: sum.area}
-	if len(s.polygons) > 0 {
-		s.facts.Centroid = c.centroid(s, moments, sum)
-		// A label found for the simplified border might be outside the real border. In that case,
-		// retry at an infinite width in pixels, which keeps all points.
-		for _, pixels := range [...]float64{labelPixels, math.Inf(1)} {
-			s.facts.Label = c.findLabel(s, pixels)
-			if c.Ancestor(layer, c.Locate(s.facts.Label)) == region {
-				break
-			}
+	if len(s.polygons) == 0 {
+		return
+	}
+	s.facts.Centroid = c.centroid(s, moments, sum)
+	contains := func(p plane.Point) bool { return c.Ancestor(layer, c.Locate(p)) == region }
+	// A label found for the simplified border might be outside the real border. In that case,
+	// retry at an infinite width in pixels, which keeps all points.
+	for _, pixels := range [...]float64{labelPixels, math.Inf(1)} {
+		s.facts.Label = c.findLabel(s, pixels)
+		if contains(s.facts.Label) {
+			return
 		}
+	}
+	// A tiny region keeps the label that earlier releases gave it. Labels appear in derived IDs,
+	// reports and pictures, so moving one would change the version that a file builds to.
+	if s.facts.Area > TinySquareMeters {
+		s.facts.Label = c.findThinLabel(s, contains)
 	}
 }
 

@@ -65,7 +65,7 @@ type Measurements struct {
 	Box      plane.Box
 	Area     float64     // in square meters
 	Centroid plane.Point // may be outside the region
-	Label    plane.Point // an interior point far from the borders
+	Label    plane.Point // an interior point far from the borders; may be outside a sliver
 }
 
 // SimilarTo reports whether two versions of a region have roughly the same shape. The area may
