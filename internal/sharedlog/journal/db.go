@@ -38,6 +38,11 @@ type Config[S, C, R any] struct {
 	// After that, Apply must keep the fields up to date.
 	Index func(state *S)
 
+	// Copy lets writes continue while a snapshot is encoded. It returns a copy of all stored fields,
+	// which must not share a map, slice or pointer whose content Apply modifies. A mistake here
+	// stores wrong data, so test the function with package journaltest.
+	Copy func(state *S) *S
+
 	// Version is the version of S and C. The default is 1. Programs with the same Version can share
 	// a journal, even if one has more fields. Once a program has written an entry or a snapshot,
 	// programs with a lower Version cannot read the journal.
@@ -86,7 +91,7 @@ func OpenDB[S, C, R any](ctx context.Context, getenv func(string) string,
 	release := newRelease(config)
 	codec := &codec{version: config.Version, migrations: config.Migrations,
 		release: release, warn: release.warnOutdated, warned: map[string]bool{}}
-	state := &dbState[S]{codec: codec, index: config.Index}
+	state := &dbState[S]{codec: codec, index: config.Index, copy: config.Copy}
 	if err := state.load(nil); err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
 	}
@@ -109,7 +114,7 @@ func OpenDB[S, C, R any](ctx context.Context, getenv func(string) string,
 	stopCompacting := startCompacting(j, config.CompactAfter)
 	closeAll := sync.OnceValue(func() error {
 		stopCompacting()
-		return cmp.Or(j.Close(), state.encodeErr)
+		return cmp.Or(j.Close(), m.snapshotErr)
 	})
 	return &DB[S, C, R]{journal: j, state: state, close: closeAll}, nil
 }
@@ -187,10 +192,24 @@ func (db *DB[S, C, R]) Close() error { return db.close() }
 
 // dbState is the ownedState of a DB.
 type dbState[S any] struct {
-	value     *S
-	codec     *codec
-	index     func(*S)
-	encodeErr error // the error of the last call of measure
+	value *S
+	codec *codec
+	index func(*S)
+	copy  func(*S) *S
+}
+
+func (s *dbState[S]) canCopy() bool { return s.copy != nil }
+
+func (s *dbState[S]) copyForSnapshot() (ownedState, error) {
+	copied := &dbState[S]{codec: s.codec}
+	err := catchPanic(func() error {
+		copied.value = s.copy(s.value)
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("Config.Copy: %w", err)
+	}
+	return copied, nil
 }
 
 // measure implements ownedState. It verifies that the snapshot decodes, because the snapshot is
@@ -201,11 +220,7 @@ func (s *dbState[S]) measure() (int, error) {
 	if err == nil {
 		err = checkValue(s.value, stateKind)
 	}
-	s.encodeErr = nil
-	if err != nil {
-		s.encodeErr = fmt.Errorf("journal: cannot snapshot the state: %w", err)
-	}
-	return len(s.codec.versionPrefix()) + encoder.size, s.encodeErr
+	return len(s.codec.versionPrefix()) + encoder.size, err
 }
 
 func (s *dbState[S]) appendSnapshot(buffer []byte) ([]byte, error) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -183,4 +184,23 @@ func testOpenOnASharedStoreSkipsAWithdrawnEntry(t *testing.T, newProcessEnv func
 			t.Errorf("result %q, %v; want %q", got, err, want)
 		}
 	}
+}
+
+// While one process encodes a copy, the other one shares newer snapshots and trims the log.
+func TestProcessesWriteDuringAnEncoding(t *testing.T) {
+	withEtcd(t, func(t *testing.T, newProcessEnv func() env) {
+		slowEnv, g := newProcessEnv(), make(gate)
+		slow, other := open(t, slowEnv, gatedConfig(g)), open(t, newProcessEnv(), gatedConfig(nil))
+		for _, db := range []*gatedDB{slow, other, slow, other} {
+			mustEdit(t, db, add("a"))
+			time.Sleep(untilSnapshot)
+		}
+		const want = "1:a 2:a 3:a 4:a (4)"
+		wantGatedNotes(t, slow, want)
+		close(g)
+		synctest.Wait() // The outdated snapshot is now saved.
+		slow.Crash()
+		wantGatedNotes(t, open(t, slowEnv, gatedConfig(nil)), want)
+		wantGatedNotes(t, open(t, newProcessEnv(), gatedConfig(nil)), want)
+	})
 }

@@ -2,10 +2,8 @@ package journal
 
 import (
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,11 +17,12 @@ import (
 // lets the replay see a skip record before it applies the entry that the record discards.
 const maxHeldEntries = 100_000
 
-// largeSnapshotBytes is the size from which a snapshot is worth a garbage collection.
-const largeSnapshotBytes = 8 << 20
-
 // ownedState is the state of a DB.
 type ownedState interface {
+	// canCopy reports whether the DB has Config.Copy.
+	canCopy() bool
+	// copyForSnapshot returns a copy that later changes do not affect.
+	copyForSnapshot() (ownedState, error)
 	// measure returns the size of a snapshot. It fails if the state would not survive one.
 	measure() (int, error)
 	// appendSnapshot appends the state to a buffer.
@@ -49,12 +48,14 @@ type machine[C, R any] struct {
 
 	sinceFormat int // see Config.SinceFormat
 
-	// The current state equals the snapshot in base, with entries[:next] applied to it. The machine
-	// keeps the snapshot and the entries so that it can rebuild the state after a panic. A journal
-	// from Open cannot rebuild its state, so its applied entries are dropped.
-	base    []byte
+	// The current state equals base, with entries[:next] applied to it. The machine keeps both so
+	// that it can rebuild the state after a panic. A journal from Open cannot rebuild its state, so
+	// its applied entries are dropped.
+	base    func() baseState // nil before the first snapshot; see snapshot.go
 	entries []entry
 	next    int
+
+	snapshotErr error // why the last snapshot failed its checks
 
 	// These fields are for the outcomes of a DB; see outcomes.go.
 	isRejection   func(result R) bool
@@ -83,7 +84,7 @@ type machine[C, R any] struct {
 	firstCommandTime atomic.Int64 // time of the first command since base, in Unix nanoseconds
 	baseBytes        atomic.Int64
 
-	withholdsSnapshot atomic.Bool // the compactor wants Snapshot to return false
+	withholdsSnapshot atomic.Bool // the compactor wants no snapshot to be saved
 }
 
 // beginReplay prepares the machine for reading the log. skip is the value of JOURNAL_SKIP.
@@ -362,15 +363,37 @@ func (m *machine[C, R]) applyEntry(e *entry) (result R, panicked *applyPanic) {
 // of the older version. migrateEmptyState therefore runs the state migrations on an empty state of
 // that version. The result is the same as if the empty state had been stored in a snapshot.
 func (m *machine[C, R]) migrateEmptyState(e *entry) error {
-	if m.state == nil || m.base != nil {
+	if m.state == nil || m.base != nil || e != firstUnskipped(m.entries) {
 		return nil
 	}
-	first := slices.IndexFunc(m.entries, func(e entry) bool { return !e.skipped })
-	version, _, err := splitVersion(e.data)
-	if err != nil || e != &m.entries[first] || version == m.codec.version {
-		return err
+	empty := m.emptySnapshotBefore(e)
+	if empty == nil {
+		return nil
 	}
-	return m.state.load(fmt.Appendf(nil, "v%d null", version))
+	return m.state.load(empty)
+}
+
+// emptySnapshotBefore returns the empty state in the version of the journal's first entry, which
+// has already been decoded. It returns nil if that is the current version, or if first is nil.
+func (m *machine[C, R]) emptySnapshotBefore(first *entry) []byte {
+	if first == nil {
+		return nil
+	}
+	version, _, _ := splitVersion(first.data)
+	if version == m.codec.version {
+		return nil
+	}
+	return fmt.Appendf(nil, "v%d null", version)
+}
+
+// firstUnskipped returns the first entry that was not discarded, or nil.
+func firstUnskipped(entries []entry) *entry {
+	for i := range entries {
+		if !entries[i].skipped {
+			return &entries[i]
+		}
+	}
+	return nil
 }
 
 // blockOnPanic records that the next entry panicked, and undoes its effects if possible.
@@ -387,12 +410,22 @@ func (m *machine[C, R]) blockOnPanic(p *applyPanic) {
 
 // rebuild recomputes the state from base and the applied entries.
 func (m *machine[C, R]) rebuild() {
-	if err := m.state.load(m.base); err != nil {
+	var base baseState
+	if m.base != nil {
+		base = m.base()
+	}
+	if err := m.state.load(base.snapshot); err != nil {
 		m.stop(fmt.Errorf("reload the snapshot: %w", err))
 		return
 	}
-	for i := 0; i < m.next && m.stopped == nil; i++ {
-		if _, p := m.applyEntry(&m.entries[i]); p != nil {
+	m.applyAgain(base.entries)
+	m.applyAgain(m.entries[:m.next])
+}
+
+// applyAgain applies entries that did not panic before. It stops the machine if one does now.
+func (m *machine[C, R]) applyAgain(entries []entry) {
+	for i := 0; i < len(entries) && m.stopped == nil; i++ {
+		if _, p := m.applyEntry(&entries[i]); p != nil {
 			m.stop(p.skipAdviceError(m.skipVarIDs))
 		}
 	}
@@ -433,57 +466,4 @@ func (m *machine[C, R]) Repair() []byte {
 	}
 	m.wantsFiller = false
 	return encodeOutcomeRecord(m.unrecordedOutcomes())
-}
-
-// Snapshot implements sharedlog.StateMachine. There is no snapshot while an entry waits for a skip
-// record, so compaction never removes such an entry. If another release has fields that this one
-// lacks, Snapshot frees the entries in memory but returns false.
-func (m *machine[C, R]) Snapshot() ([]byte, bool) {
-	if m.state == nil || m.replaying || m.blockedErr() != nil {
-		return nil, false
-	}
-	size, err := m.state.measure()
-	if err != nil {
-		m.logger.Error("the journal is not compacted, because the state would not survive a snapshot",
-			"error", err)
-		return nil, false
-	}
-	outcomes := m.unrecordedOutcomes()
-	// Free the previous snapshot and the entries before allocating the next snapshot.
-	m.setBase(nil)
-	if size >= largeSnapshotBytes {
-		runtime.GC()
-	}
-	snapshot, err := m.state.appendSnapshot(make([]byte, 0, size+len(outcomes)))
-	if err != nil {
-		panic(fmt.Sprint("journal: the encoding of the state is not deterministic: ", err))
-	}
-	m.setBase(append(snapshot, outcomes...))
-	return m.base, !m.codec.release.isOutdated() && !m.withholdsSnapshot.Load()
-}
-
-// Restore implements sharedlog.StateMachine.
-func (m *machine[C, R]) Restore(snapshot []byte) error {
-	if m.state == nil {
-		m.stop(errors.New("the log has a snapshot, which Open cannot read; use OpenDB"))
-	} else if err := m.state.load(snapshot); err != nil {
-		m.stop(fmt.Errorf("snapshot: %w", err))
-	}
-	if m.stopped != nil {
-		return m.stopped
-	}
-	m.setBase(snapshot)
-	m.panic, m.unwrittenSkips = nil, nil
-	m.owesRecord = false
-	return nil
-}
-
-// setBase records that snapshot includes all entries so far.
-func (m *machine[C, R]) setBase(snapshot []byte) {
-	m.base = snapshot
-	_, m.baseOutcomes = cutOutcomes(snapshot)
-	m.entries = nil
-	m.next = 0
-	m.bytesSinceBase.Store(0)
-	m.baseBytes.Store(int64(len(snapshot)))
 }

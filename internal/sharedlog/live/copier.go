@@ -5,6 +5,7 @@ package live
 type Copier interface {
 	// StartSnapshot prepares a snapshot while the log runs, and may use the state only inside read.
 	// The log then calls capture in place of the machine's Snapshot, and encode while it runs again.
+	// If encode returns nil, there is no snapshot.
 	StartSnapshot(read func(func())) (capture func(), encode func() []byte)
 }
 

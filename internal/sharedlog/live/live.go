@@ -379,8 +379,10 @@ func (l *Log[Q, R]) Poll() {
 	wait.Wake(l.wake)
 }
 
+var errNoSnapshot = errors.New("sharedlog: the state machine did not provide a snapshot")
+
 // Snapshot stores the current state in the engine. It returns the snapshot's slot, or 0 if the log
-// is empty. Writes wait while the machine encodes the state, but not while the engine stores it.
+// is empty. Writes wait while the machine encodes the state, or while a [Copier] copies it.
 // Snapshot fails if the engine is not a SnapshotStore, or if the machine provides no snapshot.
 func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	store, ok := l.engine.(SnapshotStore)
@@ -406,7 +408,7 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	select {
 	case ok := <-encoded:
 		if !ok {
-			return 0, errors.New("sharedlog: the state machine did not provide a snapshot")
+			return 0, errNoSnapshot
 		}
 	case <-ctx.Done():
 		return 0, ctx.Err()
@@ -416,6 +418,9 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	}
 	if encode != nil {
 		snapshot.State = encode()
+		if snapshot.State == nil {
+			return 0, errNoSnapshot
+		}
 	}
 	return snapshot.Slot, l.saveSnapshot(ctx, store, snapshot)
 }
