@@ -117,6 +117,15 @@ type state struct {
 	Position string          `json:"position"` // in auth's feed
 }
 
+// copyForSnapshot returns a copy that apply does not affect. It shares the immutable cases, and the
+// audit trail, whose existing steps never change.
+func (s *state) copyForSnapshot() *state {
+	c := *s
+	c.Cases = slices.Clone(s.Cases)
+	c.Deleted = maps.Clone(s.Deleted)
+	return &c
+}
+
 // invalid returns a serve.Problem with status 400. Its detail starts with the given name, which
 // identifies the invalid field.
 func invalid(name, format string, args ...any) error {

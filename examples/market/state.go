@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -85,6 +86,22 @@ type state struct {
 	HiddenPhotos map[string]bool
 
 	index index `journal:"derived"`
+}
+
+// copyForSnapshot returns a copy that apply does not affect. It shares the immutable listings.
+func (s *state) copyForSnapshot() *state {
+	c := *s
+	c.Listings = maps.Clone(s.Listings)
+	c.ByTransfer = maps.Clone(s.ByTransfer)
+	c.Gone = maps.Clone(s.Gone)
+	c.People = maps.Clone(s.People)
+	c.Positions = maps.Clone(s.Positions)
+	c.HiddenPhotos = maps.Clone(s.HiddenPhotos)
+	c.Outbox = map[string][]message{}
+	for service, messages := range s.Outbox {
+		c.Outbox[service] = slices.Clone(messages)
+	}
+	return &c
 }
 
 // conflict returns a serve.Problem with status 409.

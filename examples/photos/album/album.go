@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -107,6 +108,14 @@ type state struct {
 	Position string           `json:"position"` // in the auth service's feed of deleted users
 }
 
+// copyForSnapshot returns a copy that apply does not affect. It shares each photo's lists of users,
+// whose existing elements never change.
+func (s *state) copyForSnapshot() *state {
+	c := *s
+	c.Photos = maps.Clone(s.Photos)
+	return &c
+}
+
 // An Album is a collection of photos. It is safe for concurrent use.
 type Album struct {
 	engine      *engine.Engine
@@ -148,6 +157,7 @@ func Open(
 	a.db, err = journal.OpenDB(ctx, settings, journal.Config[state, change, struct{}]{
 		Service:     "photos",
 		SinceFormat: snapshotFormat,
+		Copy:        (*state).copyForSnapshot,
 		Apply: func(s *state, _ time.Time, c change) (struct{}, error) {
 			return struct{}{}, s.apply(c)
 		},
