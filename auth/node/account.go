@@ -89,7 +89,7 @@ func (n *Node) ChangeProfile(
 		}
 		req.Checked = checked.Version
 	}
-	isNewLogin := req.Login != u.Login && !n.canReclaimLogin(req.Login, user)
+	isNewLogin := req.Login != u.Login && !n.canReclaimLogin(req.Login)
 	if isNewLogin && n.isLoginConfusable(req.Login, user) {
 		return &RejectedError{realm.LoginTaken}
 	}

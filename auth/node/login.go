@@ -132,14 +132,14 @@ func (n *Node) isLoginConfusable(login, self string) bool {
 	return isOther(n.UserID("@@"+login)) || strings.HasPrefix(login, "@") && isOther(n.UserID(login))
 }
 
-// canReclaimLogin reports whether a user may take a login back even if it is confusable. Otherwise,
-// a sign-up as "@hana" would defeat the reservation of "hana". The reverse is not allowed, because
-// a return to "@hana" would make the name of the user "hana" ambiguous.
-func (n *Node) canReclaimLogin(login, user string) bool {
-	now := n.config.Now().UnixMilli()
-	reserved := false
-	n.Read(func(s *realm.State) { reserved = s.IsLoginReservedFor(login, user, now) })
-	return reserved && !strings.HasPrefix(login, "@")
+// canReclaimLogin reports whether a change to a login skips isLoginConfusable. Otherwise, a sign-up
+// as "@hana" would defeat the reservation of "hana". The realm gives an unavailable login only to
+// the user for whom it is reserved, unless that very write expires the reservation. A return to
+// "@hana" is still checked, because it would make the name of the user "hana" ambiguous.
+func (n *Node) canReclaimLogin(login string) bool {
+	available := false
+	n.Read(func(s *realm.State) { available = s.IsLoginAvailable(login) })
+	return !available && !strings.HasPrefix(login, "@")
 }
 
 // checkSignUp returns the normalized login, or the error for the first invalid field. If the login is

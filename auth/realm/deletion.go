@@ -267,12 +267,6 @@ func (s *State) rewindNames(clamp func(life time.Duration, times ...*int64)) {
 // IsLoginAvailable reports whether a new user may take a login.
 func (s *State) IsLoginAvailable(login string) bool { return s.isLoginAvailable(login, "") }
 
-// IsLoginReservedFor reports whether a login is reserved for a user at the given time.
-func (s *State) IsLoginReservedFor(login, userID string, now int64) bool {
-	r := s.names.reserved[HashOf(login)]
-	return r != nil && userID != "" && r.user == userID && now < r.until
-}
-
 // Retired reports whether id belonged to a deleted user.
 func (s *State) Retired(id string) bool { return s.names.retired[HashOf(id)] }
 
