@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -136,6 +137,32 @@ func TestPurchaseIfMatch(t *testing.T) {
 	for range 2 {
 		junho.Post(path+"/purchase", `{"price":90000}`, "If-Match", `"2"`).WantText(`"status":"held"`)
 	}
+}
+
+func TestRejectedPaymentChangesVersion(t *testing.T) {
+	var funded atomic.Bool
+	services := newStubs(t).Config.Handler
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/pay/transfers" && !funded.Load() {
+			http.Error(w, `{"code":"insufficient-funds"}`, http.StatusConflict)
+			return
+		}
+		services.ServeHTTP(w, r)
+	}))
+	t.Cleanup(gateway.Close)
+	p := start(t, t.TempDir(), gateway.URL, nil)
+	_, path := create(p.As("minji"), bicycle)
+	buy := func(user, version string) *servetest.Reply {
+		return p.As(user).Post(path+"/purchase", `{"price":90000}`, "If-Match", version)
+	}
+	buy("junho", `"1"`).WantProblem(409, "insufficient-funds")
+
+	funded.Store(true)
+	buy("junho", `"1"`).WantProblem(412, "listing-changed")
+	buy("sora", `"1"`).WantProblem(412, "listing-changed")
+	p.As("minji").Put(path, bicycle, "If-Match", `"1"`).WantProblem(412, "listing-changed")
+	current := p.As("junho").Get(path).WantText(`"status":"on_sale"`).Header.Get("ETag")
+	buy("junho", current).WantText(`"status":"held"`)
 }
 
 func TestRefundStaysInList(t *testing.T) {
@@ -319,10 +346,16 @@ func TestListQueries(t *testing.T) {
 	}
 	junho.Get("/listings?ids=" + ids[3]).WantBody(`{"items":[{"id":"` + ids[3] + `","status":"deleted"}]}`)
 	tooMany := "ids=a" + strings.Repeat(",a", maxListItems)
-	for _, query := range []string{"ids=", "ids=a&mine", tooMany, "mine&limit=0", "mine&q=a"} {
+	for _, query := range []string{"ids=", "ids=a&mine", tooMany, "mine&limit=0"} {
 		junho.Get("/listings?"+query).WantProblem(400, "query-invalid")
 	}
-	junho.Get("/listings?mine&sort=newest").Want(200)
+	for _, list := range []string{"/listings?mine", "/listings?bought", "/listings?seller=minji"} {
+		minji.Get(list+"&q=a").WantProblem(400, "query-invalid")
+		minji.Get(list+"&category=sports").WantProblem(400, "query-invalid")
+		all := minji.Get(list).Want(200)
+		minji.Get(list + "&lon=0&lat=0&km=1&sort=nearest").WantBody(all.Body)
+	}
+	minji.Get("/listings?mine=false").WantText(ids...)
 	junho.Get("/listings?mine&cursor=x").WantProblem(400, "cursor-invalid")
 }
 

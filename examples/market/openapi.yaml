@@ -56,21 +56,24 @@ paths:
         caller may not see, is a stub with only `id` and the status `deleted`.
 
         With `mine`, `bought` or `seller`, the market returns listings from its own state, most recently created or
-        bumped first, and uses only `limit` and `cursor` of the other parameters. Otherwise it passes the query to the
-        search service and returns listings that are on sale or reserved.
+        bumped first. If you combine them, it returns the listings that match any of them. It rejects `q` and `category`
+        with 400 `query-invalid`, and ignores `lon`, `lat`, `km` and `sort`.
+
+        Otherwise the market passes the query to the search service, and returns listings that are on sale or reserved.
+        It omits results that are no longer available, so a page may be short or empty even if it has `next`.
       parameters:
         - { name: ids, in: query, description: "Up to 100 listing IDs, separated by commas. It cannot be combined with other parameters.", schema: { type: string } }
-        - { name: mine, in: query, description: "If present, return the caller's listings, including hidden and sold ones.", schema: { type: string } }
-        - { name: bought, in: query, description: "If present, return the listings that the caller is buying, has bought or was refunded for.", schema: { type: string } }
+        - { name: mine, in: query, description: "If present with any value, even `false`, return the caller's listings, including hidden and sold ones.", schema: { type: string } }
+        - { name: bought, in: query, description: "If present with any value, return the listings that the caller is buying, has bought or was refunded for.", schema: { type: string } }
         - { name: seller, in: query, description: "Return this user's listings, including sold ones. Use a user ID or a login such as `@junho`. A login can fail with 404 `user-unknown`, 429 `too-many-lookups` or 503 `auth-away`.", schema: { type: string } }
         - { name: q, in: query, description: "The search query, in the syntax of the search service.", schema: { type: string } }
         - { name: category, in: query, description: Return only listings in this category., schema: { type: string } }
         - { name: lon, in: query, description: The longitude of the center of the search area., schema: { type: number } }
         - { name: lat, in: query, description: The latitude of the center of the search area., schema: { type: number } }
-        - { name: km, in: query, description: "The radius of the search area, in kilometers.", schema: { type: number } }
-        - { name: sort, in: query, description: The order of the search results., schema: { type: string, enum: [relevance, newest, cheapest, dearest, nearest] } }
+        - { name: km, in: query, description: "The radius of the search area, in kilometers. Send all of `lon`, `lat` and `km`, or none.", schema: { type: number } }
+        - { name: sort, in: query, description: "The order of the search results. `nearest` requires `lon`, `lat` and `km`.", schema: { type: string, enum: [relevance, newest, cheapest, dearest, nearest] } }
         - { name: limit, in: query, description: "The size of a page. The default is 100, or 20 for a search.", schema: { type: integer, minimum: 1, maximum: 100 } }
-        - { name: cursor, in: query, description: The `next` value of the previous page., schema: { type: string } }
+        - { name: cursor, in: query, description: The `next` value of the previous page. Keep the other parameters the same. A search's cursor expires after five minutes., schema: { type: string } }
       responses:
         "200":
           description: The matching listings in their current state.
@@ -100,7 +103,8 @@ paths:
           in: header
           description: |
             A retry with the same key returns the existing listing instead of creating another one. The same key with
-            other details fails with 422 `idempotency-key-reused`.
+            other details fails with 422 `idempotency-key-reused`. If the listing has been deleted, a retry gets 404
+            `listing-unknown`.
           schema: { type: string, minLength: 1, maxLength: 255 }
       requestBody: { $ref: "#/components/requestBodies/Offer" }
       responses:
@@ -126,7 +130,7 @@ paths:
 
         If the status changes to `reserved` and exactly one user has a room about the listing, it is reserved for that
         user. A reservation lasts until the status changes again. Unless it has an agreed price, its price changes with
-        the listing's price.
+        the listing's price. If you lower the listing's price below an agreed price, the buyer gets the lower price.
       parameters:
         - { $ref: "#/components/parameters/IfMatch" }
       requestBody: { $ref: "#/components/requestBodies/Offer" }
@@ -292,11 +296,13 @@ paths:
         `price-changed`, `your-own` or `free-of-charge`, with 404 `listing-unknown` if the listing or its seller is gone, or
         with an error from chat or pay.
 
-        A first attempt that gets 429 `rate-limited` reserves nothing, but can change the listing's version. If a retry
-        gets that error, the purchase stays `pending`, because the earlier attempt may have held the money.
+        If pay rejects the payment, for example with 409 `insufficient-funds`, the purchase is canceled, but the
+        listing's version has increased. The same can happen if a first attempt gets 429 `rate-limited`. If a retry gets
+        that 429, the purchase stays `pending`, because the earlier attempt may have held the money.
 
-        Send `If-Match` to buy only the version that the buyer saw. A retry may repeat the first attempt's version,
-        because the seller cannot change a listing while it is being bought.
+        Send `If-Match` to buy only the version that the buyer saw. While the purchase is `pending` or paid, a retry may
+        repeat the first attempt's version, because the seller cannot change the listing. After a canceled purchase, that
+        version gets 412 `listing-changed` for every user, so get the listing again.
       parameters:
         - { $ref: "#/components/parameters/IfMatch" }
       requestBody:
@@ -422,6 +428,10 @@ components:
       description: "`deleted` appears in the response to a deletion, for its buyers, for the seller if an operator deleted it, and in a placeholder."
     Offer:
       type: object
+      description: |
+        Always send `lon` and `lat`, also in an update, because a missing coordinate counts as 0. The point must be
+        within 500 m of a neighborhood, unless an update leaves it unchanged. If geo is down or has no data, the market
+        accepts any point, but the listing may then never appear in search results.
       additionalProperties: false
       required: [title, category]
       properties:
@@ -434,7 +444,7 @@ components:
           maxItems: 10
           description: "Paths in the photos service, such as `/photos/photos/ID`, or `drawn:SHAPE/HUE` for a sample picture that the page draws."
           items: { type: string }
-        lon: { type: number, description: The longitude. It is rounded to about 100 m before it is stored. }
+        lon: { type: number, description: The longitude. It is rounded to about 100 m before it is stored. A point that is not near a neighborhood gets 400 `place-unknown`. }
         lat: { type: number, description: The latitude. It is rounded to about 100 m before it is stored. }
         status: { $ref: "#/components/schemas/Status" }
     Listing:
@@ -450,7 +460,7 @@ components:
         photos: { type: array, items: { type: string } }
         lon: { type: number }
         lat: { type: number }
-        region: { type: string, description: The name of the neighborhood. Absent if geo was unavailable when the listing was saved. }
+        region: { type: string, description: The name of the neighborhood. Absent if geo was unavailable when the listing was created or moved. }
         status: { $ref: "#/components/schemas/ListingStatus" }
         created_at: { type: string, format: date-time }
         lifted_at: { type: string, format: date-time, description: When the listing was created or last bumped. }

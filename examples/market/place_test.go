@@ -49,4 +49,11 @@ func TestListingAfterBordersChange(t *testing.T) {
 	}
 	layers.Store("")
 	minji.Put(path, bicycle).Want(400).WantText("place-unknown")
+
+	// Missing coordinates count as 0, and are accepted only if geo cannot check them.
+	const nowhere = `{"title":"Bicycle","category":"sports"}`
+	minji.Post("/listings", nowhere).WantProblem(400, "place-unknown").WantText("lon 0, lat 0")
+	minji.Put(path, nowhere).WantProblem(400, "place-unknown")
+	layers.Store("down")
+	minji.Post("/listings", nowhere).Want(200).WantText(`"lon":0,"lat":0`)
 }
