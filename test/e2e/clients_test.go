@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -15,8 +16,8 @@ import (
 var redoclyOffline = []string{"REDOCLY_TELEMETRY=off", "REDOCLY_SUPPRESS_UPDATE_NOTICE=true"}
 
 // TestSpecsLintAndGenerateClients lints the OpenAPI specs, and compiles the clients that generators
-// produce from them with default options. It does not run in parallel, because it uses every CPU
-// and would make the browser tests time out.
+// produce from them as docs/clients.md describes. It does not run in parallel, because it uses
+// every CPU and would make the browser tests time out.
 func TestSpecsLintAndGenerateClients(t *testing.T) {
 	tools := installNode(t, "contracts")
 	run := func(dir, program string, args ...string) {
@@ -33,12 +34,12 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 		return path
 	}
 	documents := map[string][]byte{"all": mergedSpec(t)}
-	for _, name := range serviceNames(t) {
+	for _, name := range append(serviceNames(t), "examples/market") {
 		data, err := os.ReadFile("../../" + name + "/openapi.yaml")
 		if err != nil {
 			t.Fatal(err)
 		}
-		documents[name] = data
+		documents[filepath.Base(name)] = data
 	}
 	generator := filepath.Join(t.TempDir(), "oapi-codegen")
 	// With "-exec cp", go run copies the generator's binary instead of running it.
@@ -48,13 +49,20 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	overlay := map[string]string{}
 	var clientPackages []string
 	var specPaths []string
+	_, configs := readClientDocs(t)
 	// Run the generators and linters concurrently, because each uses only one CPU.
 	var group sync.WaitGroup
 	for name, data := range documents {
 		document := write(name+".yaml", data)
 		specPaths = append(specPaths, document)
 		client := filepath.Join(tools, name+".go")
+		rename := strings.NewReplacer("pay.yaml", name+".yaml", "pay.ts", name+"-orval.ts")
+		orvalConfig := write(name+".config.cjs", []byte(rename.Replace(configs["orval.config.cjs"])))
 		group.Go(func() {
+			run(tools, tool("orval"), "--config", orvalConfig)
+			if _, err := os.Stat(filepath.Join(tools, name+"-orval.ts")); err != nil {
+				t.Errorf("orval generated no client: %v", err)
+			}
 			run(tools, tool("openapi-typescript"), document, "-o", name+".ts")
 			run(".", generator, "-generate", "types,client", "-package", "client", "-o", client, document)
 		})

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"go/ast"
 	"go/importer"
 	"go/parser"
@@ -50,6 +49,9 @@ func TestOgenClients(t *testing.T) {
 	// Unlike go build, go run caches the linked program. With -exec cp, it copies that program
 	// instead of running it.
 	runIn(t, ".", nil, "go", "run", "-exec", "cp", "github.com/ogen-go/ogen/cmd/ogen", ogen)
+	_, configs := readClientDocs(t)
+	config := filepath.Join(dir, "ogen.yml")
+	testcheck.NoError(t, os.WriteFile(config, []byte(configs["ogen.yml"]), 0o644))
 	specs := map[string]string{
 		"all":    filepath.Join(dir, "all.yaml"),
 		"market": root + "/examples/market/openapi.yaml",
@@ -67,23 +69,12 @@ func TestOgenClients(t *testing.T) {
 		return os.Open(strings.TrimSpace(string(export)))
 	})
 	for name, spec := range specs {
-		runIn(t, ".", nil, ogen, "-config", "testdata/ogen/ogen.yml", "-loglevel", "error",
+		runIn(t, ".", nil, ogen, "-config", config, "-loglevel", "error",
 			"-package", name, "-target", filepath.Join(dir, name), spec)
 		typeCheck(t, fset, imports, filepath.Join(dir, name))
 	}
 
-	// The example imports pay's client from this module, which has the client's dependencies. An
-	// overlay puts the generated files there without writing to the checkout.
-	files, err := filepath.Glob(filepath.Join(dir, "pay", "*.go"))
-	testcheck.NoError(t, err)
-	replace := map[string]string{}
-	for _, file := range files {
-		replace[filepath.Join(workingDir(t), "clients", "pay", filepath.Base(file))] = file
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	testcheck.NoError(t, err)
-	overlayFile := filepath.Join(dir, "overlay.json")
-	testcheck.NoError(t, os.WriteFile(overlayFile, overlay, 0o644))
+	overlayFile := writePayOverlay(t, dir)
 	out := runIn(t, ".", []string{"PAY_URL=" + start(t, "pay").URL()},
 		"go", "test", "-v", "-vet=off", "-count=1", "-timeout=5m", "-overlay", overlayFile, "./testdata/ogen")
 	if !strings.Contains(out, "--- PASS: Example") {

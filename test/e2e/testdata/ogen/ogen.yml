@@ -1,4 +1,0 @@
-generator:
-  features:
-    disable_all: true
-    enable: [paths/client]
