@@ -39,10 +39,11 @@ var specs embed.FS
 //
 //go:embed examples/minimal/main.go examples/minimal/main_test.go examples/minimal/openapi.yaml
 //go:embed examples/minimal/README.md examples/minimal/Dockerfile examples/minimal/.gitignore
-//go:embed examples/minimal/.github/workflows/ci.yml
+//go:embed examples/minimal/.github/workflows/ci.yml examples/minimal/.gitattributes
 //go:embed starters/*/main.go starters/*/main_test.go starters/*/openapi.yaml starters/*/README.md
 //go:embed starters/*/maelstrom.go starters/minigateway/demo.go starters/minigateway/index.html
 //go:embed starters/minigateway/shop.go starters/minigateway/shop_test.go
+//go:embed starters/minigateway/DEPLOY.md
 var standalone embed.FS
 
 var vars = []serve.Var{

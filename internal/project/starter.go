@@ -130,9 +130,9 @@ var adapterEdits = strings.NewReplacer(
 )
 
 // detachStarter makes the starter in dir work outside this repository. It changes the commands for
-// the harness, and removes the README's links to missing files.
+// the harness, and removes its pages' links to missing files.
 func (files fileSet) detachStarter(dir, modulePath string) {
-	adapter, page := path.Join(dir, "maelstrom.go"), path.Join(dir, "README.md")
+	adapter := path.Join(dir, "maelstrom.go")
 	if f, ok := files[adapter]; ok {
 		files.put(adapter, adapterEdits.Replace(string(f.data)))
 		files.put(path.Join(dir, "maelstrom.mod"), fmt.Sprintf(adapterMod, modulePath))
@@ -147,7 +147,12 @@ func (files fileSet) detachStarter(dir, modulePath string) {
 		headings: regexp.MustCompile(matchNothing),
 		commands: regexp.MustCompile(`test/starters`),
 	}
-	files.put(page, filter.filterPage(page, adapterEdits.Replace(string(files[page].data))))
+	for _, page := range files.names() {
+		if path.Dir(page) == dir && path.Ext(page) == ".md" {
+			text := adapterEdits.Replace(string(files[page].data))
+			files.put(page, filter.filterPage(page, text))
+		}
+	}
 }
 
 // addWorkflowStep adds a command to the CI workflow, before the image is built.

@@ -41,6 +41,7 @@ func addSystem(files fileSet, embedded fs.FS, services []string, name string) er
 	const lastSection = "## The full gateway"
 	files.replace("README.md", lastSection, systemSections+"\n"+lastSection)
 	files.replace("README.md", "](../mini", "](")
+	files.replace("DEPLOY.md", "](../mini", "](")
 	files.replace("main.go", starterPrefix, "")
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // rootFiles lists the top-level files that every copy gets, if the checkout has them.
-var rootFiles = []string{"go.mod", "go.sum", "LICENSE", ".gitignore"}
+var rootFiles = []string{"go.mod", "go.sum", "LICENSE", ".gitignore", ".gitattributes"}
 
 // gatewayDirs lists the packages that are copied with the gateway, in addition to the packages that
 // the gateway imports.

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/disk"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/version"
 )
@@ -27,6 +28,7 @@ import (
 func TestTake(t *testing.T) {
 	full := takeAll(t)
 	checkCopy(t, full)
+	checkLinks(t, full, "starters/*/*.md")
 	image := buildImage(t, full)
 	gateway := image.process("ADMIN_ADDR=off", "DEMO=false")
 	gateway.Launch(t)
@@ -42,12 +44,14 @@ func TestTake(t *testing.T) {
 	dongne := servetest.Process{Binary: gateway.Binary, Dir: full}
 	dongne.MustRun(t, "new", "-standalone", t.TempDir(), "-module", "hello")
 	dongne.MustRun(t, "new", "-standalone", t.TempDir(), "-module", "talk", "-from", "chat")
+	checkShopPages(t, &dongne)
 	dongne.MustRun(t, "new", "notes")
 	err := writeFiles(filepath.Join(full, "notes"), map[string]string{
 		"assets.go":        "package main\n\nimport \"embed\"\n\n//go:embed data\nvar assets embed.FS\n",
 		"data/css/a.css":   "",
 		"nfc_windows.go":   "package main\n\nimport _ \"" + module + "/internal/nfc\"\n",
 		".env":             "PASSWORD=hush",
+		".DS_Store":        "",
 		"ignored/cpu.prof": "",
 	})
 	if err != nil {
@@ -58,6 +62,22 @@ func TestTake(t *testing.T) {
 	report := dongne.MustRun(t, "take", "-services", "notes", "-without", "gateway,postgres,etcd,dynamodb",
 		small, "-module", "example.test/notes")
 	t.Run("smallest", func(t *testing.T) { checkSmallestCopy(t, small, report) })
+}
+
+func TestShopPages(t *testing.T) {
+	checkShopPages(t, &servetest.Process{Binary: servetest.Program(t, module), Dir: t.TempDir()})
+}
+
+// checkShopPages generates a module with all starters, and checks its pages.
+func checkShopPages(t *testing.T, dongne *servetest.Process) {
+	t.Helper()
+	dir := t.TempDir()
+	dongne.MustRun(t, "new", "-standalone", dir, "-module", "example.test/shop", "-from", "all")
+	checkLinks(t, dir, "*.md")
+	checkLinks(t, dir, "*/*.md")
+	wantText(t, readFile(t, dir+"/README.md"), "## Deploy\n", "](DEPLOY.md)")
+	wantText(t, readFile(t, dir+"/DEPLOY.md"), "1. Build the programs", "bin/app/shop -shop",
+		"](logs/README.md#archive-old-files)", "](README.md#settings)")
 }
 
 // TestTakeWithoutEtcd copies all services without the gateway and etcd, and checks that the tests
@@ -111,8 +131,9 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 	}
 	wantText(t, report, " "+count("! -name '*_test.go'")+" lines of Go source and "+
 		count("-name '*_test.go'")+" lines of tests")
-	shell(t, dir, "ls notes/data/css/a.css internal/nfc/nfc.go")
-	for _, name := range strings.Fields(`main.go deploy notes/.env notes/ignored internal/gateway
+	shell(t, dir, "ls notes/data/css/a.css internal/nfc/nfc.go .gitattributes")
+	for _, name := range strings.Fields(`main.go deploy notes/.env notes/ignored
+		notes/.DS_Store internal/gateway
 		internal/gossip internal/aws internal/testserver/etcd internal/testserver/dynamodb internal/sharedlog/etcdlog
 		internal/sharedlog/dynamolog internal/sharedlog/pglog internal/sharedlog/pgwire internal/testserver/postgres`) {
 		if !isMissing(filepath.Join(dir, name)) {
@@ -175,14 +196,27 @@ func checkCopy(t *testing.T, dir string) {
 // forbiddenPattern.
 func checkDocs(t *testing.T, dir, forbiddenPattern string) {
 	t.Helper()
-	code := regexp.MustCompile("(?s)```.*?```|`[^`]*`")
-	link := regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`)
-	pages, _ := filepath.Glob(dir + "/docs/*.md")
+	checkLinks(t, dir, "README.md")
+	checkLinks(t, dir, "docs/*.md")
+	pages, _ := disk.Glob(dir, "docs/*.md")
 	for _, page := range append(pages, dir+"/README.md") {
-		text := readFile(t, page)
-		if found := regexp.MustCompile(forbiddenPattern).FindString(text); found != "" {
+		if found := regexp.MustCompile(forbiddenPattern).FindString(readFile(t, page)); found != "" {
 			t.Errorf("%s mentions %q", page, found)
 		}
+	}
+}
+
+// checkLinks reports dead links and anchors in the pages that match a pattern.
+func checkLinks(t *testing.T, dir, pattern string) {
+	t.Helper()
+	code := regexp.MustCompile("(?s)```.*?```|`[^`]*`")
+	link := regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`)
+	pages, _ := disk.Glob(dir, pattern)
+	if len(pages) == 0 {
+		t.Errorf("%s has no %s", dir, pattern)
+	}
+	for _, page := range pages {
+		text := readFile(t, page)
 		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
 			target, anchor := page, match[2]
 			if match[1] != "" {

@@ -493,15 +493,15 @@ func TestMinigatewayListings(t *testing.T) {
 	bo.shows("#region", "District")
 }
 
-// TestMinigatewayInvitation runs the README's Caddyfile that lets only invited users sign up.
+// TestMinigatewayInvitation runs the documented Caddyfile that lets only invited users sign up.
 func TestMinigatewayInvitation(t *testing.T) {
 	t.Parallel()
 	chromium, shop := newBrowser(t), startStarterShop(t)
-	readme, err := os.ReadFile(filepath.Join(root, "starters/minigateway/README.md"))
+	guide, err := os.ReadFile(filepath.Join(root, "starters/minigateway/DEPLOY.md"))
 	testcheck.NoError(t, err)
-	blocks := regexp.MustCompile("(?s)```caddyfile\n(.*?)```").FindAllStringSubmatch(string(readme), -1)
+	blocks := regexp.MustCompile("(?s)```caddyfile\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 	if len(blocks) < 2 {
-		t.Fatalf("the README has %d Caddyfiles, want 2", len(blocks))
+		t.Fatalf("DEPLOY.md has %d Caddyfiles, want 2", len(blocks))
 	}
 	rejection := regexp.MustCompile(`"(.+)" 403`).FindStringSubmatch(blocks[1][1])
 	if rejection == nil {

@@ -206,8 +206,8 @@ func TestTakenSystem(t *testing.T) {
 	if !strings.Contains(summary, "go run . -demo") {
 		t.Errorf("new printed %s, want the demo's command", summary)
 	}
-	const shape = "Dockerfile README.md auth chat demo.go geo go.mod index.html logs maelstrom main.go " +
-		"main_test.go openapi.yaml pay search shop.go shop_test.go"
+	const shape = "DEPLOY.md Dockerfile README.md auth chat demo.go geo go.mod index.html logs " +
+		"maelstrom main.go main_test.go openapi.yaml pay search shop.go shop_test.go"
 	if got := strings.Join(strings.Fields(sh("LC_ALL=C ls")), " "); got != shape {
 		t.Errorf("the module has %s, want %s", got, shape)
 	}

@@ -29,12 +29,12 @@ func startShop(t *testing.T, env ...string) *servetest.Process {
 	return p
 }
 
-// shopBlocks returns the code blocks in one language under a heading of minigateway's README.
-func shopBlocks(t *testing.T, heading, language string) (code string) {
-	readme, err := os.ReadFile("../../starters/minigateway/README.md")
+// shopBlocks returns the code blocks in one language under a heading of one of minigateway's pages.
+func shopBlocks(t *testing.T, page, heading, language string) (code string) {
+	text, err := os.ReadFile("../../starters/minigateway/" + page)
 	testcheck.NoError(t, err)
-	_, section, _ := strings.Cut(string(readme), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n##")
+	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		code += match[1]
 	}
@@ -137,7 +137,7 @@ func TestReleasedDemoStaysADemo(t *testing.T) {
 	}
 }
 
-func TestShopAdministrationInREADME(t *testing.T) {
+func TestDocumentedShopAdministration(t *testing.T) {
 	dataDir := unpackStored(t, "gateway", release080) // It has two sales and a canceled one.
 	p := startShop(t, "DATA_DIR="+dataDir)
 	c := p.Client(t)
@@ -154,7 +154,8 @@ func TestShopAdministrationInREADME(t *testing.T) {
 	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "borders.geojson"), []byte(borders), 0o600))
 
 	shell := &servetest.Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
-	script := strings.ReplaceAll(shopBlocks(t, "Administer", "sh"), "localhost:8080", p.Addr)
+	script := shopBlocks(t, "DEPLOY.md", "Administer", "sh")
+	script = strings.ReplaceAll(script, "localhost:8080", p.Addr)
 	script = strings.NewReplacer("data/live", dataDir, "receipt-1", "receipt-2").Replace(script)
 	got := shell.MustRun(t, "-ec", script)
 	for text, want := range map[string]int{`"code":"reset_`: 1, `"Buyer":"junho"`: 2, `"Key"`: 0} {
@@ -178,7 +179,7 @@ func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
 	p := startShop(t, "TRUSTED_PROXIES=127.0.0.1")
 	site := "http://127.0.0.1" + reserveProxyPort(t)
 	edits := strings.NewReplacer("shop.example.com", site, "127.0.0.1:8080", p.Addr)
-	config := "{\nadmin off\n}\n" + edits.Replace(shopBlocks(t, "Deploy", "caddyfile"))
+	config := "{\nadmin off\n}\n" + edits.Replace(shopBlocks(t, "DEPLOY.md", "Deploy", "caddyfile"))
 	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "Caddyfile"), []byte(config), 0o600))
 	env := []string{"XDG_DATA_HOME=" + p.Dir, "XDG_CONFIG_HOME=" + p.Dir}
 	caddy := &servetest.Process{Binary: "caddy", Args: []string{"run"}, Dir: p.Dir, Env: env}
@@ -213,7 +214,8 @@ func TestShopFeeInREADME(t *testing.T) {
 		changed := strings.Replace(string(source), old, text, 1)
 		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(changed), 0o600))
 	}
-	for _, hunk := range regexp.MustCompile(`@@.*\n`).Split(shopBlocks(t, "Change the shop", "diff"), -1) {
+	diff := shopBlocks(t, "README.md", "Change the shop", "diff")
+	for _, hunk := range regexp.MustCompile(`@@.*\n`).Split(diff, -1) {
 		before := regexp.MustCompile(`(?m)^(\+.*\n|.)`).ReplaceAllString(hunk, "")
 		after := regexp.MustCompile(`(?m)^(-.*\n|.)`).ReplaceAllString(hunk, "")
 		replace("shop.go", before, after)

@@ -21,7 +21,9 @@ func TestStandaloneModule(t *testing.T) {
 	generator := servetest.Process{Binary: dongne, Dir: t.TempDir(), Env: []string{"PATH="}}
 	generator.MustRun(t, "new", "-standalone", "hello", "-module", "example.com/you/hello")
 	dir := filepath.Join(generator.Dir, "hello")
-	for _, name := range []string{"main_test.go", "Dockerfile", ".gitignore", ".github/workflows/ci.yml"} {
+	for _, name := range []string{
+		"main_test.go", "Dockerfile", ".gitignore", ".gitattributes", ".github/workflows/ci.yml",
+	} {
 		readFile(t, filepath.Join(dir, name))
 	}
 
