@@ -3,6 +3,7 @@ package etcdlog_test
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -217,7 +218,8 @@ func testCertificates(t *testing.T, files etcdtest.Certificates, endpoints []str
 	config.TLS = files.Client(t)
 	enginetest.MustCreate(t, logOf(t, connect(t, config), "pay/tls"), 1, []byte("1"))
 	config.TLS = files.Client(t)
-	config.TLS.RootCAs = nil
+	// A nil pool would select the system's verifier, whose errors have other wording on macOS.
+	config.TLS.RootCAs = x509.NewCertPool()
 	wantRefused(t, logOf(t, connect(t, config), "pay/none"), "certificate signed by unknown authority")
 	config.TLS = files.Client(t)
 	config.TLS.Certificates = nil
