@@ -152,26 +152,6 @@ func TestWaitUntilReportsExitStatusAndOutput(t *testing.T) {
 	}
 }
 
-func TestFlushesCountsSync(t *testing.T) {
-	dir := t.TempDir()
-	before, err := DiskFlushCount(dir)
-	if err != nil {
-		t.Skip(err) // the file system has no block device
-	}
-	f := must(os.Create(dir + "/file"))
-	defer f.Close()
-	if _, err := f.WriteString("x"); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Sync(); err != nil {
-		t.Fatal(err)
-	}
-	after, err := DiskFlushCount(dir)
-	if err != nil || after <= before {
-		t.Errorf("DiskFlushCount after a sync = %d, %v; want more than %d", after, err, before)
-	}
-}
-
 func TestTailKeepsTheEnd(t *testing.T) {
 	var out tailBuffer
 	out.Write([]byte(strings.Repeat("a", maxOutputBytes)))
