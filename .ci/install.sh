@@ -50,6 +50,9 @@ install_for() {
 		# Unlike apache2, apache2-bin has no service.
 		install_with_apt chromium-headless-shell python3 curl openssl nginx caddy gdal-bin \
 			libvips-tools rsyslog rsyslog-elasticsearch apache2-bin libapache2-mod-auth-openidc
+		# An Ubuntu host's AppArmor profile for this path also applies in a privileged container,
+		# where rsyslog then cannot read the tests' temporary files. So the tests run a copy.
+		install -D /usr/sbin/rsyslogd "$scratch/bin/rsyslogd"
 		install_with_conda traefik=3.7.1
 		install_with_conda oauth2-proxy=7.15.1
 		create_conda_prefix nodejs=22 # for eventsource 5
