@@ -4,7 +4,7 @@ on:
   push:
   pull_request:
   schedule:
-    - cron: '17 18 * * *' # 03:17 in Seoul
+    - cron: '17 18 * * 0' # Mondays at 03:17 in Seoul
   workflow_dispatch:
 
 permissions:
@@ -24,6 +24,20 @@ jobs:
           check-latest: true
           cache-dependency-path: '**/go.sum'
       - run: bash .ci/run
+
+  macos:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          check-latest: true
+      - run: go test ./...
+      - run: go run ./starters/minimaelstrom check
+        if: ${{ !cancelled() }} # A failed test must not hide this result for a week.
 
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
