@@ -50,7 +50,7 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 
 // publishLocally commits this tree to a local repository. It returns environment variables that
 // make git use that repository in place of github.com/you/dongne. All other modules come from the
-// module cache, so nothing uses the network.
+// module cache, so commands with these variables do not use the network.
 func publishLocally(t *testing.T) (env []string) {
 	t.Helper()
 	requireProgram(t, "git", "git")
@@ -66,6 +66,8 @@ func publishLocally(t *testing.T) (env []string) {
 			"-c", "user.name=e2e", "-c", "user.email=e2e@example.test",
 		}, args...)...)
 	}
+	// "go mod tidy" also needs the dependencies of dongne's tests, which may not be cached yet.
+	runIn(t, root, nil, "go", "mod", "download")
 	cache := strings.TrimSpace(runIn(t, root, nil, "go", "env", "GOMODCACHE"))
 	return []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + repository + ".insteadOf",
