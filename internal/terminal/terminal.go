@@ -59,14 +59,6 @@ type Set struct {
 	Funcs   map[string]Func
 }
 
-// Main runs the command that the first program argument selects, and then exits. If the set has no
-// such command, Main returns.
-func (s *Set) Main() {
-	if code, handled := s.Dispatch(os.Args[1:]); handled {
-		os.Exit(code)
-	}
-}
-
 // Dispatch calls Run with the environment and standard streams of the process. It is a
 // serve.Command. SIGINT and SIGTERM cancel the command's context.
 func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
