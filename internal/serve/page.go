@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"dongne/internal/web"
 )
 
 // inlineParts matches a page's inline scripts and styles.
@@ -64,7 +66,7 @@ func inlineHashes(html []byte, kind string) []string {
 	var sources []string
 	for _, part := range inlineParts.FindAllSubmatch(html, -1) {
 		if string(part[1]) == kind {
-			sum := sha256.Sum256(part[2])
+			sum := sha256.Sum256(web.NormalizeNewlines(part[2]))
 			sources = append(sources, "'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'")
 		}
 	}

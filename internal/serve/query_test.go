@@ -53,6 +53,20 @@ func TestPage(t *testing.T) {
 	c.Get("/client.js").WantBody("export {}").WantHeader("Content-Type", "text/javascript; charset=utf-8")
 }
 
+func TestPagePolicyIgnoresLineEndings(t *testing.T) {
+	const html = "<style>\np {}\n</style>\n<script>\nlet a\n\nlet b\n</script>\n"
+	for _, newline := range []string{"\r\n", "\r"} {
+		saved := strings.ReplaceAll(html, "\n", newline)
+		c := serveHandler(t, Service{Routes: routes{
+			"GET /lf":    Page([]byte(html)),
+			"GET /saved": Page([]byte(saved)),
+		}})
+		const policy = "Content-Security-Policy"
+		want := c.Get("/lf").Header.Get(policy)
+		c.Get("/saved").WantHeader(policy, want)
+	}
+}
+
 func TestErrorMappings(t *testing.T) {
 	unknown, busy := errors.New("no such room"), errors.New("too fast")
 	c := serveHandler(t, Service{

@@ -21,6 +21,7 @@
 package web
 
 import (
+	"bytes"
 	"embed"
 	"fmt"
 	"io/fs"
@@ -67,4 +68,13 @@ func read(files fs.FS, name string) []byte {
 		panic("web: " + err.Error())
 	}
 	return text
+}
+
+// NormalizeNewlines returns a copy of text in which each CRLF and each lone CR is replaced with LF.
+// A browser does this before it parses a page, so a hash of an inline script or style matches only
+// if it is computed from the normalized text. See
+// https://html.spec.whatwg.org/multipage/parsing.html#preprocessing-the-input-stream.
+func NormalizeNewlines(text []byte) []byte {
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 }

@@ -5,6 +5,8 @@ import (
 	"embed"
 	"encoding/base64"
 	"html/template"
+
+	"dongne/internal/web"
 )
 
 // assets are the pages' templates, styles and scripts. Styles and scripts are copied into each page,
@@ -35,7 +37,10 @@ func script(name string) template.JS { return template.JS(asset(name)) }
 // scriptHash returns the hash of a script, in the format of the Content-Security-Policy directive
 // script-src. Both the policy in each page and the policy that the server sends allow scripts only
 // by their hashes.
-func scriptHash(name string) string {
-	sum := sha256.Sum256([]byte(asset(name)))
+func scriptHash(name string) string { return hashInline(asset(name)) }
+
+// hashInline returns the hash that a browser computes for an inline script with the given text.
+func hashInline(text string) string {
+	sum := sha256.Sum256(web.NormalizeNewlines([]byte(text)))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/web"
 	"dongne/maelstrom/history"
 )
 
@@ -132,6 +133,7 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 			http.NotFound(w, r)
 			return
 		}
+		text = web.NormalizeNewlines(text)
 		text = bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+allRunsLink+"\n"), 1)
 		content = bytes.NewReader(text)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"dongne/maelstrom/check"
@@ -60,6 +61,17 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 	for _, img := range selectElements(all, "img", "") {
 		if img.attributes["alt"] == "" {
 			t.Errorf("image %s has no alt text", img.attributes["src"])
+		}
+	}
+}
+
+func TestAllRunsLinkIgnoresLineEndings(t *testing.T) {
+	for _, page := range []string{"<main>\n</main>", "<main>\r\n</main>", "<main>\r</main>"} {
+		store := fstest.MapFS{"run/index.html": {Data: []byte(page)}}
+		w := httptest.NewRecorder()
+		serveFile(w, httptest.NewRequest("GET", "/run/", nil), store, "run/index.html")
+		if got := w.Body.String(); !strings.Contains(got, allRunsLink) {
+			t.Errorf("serveFile(%q) = %q, want a link to all runs", page, got)
 		}
 	}
 }
