@@ -176,7 +176,12 @@ func Command(service string, vars []serve.Var, counter Counter, layouts ...Layou
 
 // Main checks whether os.Args names one of the commands that Command provides. If so, it runs the
 // command and exits, and otherwise it returns. It is for services that call serve.Main.
-func Main(service string, vars []serve.Var) { serviceCommands(service, vars, nil).Main() }
+func Main(service string, vars []serve.Var) {
+	code, handled := serviceCommands(service, vars, nil).Dispatch(os.Args[1:])
+	if handled {
+		os.Exit(code)
+	}
+}
 
 // FindExecutable returns the path of a service's executable. The caller must call release when it
 // no longer needs the file.
