@@ -248,18 +248,33 @@ func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
 	return f, nil
 }
 
-// replaceContent atomically replaces a file with the concatenation of parts.
-func (l *Log) replaceContent(name string, parts ...[]byte) error {
-	f, err := l.replaceFile(name, func(f file) error {
-		at := int64(0)
-		for _, part := range parts {
-			if _, err := f.WriteAt(part, at); err != nil {
+// maxUnsyncedBytes is how much of a snapshot is written between two syncs. The sync of a new slot
+// waits for the disk, so syncing a large snapshot in one step would stall the log's writes.
+const maxUnsyncedBytes = 16 << 20
+
+// writeDurably writes the concatenation of parts to an empty file, and syncs it.
+func writeDurably(f file, parts [][]byte) error {
+	at := int64(0)
+	for _, part := range parts {
+		for chunk := range slices.Chunk(part, maxUnsyncedBytes) {
+			if _, err := f.WriteAt(chunk, at); err != nil {
 				return err
 			}
-			at += int64(len(part))
+			at += int64(len(chunk))
+			if len(chunk) < maxUnsyncedBytes {
+				break
+			}
+			if err := f.Sync(); err != nil {
+				return err
+			}
 		}
-		return f.Sync()
-	})
+	}
+	return f.Sync()
+}
+
+// replaceContent atomically replaces a file with the concatenation of parts.
+func (l *Log) replaceContent(name string, parts ...[]byte) error {
+	f, err := l.replaceFile(name, func(f file) error { return writeDurably(f, parts) })
 	if err != nil {
 		return err
 	}
