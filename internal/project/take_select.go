@@ -19,6 +19,8 @@ var rootFiles = []string{"go.mod", "go.sum", "LICENSE", ".gitignore", ".gitattri
 // the gateway imports.
 var gatewayDirs = []string{".", "deploy", gateway.StandaloneExample}
 
+const journalDir = "internal/sharedlog/journal"
+
 // checkoutOnly lists the files and directories that are never copied, because they work only with
 // all services present.
 var checkoutOnly = []string{
@@ -51,6 +53,9 @@ func (p *plan) selectFiles(source *sourceTree) (fileSet, error) {
 		imports, err := p.addPackage(files, source, dirs[i], packages[dirs[i]])
 		if err != nil {
 			return nil, err
+		}
+		if dirs[i] == journalDir { // A service imports this only once it adds Config.Copy.
+			imports = append(imports, journalDir+"/journaltest")
 		}
 		for _, dir := range imports {
 			if packages[dir] == nil {

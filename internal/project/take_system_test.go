@@ -131,7 +131,7 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 	}
 	wantText(t, report, " "+count("! -name '*_test.go'")+" lines of Go source and "+
 		count("-name '*_test.go'")+" lines of tests")
-	shell(t, dir, "ls notes/data/css/a.css internal/nfc/nfc.go .gitattributes")
+	shell(t, dir, "ls notes/data/css/a.css internal/nfc/nfc.go .gitattributes "+journalDir+"/journaltest")
 	for _, name := range strings.Fields(`main.go deploy notes/.env notes/ignored
 		notes/.DS_Store internal/gateway
 		internal/gossip internal/aws internal/testserver/etcd internal/testserver/dynamodb internal/sharedlog/etcdlog
