@@ -46,6 +46,20 @@ var differences = []difference{
 		want:    `{"Total":1,"Hits":[0],"Aggregations":{"a":{"value":1}}}`,
 	},
 	{
+		// OpenSearch's DateHistogramAggregator.buildEmptyAggregation omits withoutOffset.
+		name:    "an offset applies once in an empty bucket",
+		members: []string{`"a":1`},
+		search: `{"query":{"term":{"a":2}},"aggs":{"a":{
+			"date_histogram":{"field":"@timestamp","calendar_interval":"month",
+				"extended_bounds":{"min":"2026-02-01","max":"2026-02-01"}},
+			"aggs":{"b":{"date_histogram":{"field":"@timestamp","calendar_interval":"day",
+				"offset":"-30m","extended_bounds":{"min":"2026-02-01","max":"2026-02-02"}}}}}}}`,
+		want: `{"Aggregations":{"a":{"buckets":[{"b":{"buckets":[` +
+			`{"doc_count":0,"key":1769902200000,"key_as_string":"2026-01-31T23:30:00.000Z"},` +
+			`{"doc_count":0,"key":1769988600000,"key_as_string":"2026-02-01T23:30:00.000Z"}]},` +
+			`"doc_count":0,"key":1769904000000,"key_as_string":"2026-02-01T00:00:00.000Z"}]}}}`,
+	},
+	{
 		name:    "all time fields are the same",
 		members: []string{`"a":1`},
 		search:  `ts:2026-02-01`,

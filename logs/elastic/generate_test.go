@@ -317,7 +317,11 @@ func (g generator) aggregation(depth int) object {
 	if depth == 0 {
 		return g.metric()
 	}
-	subAggregations := object{"sub": g.aggregation(g.IntN(depth))}
+	sub := g.aggregation(g.IntN(depth))
+	if options, ok := sub["date_histogram"].(object); ok && options["extended_bounds"] != nil {
+		delete(options, "offset") // OpenSearch can apply it twice; see differences
+	}
+	subAggregations := object{"sub": sub}
 	a := object{}
 	g.maybeSet(a, "aggs", subAggregations)
 	keyword := pick(g, stringFields...) + keywordSuffix
