@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
-	"time"
 
 	"dongne/internal/sharedlog/filelog"
 )
@@ -25,10 +24,8 @@ const (
 	// lostFound is a directory that the file system keeps at a mount point. Only root can read it.
 	lostFound = "lost+found"
 
-	maxDepth                  = 32          // limits nested directories, in case symbolic links form a loop
-	maxListings               = 10_000      // limits the attempts to find a consistent view
-	partialRecordTimeout      = time.Second // how long writing a record may take
-	partialRecordPollInterval = time.Millisecond
+	maxDepth    = 32     // limits nested directories, in case symbolic links form a loop
+	maxListings = 10_000 // limits the attempts to find a consistent view
 )
 
 // segmentName matches the names of package filelog's segments.
@@ -40,13 +37,12 @@ const firstSegment = "00000000000000000001.log"
 // A capturedFile is a file as it was at the instant of the backup. It is open, so it can be read
 // even after it is replaced or deleted.
 type capturedFile struct {
-	name          string // relative to the root, with slashes; a directory's name ends with a slash
-	info          fs.FileInfo
-	file          *os.File          // nil for a directory
-	tail          *filelog.Follower // nil unless the file is the last segment of a log
-	size          int64             // at the instant of the backup
-	partialRecord bool              // the bytes after size are not a complete record yet
-	omit          bool              // it is left out of the archive
+	name string // relative to the root, with slashes; a directory's name ends with a slash
+	info fs.FileInfo
+	file *os.File          // nil for a directory
+	tail *filelog.Follower // nil unless the file is the last segment of a log
+	size int64             // at the instant of the backup
+	omit bool              // it is left out of the archive
 }
 
 // content returns the bytes that the file had at the instant of the backup.
@@ -98,7 +94,7 @@ func (c *capture) findConsistentView(ctx context.Context) error {
 			return err
 		}
 		if unchanged {
-			return c.checkPartialRecords(ctx)
+			return c.checkLogEnds(ctx)
 		}
 		if err := c.collectLogEnds(ctx); err != nil {
 			return err
@@ -121,37 +117,27 @@ func (c *capture) collectLogEnds(ctx context.Context) error {
 			if captured.tail == nil {
 				continue
 			}
-			end, settled, err := captured.tail.End()
+			end, _, err := captured.tail.End()
 			if err != nil {
 				return fmt.Errorf("%s: %w", captured.file.Name(), err)
 			}
 			grew = grew || end != captured.size
-			captured.size, captured.partialRecord = end, !settled
+			captured.size = end
 		}
 	}
 	return nil
 }
 
-// checkPartialRecords examines each log in which some bytes followed the last complete record.
-// Those bytes are harmless if they are a record that was still being written, or a torn record from
-// a crash. If they do not become a complete record within partialRecordTimeout, the rest of the
-// segment is checked. checkPartialRecords fails if the bytes turn out to be corruption that hides
-// later records.
-func (c *capture) checkPartialRecords(ctx context.Context) error {
+// checkLogEnds fails if the end of a log is really corruption that hides later records. Any other
+// bytes after the end are harmless. They are a record that is still being written, or a torn record
+// from a crash.
+func (c *capture) checkLogEnds(ctx context.Context) error {
 	for _, captured := range c.files {
-		for start := time.Now(); captured.partialRecord; {
-			end, settled, err := captured.tail.End()
-			if err == nil && end == captured.size && !settled {
-				if time.Since(start) < partialRecordTimeout {
-					time.Sleep(partialRecordPollInterval)
-					continue
-				}
-				err = captured.tail.Check()
-			}
-			if err = errors.Join(err, ctx.Err()); err != nil {
-				return err
-			}
-			captured.partialRecord = false
+		if captured.tail == nil {
+			continue
+		}
+		if err := errors.Join(captured.tail.Check(), ctx.Err()); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -80,9 +80,9 @@ func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 	return sum == binary.LittleEndian.Uint32(head[4:]), nil
 }
 
-// Check returns an error that wraps sharedlog.ErrDamaged if the invalid bytes at the end are
-// followed by a valid record. Open makes the same check. Check reads the entire segment into
-// memory.
+// Check returns an error that wraps sharedlog.ErrDamaged if a valid record follows the end. That is
+// possible even at a clean end, because a damaged sector can read as zeros. Open makes the same
+// check. Check reads the entire segment into memory.
 func (f *Follower) Check() error {
 	content, err := sharedlog.ReadFile(f.segment.file, nil)
 	if err != nil {
@@ -90,8 +90,7 @@ func (f *Follower) Check() error {
 	}
 	// Find the end after the read. Otherwise, records that the writer finished in between would
 	// seem to follow an invalid one.
-	_, clean, err := f.End()
-	if clean || err != nil {
+	if _, _, err := f.End(); err != nil {
 		return err
 	}
 	f.segment.size = int64(len(content))
