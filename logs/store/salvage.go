@@ -31,7 +31,7 @@ const (
 // slots.
 func openJournal(ctx context.Context, o *Options) (*filelog.Log, filelog.Report, error) {
 	dir := filepath.Join(o.Dir, "journal")
-	options := filelog.Options{SegmentBytes: o.segmentBytes}
+	options := filelog.Options{SegmentBytes: o.segmentBytes, NoRepair: true}
 	// If the process crashed between the two renames in salvage, finish the replacement.
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(o.Dir, newJournal, "writer")); err == nil {

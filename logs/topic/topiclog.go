@@ -35,7 +35,8 @@ type topicLog struct {
 }
 
 func openTopicLog(ctx context.Context, dir string, options Options) (*topicLog, error) {
-	engine, report, err := filelog.Open(dir, filelog.Options{SegmentBytes: options.segmentBytes})
+	fileOptions := filelog.Options{SegmentBytes: options.segmentBytes, NoRepair: true}
+	engine, report, err := filelog.Open(dir, fileOptions)
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,9 @@
 // Package filelog stores a shared log in a directory. It is the engine for a single process.
 //
 // [Open] returns a [Log], which stores slots and snapshots. [Follow] finds the end of a segment that
-// is still being written, and [Salvage] reads the intact slots of a damaged log. Start reading at
-// [Log.Create] in filelog.go. recover.go opens and trims a log, and segment.go has the record format.
+// is still being written. [Salvage] reads the intact slots of a damaged log, and a [Repair] gets the
+// others from a backup. Start reading at [Log.Create] in filelog.go. recover.go opens and trims a
+// log, and segment.go has the record format.
 //
 // # Files
 //
@@ -89,6 +90,8 @@ const (
 	RecordBytesMax = 64 << 20
 	// maxSegmentBytes keeps the offsets of records within 32 bits.
 	maxSegmentBytes = 1 << 30
+	// MaxFileBytes is an upper bound for the size of a segment file.
+	MaxFileBytes = maxSegmentBytes + growBytes
 	// growBytes is how much of a segment is zeroed at a time.
 	growBytes = 1 << 20
 )
@@ -103,6 +106,10 @@ type Options struct {
 	// stay constant as the log grows. An older segment is verified when it is read. Log.Bytes does
 	// not count the older segments.
 	Lazy bool
+
+	// NoRepair is for a log that the command restore -repair leaves out. Errors about damage then
+	// do not recommend that command.
+	NoRepair bool
 
 	files fileSystem // replaces the real directory in tests
 	grow  int64      // replaces growBytes in tests
@@ -148,6 +155,7 @@ type Log struct {
 	grow         int64
 	id           [16]byte
 	lazy         bool
+	noRepair     bool
 	oldIndex     oldSegmentIndex
 
 	// snapshotMu serializes snapshots and trims without blocking Create. It is locked before
@@ -179,13 +187,21 @@ func Open(dir string, options Options) (*Log, Report, error) {
 		segmentBytes: cmp.Or(options.SegmentBytes, SegmentBytes),
 		grow:         cmp.Or(options.grow, growBytes),
 		lazy:         options.Lazy,
+		noRepair:     options.NoRepair,
 	}
 	report, err := l.open()
 	if err != nil {
 		l.Close()
-		return nil, Report{}, fmt.Errorf("filelog: open %s: %w", dir, err)
+		return nil, Report{}, l.adviseRepair(fmt.Errorf("filelog: open %s: %w", dir, err))
 	}
 	return l, report, nil
+}
+
+func (l *Log) adviseRepair(err error) error {
+	if l.noRepair {
+		return err
+	}
+	return AdviseRepair(err)
 }
 
 func (l *Log) open() (report Report, err error) {
@@ -404,8 +420,8 @@ func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 	}
 	recordSlot, payload, ok := s.parseRecord(record)
 	if !ok || recordSlot != slot {
-		return nil, fmt.Errorf("filelog: %w: slot %d in %s at byte %d",
-			sharedlog.ErrDamaged, slot, s.name, e.offset)
+		return nil, l.adviseRepair(fmt.Errorf("filelog: %w: slot %d in %s at byte %d",
+			sharedlog.ErrDamaged, slot, s.name, e.offset))
 	}
 	return payload, nil
 }
@@ -447,7 +463,7 @@ func (l *Log) locateSlot(slot uint64) (*segment, entry, error) {
 	nextFirst := l.segments[i+1].first
 	l.indexMu.RUnlock() // appends must not wait while an old segment is read
 	e, err := l.oldIndex.find(s, nextFirst, slot)
-	return s, e, err
+	return s, e, l.adviseRepair(err)
 }
 
 // findSegment returns the index of the segment that contains a slot. The caller holds indexMu.

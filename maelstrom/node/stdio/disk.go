@@ -30,7 +30,7 @@ type engine interface {
 }
 
 func openLog(dir string) (engine, error) {
-	log, _, err := filelog.Open(dir, filelog.Options{})
+	log, _, err := filelog.Open(dir, filelog.Options{NoRepair: true})
 	if err != nil {
 		return nil, err // returning log would wrap a nil pointer in a non-nil interface
 	}
