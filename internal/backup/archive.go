@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"strings"
 )
 
 const (
@@ -265,6 +266,15 @@ func (o *archiveReader) readChunk() error {
 
 // Hash returns the archive's SHA-256 in hex. Call it after reading to the end.
 func (o *archiveReader) Hash() string { return fmt.Sprintf("%x", o.archiveHash.Sum(nil)) }
+
+// checkHash fails unless the archive has the expected SHA-256, or expected is "". Call it after
+// reading to the end.
+func (o *archiveReader) checkHash(expected string) error {
+	if expected != "" && !strings.EqualFold(expected, o.Hash()) {
+		return fmt.Errorf("this is not the expected backup: its hash is %s", o.Hash())
+	}
+	return nil
+}
 
 // kem returns the key encapsulation mechanism of backup keys.
 func kem() hpke.KEM { return hpke.DHKEM(ecdh.X25519()) }

@@ -8,7 +8,8 @@
 // A backup finds where each service has its data (source.go), verifies and counts it (scan.go), and
 // writes it (write.go). A restore unpacks the archive into a staging directory (stage.go, unpack.go),
 // runs all checks, and only then writes to the store and the data directory (restore.go). A move
-// copies directly from one store to another (move.go).
+// copies directly from one store to another (move.go). A repair takes only damaged parts of logs from
+// the archive (repair.go).
 //
 // Backup, restore and move access the logs in a store only through a [store.Source], so they work
 // with every kind of store. Files that are not logs are copied unchanged. Logs are copied unchanged
@@ -106,6 +107,11 @@ const usage = `Usage:
       Restore the backup in FILE, or from standard input if FILE is -. Existing data is never
       overwritten. If the restore is interrupted, run the same command again.
       The backup can be from any kind of store.
+
+  NAME restore -repair [-expect HASH] [-key FILE] FILE
+      Copy the damaged parts of the logs in DATA_DIR back from the backup, and keep all later
+      data. Stop the services first. The command fails if a log remains damaged. It works only
+      on files, and leaves out the logs service.
 
   NAME move [URL]
       Copy all data from STORE to the store at URL (or "file"), verify the copy, and switch

@@ -170,13 +170,9 @@ type listing struct {
 // own.
 func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) error {
 	dir := filepath.Join(l.root, filepath.FromSlash(relativeDir))
-	entries, err := os.ReadDir(dir) // sorted
+	entries, err := readDataDir(dir, depth)
 	if err != nil {
 		return err
-	}
-	if depth > maxDepth {
-		return fmt.Errorf("%s: directories are nested more than %d deep; check for a symbolic link loop",
-			dir, maxDepth)
 	}
 	lastSegment := ""
 	for _, e := range entries {
@@ -204,7 +200,7 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		case err != nil: // handled below
 		case info.IsDir() && e.Name() != lostFound && !l.skip(name):
 			err = l.addDir(name, info, depth+1)
-		case info.Mode().IsRegular() && e.Name() != lockName:
+		case info.Mode().IsRegular() && e.Name() != lockName && !damagedName.MatchString(e.Name()):
 			isLastSegment := e.Name() == lastSegment
 			reused := l.reuse(name, info, isLastSegment)
 			if !reused {
@@ -221,6 +217,15 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		}
 	}
 	return nil
+}
+
+// readDataDir returns the sorted entries of a directory that is depth levels under DATA_DIR.
+func readDataDir(dir string, depth int) ([]os.DirEntry, error) {
+	if depth > maxDepth {
+		return nil, fmt.Errorf("%s: directories are nested more than %d deep; check for a symbolic link loop",
+			dir, maxDepth)
+	}
+	return os.ReadDir(dir)
 }
 
 // reuse copies a file from the previous listing to this one if the file is unchanged, and reports

@@ -28,6 +28,11 @@ type historyEnd struct {
 	slot     uint64
 }
 
+// errMissingAfter describes a log that ends at the given slot, before its history does.
+func (h historyEnd) errMissingAfter(last uint64) error {
+	return fmt.Errorf("its *.log files lack slots %d to %d, which %s includes", last+1, h.slot, h.dir)
+}
+
 // readHistoryEnds returns the ends of chat's and pay's histories, by service. A history is not backed
 // up, but it shows how long its log must be. Call readHistoryEnds before the logs are captured,
 // because a running service extends both. It ignores a history that it cannot read.
@@ -77,7 +82,10 @@ func (s *scan) checkComplete(dir string, histories []historyEnd, isShared bool) 
 		}
 		report, err := filelog.Verify(log.contents)
 		if err == nil {
-			err = s.checkCompanion(log, report)
+			err = checkCompanion(s.companion(log), log.contents, report)
+		}
+		if err == nil && len(log.segments) == 0 {
+			err = errors.New("its *.log files are missing")
 		}
 		if err != nil {
 			return incomplete(log.name, err)
@@ -86,8 +94,7 @@ func (s *scan) checkComplete(dir string, histories []historyEnd, isShared bool) 
 	}
 	for _, history := range histories {
 		if last := lastSlots[history.log]; last < history.slot {
-			return incomplete(history.log, fmt.Errorf("its *.log files lack slots %d to %d, "+
-				"which %s includes", last+1, history.slot, history.dir))
+			return incomplete(history.log, history.errMissingAfter(last))
 		}
 	}
 	return nil
@@ -113,23 +120,22 @@ func wasOpened(dir string, log *fileLog) bool {
 	return err == nil
 }
 
-// companion returns the name of the file that the service stores next to the segments of a log, and
+func (s *scan) companion(log *fileLog) string { return companionOf(s.service + "/" + log.name) }
+
+// companionOf returns the name of the file that a service stores next to the segments of a log, and
 // cannot rebuild. It returns "" if there is none.
-func (s *scan) companion(log *fileLog) string {
-	return map[string]string{"search/log": "base", "logs/journal": "writer"}[s.service+"/"+log.name]
+func companionOf(log string) string {
+	return map[string]string{"search/log": "base", "logs/journal": "writer"}[log]
 }
 
-// checkCompanion fails if a log's companion file is missing or damaged, or if only that file is left.
-func (s *scan) checkCompanion(log *fileLog, report filelog.Report) error {
-	name := s.companion(log)
+// checkCompanion fails if the named companion is needed but missing from a log's files, or damaged.
+func checkCompanion(name string, files map[string]*io.SectionReader, report filelog.Report) error {
 	isNeeded := name == "base" && report.First > 1 || name == "writer" && report.Tail > 0
 	switch {
-	case isNeeded && log.contents[name] == nil:
+	case isNeeded && files[name] == nil:
 		return fmt.Errorf("the file %s is missing", name)
-	case len(log.segments) == 0:
-		return errors.New("its *.log files are missing")
-	case isNeeded && name == "writer" && log.contents[name].Size() != writerIDBytes,
-		name == "base" && log.contents[name] != nil && !isIntactBase(log.contents[name]):
+	case isNeeded && name == "writer" && files[name].Size() != writerIDBytes,
+		name == "base" && files[name] != nil && !isIntactBase(files[name]):
 		return fmt.Errorf("the file %s is damaged", name)
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
@@ -24,6 +23,8 @@ func restore(ctx context.Context, p dataLocation, c *terminal.Command, args []st
 	flags := flag.NewFlagSet("restore", flag.ContinueOnError)
 	expect := flags.String("expect", "", "restore the backup only if its SHA-256 is `HASH`")
 	key := flags.String("key", "", "decrypt the backup with the private key in `FILE`")
+	repair := flags.Bool("repair", false,
+		"copy only the damaged parts of the logs back, and keep all later data")
 	if args, err = c.Parse(flags, args); err != nil {
 		return err
 	}
@@ -42,6 +43,9 @@ func restore(ctx context.Context, p dataLocation, c *terminal.Command, args []st
 	archive, err := newArchiveReader(from, func() (hpke.PrivateKey, error) { return readPrivateKey(*key) })
 	if err != nil {
 		return err
+	}
+	if *repair {
+		return p.repair(ctx, c, archive, *expect)
 	}
 	s, err := openStage(p.dir)
 	if err != nil {
@@ -70,6 +74,7 @@ type restorePlan struct {
 	*unpackedArchive
 	root      string // the staged directory whose entries go into DATA_DIR
 	copies    []*serviceCopy
+	warnings  []string
 	installed int // the number of files and directories in DATA_DIR after apply
 }
 
@@ -126,9 +131,8 @@ func (p dataLocation) planRestore(
 	if err != nil {
 		return err
 	}
-	hash := archive.Hash()
-	if expectedHash != "" && !strings.EqualFold(expectedHash, hash) {
-		return fmt.Errorf("this is not the expected backup: its hash is %s", hash)
+	if err := archive.checkHash(expectedHash); err != nil {
+		return err
 	}
 	logs, err := p.assignLogs(u, s)
 	if err != nil {
@@ -157,17 +161,48 @@ func (p dataLocation) planRestore(
 	if err := plan.markAuth(ctx, s); err != nil {
 		return err
 	}
-	for _, c := range plan.copies {
+	if err := p.planCopies(ctx, plan, s.id+" "+archive.Hash()); err != nil {
+		return err
+	}
+	if warning := plan.ledgerWarning(ctx, s); warning != "" {
+		plan.warnings = append(plan.warnings, warning)
+	}
+	return nil
+}
+
+// planCopies checks that the target store can take each service's logs. label identifies the
+// restore across attempts.
+func (p dataLocation) planCopies(ctx context.Context, plan *restorePlan, label string) error {
+	for _, c := range slices.Clone(plan.copies) {
 		target, err := store.Open(p.storeURL, c.dir, c.service)
 		if err != nil {
 			return fmt.Errorf("STORE: %w", err)
 		}
-		c.Restore, err = target.PlanRestore(ctx, s.id+" "+hash, c.source, p.converter(c.service))
+		c.Restore, err = target.PlanRestore(ctx, label, c.source, p.converter(c.service))
+		isOnlyService := len(plan.copies) == 1 // A restore must not succeed without any data.
+		if errors.Is(err, store.ErrHasData) && p.ranElsewhere(c) && !isOnlyService {
+			err = plan.skip(c)
+		}
 		if err != nil {
 			return fmt.Errorf("STORE: %w", err)
 		}
 	}
 	return nil
+}
+
+// ranElsewhere reports whether a service is one that this gateway does not run, and whose files
+// were not in its DATA_DIR. The operator may restore such a service from a backup of its own.
+func (p dataLocation) ranElsewhere(c *serviceCopy) bool {
+	return p.service == "" && slices.Contains(exampleServices, c.service) &&
+		!slices.Contains(p.services, c.service) && isEmptyDir(c.dir)
+}
+
+// skip leaves out a service that has no files, and whose data is in the target store already.
+func (plan *restorePlan) skip(c *serviceCopy) error {
+	plan.copies = slices.DeleteFunc(plan.copies, func(other *serviceCopy) bool { return other == c })
+	plan.warnings = append(plan.warnings,
+		c.service+" was not restored, because it runs elsewhere and already has data in the store")
+	return errors.Join(c.source.Close(), os.RemoveAll(c.dir))
 }
 
 // markAuth records in auth's data that it was restored. It lacks the users who signed up after the
@@ -307,6 +342,7 @@ func (plan *restorePlan) report(w io.Writer, dir string) {
 		printWarnings(w, c.Warnings)
 		fmt.Fprintf(w, "%s: %s in %s\n", c.service, describeTotals(c.Totals), c.Place())
 	}
+	printWarnings(w, plan.warnings)
 	if plan.foreignKeys > 0 {
 		fmt.Fprintf(w, "warning: skipped %s that no service owns\n", Count(plan.foreignKeys, "key"))
 	}

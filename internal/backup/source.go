@@ -52,6 +52,21 @@ func (p dataLocation) findSources(ctx context.Context) (sources, error) {
 // directory with any other name is backed up as plain files.
 var serviceName = regexp.MustCompile(`^[\w.-]+$`)
 
+// exampleServices use the same store as the other services, but outside a checkout the gateway does
+// not know them.
+var exampleServices = []string{"desk", "market", "photos"}
+
+// knownServices returns the program's services. For the gateway, it adds exampleServices.
+func (p dataLocation) knownServices() []string {
+	services := slices.Clone(p.services)
+	for _, service := range exampleServices {
+		if p.service == "" && !slices.Contains(services, service) {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
 // servicesWithData returns the services whose data the backup looks for. For the gateway, it
 // includes the subdirectories of DATA_DIR, which can belong to services that this executable does
 // not contain.
@@ -63,6 +78,9 @@ func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	services := slices.Clone(p.services)
+	if p.isShared {
+		services = p.knownServices()
+	}
 	entries, err := os.ReadDir(p.dir)
 	if err != nil {
 		return nil, fmt.Errorf("DATA_DIR: %w", err)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
 )
@@ -78,7 +79,7 @@ func (p dataLocation) write(
 	histories := p.readHistoryEnds(shared)
 	files, err := p.openFiles(ctx, shared)
 	if err != nil {
-		return "", err
+		return "", p.adviseRepair(p.service, err)
 	}
 	defer files.Close()
 	if file, ok := out.(*os.File); ok {
@@ -88,7 +89,7 @@ func (p dataLocation) write(
 	for _, s := range scans {
 		err := s.checkComplete(p.dirOf(s.service), histories[s.service], shared[s.service] != nil)
 		if err != nil {
-			return "", err
+			return "", p.adviseRepair(s.service, err)
 		}
 	}
 	archive, err := newArchiveWriter(out, public)
@@ -102,7 +103,7 @@ func (p dataLocation) write(
 		err := s.run(ctx, shared[s.service], content)
 		summary := s.summary()
 		if err != nil {
-			return "", err
+			return "", p.adviseRepair(s.service, err)
 		}
 		summaries = append(summaries, s.service+": "+summary)
 	}
@@ -112,11 +113,7 @@ func (p dataLocation) write(
 	if err := errors.Join(content.Close(), archive.Close()); err != nil {
 		return "", err
 	}
-	for _, service := range p.services {
-		if warning := p.externalDataWarning(service, shared); warning != "" {
-			fmt.Fprintln(report, "warning:", warning)
-		}
-	}
+	printWarnings(report, p.unreachableData(shared))
 	total := fmt.Sprintf("%s: %s", p.dir, Count(len(files.files), "file"))
 	if len(shared) > 0 {
 		services := strings.Join(slices.Sorted(maps.Keys(shared)), ", ")
@@ -125,6 +122,14 @@ func (p dataLocation) write(
 	summaries = append(summaries, fmt.Sprintf("%s; %d bytes", total, archive.bytes))
 	fmt.Fprintln(report, strings.Join(summaries, "\n"))
 	return archive.Hash(), nil
+}
+
+// adviseRepair recommends restore -repair for a damaged log, if that applies to the service.
+func (p dataLocation) adviseRepair(service string, err error) error {
+	if p.isShared || service == unrepairedService {
+		return err
+	}
+	return filelog.AdviseRepair(err)
 }
 
 // omitBackups leaves out the backup that is being written, if it is in DATA_DIR, and the earlier

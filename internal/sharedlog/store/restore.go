@@ -16,6 +16,9 @@ import (
 // the batch limit, because a slot that corrects the log's clock needs those extra bytes.
 const maxSlotBytes = live.LargeBatchBytes + 8
 
+// ErrHasData means that a restore was rejected because the store has the service's data.
+var ErrHasData = errors.New("already has data")
+
 // A Restore writes a Source to a store. Call Begin, Copy and Complete, in that order.
 //
 // In a shared store, the service's marker keeps every process from starting between Begin and
@@ -122,8 +125,8 @@ func (r *Restore) checkUnused(ctx context.Context) error {
 	case loc.marker.Restoring != "":
 		r.leftoverLogs, err = s.claimedLogs(ctx)
 	case loc.found:
-		return fmt.Errorf("%s already has data of %s under the prefix %q, and nothing is overwritten; "+
-			"use another prefix", s.where, s.service, s.prefix)
+		return fmt.Errorf("%s %w of %s under the prefix %q, and nothing is overwritten; "+
+			"use another prefix", s.where, ErrHasData, s.service, s.prefix)
 	}
 	if err != nil {
 		return err
