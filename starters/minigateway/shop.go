@@ -396,7 +396,7 @@ func (s *shop) load() error {
 		var record sale
 		err := decodeStrictly(data, &record)
 		if !bytes.Equal(line, journalLine(data)) {
-			err = errors.New("wrong checksum; restore a backup")
+			err = errors.New("wrong checksum; repair this file from a backup before you try a restore")
 		}
 		if err != nil {
 			return fmt.Errorf("cannot read the line %.8q in %s: %w", line, s.journal, err)

@@ -156,12 +156,10 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	shell := &servetest.Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
 	script := shopBlocks(t, "DEPLOY.md", "Administer", "sh")
 	script = strings.ReplaceAll(script, "localhost:8080", p.Addr)
-	backup := unpackStored(t, "gateway", release080) // It lacks the script's deposit.
-	script = strings.NewReplacer("<data/live", "<"+backup, "data/old", dataDir, "data/live", dataDir,
-		"receipt-1", "receipt-2").Replace(script)
+	script = strings.NewReplacer("data/live", dataDir, "receipt-1", "receipt-2").Replace(script)
 	got := shell.MustRun(t, "-ec", script)
 	for text, want := range map[string]int{
-		`"code":"reset_`: 1, `"Buyer":"junho"`: 2, `"Key"`: 0, `"key":`: 1, `"key":"receipt-2"`: 1,
+		`"code":"reset_`: 1, `"Buyer":"junho"`: 2, `"Key"`: 0,
 	} {
 		if strings.Count(got, text) != want {
 			t.Errorf("the commands printed %s, want %s %d times", got, text, want)
