@@ -75,9 +75,13 @@ func (s *tradingShop) transfer(c servetest.Client, key, from, to string, amount 
 	const body = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}}`
 	reply := c.Post("/pay/transfers", fmt.Sprintf(body, from, to, amount), "Idempotency-Key", key)
 	if reply.Status == 201 {
-		s.bank = append(s.bank, fmt.Sprintln("admin", key, from, to, amount))
+		s.record(key, from, to, amount)
 	}
 	return reply
+}
+
+func (s *tradingShop) record(key, from, to string, amount int) {
+	s.bank = append(s.bank, fmt.Sprintln("admin", key, from, to, amount))
 }
 
 func (s *tradingShop) buy(c servetest.Client, key string) *servetest.Reply {
@@ -105,7 +109,8 @@ func (s *tradingShop) trade() {
 		seller.Put("/shop/listings/"+key, shopBike).Want(204)
 	}
 	for n := range 10 {
-		s.transfer(admin, s.login(fmt.Sprint("receipt-", n, "-")), "shop-cash", s.wallet("buyer"), 5000).Want(201)
+		key := fmt.Sprint("receipt-", s.round, "-", n)
+		s.transfer(admin, key, "shop-cash", s.wallet("buyer"), 5000).Want(201)
 	}
 	s.stop()
 	s.run("rm -rf backup && cp -Rp data/live backup")
@@ -120,12 +125,11 @@ func (s *tradingShop) trade() {
 	s.buy(newcomer, "sold").Want(204)
 	s.buy(buyer, "broken").Want(204)
 	for _, role := range []string{"newcomer", "buyer"} {
-		s.bank = append(s.bank, fmt.Sprintln("admin", s.login("sale-"+role), s.wallet(role), s.wallet("seller"), 1000))
+		s.record(s.login("sale-"+role), s.wallet(role), s.wallet("seller"), 1000)
 	}
 	s.transfer(admin, s.login("earnings"), s.wallet("seller"), "shop-cash", 2000).Want(201)
 	s.transfer(admin, s.refundKey(), s.wallet("seller"), s.wallet("buyer"), 1000).Want(409)
-	s.transfer(buyer, "gift", s.wallet("buyer"), s.wallet("seller"), 3000).Want(201)
-	s.bank[len(s.bank)-1] = strings.Replace(s.bank[len(s.bank)-1], "gift", s.login("gift"), 1)
+	s.transfer(buyer, s.login("gift"), s.wallet("buyer"), s.wallet("seller"), 3000).Want(201)
 	s.transfer(admin, s.login("payout"), s.wallet("buyer"), "shop-cash", 40000).Want(201)
 	s.transfer(admin, s.refundKey()+":2", s.wallet("seller"), s.wallet("buyer"), 1000).Want(201)
 
@@ -331,7 +335,7 @@ func restorePay(s *tradingShop) {
 	s.follow(s.stepsFor("pay"), handwork{transfers: []string{s.bankLine("deposit"), s.bankLine("payout")}})
 
 	buyer := s.as(s.login("buyer"), authPassword) // A client's retry must not pay again.
-	s.transfer(buyer, "gift", s.wallet("buyer"), s.wallet("seller"), 3000).Want(201)
+	s.transfer(buyer, s.login("gift"), s.wallet("buyer"), s.wallet("seller"), 3000).Want(201)
 }
 
 func restoreAuth(s *tradingShop) {
