@@ -195,7 +195,7 @@ func (r *recovery) failVisibly() {
 	hash := r.shell.values[exampleHash]
 	r.shell.values[exampleHash] = strings.Repeat("0", len(hash))
 	r.wantNoList()
-	r.shell.run("SERVICE=pay")
+	r.shell.run("SERVICE=pay DIR=data/pay")
 	r.shell.wantFailure(r.page["Restore one service"][1])
 	for _, command := range r.page["If the old data is still there"] {
 		r.shell.wantFailure(command)
@@ -213,7 +213,7 @@ func (r *recovery) failVisibly() {
 func (r *recovery) restoreOne(service string) {
 	r.t.Helper()
 	commands := r.page["Restore one service"]
-	r.shell.run(strings.Replace(commands[0], "=auth", "="+service, 1))
+	r.shell.run(strings.ReplaceAll(commands[0], "auth", service))
 	r.shell.run(commands[1:]...)
 }
 
@@ -275,8 +275,8 @@ func (w *town) lastSector() int {
 	return (len(used) - 1) / sectorBytes
 }
 
-// wantLaterEvents checks that the shell's list starts with the events of fillAfterBackup, and has
-// none from before the backup.
+// wantLaterEvents checks that the shell's list starts with the events of fillAfterBackup. An
+// earlier recovery can have added more.
 func (w *town) wantLaterEvents(shell *operatorShell) {
 	w.t.Helper()
 	want := []string{
