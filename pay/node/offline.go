@@ -14,6 +14,7 @@ import (
 
 	"dongne/internal/history"
 	"dongne/internal/history/checkpoint"
+	"dongne/internal/history/header"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -149,7 +150,8 @@ func verifyAcrossShards(states []*ledger.State) error {
 }
 
 // Export replays the logs and writes every event to w as one line of CloudEvents JSON. Events are
-// ordered by shard and then by their position in the log.
+// ordered by shard and then by their position in the log. If a log ends before its checkpoint,
+// Export writes the events that are left in it, and then fails.
 func Export(ctx context.Context, config Config, w io.Writer) error {
 	s, shards, err := openOffline(ctx, config)
 	if err != nil {
@@ -160,7 +162,7 @@ func Export(ctx context.Context, config Config, w io.Writer) error {
 		if err != nil {
 			return err
 		}
-		err = exportShard(ctx, s, l, w)
+		err = exportShard(ctx, s, config.Dir, l, w)
 		if err := errors.Join(err, l.remove()); err != nil {
 			return fmt.Errorf("pay: shard %d: %w", shard, err)
 		}
@@ -169,7 +171,9 @@ func Export(ctx context.Context, config Config, w io.Writer) error {
 }
 
 // exportShard replays a shard's log into l, and then writes its events.
-func exportShard(ctx context.Context, s *store.Store, l *scratchLedger, w io.Writer) error {
+func exportShard(
+	ctx context.Context, s *store.Store, dataDir string, l *scratchLedger, w io.Writer,
+) error {
 	engine, _, err := s.Log(ctx, logName(l.shard))
 	if err != nil {
 		return err
@@ -178,7 +182,7 @@ func exportShard(ctx context.Context, s *store.Store, l *scratchLedger, w io.Wri
 	if err := replayLog(ctx, engine, l, func(uint64) error { return nil }); err != nil {
 		return err
 	}
-	return l.inspect(func(state *ledger.State) error {
+	err = l.inspect(func(state *ledger.State) error {
 		out := bufio.NewWriter(w)
 		for i := range state.LastEvent() {
 			_, err := out.Write(append(encodeEvent(l.shard, state.Event(i+1)).Body, '\n'))
@@ -188,6 +192,15 @@ func exportShard(ctx context.Context, s *store.Store, l *scratchLedger, w io.Wri
 		}
 		return out.Flush()
 	})
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(dataDir, checkpoint.DirName, logName(l.shard))
+	saved, err := header.Read(dir)
+	if err != nil || len(saved.Logs) != 1 {
+		return nil // An export needs no checkpoint.
+	}
+	return live.CheckSnapshot(ctx, engine, saved.Logs[0], "delete "+dir)
 }
 
 // openOffline opens the store, and returns it with the stored number of shards, which need not

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -73,5 +76,22 @@ func TestVerifyComparesCheckpoint(t *testing.T) {
 	err := Verify(t.Context(), n.config, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "does not match the state replayed") {
 		t.Errorf("Verify = %v, want a mismatch", err)
+	}
+}
+
+// Damage at the end of a log looks like an interrupted write, so only the checkpoint shows the loss.
+func TestExportFailsIfTheEndIsLost(t *testing.T) {
+	n := openWithHold(t)
+	testcheck.NoError(t, n.Close())
+	testcheck.NoError(t, Export(t.Context(), n.config, io.Discard))
+	path := filepath.Join(n.config.Dir, logName(0), "00000000000000000001.log")
+	content, err := os.ReadFile(path)
+	testcheck.NoError(t, err)
+	content[len(strings.TrimRight(string(content), "\x00"))-1]++
+	testcheck.NoError(t, os.WriteFile(path, content, 0o600))
+	var events strings.Builder
+	err = Export(t.Context(), n.config, &events)
+	if !errors.Is(err, sharedlog.ErrAhead) || events.Len() == 0 {
+		t.Errorf("Export = %v after %q, want the remaining events and ErrAhead", err, events.String())
 	}
 }
