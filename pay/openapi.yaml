@@ -363,8 +363,8 @@ paths:
         - name: format
           in: query
           description: |
-            The response format. `Accept: text/csv` also selects `csv`. The two CSV forms are not paginated, so you
-            cannot combine them with `limit` or `cursor`.
+            The response format. `Accept: text/csv` also selects `csv`, unless its weight (`q`) is 0 or is lower than
+            the weight of JSON. The two CSV forms are not paginated, so you cannot combine them with `limit` or `cursor`.
           schema:
             type: string
             enum: [json, csv, spreadsheet]

@@ -211,3 +211,26 @@ func TestWantsStream(t *testing.T) {
 		}
 	}
 }
+
+func TestPrefersFollowsWeights(t *testing.T) {
+	for accept, want := range map[string]bool{
+		"":                                 false,
+		"*/*":                              false,
+		"text/*":                           false,
+		"text/csv":                         true,
+		"application/json, Text/CSV":       true,
+		"text/csv;q=0.5, */*;q=0.5":        true,
+		"text/csv;q=0.5, */*":              false,
+		"text/csv;header":                  true,
+		"text/csv; Q=0":                    false,
+		"text/csv;q=0, */*;q=0":            false,
+		"text/csv, application/json;q=0.9": true,
+
+		"text/csv;q=0.5, application/json;q=0, */*":                      true,
+		"application/json,application/problem+json;q=0.9,text/csv;q=0.8": false,
+	} {
+		if got := prefers(http.Header{"Accept": {accept}}, "text/csv"); got != want {
+			t.Errorf("prefers(%q, text/csv) = %v, want %v", accept, got, want)
+		}
+	}
+}

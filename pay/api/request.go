@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"mime"
 	"net/http"
 	"strconv"
 	"strings"
@@ -167,15 +168,27 @@ func clientHasETag(h http.Header, etag string) bool {
 	return false
 }
 
-// accepts reports whether the Accept header lists the media type explicitly. Wildcards do not match.
-func accepts(h http.Header, mediaType string) bool {
-	for part := range strings.SplitSeq(strings.Join(h["Accept"], ","), ",") {
-		candidate, _, _ := strings.Cut(part, ";")
-		if strings.EqualFold(strings.TrimSpace(candidate), mediaType) {
-			return true
+// prefers reports whether the Accept header names the media type, and gives JSON no higher weight.
+// A wildcard counts only for JSON, which is the default. The most specific entry for a type
+// decides, and the weight 0 rules it out (RFC 9110, section 12.5.1).
+func prefers(h http.Header, mediaType string) bool {
+	weights := map[string]float64{}
+	for entry := range strings.SplitSeq(strings.Join(h["Accept"], ","), ",") {
+		// If only a parameter is malformed, the name is still returned.
+		name, parameters, _ := mime.ParseMediaType(entry)
+		weight, err := strconv.ParseFloat(parameters["q"], 64)
+		if err != nil {
+			weight = 1
+		}
+		weights[name] = max(weights[name], weight)
+	}
+	wanted := weights[mediaType]
+	for _, name := range []string{"application/json", "application/*", "*/*"} {
+		if weight, found := weights[name]; found {
+			return wanted > 0 && wanted >= weight
 		}
 	}
-	return false
+	return wanted > 0
 }
 
 const maxWaitParameter = 30 * time.Second

@@ -46,7 +46,7 @@ func (h handlers) getStatement(w http.ResponseWriter, r *http.Request, caller se
 		query.From = params.time("from", accountZone(&account))
 		query.To = params.time("to", accountZone(&account))
 	}
-	if format == "" && accepts(r.Header, "text/csv") {
+	if format == "" && prefers(r.Header, "text/csv") {
 		format = "csv"
 	}
 	if format == "csv" || format == "spreadsheet" {

@@ -19,7 +19,7 @@ const (
 )
 
 // wantsStream reports whether the client requested Server-Sent Events rather than a page of JSON.
-func wantsStream(h http.Header) bool { return accepts(h, "text/event-stream") }
+func wantsStream(h http.Header) bool { return prefers(h, "text/event-stream") }
 
 // serveStream streams events from source until the client disconnects or the service shuts down.
 // The parameter after is the cursor to start from. If the cursor is "", only new events are sent.
