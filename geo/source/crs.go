@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"math"
 
 	"dongne/geo/plane"
@@ -54,11 +55,39 @@ func (r *reader) convertToDegrees(f *feature) {
 func (r *reader) unproject(f *feature) {
 	for ring := range f.rings {
 		for i, s := range *ring {
+			r.lastProjected = s
 			lon, lat := r.system.LonLat(float64(s.x)/plane.Unit, float64(s.y)/plane.Unit)
+			if isNearKorea(lon, lat) {
+				r.hasKoreanPoint = true
+			}
 			if math.IsNaN(lon + lat) {
 				lon = maxCoordinate // out of range, so the position is dropped
 			}
 			(*ring)[i] = position{roundToUnits(lon * plane.Unit), roundToUnits(lat * plane.Unit)}
 		}
 	}
+}
+
+func isNearKorea(lon, lat float64) bool { return lon >= 120 && lon <= 135 && lat >= 30 && lat <= 44 }
+
+// checkKoreanSystem fails if a Korean system has put the entire file far from Korea. The file is
+// then in another system.
+func (r *reader) checkKoreanSystem() error {
+	if r.lastProjected == (position{}) || !r.system.isKorean || r.hasKoreanPoint {
+		return nil
+	}
+	return fmt.Errorf("source: this Korean coordinate system puts the entire file outside Korea "+
+		"(120 to 135° E, 30 to 44° N), so coordinates such as %v are in another one; %s",
+		r.lastProjected, adviseSystem(r.lastProjected))
+}
+
+// adviseSystem guesses the system of a position in meters. In South Korea, the northings of the
+// belts are below 1,000,000, and those of the unified system are above.
+func adviseSystem(p position) string {
+	code := "EPSG:5186"
+	if p.y > 1_000_000*plane.Unit {
+		code = "EPSG:5179"
+	}
+	return fmt.Sprintf("specify the system, such as -crs %s or crs=%[1]s in the URL; "+
+		"that code is a guess, so check it with the file's publisher", code)
 }

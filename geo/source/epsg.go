@@ -116,5 +116,5 @@ var unifiedOrigin = origin{
 }
 
 func koreanSystem(e ellipsoid, o origin) *System {
-	return &System{inverse: inverseTransverseMercator(e, o), isKorean1985: e == bessel}
+	return &System{inverse: inverseTransverseMercator(e, o), isKorean: true, isKorean1985: e == bessel}
 }

@@ -21,6 +21,8 @@ type reader struct {
 	featureCount    int
 	outOfRangeCount int        // the number of features with positions out of range
 	lastOutOfRange  position   // an example for error messages
+	lastProjected   position   // the last one that system has converted, as in the file; zero if none
+	hasKoreanPoint  bool       // system has put a position in or near Korea
 	keys            []layerKey // one per layer
 	regionFeatures  []regionFeature
 	dropped         []regionFeature // features without any geometry

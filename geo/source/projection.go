@@ -7,6 +7,7 @@ import "math"
 type System struct {
 	// inverse converts projected coordinates to radians. It is nil if the coordinates are degrees.
 	inverse      func(x, y float64) (lon, lat float64)
+	isKorean     bool // the system is defined only for Korea
 	isKorean1985 bool // the datum needs a shift to WGS 84
 }
 

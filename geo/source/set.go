@@ -139,6 +139,9 @@ func (s *Set) Data(o Options, report *Report) (*Data, error) {
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
+	if err := s.checkKoreanSystem(); err != nil {
+		return nil, err
+	}
 	if 2*s.outOfRangeCount > s.featureCount {
 		return nil, s.outOfRangeError()
 	}
@@ -159,6 +162,6 @@ func (s *Set) Data(o Options, report *Report) (*Data, error) {
 // outOfRangeError explains why most of the set's coordinates are not degrees.
 func (s *Set) outOfRangeError() error {
 	return fmt.Errorf("source: %d of %d features have coordinates out of range, such as %v; "+
-		"if these are meters, specify the coordinate system, such as -crs EPSG:5186 "+
-		"or crs=EPSG:5186 in the URL", s.outOfRangeCount, s.featureCount, s.lastOutOfRange)
+		"if these are meters, %s",
+		s.outOfRangeCount, s.featureCount, s.lastOutOfRange, adviseSystem(s.lastOutOfRange))
 }

@@ -263,6 +263,33 @@ func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 	}
 }
 
+func TestKoreanSystemMustFitTheFile(t *testing.T) {
+	triangle := func(x, y int) string {
+		return fmt.Sprintf(`{"type":"Polygon","coordinates":[[[%d,%d],[%d,%[2]d],[%[1]d,%[4]d]]]}`, x, y, x+9, y+9)
+	}
+	gwangju5179, seoul5186 := triangle(940900, 1685300), triangle(198000, 552000)
+	const prj5186 = `PROJCS["Central Belt",GEOGCS["",DATUM["",SPHEROID["GRS_1980",6378137,298.257222101]]],` +
+		`PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",200000],PARAMETER["False_Northing",600000],` +
+		`PARAMETER["Central_Meridian",127],PARAMETER["Latitude_Of_Origin",38]]`
+	for _, c := range []struct{ text, crs, want string }{
+		{gwangju5179, "", "crs=EPSG:5179 in the URL; that code is a guess"},
+		{seoul5186, "", "crs=EPSG:5186 in the URL; that code is a guess"},
+		{gwangju5179, "EPSG:5186", "outside Korea"},
+		{gwangju5179, prj5186, "crs=EPSG:5179"},
+		{seoul5186, "EPSG:5179", "crs=EPSG:5186"},
+		{gwangju5179, "EPSG:5179", ""},
+		{seoul5186, prj5186, ""},
+		{seoul5186 + gwangju5179, "EPSG:5186", ""}, // One stray feature is not the entire file.
+		{triangle(2, 48), "EPSG:5186", ""},         // These are degrees.
+		{gwangju5179, "EPSG:32631", ""},            // UTM is not a Korean system.
+	} {
+		_, _, err := source.Read(strings.NewReader(c.text), source.Options{CRS: c.crs})
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("Read(%s) in %.20q = %v, want the error %q", c.text, c.crs, err, c.want)
+		}
+	}
+}
+
 func TestReadErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                "line 1, byte 0: the file has no GeoJSON or TopoJSON features",

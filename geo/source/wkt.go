@@ -50,8 +50,8 @@ func parseWKT(text string) (*System, error) {
 		return nil, err
 	}
 	// Japan's systems use the Bessel ellipsoid too, so check for a Korean origin.
-	korean := math.Abs(e.radius-bessel.radius) < 1 && o.lon > 124*degree && o.lon < 132*degree &&
-		o.lat == 38*degree
+	hasKoreanOrigin := o.lon > 124*degree && o.lon < 132*degree && o.lat == 38*degree
+	korean := math.Abs(e.radius-bessel.radius) < 1 && hasKoreanOrigin
 	if !strings.EqualFold(projection.text, "Transverse_Mercator") || !isGRS80 && !korean {
 		return nil, fmt.Errorf("%q is not supported (%s on %s); use a Korean system, UTM or degrees, "+
 			"or convert the file with ogr2ogr -t_srs EPSG:4326",
@@ -60,7 +60,7 @@ func parseWKT(text string) (*System, error) {
 	if korean {
 		return koreanSystem(bessel, o), nil
 	}
-	return &System{inverse: inverseTransverseMercator(e, o)}, nil
+	return &System{inverse: inverseTransverseMercator(e, o), isKorean: hasKoreanOrigin}, nil
 }
 
 // origin reads the parameters of a projection.
