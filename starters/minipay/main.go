@@ -829,7 +829,7 @@ func readJSON(r *http.Request, value any) error {
 	switch {
 	case err != nil:
 		return err
-	case !strings.HasPrefix(r.Header.Get("Content-Type"), "application/json"):
+	case !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json"):
 		return problemf(415, "content-type", "Content-Type must be application/json")
 	case !utf8.Valid(body):
 		return problemf(400, "json-encoding", "the body is not UTF-8")

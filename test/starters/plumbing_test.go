@@ -111,6 +111,7 @@ func TestPlumbing(t *testing.T) {
 		}
 		c.Post("/json", strings.Repeat(" ", 1<<20+1)).WantProblem(413, "body-too-large")
 		c.Post("/json", `{}`, "Content-Type", "text/plain").WantProblem(415, "content-type")
+		c.Post("/json", `{"other":1}`, "Content-Type", "Application/JSON").WantProblem(400, "json-unknown-field")
 		c.Post("/json", "\"\xff\"").WantProblem(400, "json-encoding")
 		c.Post("/json", `{}{}`).WantProblem(400, "json-syntax")
 		c.Post("/json", `{"other":1}`).WantProblem(400, "json-unknown-field")
