@@ -130,16 +130,20 @@ const syllables = `\p{Hangul}\p{Han}\p{Hiragana}\p{Katakana}ー`
 var wordPattern = regexp.MustCompile(
 	`[` + syllables + `]+|([^\pZ\pP\pS\pC\x{FE0F}` + syllables + `]+)`)
 
-// searchable returns the words of text: "아이폰15 Pro!" becomes "아이폰 <15> <pro>". Matching is then
-// a substring test, in which 폰 is part of 아이폰, but <pro> is not part of <projector>.
+// numberOrLetters splits a word such as 270mm or RTX3060, because people also search for the number.
+var numberOrLetters = regexp.MustCompile(`\d+|\D+`)
+
+// searchable returns the words of text: "아이폰 S24!" becomes "아이폰 <s> <24>". Matching is then a
+// substring test, in which 폰 is part of 아이폰, but <24> is not part of <240>.
 func searchable(text string) string {
 	var words []string
 	for _, match := range wordPattern.FindAllStringSubmatch(normalize(text), -1) {
-		word := strings.ToLower(match[0])
-		if match[1] != "" {
-			word = "<" + word + ">"
+		if match[1] == "" {
+			words = append(words, match[0])
 		}
-		words = append(words, word)
+		for _, part := range numberOrLetters.FindAllString(match[1], -1) {
+			words = append(words, "<"+strings.ToLower(part)+">")
+		}
 	}
 	return strings.Join(words, " ")
 }
@@ -174,9 +178,9 @@ var (
 )
 
 // parseQuery returns the searchable phrases that a listing must all contain. Most phrases are one
-// word, but "t-shirt" is two that must be adjacent.
+// word, but "t-shirt" and "270mm" are two that must be adjacent. The limit counts 270mm once.
 func parseQuery(q string) ([]string, error) {
-	if len(q) > maxQueryBytes || len(strings.Fields(searchable(q))) > maxQueryWords {
+	if len(q) > maxQueryBytes || len(wordPattern.FindAllString(normalize(q), -1)) > maxQueryWords {
 		return nil, fmt.Errorf("the limit is %d bytes and %d words", maxQueryBytes, maxQueryWords)
 	}
 	var phrases []string

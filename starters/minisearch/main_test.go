@@ -67,6 +67,19 @@ func TestSearch(t *testing.T) {
 	c.wantIDs("region=jung&q="+url.QueryEscape("자전거"), "helmet")
 }
 
+func TestNumberIsItsOwnWord(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	c.want("PUT /documents/shoes", `{"region":"r","title":"러닝화 270mm"}`, 200, "")
+	c.want("PUT /documents/card", `{"region":"r","title":"RTX3060 2700원, 12 mm"}`, 200, "")
+	for q, want := range map[string]string{
+		"러닝화 270": "shoes", "270MM": "shoes", "27": "", "3060": "card", "rtx3060": "card",
+		"rtx2700": "", "12mm": "card", strings.Repeat("270mm ", maxQueryWords): "shoes",
+	} {
+		c.wantIDs("q="+url.QueryEscape(q), want)
+	}
+}
+
 func TestNewestFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, stop := start(t)
