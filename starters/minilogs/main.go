@@ -81,7 +81,7 @@ func (f field) isTime() bool {
 	return slices.Contains([]string{"time", "timestamp", "@timestamp", "ts"}, f.name)
 }
 
-// parseTime reads RFC 3339, or Unix time in seconds (zap, Caddy) or milliseconds (pino). It rejects
+// parseTime reads a text, or Unix time in seconds (zap, Caddy) or milliseconds (pino). It rejects
 // a number from before September 2001, which is more likely a duration.
 func (f field) parseTime() (time.Time, error) {
 	number, _ := strconv.ParseFloat(f.value, 64)
@@ -91,7 +91,24 @@ func (f field) parseTime() (time.Time, error) {
 	case f.isNumber && 1e12 <= number && number < 1e14:
 		return time.UnixMicro(int64(number*1e3 + 0.5)), nil
 	}
-	return time.Parse(time.RFC3339, f.value)
+	return parseTimeText(f.value)
+}
+
+var errNoOffset = errors.New("it has no offset, so its time zone is unknown; add one, such as Z or +09:00")
+
+// parseTimeText reads RFC 3339. It also accepts a space in place of T, and an offset without a colon.
+func parseTimeText(text string) (time.Time, error) {
+	const layout = "2006-01-02T15:04:05" // Package time also accepts a fraction after the seconds.
+	text = strings.Replace(text, " ", "T", 1)
+	for _, offset := range []string{"Z07:00", "Z0700", "Z07"} {
+		if at, err := time.Parse(layout+offset, text); err == nil {
+			return at, nil
+		}
+	}
+	if _, err := time.Parse(layout, text); err == nil {
+		return time.Time{}, errNoOffset
+	}
+	return time.Time{}, errors.New("not a time")
 }
 
 // fieldsOf flattens valid JSON. It reads tokens, because a map would lose a repeated name.
@@ -141,6 +158,9 @@ func checkLine(line []byte) (at time.Time, err error) {
 		}
 		if f.isTime() && at.IsZero() {
 			at, err = f.parseTime()
+			if errors.Is(err, errNoOffset) {
+				return at, fmt.Errorf("cannot use the time %.40q: %w", f.value, err)
+			}
 			if err != nil || at.Unix() < 0 || time.Until(at) > 30*time.Minute {
 				return at, fmt.Errorf("want a time up to now, in RFC 3339 from 1970, "+
 					"or in Unix seconds or milliseconds from September 2001, got %.40q", f.value)
@@ -236,10 +256,10 @@ func parseQuery(text, from, to string) (q query, err error) {
 	}
 
 	var fromErr, toErr error
-	q.from, fromErr = time.Parse(time.RFC3339, cmp.Or(from, "0001-01-01T00:00:00Z"))
-	q.to, toErr = time.Parse(time.RFC3339, cmp.Or(to, "9999-01-01T00:00:00Z"))
+	q.from, fromErr = parseTimeText(cmp.Or(from, "0001-01-01T00:00:00Z"))
+	q.to, toErr = parseTimeText(cmp.Or(to, "9999-01-01T00:00:00Z"))
 	if fromErr != nil || toErr != nil || !q.from.Before(q.to) {
-		return q, errors.New("from and to must be increasing RFC 3339 times; write + as %2B")
+		return q, errors.New("from and to must be increasing RFC 3339 times with an offset; write + as %2B")
 	}
 	return q, nil
 }

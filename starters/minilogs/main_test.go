@@ -409,10 +409,19 @@ func TestTimeFields(t *testing.T) {
 		`{"timestamp":1e9}`:         "2001-09-09T01:46:40Z",
 		`{"@timestamp":1e12}`:       "2001-09-09T01:46:40Z",
 		`{"ts":1e9,"time":"noon"}`:  "2001-09-09T01:46:40Z",
+
+		`{"ts":"2025-03-01T18:00:00.250+0900"}`: "2025-03-01T09:00:00.25Z",
+		`{"ts":"2025-03-01 05:30:00-03:30"}`:    "2025-03-01T09:00:00Z",
+		`{"ts":"2025-03-01 18:00:00+09"}`:       "2025-03-01T09:00:00Z",
 	} {
 		at, err := checkLine([]byte(line))
 		if got := at.UTC().Format(time.RFC3339Nano); got != want || err != nil {
 			t.Errorf("checkLine(%s) = %s, %v, want %s", line, got, err, want)
+		}
+	}
+	for _, line := range []string{`{"ts":"2025-03-01T18:00:00"}`, `{"ts":"2025-03-01 18:00:00,250"}`} {
+		if _, err := checkLine([]byte(line)); !strings.Contains(fmt.Sprint(err), "no offset") {
+			t.Errorf("checkLine(%s) = %v, want an error about the offset", line, err)
 		}
 	}
 }

@@ -16,7 +16,8 @@ paths:
       description: |
         The body is up to 1 MiB of uncompressed UTF-8. Each line is a JSON object of up to 64 KiB.
         Its time is the first field named time, timestamp, @timestamp or ts, between 1970 and 30
-        minutes from now. A string must be in RFC 3339. A number is Unix time in seconds, which can
+        minutes from now. A string must be in RFC 3339, but a space can replace the T, and the offset
+        needs no colon. A time without an offset is rejected. A number is Unix time in seconds, which can
         have a fraction, or in milliseconds if it is above 1e11. It must not be before September 9, 2001.
         An invalid line fails the request with `request-invalid`.
       requestBody:
