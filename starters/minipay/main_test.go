@@ -145,6 +145,7 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 	}
 	s.check(t, []step{
 		{"minji", "c", "/transfers", valid + "{}", 400, "json-syntax"},
+		{"minji", "c", "/transfers", `{"amount":{"amount":1}}`, 400, "put an amount in quotes"},
 		{"minji", "c", "/transfers", "\"\xff\"", 400, "json-encoding"},
 		{"minji", "c", "/transfers", strings.Repeat(" ", maxBodyBytes+1), 413, "body-too-large"},
 		{"minji", "c", "/transfers?dry_run=1", valid, 400, "query-invalid"},
@@ -166,7 +167,8 @@ func TestMalformedRequestsDoNotUseUpTheKey(t *testing.T) {
 	} {
 		s.with(c.header, c.value).send(t, step{"minji", "c", "/transfers", valid, c.status, c.code})
 	}
-	s.send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 95), 201, ""})
+	s.with("Content-Type", "Application/JSON").
+		send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 95), 201, ""})
 }
 
 func TestStrangerLearnsNoBalance(t *testing.T) {
@@ -202,7 +204,17 @@ func TestStatementOptions(t *testing.T) {
 	s.check(t, setup)
 	const path = "/accounts/cash/entries"
 	s.send(t, step{"admin", "", path, "", 200, `"amount":"100"`})
-	s.with("Accept", "text/csv").send(t, step{"admin", "", path, "", 406, "not-acceptable"})
+	for accept, status := range map[string]int{
+		"text/csv":                   406,
+		"application/json, Text/CSV": 406,
+		"text/csv;q=0.5, application/*;q=0.1, */*": 406,
+		"application/json, text/csv; q=0.8":        200,
+		"text/csv;q=0.5, */*":                      200,
+		"text/csv;q=0":                             200,
+		"text/csv;q=0, application/json;q=0":       200,
+	} {
+		s.with("Accept", accept).send(t, step{"admin", "", path, "", status, ""})
+	}
 	for _, query := range []string{"limit=0", "limit=501", "limit=x", "limit=1&limit=2", "%zz"} {
 		s.send(t, step{"admin", "", path + "?" + query, "", 400, "query-invalid"})
 	}

@@ -8,7 +8,8 @@ info:
     The stored rejections are currency-mismatch (400), forbidden (403), account-unknown (404), and
     account-exists, insufficient-funds and balance-overflow (409). A key that was used for another
     body gets idempotency-key-reused (422). After outcome-unknown (503), or if you get no response,
-    retry with the same key.
+    retry with the same key. Do the same after idempotency-key-in-flight (409), which only the full
+    service sends.
 servers:
   - url: .
 security:
