@@ -233,10 +233,16 @@ func (s *shop) finishSale(id string) error {
 }
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
-// their own idempotency keys, and ADMIN could change before a retry.
+// their own idempotency keys, and ADMIN could change before a retry. A 404 or 409 from it is final.
 func (s *shop) transfer(from, to string, amount int64, key string) error {
 	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
-	return s.callAs(from, "pay", "POST /transfers", key, body, nil)
+	err := s.callAs(from, "pay", "POST /transfers", key, body, nil)
+	// The full pay sends these without deciding the transfer, so an earlier attempt can still succeed.
+	undecided := []string{"idempotency-key-in-flight", "upgrade-unconfirmed", "user-unknown", "not-found"}
+	if p, _ := errors.AsType[problem](err); slices.Contains(undecided, p.Code) {
+		return fmt.Errorf("%w; pay responded with %v", errServiceDown, p)
+	}
+	return err
 }
 
 func walletOf(user string) string { return "acct_" + user + ":" + currency }

@@ -332,6 +332,33 @@ func wantNoStart(t *testing.T, binDir string, flags mode) {
 	}
 }
 
+// Only a rejection that pay has stored cancels a sale. The other codes come from the full pay.
+func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
+	for rejection, want := range map[problem]string{
+		{409, "insufficient-funds", ""}:        saleCanceled,
+		{409, "a-rule-of-your-own", ""}:        saleCanceled,
+		{404, "account-unknown", ""}:           saleCanceled,
+		{409, "idempotency-key-in-flight", ""}: saleOpen,
+		{409, "upgrade-unconfirmed", ""}:       saleOpen,
+		{404, "user-unknown", ""}:              saleOpen,
+		{404, "not-found", ""}:                 saleOpen,
+	} {
+		pay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(rejection.Status)
+			json.NewEncoder(w).Encode(rejection)
+		}))
+		defer pay.Close()
+		s := &shop{gateway: newTestGateway(t), journal: filepath.Join(t.TempDir(), "journal")}
+		s.addrs["pay"] = pay.Listener.Addr().String()
+		must(t, s.load())
+		s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000, Key: "k"}, saleOpen)
+		err := s.finishSale("anna:1")
+		if got := s.sales["anna:1"].State; got != want || hasCode(err, "service-down") != (want == saleOpen) {
+			t.Errorf("after %v, finishSale = %v, and the sale is %s, want %s", rejection, err, got, want)
+		}
+	}
+}
+
 func TestShopJournal(t *testing.T) {
 	const sold = `{"Listing":"a:1","Seller":"a","Buyer":"b","Price":5,"Key":"K","State":"sold"}`
 	good := string(journalLine([]byte(sold)))
