@@ -149,9 +149,9 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	c.Bearer(gatewayToken(c, "anna-2")).Put("/shop/listings/k1", shopBike).Want(204)
 	stream := anna.Stream("/chat/stream")
 	const borders = `{"type":"FeatureCollection","features":[{"type":"Feature",
-		"properties":{"code":"w","name":"West"},
+		"properties":{"name":"West, upper"},
 		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}}]}`
-	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "borders.geojson"), []byte(borders), 0o600))
+	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "named.geojson"), []byte(borders), 0o600))
 
 	shell := &servetest.Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
 	script := shopBlocks(t, "DEPLOY.md", "Administer", "sh")
@@ -167,7 +167,7 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	}
 	stream.Rest()
 	anna.Get("/chat/rooms").Want(401)
-	admin.Get("/geo/lookup?lon=3&lat=1").WantText("West")
+	admin.Get("/geo/lookup?lon=3&lat=1").WantText(`"id":"r1","name":"West, upper"`)
 	admin.Get("/pay/accounts/acct_anna:KRW").WantText(`"50000"`)
 	if left := admin.Get("/search/search?q=bike").WantText("anna-2:k1"); strings.Contains(left.Body, "anna:") {
 		t.Errorf("search has %s, want none of anna's listings", left.Body)
