@@ -288,7 +288,7 @@ func (a api) routes() []route {
 		{"GET /rooms", a.withUser(a.listRooms), "limit cursor"},
 		{"POST /rooms/{room}/messages", a.withUser(a.postMessage), ""},
 		{"GET /rooms/{room}/messages", a.withUser(a.listMessages), "limit before"},
-		{"GET /stream", a.withUser(a.stream), ""},
+		{"GET /stream", a.withUser(a.stream), "lastEventId"},
 		{"POST /gossip", a.gossip, ""},
 	}
 }
@@ -455,7 +455,9 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 	a.mu.Unlock()
 
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx would hold the events back.
+	// Without these, webpack-dev-server's compression and nginx would hold the events back.
+	w.Header().Set("Cache-Control", "no-store, no-transform")
+	w.Header().Set("X-Accel-Buffering", "no")
 	// A response to HEAD ends with its headers, so the client reuses the connection. If this handler
 	// kept running, the next request on that connection would wait forever.
 	if r.Method == http.MethodHead {
@@ -464,7 +466,8 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 	// A client returns this ID when it reconnects, and then learns that it must fetch again. The
 	// event has data, because npm's eventsource 3 and 4 would otherwise discard its ID.
 	fmt.Fprint(w, "id: -\nevent: ready\ndata: {}\n\n")
-	if r.Header.Get("Last-Event-ID") != "" {
+	// npm's event-source-polyfill returns it in the parameter instead of the header.
+	if r.Header.Get("Last-Event-ID") != "" || r.URL.Query().Get("lastEventId") != "" {
 		writeEvent(w, "reset", map[string]string{"code": "history-unknown", "reason": "no replay"})
 	}
 

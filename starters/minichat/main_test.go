@@ -351,8 +351,12 @@ func (s *streamResponse) read() string {
 
 // openStream must be called inside synctest.Test.
 func openStream(t *testing.T, a api, user, lastEventID string) *streamResponse {
+	return openStreamAt(t, a, "/stream", user, lastEventID)
+}
+
+func openStreamAt(t *testing.T, a api, path, user, lastEventID string) *streamResponse {
 	ctx, cancel := context.WithCancel(t.Context())
-	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/stream", nil)
+	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost"+path, nil)
 	r.Header.Set("X-User", user)
 	r.Header.Set("Last-Event-ID", lastEventID)
 	s := &streamResponse{ResponseRecorder: httptest.NewRecorder(), disconnect: cancel}
@@ -369,11 +373,15 @@ func TestStreamEvents(t *testing.T) {
 		streams := map[string]*streamResponse{
 			"new":        openStream(t, a, "minji", ""),
 			"resumed":    openStream(t, a, "minji", "-"),
+			"polyfill's": openStreamAt(t, a, "/stream?lastEventId=-", "minji", ""),
 			"stranger's": openStream(t, a, "sujin", ""),
 		}
 		header := streams["new"].Header()
 		if header.Get("Content-Type") != "text/event-stream" || header.Get("X-Accel-Buffering") != "no" {
 			t.Errorf("the headers are %v, want an event stream without buffering", header)
+		}
+		if got := header.Get("Cache-Control"); got != "no-store, no-transform" {
+			t.Errorf("Cache-Control is %q, want no-store and no-transform", got)
 		}
 
 		roomID := addRoom(t, a, "minji")
@@ -403,6 +411,8 @@ func TestStreamEvents(t *testing.T) {
 			{"new", `"burst"`, len(burst)},
 			{"resumed", `event: reset\ndata: .*"history-unknown"`, 1},
 			{"resumed", `"retried"`, 1},
+			{"polyfill's", `event: reset\ndata: .*"history-unknown"`, 1},
+			{"polyfill's", `"retried"`, 1},
 			{"stranger's", roomID, 0},
 		} {
 			got := streams[test.stream].read()

@@ -114,9 +114,17 @@ paths:
           in: header
           description: The last `id` of an earlier stream. The new stream starts with a `reset` event.
           schema: {type: string}
+        - name: lastEventId
+          in: query
+          description: An alternative to `Last-Event-ID`, which npm's `event-source-polyfill` sends.
+          schema: {type: string}
       responses:
         "200":
-          description: Server-Sent Events.
+          description: Server-Sent Events in UTF-8.
+          headers:
+            Cache-Control:
+              description: "`no-store, no-transform`, so that a proxy does not compress and delay events."
+              schema: {type: string}
           content:
             text/event-stream:
               schema: {type: string}

@@ -62,6 +62,7 @@ func TestChatMatchesFullService(t *testing.T) {
 		stream := c.As("junho").Stream("/stream")
 		for stream.Next().ID == "" {
 		}
+		c.As("junho").Stream("/stream?lastEventId=-").Next()
 		c = c.As("minji")
 		c.Get("/rooms")
 		path := createChatRoom(c)
