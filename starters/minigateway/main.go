@@ -181,7 +181,7 @@ func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 			g.reject(w, r, err)
 			return
 		}
-		result := &recorder{ResponseWriter: w, onStream: func() {}}
+		result := &recorder{ResponseWriter: w, isPrivate: true, onStream: func() {}}
 		// A user must be able to log out a thief who uses up their limits.
 		if g.isShop && user != g.admin && r.URL.Path != "/auth/logout" {
 			release, err := g.admit(w, r, user)
@@ -199,7 +199,7 @@ func (g *gateway) withUser(handle userHandler) http.HandlerFunc {
 			g.reject(result, r, err)
 		}
 		if result.status == 0 { // The handler wrote nothing, so net/http sends 200.
-			result.status = 200 // for logWrite
+			result.record(200)
 		}
 	}
 }
@@ -290,6 +290,9 @@ func (g *gateway) forward(w http.ResponseWriter, r *http.Request, service, user 
 			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
 				go g.watchStream(r, user, cancel)
 			}
+			if isStream(response.Header) {
+				response.Body = streamBody{response.Body}
+			}
 			return g.limitRefreshes(w, r, response)
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
@@ -313,6 +316,19 @@ func (p bufferPool) Put(b []byte) { p.pool.Put((*buffer)(b)) }
 
 func isStream(response http.Header) bool {
 	return strings.HasPrefix(response.Get("Content-Type"), "text/event-stream")
+}
+
+// A streamBody ends normally, even if watchStream closes it or its service fails. After a read error,
+// ReverseProxy would cut the connection, and the proxies of Vite and webpack-dev-server would then
+// leave their client waiting. A client discards an incomplete last event (HTML standard, 9.2.6).
+type streamBody struct{ io.ReadCloser }
+
+func (b streamBody) Read(data []byte) (int, error) {
+	n, err := b.ReadCloser.Read(data)
+	if err != nil {
+		return n, io.EOF
+	}
+	return n, nil
 }
 
 // watchStream closes a stream when its token is no longer valid, or when the gateway stops.
@@ -482,6 +498,7 @@ func (g *gateway) reject(w http.ResponseWriter, r *http.Request, err error) {
 		panic(http.ErrAbortHandler) // The response has started, so disconnect.
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Cache-Control", "no-store") // The route may have set one for its success.
 	w.WriteHeader(p.Status)
 	json.NewEncoder(w).Encode(p)
 }
@@ -504,8 +521,9 @@ func (g *gateway) withRecovery(routes http.Handler) http.HandlerFunc {
 // A recorder notices how a response starts. A handler can start one with any of the next four methods.
 type recorder struct {
 	http.ResponseWriter
-	status   int    // 0 until the response starts
-	onStream func() // called, perhaps repeatedly, for a stream or an upgraded connection
+	status    int    // 0 until the response starts
+	isPrivate bool   // If so, a browser must not keep the response, which would outlast a logout.
+	onStream  func() // called, perhaps repeatedly, for a stream or an upgraded connection
 }
 
 func (r *recorder) WriteHeader(status int) {
@@ -530,6 +548,10 @@ func (r *recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 
 func (r *recorder) record(status int) {
 	r.status = status
+	// This default cannot be set earlier, because ReverseProxy would add a service's value to it.
+	if r.isPrivate && status >= 200 && r.Header().Get("Cache-Control") == "" {
+		r.Header().Set("Cache-Control", "no-store")
+	}
 	if isStream(r.Header()) {
 		r.onStream()
 	}
@@ -647,6 +669,9 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 		MaxHeaderBytes: maxHeaderBytes,
 		ReadTimeout:    time.Minute,
 		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
+		// Caddy reuses an idle connection for two minutes (see keepalive in its reverse_proxy
+		// directive). If the gateway closed one first, a request could be lost.
+		IdleTimeout: 3 * time.Minute,
 	}
 	go func() { g.stop(server.Serve(listener)) }()
 	g.log.Info("listening", "addr", listener.Addr().String())

@@ -114,13 +114,21 @@ func testIdentity(c client) {
 	anna.with("Connection", "X-User").with("Host", "shop.example").
 		want("POST /chat/rooms", `{"kind":"group"}`, 201, `"owner":"anna"`)
 
-	stream := anna.send("GET /chat/stream", "")
-	defer stream.Body.Close()
+	admin := c.logIn("admin")
+	annas, admins := anna.send("GET /chat/stream", ""), admin.send("GET /chat/stream", "")
 	anna.want("POST /auth/logout", "", 204, "")
 	anna.want("GET /chat/rooms", "", 401, "token-invalid")
+	c.wantNormalEnd(annas, "a logout") // Auth gives the same 401 after a ban and an expiry.
+	c.g.stop(context.Canceled)
+	c.wantNormalEnd(admins, "a shutdown")
+}
+
+func (c client) wantNormalEnd(stream *http.Response, cause string) {
+	c.Helper()
+	defer stream.Body.Close()
 	events, err := io.ReadAll(stream.Body)
-	if !strings.Contains(string(events), "event: ready") || os.IsTimeout(err) {
-		c.Errorf("the stream = %q, %v, want it to start, and to end after the logout", events, err)
+	if !strings.Contains(string(events), "event: ready") || err != nil {
+		c.Errorf("the stream = %.80q, %v, want it to start, and to end after %s", events, err, cause)
 	}
 }
 
@@ -270,6 +278,100 @@ func canceled() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
+}
+
+func TestOnlyAStreamEndsNormallyIfItsServiceFails(t *testing.T) {
+	c, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", r.FormValue("type"))
+		fmt.Fprint(w, "event: ready\ndata: {}\n\n", strings.Repeat("data: half", 10_000))
+		http.NewResponseController(w).Flush()
+		panic(http.ErrAbortHandler)
+	})
+	c.wantNormalEnd(c.send("GET /chat/?type=text/event-stream", ""), "a failure")
+	response := c.send("GET /chat/?type=text/csv", "")
+	defer response.Body.Close()
+	if _, err := io.ReadAll(response.Body); err == nil {
+		t.Error("half of a CSV file ended normally, want a broken connection")
+	}
+}
+
+func TestCacheControl(t *testing.T) {
+	respond := func(w http.ResponseWriter, r *http.Request, _ string) error {
+		if r.FormValue("hints") != "" { // After a 1xx, the proxy clears the response's header.
+			w.WriteHeader(http.StatusEarlyHints)
+		}
+		if own := r.FormValue("own"); own != "" {
+			w.Header().Add("Cache-Control", own)
+		}
+		switch r.FormValue("then") {
+		case "write":
+			fmt.Fprint(w, "private")
+		case "flush":
+			http.NewResponseController(w).Flush()
+		case "fail":
+			return errBusy
+		case "panic":
+			panic(errBusy)
+		case "abort":
+			panic(http.ErrAbortHandler)
+		}
+		return nil
+	}
+	c, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) { respond(w, r, "") })
+	mux.HandleFunc("GET /own", c.g.withUser(respond))
+	for path, want := range map[string]string{
+		"/chat/":                        "no-store",
+		"/chat/?hints=1":                "no-store",
+		"/chat/?then=abort":             "no-store",
+		"/chat/?own=private":            "private",
+		"/chat/?own=private&hints=1":    "private",
+		"/own":                          "no-store",
+		"/own?then=write":               "no-store",
+		"/own?then=flush":               "no-store",
+		"/own?own=private&then=write":   "private",
+		"/own?own=private&hints=1":      "private",
+		"/own?own=immutable&then=fail":  "no-store",
+		"/own?own=immutable&then=panic": "no-store",
+		"/chat/openapi.yaml":            "", // a public route
+	} {
+		response := c.send("GET "+path, "")
+		response.Body.Close()
+		if got := strings.Join(response.Header.Values("Cache-Control"), " and "); got != want {
+			t.Errorf("GET %s has Cache-Control %q, want %q", path, got, want)
+		}
+	}
+}
+
+// A pipeListener accepts connections in memory, which lets a test use synctest's clock.
+type pipeListener chan net.Conn
+
+func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+func (l pipeListener) Close() error   { close(l); return nil }
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	conn, isOpen := <-l
+	if !isOpen {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+func TestIdleConnectionOutlastsCaddys(t *testing.T) {
+	all := services
+	services = nil // The gateway then starts no process.
+	defer func() { services = all }()
+	synctest.Test(t, func(t *testing.T) {
+		listener := make(pipeListener)
+		go newTestGateway(t).serve(listener, "")
+		caddy, conn := net.Pipe()
+		listener <- conn
+		start := time.Now()
+		fmt.Fprint(caddy, "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		io.Copy(io.Discard, caddy)
+		if idle := time.Since(start); idle <= 2*time.Minute {
+			t.Errorf("the connection was closed after %v, want more than two minutes", idle)
+		}
+	})
 }
 
 func TestHeadOfStreamBlocksNoOne(t *testing.T) {

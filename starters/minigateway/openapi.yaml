@@ -8,8 +8,11 @@ info:
 
     The gateway adds these errors: 400 `path-invalid`, 401 `unauthenticated` or `token-invalid`,
     404 `not-found`, 429 `throttled` with `Retry-After`, 500 `internal`, and 502 `service-down`
-    (outcome unknown). A stream ends when its token expires or is revoked, so refresh the token and
-    open a new one.
+    (outcome unknown). A stream ends normally when its token expires or is revoked, when the gateway
+    stops, and when its service fails. Discard an incomplete last event, refresh the token, and open
+    a new stream.
+
+    A response to a logged-in user has `Cache-Control: no-store`, unless its route sets that header.
 
     The paths under `/shop/` exist with the flag `-shop` or `-demo`, and are all safe to repeat.
     With `-shop`, a user can have eight open requests. Others wait, and get 429 after ten seconds.
