@@ -134,6 +134,81 @@ func TestMinigatewaySlowResponsesKeepLaterText(t *testing.T) {
 	anna.waitFor("both listings", `listings.children.length === 4 && sell.item.value === ''`)
 }
 
+// loseListingsJS lets each PUT reach the shop, and loses its response while isLosing is true.
+const loseListingsJS = `(() => {
+	const realFetch = fetch;
+	window.isLosing = true;
+	window.fetch = async (path, options) => {
+		const response = await realFetch(path, options);
+		if (options.method === 'PUT' && isLosing) throw new TypeError('Failed to fetch');
+		return response;
+	};
+})()`
+
+func TestMinigatewayCorrectionListsNothingTwice(t *testing.T) {
+	t.Parallel()
+	shop, anna := openSellersPhone(t, 0)
+	wantKeys := func(want string) {
+		t.Helper()
+		anna.wantJS(`new Set(sent.filter((route) => route.startsWith('PUT'))).size`, want)
+	}
+	anna.runJS(loseListingsJS)
+	anna.submit("#sell", "item", "<b>Bike", "price", "3000")
+	anna.shows("#status", "Reconnecting")
+	anna.retypeAndEnter("#sell [name=price]", "30000")
+	anna.retypeAndEnter("#sell [name=item]", "Red bike")
+	anna.shows("#delayed", "<b>Bike for ₩3,000 is still being sent")
+	anna.checkBothWidths("waiting")
+	anna.checkAccessibility(loadAxe(t), "waiting")
+	anna.runJS(`isLosing = false`)
+	anna.shows("#delayed", "<b>Bike for ₩3,000 was listed")
+	anna.shows("#listings", "₩3,000")
+	anna.checkBothWidths("listed")
+	wantKeys("1")
+
+	// The correction is still in the form, and the seller can now send it.
+	anna.press("#listings button")
+	anna.press("#sell button")
+	anna.waitFor("only the correction",
+		`listings.textContent === 'Red bike₩30,000 · annaDelete' && delayed.textContent === ''`)
+
+	// A correction also waits for a response that is only slow.
+	anna.runJS(`held = /PUT/`)
+	anna.submit("#sell", "item", "Lamp", "price", "50")
+	anna.waitFor("the request", `waiting.length === 1`)
+	anna.retypeAndEnter("#sell [name=price]", "500")
+	anna.shows("#status", "not sent")
+	anna.runJS(`release()`)
+	anna.shows("#delayed", "Lamp for ₩50 was listed")
+	wantKeys("3")
+
+	// A seller who is still typing a correction sees the result, even if the list is late.
+	anna.runJS(`held = /PUT/`)
+	anna.submit("#sell", "item", "Cup", "price", "1")
+	anna.waitFor("the request", `waiting.length === 1`)
+	anna.retype("#sell [name=price]", "10")
+	anna.runJS(`release(), held = /search/`)
+	anna.shows("#delayed", "Cup for ₩1 was listed")
+	anna.runJS(`release()`)
+	anna.shows("#listings li", "Cup")
+
+	// A 429 for a retry does not mean that the first attempt failed.
+	anna.runJS(`isLosing = true`)
+	anna.submit("#sell", "item", "Sofa", "price", "7")
+	anna.shows("#delayed", "Sofa for ₩7 is still being sent")
+	anna.runJS(`held = /PUT/`)
+	anna.waitFor("a retry", `waiting.length === 1`)
+	anna.runJS(`isLosing = false, rejected = /PUT/, release()`)
+	anna.shows("#delayed", "Sofa for ₩7 may be listed")
+	anna.shows("#listings li", "Sofa")
+	anna.press("#sell button")
+	wantKeys("5")
+	found := servetest.Decode[struct{ Items []any }](shop.admin.Get("/search/search?region=w"))
+	if len(found.Items) != 4 {
+		t.Errorf("the shop has %v, want a bike, a lamp, a cup and a sofa", found.Items)
+	}
+}
+
 func TestMinigatewayDraftsAndSending(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
