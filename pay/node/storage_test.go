@@ -94,4 +94,7 @@ func TestExportFailsIfTheEndIsLost(t *testing.T) {
 	if !errors.Is(err, sharedlog.ErrAhead) || events.Len() == 0 {
 		t.Errorf("Export = %v after %q, want the remaining events and ErrAhead", err, events.String())
 	}
+	if after, _ := os.ReadFile(path); string(after) != string(content) {
+		t.Error("Export has erased the damaged record, so the next start cannot report it")
+	}
 }

@@ -203,7 +203,7 @@ func (r *recovery) failVisibly() {
 	r.shell.values[exampleHash] = hash
 	r.listLaterTransfers()
 
-	// After damage at the very end of the log, pay's export succeeds without the last events.
+	// After damage at the very end of the log, an export would lack the last events.
 	intact := readFile(r.t, r.path(ledgerFile))
 	r.zeroSector(r.path(ledgerFile), r.lastSector())
 	r.wantNoList()

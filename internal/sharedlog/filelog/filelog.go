@@ -107,6 +107,10 @@ type Options struct {
 	// not count the older segments.
 	Lazy bool
 
+	// ReadOnly rejects all writes, and leaves an interrupted write in its file. Those bytes can be
+	// the only sign of a damaged end, so the next Open must still report them.
+	ReadOnly bool
+
 	// NoRepair is for a log that the command restore -repair leaves out. Errors about damage then
 	// do not recommend that command.
 	NoRepair bool
@@ -188,6 +192,9 @@ func Open(dir string, options Options) (*Log, Report, error) {
 		grow:         cmp.Or(options.grow, growBytes),
 		lazy:         options.Lazy,
 		noRepair:     options.NoRepair,
+	}
+	if options.ReadOnly {
+		l.stopWrites("write", errors.New("the log is read-only"))
 	}
 	report, err := l.open()
 	if err != nil {

@@ -129,8 +129,11 @@ func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 			sharedlog.ErrDamaged, l.segments[0].first, l.tail, l.floor)
 	}
 	last := l.segments[len(l.segments)-1]
-	if cut, err = last.discardTornWrite(content); err != nil {
-		return Cut{}, err
+	cut = last.findTornWrite(content)
+	if cut.Bytes > 0 && l.stopErr == nil {
+		if _, err := last.file.WriteAt(make([]byte, cut.Bytes), cut.Offset); err != nil {
+			return Cut{}, fmt.Errorf("truncate %s at byte %d: %w", last.name, cut.Offset, err)
+		}
 	}
 	// The previous process may have died before it synced a record or a file name, which then
 	// exists only in the page cache.

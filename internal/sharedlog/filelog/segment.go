@@ -166,18 +166,14 @@ func (s *segment) checkNoLaterRecord(content []byte, nextSlot uint64) error {
 	return nil
 }
 
-// discardTornWrite overwrites any data after the last valid record with zeros, and returns the
-// position and length of that data. It does not sync.
-func (s *segment) discardTornWrite(content []byte) (Cut, error) {
+// findTornWrite returns the position and length of any data after the last valid record.
+func (s *segment) findTornWrite(content []byte) Cut {
 	// s.end can exceed s.size, because the file may lack the padding of its last record.
 	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00")
 	if len(rest) == 0 {
-		return Cut{}, nil
+		return Cut{}
 	}
-	if _, err := s.file.WriteAt(make([]byte, len(rest)), s.end); err != nil {
-		return Cut{}, fmt.Errorf("truncate %s at byte %d: %w", s.name, s.end, err)
-	}
-	return Cut{File: s.name, Offset: s.end, Bytes: int64(len(rest))}, nil
+	return Cut{File: s.name, Offset: s.end, Bytes: int64(len(rest))}
 }
 
 var zeros [growBytes]byte

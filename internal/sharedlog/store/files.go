@@ -14,12 +14,12 @@ var fileKind = &kind{
 	engine: fileEngine,
 	title:  "files",
 	usage:  fileEngine,
-	open:   func(s *Store, _ string) (backend, error) { return fileBackend{s.dir}, nil },
+	open:   func(s *Store, _ string) (backend, error) { return fileBackend{s}, nil },
 }
 
 // fileBackend stores logs in the data directory, for one process at a time. It needs no marker
 // other than the directory's.
-type fileBackend struct{ dir string }
+type fileBackend struct{ store *Store }
 
 func (fileBackend) check(_ context.Context, dir *Directory) (location, error) {
 	return location{found: dir.InFiles()}, nil
@@ -28,7 +28,8 @@ func (fileBackend) check(_ context.Context, dir *Directory) (location, error) {
 func (fileBackend) mark(context.Context, *Directory, location) (string, error) { return "", nil }
 
 func (f fileBackend) openLog(_ context.Context, name string, trim Option) (Log, string, error) {
-	log, report, err := filelog.Open(filepath.Join(f.dir, name), filelog.Options{Lazy: trim == 0})
+	options := filelog.Options{Lazy: trim == 0, ReadOnly: f.store.Offline}
+	log, report, err := filelog.Open(filepath.Join(f.store.dir, name), options)
 	if err != nil {
 		return nil, "", err
 	}
@@ -36,7 +37,7 @@ func (f fileBackend) openLog(_ context.Context, name string, trim Option) (Log, 
 }
 
 func (f fileBackend) setting(_ context.Context, name, value string) (string, error) {
-	path := filepath.Join(f.dir, settingsName, name)
+	path := filepath.Join(f.store.dir, settingsName, name)
 	if err := disk.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return "", err
 	}

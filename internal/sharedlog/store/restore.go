@@ -215,7 +215,7 @@ func (r *Restore) Copy(ctx context.Context) error {
 	}
 	s := r.store
 	for name, value := range r.settings {
-		stored, err := fileBackend{s.dir}.setting(ctx, name, value)
+		stored, err := fileBackend{s}.setting(ctx, name, value)
 		if err == nil && stored != value {
 			err = errMismatch
 		}
