@@ -385,6 +385,9 @@ func TestShopRestoreFailsVisibly(t *testing.T) {
 	s.trade()
 	intact, backup := s.read(liveLedger), s.read(backupLedger)
 	restore, list := s.restoreCommand("pay"), s.block(">data/old/pay/transfers")
+	s.start()
+	s.wantFailure(restore, "stop the shop first", liveLedger)
+	s.stop()
 	for _, s.shell = range []string{"bash", "zsh"} {
 		s.write(liveLedger, intact)
 		s.wantFailure(list, "data/old/pay", liveLedger)
