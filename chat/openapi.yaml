@@ -1029,6 +1029,11 @@ paths:
           description: An alternative to `Last-Event-ID`, for clients that cannot set headers.
           schema:
             type: string
+        - name: lastEventId
+          in: query
+          description: The same, under the name that npm's `event-source-polyfill` sends.
+          schema:
+            type: string
         - name: ticket
           in: query
           description: A ticket from `POST /stream/tickets`, used instead of a token. It is valid for one stream.

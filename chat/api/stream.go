@@ -19,7 +19,8 @@ const usedTicketRetry = time.Minute
 // access token or a ticket, and can resume from the ID of the last event that it received.
 func (h handlers) openStream(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
-	lastEventID := cmp.Or(r.Header.Get("Last-Event-ID"), query.Get("last_event_id"))
+	// event-source-polyfill adds lastEventId when it reconnects, so that is newer than last_event_id.
+	lastEventID := cmp.Or(r.Header.Get("Last-Event-ID"), query.Get("lastEventId"), query.Get("last_event_id"))
 	if query.Has("ticket") {
 		caller, err := h.tickets.redeem(query.Get("ticket"))
 		if err == nil {
