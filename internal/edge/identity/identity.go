@@ -106,8 +106,10 @@ func Unauthenticated(w http.ResponseWriter, h http.Header) error {
 func IsCrossOriginWrite(method, host string, h http.Header) bool {
 	// Check a WebSocket handshake as if it were a POST. When a proxy asks auth about a request, it
 	// omits Upgrade, which is a hop-by-hop header. The handshake can then still be recognized by
-	// its Sec-WebSocket-Key header.
-	if len(h["Upgrade"]) > 0 || len(h["Sec-Websocket-Key"]) > 0 {
+	// its Sec-WebSocket-Key header. Over HTTP/2, it has only Sec-WebSocket-Version (RFC 8441,
+	// section 5).
+	hasSocketHeader := len(h["Sec-Websocket-Key"]) > 0 || len(h["Sec-Websocket-Version"]) > 0
+	if len(h["Upgrade"]) > 0 || hasSocketHeader {
 		method = http.MethodPost
 	}
 	return serve.CrossOrigin(&http.Request{Method: method, Host: host, Header: h}) != nil

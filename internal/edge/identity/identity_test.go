@@ -62,6 +62,8 @@ func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 		{"GET", "Sec-Fetch-Site: same-site, Sec-WebSocket-Key: x", false, true},
 		{"GET", "Origin: https://evil.example, Upgrade: websocket", false, true},
 		{"GET", "Origin: https://shop.example:8443, Sec-WebSocket-Key: x", false, false},
+		{"GET", "Origin: https://shop.example, Sec-WebSocket-Version: 13", false, true},
+		{"GET", "Origin: https://shop.example:8443, Sec-WebSocket-Version: 13", false, false},
 	} {
 		h := http.Header{}
 		for line := range strings.SplitSeq(c.headerLines, ", ") {
