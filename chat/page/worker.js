@@ -20,7 +20,9 @@ self.addEventListener('notificationclick', (event) => {
 // notify shows a notification, which replaces any earlier one for the same room.
 async function notify(push) {
   const { title, body } = await describe(push);
-  const options = { body, tag: push.room, data: { room: push.room } };
+  // A replacement is silent unless renotify is set, and renotify without a tag is a TypeError. See
+  // "create a notification" and "show steps" in https://notifications.spec.whatwg.org/.
+  const options = { body, tag: push.room, renotify: Boolean(push.room), data: { room: push.room } };
   await self.registration.showNotification(title, options);
 }
 

@@ -141,7 +141,10 @@ func (c *Client) buildHeader(s Subscription, m Message, now time.Time) (http.Hea
 	header.Set("Content-Encoding", "aes128gcm")
 	header.Set("Content-Type", "application/octet-stream")
 	header.Set("TTL", strconv.FormatInt(int64(min(max(m.TTL, 0), MaxTTL)/time.Second), 10))
-	header.Set("Urgency", "normal") // RFC 8030, section 5.3
+	// Urgency is defined in RFC 8030, section 5.3. A sleeping Android phone can delay a push of normal
+	// priority, so Firebase recommends high priority for chat messages. See
+	// https://firebase.google.com/docs/cloud-messaging/android/message-priority.
+	header.Set("Urgency", "high")
 	return header, nil
 }
 

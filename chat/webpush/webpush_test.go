@@ -60,7 +60,7 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 			t.Errorf("Send of %d bytes = %+v, want delivered", size, o)
 		}
 		want := webpushtest.Push{
-			Path: "/push/1", Text: text, TTL: 3600, Urgency: "normal",
+			Path: "/push/1", Text: text, TTL: 3600, Urgency: "high",
 			Contact: "mailto:ops@dongne.example", Key: c.PublicKey(),
 		}
 		if diff := cmp.Diff(want, got); diff != "" {

@@ -205,7 +205,7 @@ func TestChatOnPhone(t *testing.T) {
 
 // TestServiceWorkerNotifications runs the service worker's script with a fake global scope whose
 // language is Korean. The fake records each of the worker's actions as one string, with "|" between
-// the arguments. A notification is recorded as "title|body|tag|room".
+// the arguments. A notification is recorded as "title|body|tag|room|renotify".
 func TestServiceWorkerNotifications(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -225,7 +225,8 @@ func TestServiceWorkerNotifications(t *testing.T) {
 			fetch: async (url) => Response.json(resources[url.pathname + url.search]),
 			registration: {
 				scope: 'http://chat.example/chat/',
-				showNotification: (title, { body, tag, data }) => record(title, body, tag, data.room),
+				showNotification: (title, { body, tag, data, renotify }) =>
+					record(title, body, tag, data.room, renotify),
 			},
 			clients: { matchAll: async () => openTabs, openWindow: (url) => record('open', url) },
 		};
@@ -249,11 +250,11 @@ func TestServiceWorkerNotifications(t *testing.T) {
 	})()`)
 	want := []string{
 		// The notifications for the five pushes:
-		"수진 · 자전거|네|r1|r1",
-		"자전거|거래 완료|r1|r1",
-		"junho|lookups fail|r2|r2",
-		"채팅|lookups fail|r2|r2",
-		"채팅|새 메시지가 도착했어요.||",
+		"수진 · 자전거|네|r1|r1|true",
+		"자전거|거래 완료|r1|r1|true",
+		"junho|lookups fail|r2|r2|true",
+		"채팅|lookups fail|r2|r2|true",
+		"채팅|새 메시지가 도착했어요.|||false",
 		// A click while no tab is open:
 		"close", "open|http://chat.example/chat/#room=r1",
 		// A click while chat is open in a tab:
