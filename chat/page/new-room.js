@@ -2,11 +2,24 @@
 'use strict';
 
 const newRoomForm = $('new-room').querySelector('form');
-let newRoomKey = ''; // the idempotency key, which changes with the form's content
+
+const roomWrites = new Writes({
+  notices: $('new-room-notices'),
+  request,
+  user: () => me,
+  explain: describeError,
+  // Chat stores no rejections, but it checks these only if no room was created with the key.
+  isFinal: ({ code }) => ['blocked', 'limit-reached', 'user-gone'].includes(code),
+  texts: {
+    beforeNew: t('Check your chats first. You could end up with two rooms.'),
+    afterReload: t(
+      'If you reload or leave this page, check your chats before you create it again.',
+    ),
+  },
+});
 
 function updateNewRoomForm() {
   const isDirect = newRoomForm.elements.kind.value === 'direct';
-  newRoomKey = newKey();
   setDialogError($('new-room'));
   $('room-name-label').hidden = isDirect;
   $('room-members').required = isDirect;
@@ -20,14 +33,22 @@ async function createRoom() {
   const usernames = $('room-members').value.match(/[^\s,]+/g) ?? [];
   if (kind === 'direct' && usernames.length !== 1) throw new Error(t('Enter one username.'));
   const name = (kind !== 'direct' && $('room-name').value.trim()) || undefined;
-  const key = newRoomKey;
+  const submittedAt = performance.now();
   const members = await Promise.all(usernames.map(findUser));
-  const room = await request('POST', 'rooms', { kind, name, members }, key);
+  const kindName = { direct: t('Direct'), group: t('Group'), channel: t('Channel') }[kind];
+  const summary = [kindName, name, usernames.join(', ')].filter(Boolean).join(' · ');
+  await roomWrites.post('rooms', { kind, name, members }, summary, showNewRoom, submittedAt);
+}
+
+function showNewRoom(room) {
   mergeRoom(room);
+  roomWrites.clearResults();
   // If the user has moved on, opening the room would put the rest of their typing into it.
-  if (!$('new-room').open) return;
-  $('new-room').close();
-  goToRoom(room.id);
+  if ($('new-room').open) {
+    $('new-room').close();
+    goToRoom(room.id);
+  }
+  render();
 }
 
 $('new-room-button').onclick = () => {

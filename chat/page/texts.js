@@ -167,6 +167,10 @@ const korean = {
   // new-room.js
   'Separate usernames with commas. You can add more people later.':
     '아이디를 쉼표로 구분해 입력해 주세요. 나중에 더 초대할 수 있어요.',
+  'Check your chats first. You could end up with two rooms.':
+    '먼저 채팅 목록을 확인해 주세요. 채팅방이 두 개 생길 수 있어요.',
+  'If you reload or leave this page, check your chats before you create it again.':
+    '페이지를 새로 고치거나 나갔다면 다시 만들기 전에 채팅 목록을 확인해 주세요.',
 
   // room-info.js
   'Unblock {0}': '{0} 님 차단 해제',

@@ -5,9 +5,11 @@
 //	<link rel="stylesheet" href="shared/service.css">  text, controls and a page's title
 //	<link rel="stylesheet" href="shared/panel.css">    panels and forms
 //	<link rel="stylesheet" href="shared/header.css">   the header, and its tab bar on a phone
+//	<link rel="stylesheet" href="shared/writes.css">   the notices of writes.js
 //	<script src="shared/base.js"></script>             elements, languages, requests and error texts
 //	<script src="shared/header.js"></script>           the header: tabs, unread count and menu
 //	<script src="shared/people.js"></script>           the names of users
+//	<script src="shared/writes.js"></script>           writes that are safe to repeat
 //	<script src="shared/auth.js"></script>             auth's API, for the login and account pages
 //
 // Link them in this order, before the page's own files. Each file's first comment says how to use

@@ -53,7 +53,7 @@ async function fetchStaleAccounts() {
   staleAccounts = new Set();
   const fetchIfVisible = (id) =>
     request('GET', 'accounts/' + encodeURIComponent(id)).catch((error) => {
-      if (!isRejection(error)) throw error;
+      if (![403, 404].includes(error.status)) throw error;
     });
   try {
     if (ids.length > maxSingleFetches) return await loadAccounts();
@@ -74,7 +74,7 @@ const canSpend = (account) =>
 function chooseAccount(account) {
   $('from').value = account.id;
   $('currency').value = account.currency;
-  $('transfer').dispatchEvent(new Event('input')); // makes writeAction use a new idempotency key
+  $('transfer').dispatchEvent(new Event('input')); // clears the form's error and status
   renderAccounts();
   $('past-account').value = account.id;
   loadStatement();
@@ -149,7 +149,7 @@ const heldText = ({ held }) => (held.amount === '0' ? '' : t('held', formatMoney
 
 $('open').onsubmit = writeAction(
   { form: $('open'), button: $('open-submit'), errorNode: $('open-error') },
-  async (key) => {
+  async () => {
     const body = { currency: $('open-currency').value, kind: $('open-kind').value };
     const id = $('open-id').value.trim();
     if (id) {
@@ -159,8 +159,10 @@ $('open').onsubmit = writeAction(
     }
     const readFields = () => String([...$('open').elements].map((field) => field.value));
     const submitted = readFields();
-    const account = await post('accounts', body, key);
-    if (readFields() === submitted) $('open').reset();
-    refreshAccounts([account.id]);
+    const summary = t('openRequest', id || displayName(me), body.currency);
+    await post('accounts', body, summary, (account) => {
+      if (readFields() === submitted) $('open').reset();
+      refreshAccounts([account.id]);
+    });
   },
 );

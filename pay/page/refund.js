@@ -14,6 +14,7 @@ function refundNode(id) {
     if (left <= 0n) throw new Error(t('allRefunded'));
 
     const form = refundForm(payment, String(left), status, () => {
+      if (!form.parentNode) return; // a repeat has succeeded after the user closed this form
       form.remove();
       start.hidden = false;
       start.focus();
@@ -37,11 +38,13 @@ function refundForm(payment, maxAmount, status, close) {
   const label = make('label', {}, t('refundAmount', currency), input);
   const form = make('form', {}, label, submit, button(t('cancel'), close));
   form.onkeydown = ({ key, repeat }) => !(key === 'Enter' && repeat); // held since the form opened
-  form.onsubmit = writeAction({ form, button: submit, errorNode: status }, async (key) => {
+  form.onsubmit = writeAction({ form, button: submit, errorNode: status }, async () => {
     const amount = readAmount(input, currency);
-    await post(`transfers/${payment.id}/refund`, { amount }, key);
-    close();
-    status.textContent = t('refunded', formatMoney(amount));
+    const summary = t('refundRequest', formatMoney(amount), accountNames(payersOf(payment)));
+    await post(`transfers/${payment.id}/refund`, { amount }, summary, () => {
+      close();
+      status.textContent = t('refunded', formatMoney(amount));
+    });
   });
   return form;
 }

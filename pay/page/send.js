@@ -1,13 +1,9 @@
 // The form that sends money. Before it pays a person, it shows their name and asks for confirmation.
 'use strict';
 
-// The transfer that the user has confirmed, and its idempotency key. It is stored so that a retry
-// sends exactly the same request.
-let confirmed = null;
-
-// The IDs of the fields that were edited since the last submit. Their text belongs to the next
-// transfer, so a slow response must not clear it.
-const editedFields = new Set();
+// The number of edits of each field, by its ID. Text that is typed after a submit belongs to the next
+// transfer, so a late response must not clear it.
+const editCounts = {};
 
 const typedReceiver = () => $('to').value.trim();
 
@@ -67,27 +63,28 @@ async function confirmTransfer() {
 
 $('transfer').onsubmit = writeAction(
   { form: $('transfer'), button: $('send'), errorNode: $('transfer-error') },
-  async (key) => {
+  async () => {
     $('transfer-status').textContent = '';
-    editedFields.clear();
-    if (confirmed?.key !== key) {
-      const transfer = await confirmTransfer();
-      if (!transfer) return;
-      confirmed = { ...transfer, key };
-    }
+    const submittedAt = performance.now();
+    const countsAtSubmit = { ...editCounts };
+    const confirmed = await confirmTransfer();
+    if (!confirmed) return;
     const { body, label } = confirmed;
-    const transfer = await post('transfers', body, key);
-    for (const id of ['amount', 'memo', 'reference']) {
-      if (!editedFields.has(id)) $(id).value = '';
-    }
-    // Choose the key of the success message in texts.js.
-    const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
-    $('transfer-status').textContent = t(result, formatMoney(transfer.amount), label);
+    const summary = t(body.hold ? 'holdRequest' : 'sendRequest', formatMoney(body.amount), label);
+    const showResult = (transfer) => {
+      for (const id of ['amount', 'memo', 'reference']) {
+        if (editCounts[id] === countsAtSubmit[id]) $(id).value = '';
+      }
+      // Choose the key of the success message in texts.js.
+      const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
+      $('transfer-status').textContent = t(result, formatMoney(transfer.amount), label);
+    };
+    await post('transfers', body, summary, showResult, submittedAt);
   },
 );
 
 $('transfer').oninput = ({ target }) => {
-  editedFields.add(target.id);
+  editCounts[target.id] = (editCounts[target.id] ?? 0) + 1;
   $('transfer-status').textContent = '';
 };
 // Expand the options if one of their fields is invalid, because the browser can report the error

@@ -134,9 +134,17 @@ const words = {
   noEvents: ['No activity since you opened this page.', '아직 새로운 내역이 없어요.'],
   find: ['Find payments by reference', '참조 번호로 결제 찾기'],
   none: ['No payments found.', '검색 결과가 없어요.'],
-  noAnswer: [
-    'The service is not responding. Try again. The request will not be processed twice.',
-    '서비스가 응답하지 않아요. 다시 시도해 주세요. 중복으로 처리되지 않아요.',
+  sendRequest: ['Send {0} to {1}', '{1}에게 {0} 송금'],
+  holdRequest: ['Put {0} on hold for {1}', '{1}에게 보낼 금액({0}) 보류'],
+  refundRequest: ['Refund {0} to {1}', '{1}에게 {0} 환불'],
+  openRequest: ['Open an account: {0} ({1})', '계좌 만들기: {0}({1})'],
+  checkBeforeNew: [
+    'Check your history first. The new request does not replace or cancel the earlier one, so you could pay twice.',
+    '먼저 거래 내역을 확인해 주세요. 새 요청을 보내도 이전 요청은 바뀌거나 취소되지 않아서 두 번 결제될 수 있어요.',
+  ],
+  checkAfterReload: [
+    'If you reload or leave this page, check your history before you send it again.',
+    '페이지를 새로 고치거나 나갔다면 다시 보내기 전에 거래 내역을 확인해 주세요.',
   ],
   'transfer.posted': ['Transfer', '송금'],
   'transfer.held': ['On hold', '보류'],

@@ -37,30 +37,31 @@ const currentTransferNode = (transfer) =>
 // none. Each asks first, except the one that claims money that was sent to the user.
 function actionsNode(transfer, summary) {
   const errorNode = make('span', { className: 'hint', role: 'status' });
-  const action = (label, write) => {
+  const action = (label, verb) => {
     const node = button(t(label));
-    node.onclick = writeAction({ button: node, errorNode }, async (key) => {
+    node.onclick = writeAction({ button: node, errorNode }, async () => {
+      const description = `${t(label)} · ${summary}`;
+      if (verb === 'claim') return claim(transfer, description);
       const hint = [transfer.memo, summary, t('cannotUndo')].filter(Boolean).join(' · ');
-      if (label !== 'claim' && !(await askUser(t(label), hint, t(label)))) return;
-      await write(key);
-      removeActions(transfer.id);
+      if (!(await askUser(t(label), hint, t(label)))) return;
+      const path = `transfers/${transfer.id}/${verb}`;
+      await post(path, {}, description, () => removeActions(transfer.id));
     });
     return node;
   };
-  const send = (verb) => (key) => post(`transfers/${transfer.id}/${verb}`, {}, key);
   const actsFor = (ids) => movesAll || ids.some((id) => accounts.get(id)?.owner === me);
   const pays = actsFor(payersOf(transfer));
   const receives = actsFor(receiversOf(transfer));
 
   const buttons = [];
   if (transfer.kind === 'claimable') {
-    if (transfer.recipient === me) buttons.push(action('claim', (key) => claim(transfer, key)));
-    if (pays) buttons.push(action('takeBack', send('void')));
+    if (transfer.recipient === me) buttons.push(action('claim', 'claim'));
+    if (pays) buttons.push(action('takeBack', 'void'));
   } else if (transfer.escrow) {
-    if (pays) buttons.push(action('confirm', send('capture')));
-    if (receives) buttons.push(action('giveBack', send('void')));
+    if (pays) buttons.push(action('confirm', 'capture'));
+    if (receives) buttons.push(action('giveBack', 'void'));
   } else if (receives) {
-    buttons.push(action('capture', send('capture')), action('void', send('void')));
+    buttons.push(action('capture', 'capture'), action('void', 'void'));
   }
   return buttons.length > 0 && make('div', { className: 'todo' }, buttons, errorNode);
 }
@@ -73,14 +74,17 @@ function removeActions(id) {
 }
 
 // claim pays a claimable transfer into one of the user's accounts, or into a new wallet.
-async function claim(transfer, key) {
+async function claim(transfer, description) {
   const { currency } = transfer.amount;
   const fits = (account) => canSpend(account) && account.currency === currency;
   const account =
     [accounts.get($('from').value), ...accounts.values()].find(fits) ??
-    (await post('accounts', { user: me, currency }, key + '-account'));
-  await post(`transfers/${transfer.id}/claim`, { account: account.id }, key);
-  refreshAccounts([account.id]);
+    (await openWallet(currency, ({ id }) => refreshAccounts([id])));
+  if (!account) return;
+  await post(`transfers/${transfer.id}/claim`, { account: account.id }, description, () => {
+    removeActions(transfer.id);
+    refreshAccounts([account.id]);
+  });
 }
 
 const loadPending = serialized($('waiting-status'), async () => {

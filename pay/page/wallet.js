@@ -27,26 +27,28 @@ function renderWallet() {
   $('open-wallet').hidden = hasWallet || playMoneyEnabled;
 }
 
-// showWallet fetches the user's wallet and selects it as the paying account.
+// showWallet fetches the user's wallet and selects it as the paying account. It reports no error,
+// because the user would then repeat a write that has succeeded.
 async function showWallet() {
   const id = `acct_${me}:${defaultCurrency}`;
-  await storeAccounts([await request('GET', 'accounts/' + encodeURIComponent(id))]);
-  if ($('from').value !== id) chooseAccount(accounts.get(id));
+  const wallet = await request('GET', 'accounts/' + encodeURIComponent(id)).catch(() => null);
   refreshAccounts([id]);
+  if (!wallet) return;
+  await storeAccounts([wallet]);
+  if ($('from').value !== id) chooseAccount(accounts.get(id));
+}
+
+function openWallet(currency, onOpened) {
+  const summary = t('openRequest', displayName(me), currency);
+  return post('accounts', { user: me, currency }, summary, onOpened);
 }
 
 $('play-money').onclick = writeAction(
   { button: $('play-money'), errorNode: $('wallet-error') },
-  async (key) => {
-    await post('play-money', { amount: playMoney }, key);
-    await showWallet();
-  },
+  () => post('play-money', { amount: playMoney }, $('play-money').textContent, showWallet),
 );
 
 $('open-wallet').onclick = writeAction(
   { button: $('open-wallet'), errorNode: $('wallet-error') },
-  async (key) => {
-    await post('accounts', { user: me, currency: defaultCurrency }, key);
-    await showWallet();
-  },
+  () => openWallet(defaultCurrency, showWallet),
 );
