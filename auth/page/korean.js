@@ -121,6 +121,7 @@ const korean = {
     '권한을 하나 이상 선택하거나 ‘제한 없음’을 선택해 주세요.',
   'on · {0} recovery codes left': '켜짐 · 남은 복구 코드 {0}개',
   off: '꺼짐',
+  'unknown · reload this page to check': '알 수 없음 · 새로 고쳐서 확인해 주세요',
   'Set up again': '다시 설정하기',
   'Saved.': '저장했어요.',
   deleteAccountWarning: [
@@ -156,6 +157,14 @@ const korean = {
   Remove: '삭제',
   'since {0}': '{0}부터',
   'Login method added.': '로그인 방법을 추가했어요.',
+  factorUnconfirmed: [
+    'The response did not arrive, so keep the key in your authenticator app. If two-factor authentication is on, select “Set up again” to get recovery codes. If it is off, confirm again.',
+    '응답을 받지 못했으니 인증 앱에서 키를 지우지 마세요. 2단계 인증이 켜져 있으면 ‘다시 설정하기’로 복구 코드를 받고, 꺼져 있으면 코드를 다시 입력해 주세요.',
+  ],
+  factorNotPending: [
+    'This setup has already ended. If two-factor authentication is on, keep the key in your authenticator app, and select “Set up again” to get recovery codes.',
+    '이미 끝난 설정이에요. 2단계 인증이 켜져 있으면 인증 앱에서 키를 지우지 말고 ‘다시 설정하기’로 복구 코드를 받아 주세요.',
+  ],
   factorEnabled: [
     'Two-factor authentication is on. You will need a code to log in.',
     '2단계 인증을 켰어요. 이제 로그인할 때 코드가 필요해요.',

@@ -124,25 +124,57 @@ onSubmit('enroll', 'factor', async () => {
   $('confirm-code').focus();
 });
 
-onSubmit('confirm', 'factor', async () => {
-  const result = await api('POST', 'second-factor/confirm', { code: $('confirm-code').value });
+function hideSecret() {
   $('confirm').reset();
   $('confirm').hidden = true;
   $('secret').textContent = '';
   $('uri').removeAttribute('href');
+}
+
+// reloadFactorState is also called after an error, because only the response may have been lost. It
+// does not use loadProfile, which would reset unsaved text in the profile form.
+async function reloadFactorState() {
+  try {
+    showFactorState(await api('GET', 'userinfo'));
+  } catch {
+    $('factor-state').textContent = t('unknown · reload this page to check');
+  }
+}
+
+// explainFailedConfirm returns the error to show. Unless auth has rejected the code, the new key may
+// be active, and its recovery codes lost with the response.
+function explainFailedConfirm(error) {
+  if (error.code === 'not-pending') {
+    hideSecret();
+    return new Error(t('factorNotPending'));
+  }
+  return error.status < 500 ? error : new Error(t('factorUnconfirmed'));
+}
+
+onSubmit('confirm', 'factor', async () => {
+  const body = { code: $('confirm-code').value };
+  let result;
+  try {
+    result = await api('POST', 'second-factor/confirm', body);
+    if (!result.recovery_codes) throw new Error('the body of the response was lost');
+  } catch (error) {
+    await reloadFactorState();
+    throw explainFailedConfirm(error);
+  }
+  hideSecret();
   $('codes').replaceChildren(...result.recovery_codes.map((code) => make('li', {}, code)));
   $('recovery').hidden = false;
-  await Promise.all([loadProfile(), loadSessions()]);
+  await Promise.all([reloadFactorState(), loadSessions()]);
   return t('factorEnabled');
 });
 
 onClick('unenroll', 'factor', async () => {
   if (!$('enroll').reportValidity()) return;
-  await api('DELETE', 'second-factor', { password: $('enroll-password').value });
+  const body = { password: $('enroll-password').value };
+  await api('DELETE', 'second-factor', body).finally(reloadFactorState);
   $('enroll').reset();
   $('recovery').hidden = true;
   $('confirm').hidden = true;
-  await loadProfile();
   return t('Two-factor authentication is off.');
 });
 
