@@ -38,7 +38,7 @@ var setup = []step{
 	{"minji", "a", "/accounts", `{"user":"minji","currency":"KRW"}`, 201, wallet},
 	{"junho", "a", "/accounts", `{"id":"shop","currency":"KRW"}`, 201, `"owner":"junho"`},
 	{"minji", "b", "/transfers", pay(wallet, "shop", 30), 409, "insufficient-funds"},
-	{"admin", "b", "/transfers", pay("cash", wallet, 100), 201, "tr_4"},
+	{"admin", "b", "/transfers", pay("cash", wallet, 100), 201, `"amount":"100"`},
 }
 
 func pay(from, to string, amount int64) string {
@@ -57,7 +57,14 @@ func TestAPI(t *testing.T) {
 		{"minji", "c", "/transfers", pay(wallet, wallet, 30), 400, "legs-invalid"},
 		{"minji", "c", "/transfers", `{"hold":true}`, 400, "json-unknown-field"},
 		{"minji", "c", "/transfers", `{"hold":true,"amount":{"amount":"x"}}`, 400, "json-type"},
-		{"minji", "c", "/transfers", pay(wallet, "shop", 30), 201, "tr_5"},
+	})
+	body, _ := s.send(t, step{"minji", "c", "/transfers", pay(wallet, "shop", 30), 201, `"amount":"30"`})
+	var paid struct{ ID string }
+	must(t, json.Unmarshal([]byte(body), &paid))
+	if paid.ID == "" {
+		t.Errorf("the transfer %s has no ID", body)
+	}
+	s.check(t, []step{
 		{"minji", "c", "/transfers", pay(wallet, "shop", 31), 422, "idempotency-key-reused"},
 		{"minji", "d", "/transfers", pay("shop", wallet, 1), 403, "forbidden"},
 		{"minji", "e", "/transfers", pay(wallet, "cash", 1), 403, "forbidden"},
@@ -72,7 +79,7 @@ func TestAPI(t *testing.T) {
 		{"minji", "", "/accounts/" + wallet + "/entries?cursor=-1", "", 400, "cursor-invalid"},
 		{"minji", "", "/accounts/" + wallet + "/entries?cursor=x", "", 400, "cursor-invalid"},
 		{"minji", "", "/accounts/shop/entries", "", 404, "account-unknown"},
-		{"admin", "", "/accounts/shop/entries", "", 200, `"transfer":"tr_5"`},
+		{"admin", "", "/accounts/shop/entries", "", 200, `"transfer":"` + paid.ID + `"`},
 		{"minji", "g", "/transfers", pay(wallet, "missing", 1), 404, "account-unknown"},
 		{"minji", "h", "/transfers", pay(wallet, "shop", 71), 409, "insufficient-funds"},
 		{"minji", "i", "/transfers", pay(wallet, "shop", 70), 201, `"amount":"-70"`},
