@@ -156,10 +156,7 @@ func (g *gateway) routes() *http.ServeMux {
 			mux.HandleFunc(method+" "+prefix+path, anonymous)
 		}
 	}
-	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintln(w, `{"status":"ok"}`)
-	})
+	mux.HandleFunc("GET /health", getHealth)
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(openapi)
 	})
@@ -168,6 +165,21 @@ func (g *gateway) routes() *http.ServeMux {
 		g.reject(w, r, problem{404, "not-found", "no route matches; see /openapi.yaml"})
 	})
 	return mux
+}
+
+// getHealth reports the version and commit that go build recorded from Git.
+func getHealth(w http.ResponseWriter, _ *http.Request) {
+	health := map[string]string{"status": "ok", "version": "unknown", "commit": "unknown"}
+	if build, ok := debug.ReadBuildInfo(); ok {
+		health["version"] = build.Main.Version
+		for _, setting := range build.Settings {
+			if setting.Key == "vcs.revision" {
+				health["commit"] = setting.Value
+			}
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(health)
 }
 
 // A userHandler writes a response or returns an error. See reject for what the client then gets.
@@ -664,6 +676,11 @@ func (g *gateway) serve(listener net.Listener, binDir string) error {
 			return fmt.Errorf("cannot open the shop: %w", err)
 		}
 	}
+	return g.serveRoutes(listener, mux)
+}
+
+// serveRoutes handles requests until the gateway stops, and returns the cause.
+func (g *gateway) serveRoutes(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
 		Handler:        g.withRecovery(mux),
 		MaxHeaderBytes: maxHeaderBytes,

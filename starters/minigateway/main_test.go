@@ -63,7 +63,9 @@ func testSpec(c client) {
 	escape := strings.NewReplacer("/", "~1", "{", "%7B", "}", "%7D").Replace
 	root := strings.ReplaceAll(c.want("GET /openapi.yaml", "", 200, ""), "\r", "")
 	c.want("GET /", "", 200, "openapi: 3")
-	c.want("GET /health", "", 200, `"ok"`)
+	for _, part := range []string{`"status":"ok"`, `"version":"`, `"commit":"`} {
+		c.want("GET /health", "", 200, part)
+	}
 	c.wantHeader("GET /health", "Content-Type", "application/json")
 	c.wantHeader("GET /missing", "Content-Type", "application/problem+json")
 
@@ -211,7 +213,7 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 	g := newTestGateway(t)
 	g.addrs = map[string]string{"auth": listen(auth), "chat": listen(chat)}
 	mux := g.routes()
-	return client{t, g, "http://" + listen(g.withRecovery(mux)), http.Header{}}, mux
+	return client{t, g, "http://" + listen(g.withRecovery(mux)), http.Header{}, nil}, mux
 }
 
 func TestProductRoutes(t *testing.T) {
@@ -356,13 +358,122 @@ func (l pipeListener) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
+func (l pipeListener) dial(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	l <- far
+	return near, nil
+}
+
+// startInMemory runs the gateway with the shop's guards and stub services, for a test in synctest.
+// It needs no file descriptors. A token is its user's login, and expires after tokenLife.
+func startInMemory(t *testing.T, tokenLife time.Duration, chat http.HandlerFunc) client {
+	expiry := time.Now().Add(tokenLife)
+	stubs := http.NewServeMux()
+	stubs.HandleFunc("chat/", chat)
+	stubs.HandleFunc("logs/", func(http.ResponseWriter, *http.Request) {})
+	stubs.HandleFunc("auth/", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Auth-Request-User", r.Header.Get("Authorization"))
+		if time.Now().After(expiry) {
+			http.Error(w, `{"status":401}`, http.StatusUnauthorized)
+		}
+	})
+	front, back := make(pipeListener), make(pipeListener)
+	server := &http.Server{Handler: stubs}
+	go server.Serve(back)
+
+	g := newTestGateway(t)
+	g.isShop = true
+	g.addrs = map[string]string{"auth": "auth", "chat": "chat", "logs": "logs"}
+	g.client.Transport.(*http.Transport).DialContext = back.dial
+	stopped := make(chan error)
+	go func() { stopped <- g.serveRoutes(front, g.routes()) }()
+	t.Cleanup(func() {
+		<-stopped
+		synctest.Wait() // A dial after Close would panic.
+		server.Close()
+	})
+	return client{t, g, "http://localhost", http.Header{}, &http.Transport{DialContext: front.dial}}
+}
+
+// startStream sends the first event of a stream.
+func startStream(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "text/event-stream")
+	fmt.Fprint(w, "event: ready\n\n")
+	http.NewResponseController(w).Flush()
+}
+
+// Each open page holds a stream, so a limit that counts streams would lock everyone out.
+func TestManyStreamsBlockNoOne(t *testing.T) {
+	const users = 300
+	synctest.Test(t, func(t *testing.T) {
+		posted := make(chan bool)
+		c := startInMemory(t, time.Hour, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/stream" {
+				startStream(w)
+				select {
+				case <-posted:
+				case <-r.Context().Done():
+				}
+			}
+			fmt.Fprintf(w, "data: for %s\n\n", r.Header.Get("X-User"))
+		})
+		start := time.Now()
+		streams := map[string]*http.Response{}
+		for i := range users {
+			user := fmt.Sprint("user", i)
+			stream := c.with("Authorization", user).send("GET /chat/stream", "")
+			defer stream.Body.Close()
+			if stream.StatusCode != 200 {
+				t.Fatalf("the stream of %s = %s, want 200", user, stream.Status)
+			}
+			streams[user] = stream
+		}
+		for _, user := range []string{"user0", "newcomer"} {
+			c.with("Authorization", user).want("GET /chat/rooms", "", 200, user)
+			c.with("Authorization", user).want("POST /chat/rooms", "{}", 200, user)
+		}
+		c.want("GET /health", "", 200, `"ok"`)
+		if waited := time.Since(start); waited > 0 {
+			t.Errorf("the requests waited for %v, want no wait", waited)
+		}
+
+		time.Sleep(recheckInterval) // All streams have their tokens checked at the same moment.
+		synctest.Wait()
+		for user, slots := range c.g.slots.Range {
+			if len(slots.(chan bool)) > 0 {
+				t.Fatalf("the stream of %s keeps a slot", user)
+			}
+		}
+		close(posted)
+		for user, stream := range streams {
+			events, err := io.ReadAll(stream.Body)
+			if want := "for " + user + "\n"; !strings.Contains(string(events), want) || err != nil {
+				t.Fatalf("the stream = %q, %v, want %q", events, err, want)
+			}
+		}
+	})
+}
+
+func TestStreamEndsNormallyAtExpiry(t *testing.T) {
+	const tokenLife = 100 * time.Second // longer than the server's ReadTimeout
+	synctest.Test(t, func(t *testing.T) {
+		c := startInMemory(t, tokenLife, func(w http.ResponseWriter, r *http.Request) {
+			startStream(w)
+			<-r.Context().Done()
+		})
+		start := time.Now()
+		c.wantNormalEnd(c.with("Authorization", "anna").send("GET /chat/stream", ""), "an expiry")
+		if got := time.Since(start); got < tokenLife || got > tokenLife+recheckInterval {
+			t.Errorf("the stream ended after %v, want the first check after %v", got, tokenLife)
+		}
+	})
+}
+
 func TestIdleConnectionOutlastsCaddys(t *testing.T) {
-	all := services
-	services = nil // The gateway then starts no process.
-	defer func() { services = all }()
 	synctest.Test(t, func(t *testing.T) {
 		listener := make(pipeListener)
-		go newTestGateway(t).serve(listener, "")
+		g := newTestGateway(t)
+		go g.serveRoutes(listener, g.routes())
 		caddy, conn := net.Pipe()
 		listener <- conn
 		start := time.Now()
@@ -603,7 +714,7 @@ func start(t *testing.T, binDir string, flags mode, admin string) client {
 			t.Errorf("serve() = %v, want context.Canceled", err)
 		}
 	})
-	return client{t, g, "http://" + listener.Addr().String(), http.Header{}}
+	return client{t, g, "http://" + listener.Addr().String(), http.Header{}, nil}
 }
 
 // A fault breaks the requests to services whose "METHOD /path" starts with route.
@@ -637,9 +748,10 @@ func (c client) setFault(f *fault) { c.g.client.Transport.(*faultyTransport).fau
 
 type client struct {
 	*testing.T
-	g      *gateway
-	url    string
-	header http.Header
+	g         *gateway
+	url       string
+	header    http.Header
+	transport http.RoundTripper // nil for the default
 }
 
 func (c client) with(name, value string) client {
@@ -663,7 +775,7 @@ func (c client) send(route, body string) *http.Response {
 	must(c.T, err)
 	request.Header = c.with("Content-Type", "application/json").header
 	request.Host = c.header.Get("Host")
-	response, err := (&http.Client{Timeout: 2 * time.Minute}).Do(request)
+	response, err := (&http.Client{Transport: c.transport, Timeout: 2 * time.Minute}).Do(request)
 	must(c.T, err)
 	return response
 }

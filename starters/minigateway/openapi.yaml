@@ -168,7 +168,17 @@ paths:
       summary: Check that the gateway and all services are running
       security: []
       responses:
-        "200": {description: All processes are running.}
+        "200":
+          description: All processes are running. The version and commit are those of the gateway's build.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [status, version, commit]
+                properties:
+                  status: {type: string, enum: [ok]}
+                  version: {type: string, description: From Git. It is "(devel)" if the build recorded none.}
+                  commit: {type: string, description: From Git. It is "unknown" if the build recorded none.}
   /openapi.yaml:
     get:
       operationId: getOpenAPI
