@@ -238,27 +238,25 @@ func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
 	}}
 }
 
-// reportAnomalies records the anomalies of one type, and attaches files that illustrate the first
-// of them.
+// reportAnomalies records the first anomaly of a type, and attaches files that illustrate it.
+// Package elle keeps only a few examples of each type, so their number is not a count.
 func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 	explainer := t.newExplainer(t.txns)
-	var reasons []string
+	broken := j.newRule("", kind)
 	for _, a := range r.Anomalies {
 		if a.Type != kind {
 			continue
 		}
-		if len(reasons) == 0 {
-			if a.Cycle != nil {
-				j.attach("elle/"+kind+".svg",
-					"A cycle of transactions, each of which must come before the next: "+kind,
-					[]byte(t.replaceAliases(string(explainer.Draw(a)))))
-			}
-			j.attach("elle/"+kind+".txt", "The transactions behind "+kind,
-				[]byte(t.replaceAliases(explainer.Details(a))))
+		if a.Cycle != nil {
+			j.attach("elle/"+kind+".svg",
+				"A cycle of transactions, each of which must come before the next: "+kind,
+				[]byte(t.replaceAliases(string(explainer.Draw(a)))))
 		}
-		reasons = append(reasons, t.replaceAliases(explainer.Explain(a)))
+		j.attach("elle/"+kind+".txt", "The transactions behind "+kind,
+			[]byte(t.replaceAliases(explainer.Details(a))))
+		broken.record("", "%s", t.replaceAliases(explainer.Explain(a)))
+		return
 	}
-	j.newRule("anomalies", kind).recordAll(reasons)
 }
 
 // upstream returns the result that Jepsen's Elle would compute from the replies. Like upstream

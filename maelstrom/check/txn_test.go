@@ -282,6 +282,19 @@ func TestMissedOwnWritesAreNoted(t *testing.T) {
 	wantNote(t, r, "1 of 4 transactions did not read their own writes")
 }
 
+// Package elle keeps only three of these five anomalies.
+func TestExamplesOfAnomaliesAreNotCounted(t *testing.T) {
+	var lines []string
+	for key := range 5 {
+		lines = append(lines, fmt.Sprintf(`n1 [["r",%d,null]] [["r",%[1]d,987]]`, key))
+	}
+	options := Options{Models: []string{"read-committed"}}
+	r := wantVerdict(t, txnScript("txn-rw-register", lines...), options, False, "987")
+	if reasons := strings.Join(r.Reasons, " "); strings.Contains(reasons, "(This ") {
+		t.Errorf("the reasons are %q, want no count", reasons)
+	}
+}
+
 func TestSerialTransactionsAreValid(t *testing.T) {
 	for _, workloadName := range []string{"txn-list-append", "txn-rw-register"} {
 		run := serialTxnRun(workloadName, 3000)
