@@ -41,11 +41,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-const usage = `The command "check [chat|pay]" builds the nodes of chat and pay, and tests them.
+var usage = `The command "check [` + strings.Join(checkedServices(), "|") +
+	`]" builds the nodes of all these services, or of one, and tests them.
 The command "test OPTIONS [-- NODE ARGUMENTS]" tests any node, and "test -h" lists the options.
 For anything else, use the full harness: go run ./maelstrom in a clone of dongne.`
 
@@ -59,6 +61,7 @@ const (
 	timeoutSeconds  = 5   // how long a client waits for a reply that a fault may have prevented
 	silenceSeconds  = 25  // how long it waits for any other reply
 	maxAttempts     = 7   // for a request that fails without a fault; they span over 10 seconds
+	overtimeSeconds = 20  // how long a run may exceed its time limit before it reports its progress
 	forever         = 1e9 // in seconds
 	maxClients      = 200
 	maxQueuedLines  = 100_000
@@ -111,6 +114,32 @@ type workloadEntry struct {
 	proof string
 }
 
+// checks has the runs of the command "check". Add a row for each service of your own.
+var checks = []checkEntry{
+	{
+		service: "chat",
+		rule:    "Every message reaches every node once, after its causes, and stays there.",
+		// These are six rounds of faults, so one of the five nodes restarts twice.
+		options: "-w broadcast --causal --concurrency 2n --latency 10 --time-limit 6 " +
+			"--nemesis partition,kill",
+	},
+	{
+		service: "pay",
+		rule: "A transfer happens exactly once, and only if the money is there, " +
+			`so "error" includes rightly rejected transfers.`,
+		options: "-w bank --node-count 3 --concurrency 4n --time-limit 5 " +
+			"--nemesis store-partition,lost-reply,kill",
+	},
+	{
+		service: "pay",
+		rule:    "Every read includes all acknowledged deposits, once.",
+		options: "-w g-counter --staleness 0 --recovery 0 --time-limit 5 " +
+			"--nemesis store-partition,lost-reply",
+	},
+}
+
+type checkEntry struct{ service, rule, options string }
+
 // A harness is one run. Its goroutines take turns: each holds mu, and releases it only to wait. So
 // the code between two waits is atomic, and the workloads need no locks of their own.
 type harness struct {
@@ -118,6 +147,9 @@ type harness struct {
 
 	log     *os.File
 	running sync.WaitGroup // the processes, and injectFaults, which starts more
+
+	// reportProgress reads these without mu, which a node can keep busy with a flood of messages.
+	ticks, routed atomic.Int64
 
 	// The first failure cancels ctx. All waiting then ends, and later failures are ignored, so the
 	// code below reports a failure with stop, and simply continues.
@@ -152,8 +184,11 @@ func newHarness(ctx context.Context, o options) *harness {
 		stores:    map[string]*store{"lin-kv": newStore(0), "seq-kv": newStore(31)},
 		replies:   map[string]body{},
 		lastReply: map[string]body{},
-		counts:    map[string]int{"lost between nodes": 0}, // A 0 reveals a useless partition.
+		counts:    map[string]int{},
 		lastMsgID: initMsgID,
+	}
+	if slices.Contains(o.faults, "partition") {
+		h.counts["lost between nodes"] = 0 // A 0 reveals a useless partition.
 	}
 	h.changed.L = &h.mu
 	h.ctx, h.stop = context.WithCancelCause(ctx)
@@ -208,10 +243,28 @@ func (h *harness) keepTime() {
 	ticks := time.Tick(tick)
 	for h.ctx.Err() == nil {
 		h.inTurn(func() { h.now += tick.Seconds() })
+		h.ticks.Add(1)
 		h.changed.Broadcast()
 		<-ticks
 	}
 	h.inTurn(h.changed.Broadcast)
+}
+
+// reportProgress prints a line every ten seconds while the run is overdue, until ctx is canceled.
+func (h *harness) reportProgress(ctx context.Context, out io.Writer) {
+	start := time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(10 * time.Second):
+		}
+		if elapsed := time.Since(start).Seconds(); elapsed >= h.limitSeconds+overtimeSeconds {
+			fmt.Fprintf(out, "Still running after %.0fs. The run's clock is at %.1fs, its time limit "+
+				"is %gs, and the nodes have sent %d messages.\n",
+				elapsed, float64(h.ticks.Load())*tick.Seconds(), h.limitSeconds, h.routed.Load())
+		}
+	}
 }
 
 // inTurn runs a task while all other goroutines wait.
@@ -407,6 +460,7 @@ func (h *harness) readMessages(ctx context.Context, p *process, stdout io.Reader
 // route passes a line from a node's stdout to a store, another node or a client. This is the entire
 // network: a partition only means that route does not pass some messages on.
 func (h *harness) route(from *process, line []byte) {
+	h.routed.Add(1)
 	m, err := h.parseMessage(from.node, line)
 	if err != nil {
 		h.stop(err)
@@ -1156,7 +1210,7 @@ func unknown(format string, args ...any) *failure {
 }
 
 func usageError(format string, args ...any) *failure {
-	return &failure{text: fmt.Sprintf(format+"\n"+usage, args...), exitCode: exitArguments}
+	return &failure{text: fmt.Sprintf(format, args...) + "\n" + usage, exitCode: exitArguments}
 }
 
 // showStderr adds the end of a node's stderr to the explanation.
@@ -1176,9 +1230,9 @@ func (f *failure) trace(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(anyone, node).with(value))
 }
 
-// traceSum adds the faults, a node's last messages, and any add whose delta is the difference.
+// traceSum adds a node's last messages, and any add whose delta is the difference.
 func (f *failure) traceSum(node string, difference int) *failure {
-	return f.show(anyLine.with("FAULT"), messages(node, anyone), anyLine.with(difference))
+	return f.show(messages(node, anyone), anyLine.with(difference))
 }
 
 // traceTransfers adds the transfers' requests, and their writes that succeeded or had a fault.
@@ -1217,7 +1271,7 @@ func (f *failure) explain(dir string) {
 	if len(f.patterns) == 0 {
 		f.show(messages(anyClient, anyNode), messages(anyNode, anyClient))
 	}
-	f.show(anyLine.with("FAULT:")) // Only partitions and kills have the colon.
+	f.show(anyLine.with("FAULT"))
 	f.text += excerpt(dir+"/messages.log", 3, f.patterns...)
 	if f.node != "" {
 		f.text += excerpt(dir+"/"+f.node+".log", 15, anyLine, goCrash)
@@ -1252,7 +1306,8 @@ func (p pattern) or(other pattern) pattern { return "(" + p + "|" + other + ")" 
 // Maelstrom's Go library logs each message, which would push a node's own output out of view.
 var noise = regexp.MustCompile(`^$|^\S+ \S+ (Sent|Received) \{`)
 
-// excerpt returns the last few lines of a file that match each pattern, with their numbers. It
+// excerpt returns the last few lines of a file that match each pattern, with their numbers. The
+// stores' faults have their own limit, because a node's retries would push them out of view. It
 // shortens a long line to its start and the text around the end of the match.
 func excerpt(path string, limit int, patterns ...pattern) string {
 	data, err := os.ReadFile(path)
@@ -1263,9 +1318,12 @@ func excerpt(path string, limit int, patterns ...pattern) string {
 	chosen := make([]string, len(lines))
 	for _, p := range patterns {
 		compiled := regexp.MustCompile(strings.ToValidUTF8(string(p), "."))
-		found := 0
-		for i := len(lines) - 1; i >= 0 && found < limit; i-- {
-			line := lines[i]
+		found := map[bool]int{} // by isStoreFault
+		for i, line := range slices.Backward(lines) {
+			isStoreFault := strings.Contains(line, ": FAULT, ")
+			if found[isStoreFault] == limit {
+				continue
+			}
 			match := compiled.FindStringIndex(line)
 			if match == nil || noise.MatchString(line) {
 				continue
@@ -1274,7 +1332,7 @@ func excerpt(path string, limit int, patterns ...pattern) string {
 				line = fmt.Sprintf("%.70s ... %s", line, strings.ToValidUTF8(line[end-20:], ""))
 			}
 			chosen[i] = fmt.Sprintf("\n%6d  %.190s", i+1, line)
-			found++
+			found[isStoreFault]++
 		}
 	}
 	return "\n\n" + path + ":" + cmp.Or(strings.Join(chosen, ""), " no matching lines")
@@ -1291,7 +1349,9 @@ func run(args []string, out io.Writer) int {
 	var err error
 	line := strings.Join(args, " ")
 	switch {
-	case line == "check" || line == "check chat" || line == "check pay":
+	case line == "check":
+		err = check(ctx, checkedServices(), out)
+	case len(args) == 2 && args[0] == "check" && slices.Contains(checkedServices(), args[1]):
 		err = check(ctx, args[1:], out)
 	case len(args) > 0 && args[0] == "test":
 		err = test(ctx, args[1:], out)
@@ -1313,23 +1373,28 @@ func run(args []string, out io.Writer) int {
 	return exitFailed
 }
 
-// check builds and tests the nodes of the given services, or of both.
+// checkedServices returns the names of the services that have a row in checks.
+func checkedServices() (names []string) {
+	for _, c := range checks {
+		if !slices.Contains(names, c.service) {
+			names = append(names, c.service)
+		}
+	}
+	return names
+}
+
+// check builds and tests the nodes of the given services.
 func check(ctx context.Context, services []string, out io.Writer) error {
-	const onStore = " --time-limit 5 --nemesis store-partition,lost-reply"
-	for _, c := range []struct{ service, options string }{
-		// These are six rounds of faults, so one of the five nodes restarts twice.
-		{"chat", "broadcast --causal --concurrency 2n --latency 10 --time-limit 6 --nemesis partition,kill"},
-		{"pay", "bank --node-count 3 --concurrency 4n" + onStore + ",kill"},
-		{"pay", "g-counter --staleness 0 --recovery 0" + onStore},
-	} {
-		if len(services) > 0 && services[0] != c.service {
+	for _, c := range checks {
+		if !slices.Contains(services, c.service) {
 			continue
 		}
+		fmt.Fprintf(out, "%s: %s\n", c.service, c.rule)
 		bin := "bin/" + c.service + ".node" // Windows runs no file without an extension.
 		if err := buildNode(ctx, "./starters/mini"+c.service, bin); err != nil {
 			return err
 		}
-		args := "--bin " + bin + " -w " + c.options + " --nemesis-interval 0.5 --rate 200"
+		args := "--bin " + bin + " --nemesis-interval 0.5 --rate 200 " + c.options
 		fmt.Fprintln(out, "$ go run ./starters/minimaelstrom test", args)
 		if err := test(ctx, strings.Fields(args), out); err != nil {
 			return err
@@ -1379,6 +1444,10 @@ func test(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("--store: %w", err)
 	}
+
+	reporting, stopReporting := context.WithCancel(ctx)
+	defer stopReporting() // After a flood, even the search for evidence takes long.
+	go h.reportProgress(reporting, os.Stderr)
 
 	h.inTurn(func() {
 		for _, node := range h.nodes {

@@ -489,6 +489,70 @@ func TestFrozenClockDelaysDeadlines(t *testing.T) {
 	})
 }
 
+func TestProgressNeedsNoLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := newTestHarness(t, "-w broadcast --time-limit 15")
+		h.running.Go(h.keepTime)
+		time.Sleep(time.Second + tick/2)
+		h.stop(nil)
+		h.running.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 55*time.Second)
+		defer cancel()
+		var out strings.Builder
+		h.inTurn(func() {
+			for range 3 {
+				h.route(h.processes["n0"], []byte(`{"src":"n0","dest":"n1","body":{}}`))
+			}
+			h.reportProgress(ctx, &out)
+		})
+		const state = "The run's clock is at 1.0s, its time limit is 15s, and the nodes have sent 3 messages.\n"
+		want := "Still running after 40s. " + state + "Still running after 50s. " + state
+		if out.String() != want {
+			t.Errorf("the progress is %q, want %q", &out, want)
+		}
+	})
+}
+
+func TestOnlyInjectedFaultsAreCounted(t *testing.T) {
+	for faults, want := range map[string]string{
+		"kill,lost-reply": `{}`,
+		"kill,partition":  `{"lost between nodes":0}`,
+	} {
+		h, _ := newTestHarness(t, "-w bank --nemesis "+faults)
+		if got := encode(h.counts); got != want {
+			t.Errorf("%s: the first counts are %s, want %s", faults, got, want)
+		}
+	}
+}
+
+// The verdict is about seat 1. Retries, other seats' faults and kills follow its lost reply.
+func TestVerdictShowsLostReplies(t *testing.T) {
+	lost := func(seat int) string {
+		return fmt.Sprintf("0.50s n0 -> lin-kv cas \"seat%d\": FAULT, written but reply lost {}\n", seat)
+	}
+	log := lost(1) + lost(2) + lost(3) + lost(4) + lost(5) + strings.Repeat(
+		"1.50s n0 -> lin-kv read \"seat1\": {}\n1.50s FAULT: n1 is killed and restarted\n", 3)
+	dir := t.TempDir()
+	os.WriteFile(dir+"/messages.log", []byte(log), 0o600)
+	f := invalid("The seat is taken.").show(anyLine.with("seat1"))
+	f.explain(dir)
+	for seat, want := range map[int]bool{1: true, 2: false, 3: true, 5: true} {
+		if got := strings.Contains(f.text, lost(seat)); got != want {
+			t.Errorf("the lost reply for seat %d is shown: %v, want %v\n%s", seat, got, want, f.text)
+		}
+	}
+}
+
+func TestCheckRejectsOtherNames(t *testing.T) {
+	for _, command := range []string{"check typo", "check chat pay"} {
+		var out strings.Builder
+		if code := run(strings.Fields(command), &out); code != exitArguments {
+			t.Errorf("%s: got exit code %d and\n%s\nwant %d", command, code, &out, exitArguments)
+		}
+	}
+}
+
 func TestRuns(t *testing.T) {
 	for _, c := range []struct {
 		options string

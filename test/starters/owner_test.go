@@ -67,6 +67,14 @@ func (m ownedModule) applyDiff(section string) string {
 	return file
 }
 
+// writeFiles writes each block of Go code in a section that follows a file's name.
+func (m ownedModule) writeFiles(section string) {
+	namedBlock := regexp.MustCompile("(?s)`(\\S+)`:\n\n```go\n(.*?)```")
+	for _, match := range namedBlock.FindAllStringSubmatch(section, -1) {
+		m.write(match[1], match[2])
+	}
+}
+
 func (m ownedModule) run(command string, wantCode int, wantText string) {
 	m.t.Helper()
 	shell := servetest.Process{Binary: "sh", Dir: m.dir, Env: []string{"GOWORK="}}
@@ -94,10 +102,7 @@ func TestSmallHarnessWorkloadExercise(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	exercise := m.section("5.")
-	namedBlock := regexp.MustCompile("(?s)`(\\S+)`:\n\n```go\n(.*?)```")
-	for _, match := range namedBlock.FindAllStringSubmatch(exercise, -1) {
-		m.write(match[1], match[2])
-	}
+	m.writeFiles(exercise)
 	m.applyDiff(exercise)
 	m.run("go fmt ./... | grep .", 1, "")
 	m.run("go vet ./maelstrom/... && go test ./maelstrom", 0, "")
@@ -113,6 +118,36 @@ func TestSmallHarnessWorkloadExercise(t *testing.T) {
 	m.edit("maelstrom/idnode/main.go", sourceEdit{`"generate_ok"`, `"error"`})
 	m.run(commands[0], 0, "")
 	m.run(commands[1], 1, `no reply had the type "generate_ok"`)
+
+	checkSeventhService(m)
+}
+
+// checkSeventhService continues exercise 5. It adds a service to check, and then gives it a bug.
+func checkSeventhService(m ownedModule) {
+	guide := m.section("Check your own service")
+	m.run("cp -r search orders && cp pay/maelstrom.mod pay/maelstrom.sum orders", 0, "")
+	m.write("orders/id.go", `package main
+
+import "crypto/rand"
+
+func newOrderID() string { return rand.Text() }
+`)
+	m.writeFiles(guide)
+	m.run("go run ./maelstrom check orders", 1, "unknown command")
+	m.applyDiff(guide)
+	m.run("go fmt ./... | grep .", 1, "")
+	m.run("go vet ./orders ./maelstrom", 0, "")
+	m.run("go run ./maelstrom -h", 0, "check [orders|chat|pay]")
+
+	command := regexp.MustCompile(`(?m)^go .*`).FindString(guide)
+	m.run(command+" >output", 0, "")
+	want := regexp.MustCompile(`^orders: No two orders get the same ID.\n\$ .*\nVALID, with .*\n$`)
+	if got := m.read("output"); !want.MatchString(got) {
+		m.t.Errorf("%s printed %q, want a match of %s", command, got, want)
+	}
+
+	m.edit("orders/id.go", sourceEdit{"rand.Text()", "rand.Text()[:1]"}) // There are only 32 such IDs.
+	m.run("go run ./maelstrom check", 1, "INVALID: An ID must be unique")
 }
 
 func TestAdapterBuildsAsDocumented(t *testing.T) {
