@@ -1271,8 +1271,9 @@ func (f *failure) explain(dir string) {
 	if len(f.patterns) == 0 {
 		f.show(messages(anyClient, anyNode), messages(anyNode, anyClient))
 	}
-	f.show(anyLine.with("FAULT"))
-	f.text += excerpt(dir+"/messages.log", 3, f.patterns...)
+	// The faults are first, because the last pattern that matches a line decides how to shorten it.
+	patterns := append([]pattern{anyLine.with("FAULT")}, f.patterns...)
+	f.text += excerpt(dir+"/messages.log", 3, patterns...)
 	if f.node != "" {
 		f.text += excerpt(dir+"/"+f.node+".log", 15, anyLine, goCrash)
 	}

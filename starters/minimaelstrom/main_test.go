@@ -526,19 +526,21 @@ func TestOnlyInjectedFaultsAreCounted(t *testing.T) {
 	}
 }
 
-// The verdict is about seat 1. Retries, other seats' faults and kills follow its lost reply.
+// The verdict is about the seats 1 and 5. Retries, kills and other faults follow the first one's
+// lost reply, and the second one's line is so long that it must be shortened around the seat.
 func TestVerdictShowsLostReplies(t *testing.T) {
-	lost := func(seat int) string {
-		return fmt.Sprintf("0.50s n0 -> lin-kv cas \"seat%d\": FAULT, written but reply lost {}\n", seat)
+	lost := func(seat, padding int) string {
+		const line = `0.50s n0 -> lin-kv cas 7: FAULT, written but reply lost {"from":"%s","to":"seat%d"}`
+		return fmt.Sprintf(line+"\n", strings.Repeat("x", padding), seat)
 	}
-	log := lost(1) + lost(2) + lost(3) + lost(4) + lost(5) + strings.Repeat(
+	log := lost(1, 0) + lost(2, 0) + lost(3, 0) + lost(4, 0) + lost(5, 200) + strings.Repeat(
 		"1.50s n0 -> lin-kv read \"seat1\": {}\n1.50s FAULT: n1 is killed and restarted\n", 3)
 	dir := t.TempDir()
 	os.WriteFile(dir+"/messages.log", []byte(log), 0o600)
-	f := invalid("The seat is taken.").show(anyLine.with("seat1"))
+	f := invalid("The seat is taken.").show(anyLine.with("seat1"), anyLine.with("seat5"))
 	f.explain(dir)
 	for seat, want := range map[int]bool{1: true, 2: false, 3: true, 5: true} {
-		if got := strings.Contains(f.text, lost(seat)); got != want {
+		if got := strings.Contains(f.text, fmt.Sprintf(`"to":"seat%d"`, seat)); got != want {
 			t.Errorf("the lost reply for seat %d is shown: %v, want %v\n%s", seat, got, want, f.text)
 		}
 	}
