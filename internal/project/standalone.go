@@ -20,6 +20,7 @@ const standaloneSummary = `Created the module %s in %s. It needs only the standa
   go test ./...    test it
   %-16s run it at http://127.0.0.1:%s
 
+Commit the copy before your first edit, as "Updates" in README.md shows, so that you can merge later fixes.
 Next, read %s and README.md.
 `
 
@@ -50,6 +51,9 @@ func writeStandalone(embedded fs.FS, dir, modulePath, from string, stdout io.Wri
 				files.detachStarter(path.Dir(file), modulePath)
 			}
 		}
+	}
+	if err := files.addOrigin(name, modulePath, from); err != nil {
+		return err
 	}
 	if err := files.write(dir, func() error { return nil }); err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"text/template"
 
 	"dongne/internal/version"
 )
@@ -35,6 +34,7 @@ type templateData struct {
 	Pages        []string // the paths of the pages in docs
 	Commit, URL  string   // the checkout's commit and remote URL; each may be empty
 	Release      string   // the checkout's latest release; empty if it is itself a copy
+	Updates      updateRecipe
 }
 
 // copyVersion is a copy's release number. A copy is a new project, so its versions come from its
@@ -54,12 +54,6 @@ func imageName(name string) string {
 // addGeneratedFiles adds the files in generatedFiles to the copy, and adapts the files that refer
 // to the checkout's contents or version.
 func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
-	templates, err := template.New("").
-		Funcs(template.FuncMap{"join": strings.Join, "replace": strings.ReplaceAll}).
-		ParseFS(takeTemplates, "takefiles/*")
-	if err != nil {
-		return err
-	}
 	name := path.Base(validVersionSuffix.ReplaceAllString(p.Module, ""))
 	data := templateData{
 		plan:         p,
@@ -71,10 +65,9 @@ func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 		Pages:        p.pages(files, source),
 		Commit:       source.commit,
 		URL:          source.url,
+		Release:      latestRelease(),
 	}
-	if version.Number != copyVersion {
-		data.Release = version.Number
-	}
+	data.Updates = updateRecipe{data.Name, "take", p.Options(), "docs/upgrade.md"}
 	if match := goDirective.FindSubmatch(files["go.mod"].data); match != nil {
 		data.GoVersion = string(match[1])
 	}
@@ -82,11 +75,11 @@ func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 		if isUnder(name, storeDir) && !data.HasStore {
 			continue
 		}
-		var text strings.Builder
-		if err := templates.ExecuteTemplate(&text, templateName, data); err != nil {
+		text, err := renderTakeFile(templateName, data)
+		if err != nil {
 			return err
 		}
-		files.put(name, text.String())
+		files.put(name, text)
 	}
 	p.filterDebianSettings(files)
 	p.adaptGitignore(files, source)

@@ -104,7 +104,7 @@ func TestTakeUpdate(t *testing.T) {
 	readme := readFile(t, shop+"/README.md")
 	wantText(t, readme, "release was "+version.Number)
 	_, updates, _ := strings.Cut(readme, "## Updates")
-	parts := strings.Split(strings.ReplaceAll(updates, "\n$ ", "\n"), "```")
+	parts := strings.Split(updates, "```")
 	setUp, update := "set -e"+parts[1], "set -e"+parts[3]
 	copyService := regexp.MustCompile("git archive[^`]*").FindString(updates)
 

@@ -204,25 +204,21 @@ func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
 }
 
 // The shop's own tests, which interrupt sales at each step, must pass with the README's fee.
-func TestShopFeeInREADME(t *testing.T) {
-	dir := t.TempDir()
-	dongne := &servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: dir}
-	dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop/v2", "-from", "all")
-	replace := func(name, old, text string) {
-		source, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil || strings.Count(string(source), old) != 1 {
-			t.Fatalf("%s does not have %q exactly once (%v)", name, old, err)
-		}
-		changed := strings.Replace(string(source), old, text, 1)
-		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(changed), 0o600))
-	}
-	diff := shopBlocks(t, "README.md", "Change the shop", "diff")
+// addFee makes the edit that the gateway's README shows.
+func (m ownedModule) addFee() {
+	diff := shopBlocks(m.t, "README.md", "Change the shop", "diff")
 	for _, hunk := range regexp.MustCompile(`@@.*\n`).Split(diff, -1) {
 		before := regexp.MustCompile(`(?m)^(\+.*\n|.)`).ReplaceAllString(hunk, "")
 		after := regexp.MustCompile(`(?m)^(-.*\n|.)`).ReplaceAllString(hunk, "")
-		replace("shop.go", before, after)
+		m.edit("shop.go", sourceEdit{before, after})
 	}
-	replace("shop_test.go", "sellerGets = 1000", "sellerGets = 950")
-	tester := &servetest.Process{Binary: "go", Dir: dir, Env: []string{"GOWORK=off"}}
+	m.edit("shop_test.go", sourceEdit{"sellerGets = 1000", "sellerGets = 950"})
+}
+
+func TestShopFeeInREADME(t *testing.T) {
+	dongne := &servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: t.TempDir()}
+	dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop/v2", "-from", "all")
+	ownedModule{t, dongne.Dir}.addFee()
+	tester := &servetest.Process{Binary: "go", Dir: dongne.Dir, Env: []string{"GOWORK=off"}}
 	tester.MustRun(t, "test", "-run=TestSystem/(sales|failures|recovery|demo$)", ".")
 }

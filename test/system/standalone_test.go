@@ -83,6 +83,7 @@ func TestStandaloneStarters(t *testing.T) {
 			for _, match := range link.FindAllStringSubmatch(readme, -1) {
 				readFile(t, filepath.Join(dir, match[1]))
 			}
+			readme, _, _ = strings.Cut(readme, "## Updates") // An update needs the repository.
 			if line := regexp.MustCompile(`.*\.\./.*`).FindString(readme); line != "" {
 				t.Errorf("this line of the README needs the repository: %s", line)
 			}

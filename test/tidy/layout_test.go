@@ -51,3 +51,11 @@ func TestREADMEShowsRealCode(t *testing.T) {
 		t.Errorf("minichat does not contain the README's code:\n%s", code)
 	}
 }
+
+// A module from "new -standalone" gets the second file.
+func TestCopiedLicenseIsCurrent(t *testing.T) {
+	const copied = "internal/project/takefiles/LICENSE.dongne"
+	if readText(t, "LICENSE") != readText(t, copied) {
+		t.Errorf("%s differs from LICENSE, want the same text", copied)
+	}
+}

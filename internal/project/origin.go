@@ -1,0 +1,65 @@
+package project
+
+import (
+	_ "embed"
+	"strings"
+	"text/template"
+
+	"dongne/internal/version"
+)
+
+// license is a copy of LICENSE. The original could be the user's own in a project from "take".
+//
+//go:embed takefiles/LICENSE.dongne
+var license string
+
+// An updateRecipe holds the values for updates.md.tmpl, which explains how a copy merges a later
+// release. The commands "take" and "new -standalone" share that text.
+type updateRecipe struct {
+	Name             string // of the copy
+	Command, Options string // they surround the target directory
+	Guide            string // the page of dongne that has the upgrade steps
+}
+
+// latestRelease returns dongne's release, or "" in a copy from "take", which has its own versions.
+func latestRelease() string {
+	if version.Number == copyVersion {
+		return ""
+	}
+	return version.Number
+}
+
+// renderTakeFile returns the output of a template in takefiles.
+func renderTakeFile(name string, data any) (string, error) {
+	templates, err := template.New("").
+		Funcs(template.FuncMap{"join": strings.Join, "replace": strings.ReplaceAll}).
+		ParseFS(takeTemplates, "takefiles/*.tmpl")
+	if err != nil {
+		return "", err
+	}
+	var text strings.Builder
+	err = templates.ExecuteTemplate(&text, name, data)
+	return text.String(), err
+}
+
+// addOrigin adds the license notice to a standalone module, and ends its README with its release
+// and the commands for updates.
+func (files fileSet) addOrigin(name, modulePath, from string) error {
+	recipe := updateRecipe{
+		Name:    imageName(name),
+		Command: "new -standalone",
+		Options: "-module " + modulePath,
+		Guide:   "starters/README.md",
+	}
+	if from != "" {
+		recipe.Options += " -from " + from
+	}
+	data := map[string]any{"Release": latestRelease(), "Updates": recipe}
+	sections, err := renderTakeFile("origin.md.tmpl", data)
+	if err != nil {
+		return err
+	}
+	files.put("README.md", string(files["README.md"].data)+sections)
+	files.put("LICENSE.dongne", license)
+	return nil
+}
