@@ -82,7 +82,7 @@ func (r *reader) checkKoreanSystem() error {
 }
 
 // adviseSystem guesses the system of a position in meters. In South Korea, the northings of the
-// belts are below 1,000,000, and those of the unified system are above.
+// belts are below 1,000,000, and the unified system's are above.
 func adviseSystem(p position) string {
 	code := "EPSG:5186"
 	if p.y > 1_000_000*plane.Unit {

@@ -104,7 +104,7 @@ func TestBackupWarnsAboutExternalData(t *testing.T) {
 		"warning: the bucket of logs (STORAGE) is not in the backup\n",
 		"warning: the Elasticsearch index of search (SEARCH_ENGINE) is not in the backup\n",
 		"warning: DATA_DIR " + dir + " is empty, so the backup lacks the data that is always in files, " +
-			"such as that of geo and logs\n",
+			"such as borders and log lines\n",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("warnings (-want +got):\n%s", diff)

@@ -26,7 +26,7 @@ func (p dataLocation) unreachableData(shared sources) (warnings []string) {
 	}
 	if p.service == "" && isEmptyDir(p.dir) {
 		warnings = append(warnings, fmt.Sprintf("DATA_DIR %s is empty, so the backup lacks the data "+
-			"that is always in files, such as that of geo and logs", p.dir))
+			"that is always in files, such as borders and log lines", p.dir))
 	}
 	return warnings
 }

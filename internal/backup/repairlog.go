@@ -141,7 +141,7 @@ func (l *liveLog) stage(content []byte) (*io.SectionReader, error) {
 }
 
 // finish returns the segments to replace. It fails if the service could not start with all its data
-// afterward. histories are those of the log's service.
+// afterward. histories belong to the log's service.
 func (l *liveLog) finish(
 	histories []historyEnd, warnings io.Writer,
 ) (map[string]*io.SectionReader, error) {
