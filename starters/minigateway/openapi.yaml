@@ -169,7 +169,7 @@ paths:
       security: []
       responses:
         "200":
-          description: All processes are running. The version and commit are those of the gateway's build.
+          description: All processes are running. The body has the gateway's version and commit.
           content:
             application/json:
               schema:
