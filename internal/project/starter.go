@@ -78,14 +78,13 @@ func addStarter(files fileSet, embedded fs.FS, service, name string) (port strin
 	ignored := "/bin/\n/data/\n/store/\n"
 	if service == "all" { // A service or its check can also run in its own directory.
 		ignored += "/*/bin/\n/*/data/\n/chat/store/\n/pay/store/\n"
+		files.replace("Dockerfile", "/app/ ./...", "/app/ ./... && rm -f /app/"+harnessDir)
 		files.put("Dockerfile", string(files["Dockerfile"].data)+`CMD ["-shop"]`+"\n")
 	} else {
 		files.put("README.md", string(files["README.md"].data)+deploySection(service, name, port))
 	}
 	files.put(".gitignore", string(files[".gitignore"].data)+ignored)
-	if service == "all" {
-		ignored += "/" + harnessDir + "/\n"
-	}
+	// If a tracked file were missing, the build's version would end with +dirty.
 	files.put(".dockerignore", ignored)
 	return port, nil
 }

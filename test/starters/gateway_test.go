@@ -238,8 +238,9 @@ func TestTakenSystem(t *testing.T) {
 
 	// The directory root stands for the image's file system.
 	root := t.TempDir()
+	sh("! grep -vxFf .gitignore .dockerignore") // The build needs every tracked file for its version.
 	sh(`rm -rf $(sed 's|^|.|' .dockerignore)`)
-	sh(strings.Replace(find("Dockerfile", `RUN (.*go build.*)`), "/app/", root+"/app/", 1))
+	sh(strings.ReplaceAll(find("Dockerfile", `RUN (.*go build.*)`), "/app/", root+"/app/"))
 	sh("test ! -e " + root + "/app/maelstrom")
 	image := &servetest.Process{
 		Binary: root + find("Dockerfile", `ENTRYPOINT \["(.*)"`), Dir: root, Env: []string{"PATH=", "DATA_DIR=data"},
