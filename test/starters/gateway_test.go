@@ -206,13 +206,15 @@ func TestTakenSystem(t *testing.T) {
 	if !strings.Contains(summary, "go run . -demo") {
 		t.Errorf("new printed %s, want the demo's command", summary)
 	}
-	const shape = "DEPLOY.md Dockerfile README.md auth chat demo.go geo go.mod index.html logs " +
-		"maelstrom main.go main_test.go openapi.yaml pay search shop.go shop_test.go"
+	const shape = "DEPLOY.md Dockerfile LICENSE.dongne README.md auth chat demo.go geo go.mod " +
+		"index.html logs maelstrom main.go main_test.go openapi.yaml pay search shop.go shop_test.go"
 	if got := strings.Join(strings.Fields(sh("LC_ALL=C ls")), " "); got != shape {
 		t.Errorf("the module has %s, want %s", got, shape)
 	}
 	sh(`export GOPROXY=off; test -z "$(gofmt -l .)"; go mod tidy -diff; go test ./...`)
-	sh(`! grep -rE 'mini(auth|chat|gateway|geo|logs|maelstrom|pay|search)|starters/|\.\./\.\.' .`)
+	// Only the steps for an update refer to a file of the repository.
+	sh(`! grep -rE 'mini(auth|chat|gateway|geo|logs|maelstrom|pay|search)|starters/|\.\./\.\.' . |
+		grep -v '^./README.md:.*starters/README.md'`)
 	find := func(file, pattern string) string {
 		return regexp.MustCompile(pattern).FindStringSubmatch(sh("cat " + file))[1]
 	}
