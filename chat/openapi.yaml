@@ -1026,12 +1026,9 @@ paths:
             type: string
         - name: last_event_id
           in: query
-          description: An alternative to `Last-Event-ID`, for clients that cannot set headers.
-          schema:
-            type: string
-        - name: lastEventId
-          in: query
-          description: The same, under the name that npm's `event-source-polyfill` sends.
+          description: |
+            An alternative to `Last-Event-ID`, for clients that cannot set headers. It is also accepted as
+            `lastEventId`, which npm's `event-source-polyfill` sends.
           schema:
             type: string
         - name: ticket

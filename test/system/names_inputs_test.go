@@ -24,7 +24,7 @@ var otherFields = map[string]string{
 		route scope second_factor session since state subject_token subject_token_type to token
 		token_type_hint until`,
 	"chat": `after auth before cursor endpoint event_id id image item last_event_id message name
-		lastEventId p256dh q reply_to room since subscription text ticket title type types url webhook`,
+		p256dh q reply_to room since subscription text ticket title type types url webhook`,
 	"pay": `account after amount at counterparty currency cursor event_id expires_at from id ids key
 		last_event_id memo per_day per_transfer reference to transfer types url utc_offset wait
 		webhook`,
