@@ -1,10 +1,12 @@
-// This file turns the shop into a demo, with play money and invented borders.
+// This file turns the shop into a demo, with play money, invented borders and sample listings.
 
 package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -22,6 +24,14 @@ const borders = `{"type": "FeatureCollection", "features": [
    "geometry": {"type": "Polygon", "coordinates":
      [[[126.92, 37.56], [126.94, 37.56], [126.94, 37.58], [126.92, 37.58], [126.92, 37.56]]]}}]}`
 
+// No one can sign up as sampleSeller, so no user gets the samples' messages and money.
+const sampleSeller = "_sample"
+
+var samples = []struct {
+	title string
+	price int
+}{{"Rice cooker", 25_000}, {"Oak bookshelf", 15_000}, {"Desk lamp", 8_000}, {"City bike", 30_000}}
+
 // addDemo serves the shop's routes to this machine only, and fills each wallet from the account
 // cash. It uploads the borders, unless you have uploaded your own.
 func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
@@ -32,6 +42,7 @@ func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
 		}
 		return s.postWallet(w, r, user)
 	}
+	routes["POST /demo/samples"] = s.postSamples
 	// Older clients use these two paths. In a new module, you can delete them and their tests.
 	routes["POST /demo/wallet"] = routes["POST /shop/wallet"]
 	routes["PUT /demo/listings/{key}"] = s.changeListing
@@ -57,6 +68,38 @@ func (s *shop) depositPlayMoney(cash, user string) error {
 	}
 	body := fmt.Sprintf(transferJSON, cash, walletOf(user), 100_000)
 	return s.callAs(s.admin, "pay", "POST /transfers", "demo-deposit:"+user, body, nil)
+}
+
+// postSamples lists the samples in a region, except for those that are listed there or sold.
+func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) error {
+	var place struct{ Region string }
+	body, err := readBody(w, r)
+	if err != nil {
+		return err
+	}
+	if err := decodeStrictly(body, &place); err != nil {
+		return invalidRequest(`%.200v; send a body like {"region":"riverside"}`, err)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	regionKey := crc32.ChecksumIEEE([]byte(place.Region)) // A region's ID may not be a valid key.
+	for i, sample := range samples {
+		id := fmt.Sprintf("%s:%x-%d", sampleSeller, regionKey, i)
+		if _, hasSale := s.sales[id]; hasSale {
+			continue // It is sold or being sold. After a canceled sale, it is still listed.
+		}
+		err := s.callAs(s.admin, "search", "GET /documents/"+id, "", "", nil)
+		if hasCode(err, "unknown") {
+			listing := map[string]any{"title": sample.title, "price": sample.price, "region": place.Region}
+			data, _ := json.Marshal(listing) // Strings and integers cannot fail.
+			err = s.callAs(s.admin, "search", "PUT /documents/"+id, "", string(data), nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return noContent(w, nil)
 }
 
 var forwardingHeader = regexp.MustCompile(`^(Forwarded|Via|X-Forwarded-.*|X-Real-Ip)$`)

@@ -42,6 +42,8 @@ func TestSystem(t *testing.T) {
 	step("spec", mode{}, testSpec)
 	step("identity", mode{}, testIdentity)
 	step("taken IDs", mode{}, takeAccountIDs)
+	step("samples", mode{isDemo: true}, testSamples)
+	step("samples again", mode{isDemo: true}, testSamplesAfterRestart)
 	step("demo", mode{isDemo: true}, testDemo)
 	step("demo again", mode{isDemo: true}, testDemo)
 	wantNoStart(t, binDir, mode{isShop: true})

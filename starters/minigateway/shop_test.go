@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -29,6 +30,7 @@ func testSales(c client) {
 	c.buy("anna:1", 1000, 401, "unauthenticated")
 	admin, anna, bo, cy := c.logIn("admin"), c.logIn("anna"), c.logIn("bo"), c.logIn("cy")
 	bo.want("POST /demo/wallet", "", 404, "")
+	bo.want("POST /demo/samples", `{"region":"r"}`, 404, "")
 	bo.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 404, "no-dataset")
 	bo.want("POST /shop/wallet", "", 204, "")
 	admin.wantBalance("bo", 0)
@@ -295,7 +297,7 @@ func testDemo(c client) {
 	c.want("POST /demo/wallet", "", 401, "unauthenticated")
 	anna := c.logIn("anna")
 	for _, name := range []string{"Host", "Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"} {
-		for _, route := range []string{"GET /", "POST /demo/wallet", "POST /shop/wallet"} {
+		for _, route := range []string{"GET /", "POST /demo/samples", "POST /shop/wallet"} {
 			anna.with(name, "shop.example").want(route, "", 421, "host-not-loopback")
 		}
 	}
@@ -319,6 +321,37 @@ func testDemo(c client) {
 		anna.want("POST /demo/wallet", "", 204, "")
 	}
 	c.logIn("admin").want("GET /logs/search", "", 200, `"items":[]`)
+}
+
+// Each region has its own samples, and only the first request for a region adds any.
+func testSamples(c client) {
+	const add, hill, list = "POST /demo/samples", `{"region":"솔 언덕/1"}`, "GET /search/search?sort=newest"
+	c.want(add, hill, 401, "unauthenticated")
+	c.want("POST /auth/signup", `{"login":"`+sampleSeller+`","password":"`+password+`"}`, 400, "login-invalid")
+	bo := c.logIn("bo")
+	bo.want("POST /shop/wallet", "", 204, "")
+	bo.want(add, `{"place":"a"}`, 400, "request-invalid")
+	bo.want(add, `{}`, 400, "region")
+	bo.want(list, "", 200, `"items":[]`)
+
+	bo.want(add, hill, 204, "")
+	first := regexp.MustCompile(sampleSeller + `:[\w-]+`).FindString(bo.want(list, "", 200, "City bike"))
+	bo.want(add, `{"region":"r"}`, 204, "")
+	bo.want(list+"&region=r", "", 200, "City bike")
+	bo.buy(first, 30_000, 204, "")
+	bo.wantBalance("bo", 70_000)
+	bo.want("PUT /shop/listings/1", bike, 204, "")
+}
+
+func testSamplesAfterRestart(c client) {
+	const list = "GET /search/search?sort=newest"
+	bo := c.logIn("bo")
+	before := bo.want(list, "", 200, "")
+	bo.want("POST /demo/samples", `{"region":"솔 언덕/1"}`, 204, "")
+	after := bo.want(list, "", 200, "")
+	if after != before || strings.Count(after, `"title"`) != 2*len(samples) { // one sold, and bo's bike
+		c.Errorf("adding the samples again changed the listings from\n%s to\n%s", before, after)
+	}
 }
 
 func wantNoStart(t *testing.T, binDir string, flags mode) {
