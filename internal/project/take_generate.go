@@ -84,7 +84,7 @@ func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 	p.filterDebianSettings(files)
 	p.adaptGitignore(files, source)
 	if !p.Gateway {
-		p.removeStarterComments(files)
+		p.removeStarterPointers(files)
 	}
 	const versionFile = "internal/version/version.go"
 	files.put(versionFile,
@@ -112,15 +112,16 @@ func (p *plan) adaptGitignore(files fileSet, source *sourceTree) {
 	files.put(".gitignore", strings.Join(lines, "\n")+"\n")
 }
 
-var starterComment = regexp.MustCompile(`(?m)^// If you are new .* starters/.*\.\n`)
+var starterPointer = regexp.MustCompile(`(?m)^(// )?If you are new .*starters/.*\.\n`)
 
-// removeStarterComments removes the line of each service's package comment that refers to its
-// starter.
-func (p *plan) removeStarterComments(files fileSet) {
+// removeStarterPointers removes the line that refers to a service's starter, from its package
+// comment and its README.
+func (p *plan) removeStarterPointers(files fileSet) {
 	for _, s := range p.Services {
-		name := s.Dir + "/main.go"
-		if f, ok := files[name]; ok {
-			files.put(name, starterComment.ReplaceAllString(string(f.data), ""))
+		for _, name := range []string{s.Dir + "/main.go", s.Dir + "/README.md"} {
+			if f, ok := files[name]; ok {
+				files.put(name, starterPointer.ReplaceAllString(string(f.data), ""))
+			}
 		}
 	}
 }

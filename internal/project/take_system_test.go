@@ -197,7 +197,7 @@ func checkCopy(t *testing.T, dir string) {
 func checkDocs(t *testing.T, dir, forbiddenPattern string) {
 	t.Helper()
 	checkLinks(t, dir, "README.md")
-	checkLinks(t, dir, "docs/*.md")
+	checkLinks(t, dir, "*/*.md")
 	pages, _ := disk.Glob(dir, "docs/*.md")
 	for _, page := range append(pages, dir+"/README.md") {
 		if found := regexp.MustCompile(forbiddenPattern).FindString(readFile(t, page)); found != "" {
