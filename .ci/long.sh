@@ -67,10 +67,12 @@ step_graphql() {
 	race_test ./...
 }
 
-# The first tier, ten years from now and west of Greenwich.
+# The first tier and the releases' stored data, ten years from now and west of Greenwich.
 step_later() {
 	GOFLAGS+=" -overlay=$(later_overlay)" # also for the programs that tests build
-	TZ=America/St_Johns DONGNE_SECONDS_AHEAD=$((3653 * 24 * 3600)) go_test ./...
+	local -x TZ=America/St_Johns DONGNE_SECONDS_AHEAD=$((3653 * 24 * 3600))
+	go_test ./...
+	step_released
 }
 
 # The first tier with the code that macOS uses, and with a long TMPDIR behind a link, as on macOS.

@@ -47,7 +47,7 @@ func backupReport(t *testing.T, binary string, env ...string) string {
 
 // TestBackupCounts checks the counts that a backup reports. It uses data from a released version.
 // That version did not write store.json, the file that identifies a data directory's store.
-func TestBackupCounts(t *testing.T) {
+func TestBackupCountsReleasedData(t *testing.T) {
 	dir := t.TempDir()
 	var want []string
 	for service, counts := range map[string]string{
