@@ -10,7 +10,7 @@ import (
 )
 
 // Number is the newest release. Builds show it unless a git tag has a higher number.
-const Number = "0.9.0"
+const Number = "0.10.0"
 
 // pseudoSuffix matches the time and commit in the version that Go stamps into a build of an
 // untagged commit. See go.dev/ref/mod#pseudo-versions.
@@ -27,7 +27,7 @@ func Current() string {
 
 // Resolve returns the version of a program into which Go stamped the given module version. Go
 // derives that from git tags, which a clone may lack. If it is lower than Number, the result is
-// Number with the commit's time and hash, if they are known: v0.9.0+TIME-COMMIT.
+// Number with the commit's time and hash, if they are known: v0.10.0+TIME-COMMIT.
 func Resolve(stamped string) string {
 	if slices.Compare(parse(stamped), parse("v"+Number)) >= 0 {
 		return stamped

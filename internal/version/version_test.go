@@ -1,6 +1,15 @@
 package version
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
+
+func TestVersionsAreComparedAsNumbers(t *testing.T) {
+	if slices.Compare(parse("v0.9.1-0.20261222015128-1015558a9032"), parse("v0.10.0")) >= 0 {
+		t.Error("a commit after v0.9.0 does not sort before v0.10.0")
+	}
+}
 
 func TestTagWinsUnlessItIsLowerThanNumber(t *testing.T) {
 	const commit = "20261222015128-1015558a9032"

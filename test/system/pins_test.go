@@ -103,6 +103,12 @@ func TestReleasedCommits(t *testing.T) {
 			last.Commit, last.Number)
 	}
 	changelog := readFile(t, "CHANGELOG.md")
+	for number, commit := range commits {
+		date := queryGit("show", "--no-patch", "--format=%cs", commit)
+		if row := "| " + number + " | `" + commit + "` | " + date + " |"; !strings.Contains(changelog, row) {
+			t.Errorf("CHANGELOG.md needs the row %q, which has the commit's date", row)
+		}
+	}
 	head := queryGit("rev-parse", "HEAD")
 	for _, heading := range releaseHeading.FindAllStringSubmatch(changelog, -1) {
 		number := heading[1]
