@@ -45,8 +45,8 @@ func backupReport(t *testing.T, binary string, env ...string) string {
 	return result.Stderr
 }
 
-// TestBackupCounts checks the counts that a backup reports. It uses data from a released version.
-// That version did not write store.json, the file that identifies a data directory's store.
+// TestBackupCountsReleasedData checks the counts that a backup reports for a release's data.
+// That release did not write store.json, the file that identifies a data directory's store.
 func TestBackupCountsReleasedData(t *testing.T) {
 	dir := t.TempDir()
 	var want []string
