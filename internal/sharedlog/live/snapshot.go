@@ -235,8 +235,9 @@ func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot,
 			"restore a backup, or to continue with the log as it is, %s",
 			sharedlog.ErrDamaged, head.Slot, remedy)
 	case errors.Is(err, sharedlog.ErrAbsent):
-		return fmt.Errorf("sharedlog: %w, which lacks slot %d: the log was emptied or restored "+
-			"from an older backup; restore a newer backup, or to continue with the log as it is, %s",
+		return fmt.Errorf("sharedlog: %w, which lacks slot %d: the log has lost its end, or was "+
+			"emptied or restored from an older backup; restore a backup only if it is newer than the "+
+			"log, or to continue with the log as it is, %s",
 			sharedlog.ErrAhead, head.Slot, remedy)
 	case err != nil && !errors.Is(err, sharedlog.ErrTrimmed):
 		return fmt.Errorf("sharedlog: verify snapshot at slot %d: %w", head.Slot, err)
