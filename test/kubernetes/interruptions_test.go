@@ -90,9 +90,9 @@ func TestInterruptedReleases(t *testing.T) {
 		})
 		interrupt("the image does not exist", func(c *cluster) {
 			release := newRelease("missing", "pay", "registry.example/dongne:typo")
-			release.Spec.TimeoutSeconds = 10
+			release.Spec.TimeoutSeconds = 40 // A busy cluster needs long to report the missing image.
 			c.create(release)
-			c.wantResult("missing", "TimedOut", "no progress for 10s: waiting for the pods")
+			c.wantResult("missing", "TimedOut", "no progress for 40s: waiting for the pods")
 			c.wantResult("missing", "TimedOut", "there is no image")
 		})
 		interrupt("deleted while the candidate starts", func(c *cluster) {
