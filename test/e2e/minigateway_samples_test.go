@@ -42,6 +42,9 @@ func TestMinigatewaySamples(t *testing.T) {
 	p.shows("#status", "are sold")
 
 	p.moveTo(2, "Old Town")
+	p.submit("#sell", "item", "Piano", "price", "1000")
+	p.shows("#listings li", "Piano")
+	p.waitFor("the button, because bo cannot buy that", `samples.checkVisibility()`)
 	p.press("#samples button")
 	p.shows("#listings li", "City bike")
 }
