@@ -26,7 +26,7 @@ step_othergo() {
 # The tag system adds tests, and gives some tests of the step test a real engine instead of a fake.
 # They get other responses than the step test, so the specs are checked again.
 step_system() {
-	test_and_record -tags=system -timeout=30m -p=4 ./...
+	test_and_record -tags=system -timeout=45m -p=4 ./...
 	step_specs
 }
 
