@@ -3,13 +3,23 @@
 
 const newRoomForm = $('new-room').querySelector('form');
 
+// Chat stores no rejections, but it returns these codes only if no room was created with the key.
+const finalRoomCodes = [
+  'blocked',
+  'limit-reached',
+  'not-allowed',
+  'silenced',
+  'too-many-strangers',
+  'user-gone',
+  'user-unknown',
+];
+
 const roomWrites = new Writes({
   notices: $('new-room-notices'),
   request,
   user: () => me,
   explain: describeError,
-  // Chat stores no rejections, but it checks these only if no room was created with the key.
-  isFinal: ({ code }) => ['blocked', 'limit-reached', 'user-gone'].includes(code),
+  isFinal: ({ code }) => finalRoomCodes.includes(code),
   texts: {
     beforeNew: t('Check your chats first. You could end up with two rooms.'),
     afterReload: t(

@@ -24,14 +24,33 @@ async function request(method, path, json, key) {
   return isCSV ? response.blob() : response.json();
 }
 
+// Pay returns these problem codes only after it has looked up the idempotency key.
+const finalCodes = [
+  'account-closed',
+  'account-exists',
+  'account-unknown',
+  'amount-exceeds',
+  'balance-overflow',
+  'currency-mismatch',
+  'forbidden',
+  'hold-expired',
+  'insufficient-funds',
+  'legs-invalid',
+  'limit-exceeded',
+  'not-pending',
+  'refund-legs-needed',
+  'transfer-unknown',
+  'user-unknown',
+];
+
 const writes = new Writes({
   notices: $('notices'),
   request,
   user: () => me,
   explain,
-  // The ledger stores a rejection with its key. If a repeat is the first attempt that reaches the
-  // ledger, the next attempt gets that rejection as a replay.
-  isFinal: (error) => error.isReplay,
+  // The ledger stores a rejection with its key, so one with another code is final when the next
+  // attempt gets it as a replay. error.code would also match a proxy's {"error": "forbidden"}.
+  isFinal: ({ problem, isReplay }) => isReplay || finalCodes.includes(problem?.code),
   texts: { beforeNew: t('checkBeforeNew'), afterReload: t('checkAfterReload') },
 });
 
