@@ -14,9 +14,6 @@ async function api(method, path, json, headers = {}) {
   return response.json();
 }
 
-// isRejection reports whether a failed request certainly had no effect.
-const isRejection = (error) => error.status >= 400 && error.status < 500;
-
 const newIdempotencyKey = () => crypto.getRandomValues(new Uint32Array(4)).join('-');
 
 const listingPath = (id) => `listings/${encodeURIComponent(id)}`;

@@ -88,7 +88,9 @@ async function saveNew(draft, offer) {
   try {
     listing = await sendAttempts(draft);
   } catch (error) {
-    if (isRejection(error)) draft.attempts = earlier;
+    // Only an invalid offer is certainly not stored. After a broken connection, a browser sends the
+    // request again by itself, so an error such as 401 or 429 can follow a stored copy.
+    if (error.status === 400) draft.attempts = earlier;
     if (isStored(draft)) storeDraft(draft);
     throw error;
   }

@@ -89,7 +89,8 @@ async function showScreen(position, retryMs = FIRST_RETRY_MS) {
   } catch (error) {
     const retry = () => showScreen(position, Math.min(2 * retryMs, MAX_RETRY_MS));
     content = [heading(t('cannotLoad')), note(describeError(error)), actionButton('retry', retry)];
-    if (!isRejection(error)) sleep(retryMs).then(() => signal.aborted || retry());
+    const isClientError = error.status >= 400 && error.status < 500;
+    if (!isClientError) sleep(retryMs).then(() => signal.aborted || retry());
   }
   if (signal.aborted) return;
 
