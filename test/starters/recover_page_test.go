@@ -2,138 +2,183 @@
 
 package starters
 
-// This file runs the commands of "Recover" in the shop's DEPLOY.md, for the tests in repair_test.go
-// and restore_test.go.
+// This file runs the commands of "Deploy", "Back up" and "Recover" in the shop's DEPLOY.md.
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testutil/testcheck"
 )
 
-var (
-	shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
-	pageHost   = regexp.MustCompile(`localhost\S*|\w+://\S*|[\w.]+:\d{2,5}\b|PORT=[1-9]\d*`)
+const (
+	liveLedger = "data/live/pay/journal"
+	liveBackup = "disk/shop" // in place of the page's /mnt/backup/shop
 )
 
-// An operator pastes the page's commands into a shell, in the shop's working directory.
-type operator struct {
-	t          *testing.T
-	shell, dir string
-	env        []string
-	addrs      map[string]string // the test's own server for each address on the page
+// A deployedShop is a shop whose owner pastes the page's commands into a shell. Each round of
+// trade has its own users, such as seller1, so that a test can recover the same shop twice.
+type deployedShop struct {
+	t        *testing.T
+	gateway  *servetest.Process
+	shell    string
+	round    int
+	commands int // It stands for the time in new names, so that no test waits for the next second.
 }
 
-func newOperator(t *testing.T, shell, dir string) *operator {
-	env := []string{"ADMIN=admin", "ADMIN_PASSWORD=" + authPassword, "no_proxy=*"}
-	return &operator{t, shell, dir, env, map[string]string{}}
+// deployShop starts a shop with the settings of the page's command.
+func deployShop(t *testing.T) *deployedShop {
+	p := installMinigateway(t, "ADMIN_PASSWORD="+authPassword)
+	s := &deployedShop{t: t, gateway: p, shell: "bash"}
+	s.run("mkdir -p bin disk remote && ln -s " + filepath.Dir(p.Binary) + " bin/app")
+	settings, args, _ := strings.Cut(s.block("minigateway -shop"), "bin/app/minigateway")
+	p.Env = append(p.Env, strings.Fields(settings)...)
+	p.Args = strings.Fields(args)
+	p.Start(t)
+	return s
 }
 
-// block returns the page's only code block that contains text.
-func (o *operator) block(text string) string {
-	o.t.Helper()
+// block returns the page's only code block that contains text, with local paths for all disks.
+func (s *deployedShop) block(text string) string {
+	s.t.Helper()
 	var found []string
-	page := readStarterFile(o.t, "gateway", "DEPLOY.md")
-	for _, match := range shellBlock.FindAllStringSubmatch(page, -1) {
+	page := readStarterFile(s.t, "gateway", "DEPLOY.md")
+	blocks := regexp.MustCompile("(?s)```(?:sh|crontab)\n(?:\\* \\* \\* \\* \\* )?(.*?)```")
+	for _, match := range blocks.FindAllStringSubmatch(page, -1) {
 		if strings.Contains(match[1], text) {
 			found = append(found, match[1])
 		}
 	}
 	if len(found) != 1 {
-		o.t.Fatalf("DEPLOY.md has %d code blocks with %q, want 1", len(found), text)
+		s.t.Fatalf("DEPLOY.md has %d code blocks with %q, want 1", len(found), text)
 	}
-	return found[0]
+	return strings.NewReplacer("/mnt/backup/", "disk/", "other-machine:", "remote/").Replace(found[0])
 }
 
-// process returns a shell for a script. It stops the test if the script would still use an address
-// that is not the test's own.
-func (o *operator) process(script string) *servetest.Process {
-	o.t.Helper()
-	for _, host := range pageHost.FindAllString(script, -1) {
-		addr, _, _ := strings.Cut(strings.Trim(host, `"`), "/")
-		addr, _, _ = strings.Cut(addr, "$")
-		if o.addrs[addr] == "" {
-			o.t.Fatalf("the test has no server for %q in %s", host, script)
-		}
-	}
-	for addr, own := range o.addrs {
-		script = strings.ReplaceAll(script, addr, own)
-	}
-	return &servetest.Process{Binary: o.shell, Args: []string{"-c", script}, Dir: o.dir, Env: o.env}
+func (s *deployedShop) try(script string) servetest.Result {
+	s.t.Helper()
+	s.commands++
+	const date = "date() { if [ $1 = -I ]; then echo today; else echo %d; fi; }\n"
+	shell := servetest.Process{Binary: s.shell, Dir: s.gateway.Dir}
+	return shell.Run(s.t, "-c", fmt.Sprintf(date, s.commands)+script)
 }
 
-// try runs a command after the page's functions for journals.
-func (o *operator) try(command string) servetest.Result {
-	o.t.Helper()
-	p := o.process(o.block("repair() {") + o.block("restore() {") + command)
-	return p.Run(o.t, p.Args...)
-}
-
-// run is like try, but stops the test if the command fails or prints an error.
-func (o *operator) run(command string) string {
-	o.t.Helper()
-	got := o.try(command)
+// run is like try, but stops the test if the script fails or prints an error.
+func (s *deployedShop) run(script string) string {
+	s.t.Helper()
+	got := s.try(script)
 	if got.Code != 0 || got.Stderr != "" {
-		o.t.Fatalf("%s: %s = %+v, want success", o.shell, command, got)
+		s.t.Fatalf("%s: %s = %+v, want success", s.shell, script, got)
 	}
 	return got.Stdout
 }
 
-// runAsAdmin is like run, but logs in first.
-func (o *operator) runAsAdmin(command string) string {
-	o.t.Helper()
-	return o.run(o.block("admin_login() {") + command)
-}
-
-// wantFailure checks that a command fails with a reason, and leaves a file as it is.
-func (o *operator) wantFailure(command, reason, file string) {
-	o.t.Helper()
-	before := o.read(file)
-	if got := o.try(command); got.Code == 0 || !strings.Contains(got.Stderr, reason) {
-		o.t.Errorf("%s: %s = %+v, want a failure with %q", o.shell, command, got, reason)
-	}
-	if o.read(file) != before {
-		o.t.Errorf("%s: %s changed %s", o.shell, command, file)
-	}
-}
-
-func (o *operator) read(name string) string {
-	o.t.Helper()
-	data, err := os.ReadFile(filepath.Join(o.dir, name))
-	testcheck.NoError(o.t, err)
+func (s *deployedShop) read(name string) string {
+	s.t.Helper()
+	data, err := os.ReadFile(filepath.Join(s.gateway.Dir, name))
+	testcheck.NoError(s.t, err)
 	return string(data)
 }
 
-func (o *operator) write(name, text string) {
-	o.t.Helper()
-	path := filepath.Join(o.dir, name)
-	testcheck.NoError(o.t, os.MkdirAll(filepath.Dir(path), 0o700))
-	testcheck.NoError(o.t, os.WriteFile(path, []byte(text), 0o600))
+func (s *deployedShop) write(name, text string) {
+	s.t.Helper()
+	testcheck.NoError(s.t, os.WriteFile(filepath.Join(s.gateway.Dir, name), []byte(text), 0o600))
 }
 
-// stepsFor returns the numbers of the steps that the page's table has for these journals.
-func (o *operator) stepsFor(journals ...string) (steps []string) {
-	page := readStarterFile(o.t, "gateway", "DEPLOY.md")
-	for _, name := range journals {
-		row := regexp.MustCompile("(?m)^\\| [^|]*`" + name + "`[^|]*\\|[^|]*\\|(.*)")
-		cell := row.FindStringSubmatch(page)[1]
-		steps = append(steps, regexp.MustCompile(`\d`).FindAllString(cell, -1)...)
+// zeroSector overwrites the 512 bytes of a file that start at offset.
+func (s *deployedShop) zeroSector(name string, offset int) {
+	data := []byte(s.read(name))
+	clear(data[offset : offset+512])
+	s.write(name, string(data))
+}
+
+// wantNoStart checks that a start fails with an error that matches pattern, and changes no file.
+func (s *deployedShop) wantNoStart(pattern string) {
+	s.t.Helper()
+	const list = "find . -type f -exec cksum {} + | sort"
+	before := s.run(list)
+	got := s.gateway.Run(s.t, "-shop")
+	if got.Code != 1 || !regexp.MustCompile("(?s)"+pattern).MatchString(got.Stderr) {
+		s.t.Fatalf("the start = %+v, want an error that matches %s", got, pattern)
 	}
-	slices.Sort(steps)
-	return slices.Compact(steps)
+	if diff := cmp.Diff(before, s.run(list)); diff != "" {
+		s.t.Errorf("the failed start changed files (-before +after):\n%s", diff)
+	}
 }
 
-const sectorBytes = 512
+func (s *deployedShop) sendCopy() { s.run(s.block("rsync --append")) }
 
-// zeroed returns data with zeros in the sector that has this offset.
-func zeroed(data string, offset int) string {
-	start := offset / sectorBytes * sectorBytes
-	end := min(start+sectorBytes, len(data))
-	return data[:start] + strings.Repeat("\x00", end-start) + data[end:]
+// drill returns the directory that it has restored, and the printed moment.
+func (s *deployedShop) drill() (dir, moment string) {
+	printed := strings.Fields(s.run(s.block("data/drill-")))
+	return printed[1], strings.TrimSuffix(printed[5], ",")
+}
+
+// restore follows the page's three steps with a file. The owner skips an mv if its source is lost.
+func (s *deployedShop) restore(file string) {
+	s.t.Helper()
+	step := strings.Replace(s.block("mv data/live"), liveBackup, file, 1)
+	if got := s.try(step); got.Code != 0 || !strings.HasPrefix(got.Stdout, "Restored data/live") {
+		s.t.Fatalf("%s = %+v, want success", step, got)
+	}
+	s.try(s.block("mv /mnt/backup"))
+	s.try("mv remote/shop-today remote/before-$(date +%s)")
+	s.gateway.Start(s.t)
+}
+
+func (s *deployedShop) login(role string) string { return fmt.Sprint(role, s.round) }
+
+func (s *deployedShop) wallet(role string) string { return "acct_" + s.login(role) + ":KRW" }
+
+func (s *deployedShop) as(login string) servetest.Client {
+	c := s.gateway.Client(s.t)
+	return c.Bearer(gatewayToken(c, login))
+}
+
+func transferKRW(c servetest.Client, key, from, to string, amount int) *servetest.Reply {
+	const body = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}}`
+	return c.Post("/pay/transfers", fmt.Sprintf(body, from, to, amount), "Idempotency-Key", key)
+}
+
+func buyBike(c servetest.Client, id string) *servetest.Reply {
+	return c.Post("/shop/purchases", map[string]any{"listing": id, "price": 1000})
+}
+
+// trade runs the next round: a deposit, three sales, a refund, a ban and a payout.
+func (s *deployedShop) trade() {
+	s.round++
+	admin, seller, buyer := s.as("admin"), s.as(s.login("seller")), s.as(s.login("buyer"))
+	buyer.Post("/shop/wallet", nil).Want(204)
+	transferKRW(admin, s.login("deposit"), "shop-cash", s.wallet("buyer"), 50_000).Want(201)
+	seller.Put("/shop/listings/kept", shopBike).Want(204)
+	for _, key := range []string{"a", "b", "c"} {
+		seller.Put("/shop/listings/"+key, shopBike).Want(204)
+		buyBike(buyer, s.login("seller")+":"+key).Want(204)
+	}
+	transferKRW(admin, s.login("refund"), s.wallet("seller"), s.wallet("buyer"), 1000).Want(201)
+	s.as(s.login("spammer"))
+	admin.Put("/auth/users/"+s.login("spammer")+"/disabled", nil).Want(204)
+	transferKRW(admin, s.login("payout"), s.wallet("buyer"), "shop-cash", 40_000).Want(201)
+}
+
+// check verifies that the running shop has the results of all rounds.
+func (s *deployedShop) check() {
+	admin := s.as("admin")
+	admin.Get("/pay/accounts/shop-cash").WantText(fmt.Sprintf(`"%d"`, s.round*10_000))
+	for past := *s; past.round > 0; past.round-- {
+		transferKRW(admin, past.login("payout"), past.wallet("buyer"), "shop-cash", 40_000).
+			WantHeader("Idempotency-Replayed", "true")
+		admin.Get("/pay/accounts/" + past.wallet("buyer")).WantText(`"8000"`)
+		admin.Get("/pay/accounts/" + past.wallet("seller")).WantText(`"2000"`)
+		admin.Get("/search/documents/" + past.login("seller") + ":kept").Want(200)
+		buyBike(admin, past.login("seller")+":c").Want(409).WantText("listing-sold")
+		admin.Post("/auth/login", authCredentials(past.login("spammer"), authPassword)).Want(401)
+	}
 }
