@@ -23,12 +23,20 @@ func buildStarters(b *testing.B) string {
 	return dir
 }
 
-func serveStarters(b *testing.B, programs, dataDir string, flags ...string) *proc.Server {
+// serveStarters starts the gateway. Each option is a flag, or a setting as NAME=value.
+func serveStarters(b *testing.B, programs, dataDir string, options ...string) *proc.Server {
 	addr := must(proc.FreeAddr())
 	host, port, _ := strings.Cut(addr, ":")
 	env := []string{"HOST=" + host, "PORT=" + port, "DATA_DIR=" + dataDir, "TRUSTED_PROXIES=" + host,
 		"ADMIN=user0", "ADMIN_PASSWORD=" + shopPassword}
-	script := `exec "$0" ` + strings.Join(flags, " ") + " >/dev/null"
+	script := `exec "$0" >/dev/null`
+	for _, option := range options {
+		if strings.HasPrefix(option, "-") {
+			script += " " + option
+		} else {
+			env = append(env, option)
+		}
+	}
 	gateway := filepath.Join(programs, "minigateway")
 	return must(proc.Serve(b.Context(), addr, env, "sh", "-c", script, gateway))
 }
@@ -72,10 +80,10 @@ type starterSystem struct {
 	refreshed [shopUsers]time.Time
 }
 
-func startStarters(b *testing.B, programs string, users userData, flags ...string) *starterSystem {
+func startStarters(b *testing.B, programs string, users userData, options ...string) *starterSystem {
 	dir := b.TempDir()
 	must(0, os.CopyFS(dir, os.DirFS(users.dir)))
-	s := &starterSystem{Server: serveStarters(b, programs, dir, flags...), userData: users}
+	s := &starterSystem{Server: serveStarters(b, programs, dir, options...), userData: users}
 	b.Cleanup(s.Stop)
 	return s
 }

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"dongne/bench/load"
+	"dongne/bench/report"
+)
+
+const backupTransfers = 100_000
+
+// BenchmarkShopBackup compares a shop with BACKUP and one without: the time of a start, and the CPU
+// time of a post. Both have the same transfers.
+// Run it with: go test -run none -bench ShopBackup -benchtime 1x -timeout 30m ./gateway
+func BenchmarkShopBackup(b *testing.B) {
+	programs := buildStarters(b)
+	users := signUpUsers(b, programs)
+	addTransfers(b, programs, &users)
+	file := filepath.Join(b.TempDir(), "backup")
+
+	rounds := map[string][]float64{}
+	timeStart := func(name string, settings ...string) {
+		began := time.Now()
+		server := serveStarters(b, programs, users.dir, append(settings, "-shop")...)
+		must(must(load.DialHTTP(b.Context(), server.Addr)).Expect(200, "GET", "/health", "", nil))
+		rounds[name] = append(rounds[name], time.Since(began).Seconds())
+		server.Stop()
+	}
+	for range 7 {
+		os.Remove(file)
+		timeStart("s/start")
+		timeStart("s/start-first-backup", "BACKUP="+file)
+		timeStart("s/start-with-backup", "BACKUP="+file)
+
+		restore := exec.Command(filepath.Join(programs, "minigateway"), "-restore", file)
+		restore.Env = []string{"DATA_DIR=" + b.TempDir()}
+		began := time.Now()
+		must(restore.Output())
+		rounds["s/restore"] = append(rounds["s/restore"], time.Since(began).Seconds())
+	}
+	b.ReportMetric(float64(must(os.Stat(file)).Size())/1e6, "MB")
+
+	shops := map[string]backend{
+		"µs/post":             startStarters(b, programs, users, "-shop").backend(),
+		"µs/post-with-backup": startStarters(b, programs, users, "-shop", "BACKUP="+file).backend(),
+	}
+	for round := range 7 { // More would exceed the shop's limit on writes.
+		for name, s := range shops {
+			cost := measureCPU(b.Context(), s, func(s backend, conn *load.HTTP, user int) {
+				s.post(conn, user, shopText(round*shopUsers+user, 8))
+			})
+			rounds[name] = append(rounds[name], cost)
+		}
+	}
+	for name, values := range rounds {
+		slices.Sort(values)
+		b.Logf("%s: %.4g", name, values)
+		b.ReportMetric(report.Median(values), name)
+	}
+}
+
+// addTransfers deposits varied amounts into all users' wallets.
+func addTransfers(b *testing.B, programs string, users *userData) {
+	s := &starterSystem{Server: serveStarters(b, programs, users.dir, "-shop"), userData: *users}
+	defer s.Stop()
+	conn := must(load.DialHTTP(b.Context(), s.Addr))
+	for user := range shopUsers {
+		must(conn.Expect(204, "POST", "/shop/wallet", s.token(conn, user), nil))
+	}
+	const deposit = `{"from":"shop-cash","to":"acct_user%d:KRW","amount":{"amount":"%d","currency":"KRW"}}`
+	for n := range backupTransfers {
+		header := s.token(conn, 0) + fmt.Sprintf("Idempotency-Key: receipt-%d\r\n", n)
+		sendJSON(conn, 201, "POST /pay/transfers", header, deposit, n%shopUsers, 1+n)
+	}
+	users.refreshTokens = s.refreshTokens
+}
