@@ -68,11 +68,14 @@ func BenchmarkShopBackup(b *testing.B) {
 // addTransfers deposits varied amounts into all users' wallets.
 func addTransfers(b *testing.B, programs string, users *userData) {
 	s := &starterSystem{Server: serveStarters(b, programs, users.dir, "-shop"), userData: *users}
-	defer s.Stop()
 	conn := must(load.DialHTTP(b.Context(), s.Addr))
 	for user := range shopUsers {
 		must(conn.Expect(204, "POST", "/shop/wallet", s.token(conn, user), nil))
 	}
+	s.Stop()
+	s.Server = serveStarters(b, programs, users.dir) // The shop's logs would dominate each start.
+	defer s.Stop()
+	conn = must(load.DialHTTP(b.Context(), s.Addr))
 	const deposit = `{"from":"shop-cash","to":"acct_user%d:KRW","amount":{"amount":"%d","currency":"KRW"}}`
 	for n := range backupTransfers {
 		header := s.token(conn, 0) + fmt.Sprintf("Idempotency-Key: receipt-%d\r\n", n)

@@ -264,7 +264,7 @@ func holeAndNoMoment(lines []byte) []byte {
 
 func TestOnlyCompleteRecordsAreCopied(t *testing.T) {
 	s := newSite(t)
-	b, line := s.start(), journalLine([]byte(`{"long":true}`))
+	b, line := s.start(), journalLine(bytes.Repeat([]byte("long"), 50_000))
 	for _, part := range [][]byte{line[:12], line[12:]} {
 		must(t, appendFile(s.journal("pay"), part))
 		must(t, b.update(false))
