@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
@@ -117,6 +119,23 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 }
 
 // Erase also removes expired messages. If the retention is later extended, they appear as deleted.
+// Damage in a log's last slot passes for an interrupted write, so the old messages must not be there.
+func TestDamageAfterEraseIsNoticed(t *testing.T) {
+	dir := t.TempDir()
+	writeErasableData(t, dir)
+	_, err := Erase(t.Context(), dir, nil, time.Now())
+	testcheck.NoError(t, err)
+	segment := filepath.Join(dir, "log", "00000000000000000001.log")
+	content, err := os.ReadFile(segment)
+	testcheck.NoError(t, err)
+	content[200] ^= 1
+	testcheck.NoError(t, os.WriteFile(segment, content, 0o600))
+	_, _, err = filelog.Open(filepath.Dir(segment), filelog.Options{})
+	if !errors.Is(err, sharedlog.ErrDamaged) {
+		t.Errorf("Open() = %v, want ErrDamaged", err)
+	}
+}
+
 func TestEraseExpiredMessages(t *testing.T) {
 	dir := t.TempDir()
 	id := writeErasableData(t, dir)
