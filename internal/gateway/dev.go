@@ -99,7 +99,7 @@ func (d *Development) Log() io.Writer { return d.logWriter }
 
 // Prepare finds or builds the binaries of the services. It returns nil if ctx is canceled first.
 func (d *Development) Prepare(ctx context.Context) (err error) {
-	if err := store.CheckRestored(d.Dir); err != nil {
+	if err := store.CheckRestored(filepath.Join(d.Dir, ownDir)); err != nil { // and its parent
 		return err
 	}
 	listening := func(addr string) { d.gatewayBackend.setListening(localAddress(addr)) }

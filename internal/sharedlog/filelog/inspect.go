@@ -14,7 +14,7 @@ import (
 // only one segment at a time, and also checks the hashes that link the slots and the snapshot.
 type inspection struct {
 	files    map[string]*io.SectionReader
-	progress func(slot uint64) error
+	progress func(slot uint64, data []byte) error
 
 	report    Report
 	snapshot  *sharedlog.Head // nil if the log has no intact snapshot
@@ -133,12 +133,11 @@ func (s *segment) scanAfter(previous *segment, first uint64, content []byte) err
 // checkHashes fails unless each slot of a scanned segment has the hash that the next slot, or the
 // snapshot, has recorded for it.
 func (in *inspection) checkHashes(s *segment, content []byte) error {
-	for i, e := range s.entries {
-		slot := s.first + uint64(i)
-		if err := in.progress(slot); err != nil {
+	for slot := s.first; slot <= s.lastSlot(); slot++ {
+		data := s.payload(slot, content)
+		if err := in.progress(slot, data); err != nil {
 			return err
 		}
-		data := content[int(e.offset)+recordHeaderBytes:][:e.length]
 		batch, err := sharedlog.DecodeBatch(data)
 		if err != nil {
 			in.unchained = true
