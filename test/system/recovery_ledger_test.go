@@ -1,0 +1,205 @@
+//go:build system
+
+package system
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
+)
+
+// A bank is an installation with only pay. Its operator follows docs/operate-backups.md.
+type bank struct {
+	t       *testing.T
+	pay     *servetest.Process
+	shell   *operatorShell
+	repair  string
+	replace string
+}
+
+var bankUsers = []string{"sam", "bea", "cy", "dee"}
+
+// newBank returns a stopped bank. Its backup has a payout of all the money in sam's wallet, and the
+// directory sunday has its data from before that payout.
+func newBank(t *testing.T, settings ...string) *bank {
+	page := readManual(t, "docs/operate-backups.md", "Repair", "Restore one service")
+	w := newTown(t, settings...)
+	b := &bank{t: t, shell: w.openShell("bash"), repair: page["Repair"][0]}
+	b.replace = strings.Replace(page["Restore one service"][0], "auth", "pay", 1)
+	b.pay = &servetest.Process{
+		Binary: filepath.Join(filepath.Dir(w.binary), "pay"), Dir: w.dir,
+		Env: append([]string{"DATA_DIR=data/pay"}, settings...),
+	}
+	b.use(func() {
+		b.openAccounts()
+		b.move("cash", "acct_sam:KRW", 500).Want(201)
+	})
+	b.shell.run("cp -a data sunday")
+	b.use(func() { b.move("acct_sam:KRW", "cash", 500).Want(201) })
+	b.backUp()
+	return b
+}
+
+func (b *bank) backUp() {
+	b.shell.run("rm -f monday.backup; HASH=$(dongne backup monday.backup)")
+	b.shell.values[exampleHash] = b.shell.variable("HASH")
+}
+
+// use runs pay while requests runs.
+func (b *bank) use(requests func()) {
+	b.pay.Start(b.t)
+	b.pay.Client(b.t).AwaitReady()
+	requests()
+	b.pay.End(b.t)
+}
+
+func (b *bank) post(path string, body any) *servetest.Reply {
+	return b.pay.Client(b.t).As("admin").Post(path, body, "Idempotency-Key", rand.Text())
+}
+
+func (b *bank) openAccounts() {
+	b.post("/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`).Want(201)
+	for _, user := range bankUsers {
+		b.post("/accounts", map[string]string{"user": user, "currency": "KRW"}).Want(201)
+	}
+}
+
+func (b *bank) move(from, to string, won int) *servetest.Reply {
+	amount := map[string]string{"amount": fmt.Sprint(won), "currency": "KRW"}
+	return b.post("/transfers", map[string]any{"from": from, "to": to, "amount": amount})
+}
+
+// wantFailure runs a command, which must fail with all of the texts, and never mention -force.
+func (b *bank) wantFailure(command string, texts ...string) {
+	b.t.Helper()
+	b.shell.wantFailure(command + " 2> errors")
+	got := readFile(b.t, filepath.Join(b.pay.Dir, "errors"))
+	for _, text := range texts {
+		if !strings.Contains(got, text) || strings.Contains(got, "-force") {
+			b.t.Errorf("%s printed %q, want %q and no -force", command, got, text)
+		}
+	}
+}
+
+// wantBalances starts pay, and checks the balances of the first users.
+func (b *bank) wantBalances(want ...int) {
+	b.t.Helper()
+	b.use(func() {
+		for i, won := range want {
+			reply := b.pay.Client(b.t).As("admin").Get("/accounts/acct_" + bankUsers[i] + ":KRW").Want(200)
+			got := servetest.Decode[struct{ Posted struct{ Amount string } }](reply).Posted.Amount
+			if got != fmt.Sprint(won) {
+				b.t.Errorf("%s has %s won, want %d", bankUsers[i], got, won)
+			}
+		}
+	})
+}
+
+var twoCauses = []string{"wrong backup", "used again", "Its last entry is from 2", "the backup's from 2"}
+
+// The payout in the backup must not be paid again.
+func TestReplaceOldLedger(t *testing.T) {
+	for name, c := range map[string]struct {
+		lose       string
+		use        func(*bank)
+		needsForce bool
+	}{
+		"older": {"rm -r data && cp -a sunday data", func(*bank) {}, false},
+		"older, and used again": {"rm -r data && cp -a sunday data", func(b *bank) {
+			b.move("acct_sam:KRW", "acct_bea:KRW", 100).Want(201)
+		}, true},
+		"empty":                {"rm -r data", func(*bank) {}, false},
+		"empty, with accounts": {"rm -r data", (*bank).openAccounts, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBank(t)
+			b.shell.run(c.lose)
+			b.use(func() { c.use(b) })
+			b.shell.run("cp -a data/pay/shard-0 old-shard")
+			if c.needsForce {
+				b.wantFailure(b.repair, twoCauses...)
+				b.wantFailure(b.replace, twoCauses...)
+				b.replace = strings.Replace(b.replace, "pay", "pay -force", 1)
+			} else {
+				b.wantFailure(b.repair, "use -replace pay")
+			}
+			b.shell.run(b.replace, b.repair, "diff -r -x LOCK old-shard data/pay/before-restore-*/shard-0")
+			b.wantBalances(0, 0)
+		})
+	}
+}
+
+func TestWrongBackupKeepsIntactLedger(t *testing.T) {
+	other, b := newBank(t), newBank(t)
+	b.use(func() { b.move("cash", "acct_bea:KRW", 70).Want(201) })
+	b.wantFailure(b.replace, "only undo those transfers")
+
+	b.shell.run("cp " + filepath.Join(other.pay.Dir, "monday.backup") + " .")
+	b.shell.values[exampleHash] = other.shell.values[exampleHash]
+	b.wantFailure(b.repair, twoCauses...)
+	b.wantFailure(b.replace, twoCauses...)
+	b.wantBalances(0, 70)
+	b.backUp()
+	b.shell.run(b.repair)
+}
+
+func TestRestoreRefusesWhilePayRuns(t *testing.T) {
+	b := newBank(t)
+	b.use(func() {
+		b.wantFailure(b.repair, "stop the services")
+		b.wantFailure(strings.Replace(b.replace, "pay", "pay -force", 1), "stop the services")
+		b.move("cash", "acct_bea:KRW", 70).Want(201)
+	})
+	b.wantBalances(0, 70)
+}
+
+// If one shard kept a transfer that the other has lost, the wallets would not add up to the cash.
+func TestTwoShardsWithALostEnd(t *testing.T) {
+	for _, shard := range []string{"shard-0", "shard-1"} {
+		b := newBank(t, "SHARDS=2")
+		b.use(func() { b.move("cash", "acct_sam:KRW", 1000).Want(201) })
+		b.backUp()
+		path := filepath.Join(b.pay.Dir, strings.Replace(ledgerFile, "shard-0", shard, 1))
+		backedUp := len(bytes.TrimRight([]byte(readFile(t, path)), "\x00"))
+		b.use(func() {
+			for _, user := range bankUsers[1:] {
+				b.move("acct_sam:KRW", "acct_"+user+":KRW", 100).Want(201)
+			}
+		})
+		content := []byte(readFile(t, path))
+		clear(content[backedUp+100:])
+		testcheck.NoError(t, os.WriteFile(path, content, 0o600))
+
+		if got := b.pay.Run(t); got.Code == 0 || !strings.Contains(got.Stderr+got.Stdout, "restore pay") {
+			t.Errorf("the start = %+v, want the advice to restore pay", got)
+		}
+		b.wantFailure(b.repair, "use -replace pay")
+		b.shell.run(b.replace, "DATA_DIR=data/pay pay verify")
+		b.wantBalances(1000, 0, 0, 0)
+	}
+}
+
+// strace kills the restore, or reports a full disk, at a rename of each old and new file.
+func TestInterruptedReplace(t *testing.T) {
+	b := newBank(t)
+	for _, name := range []string{"history", "shard-0", "store.json", ".restoring/files/pay/shard-0"} {
+		for _, fault := range []string{"signal=KILL", "error=ENOSPC"} {
+			b.shell.run("rm -r data && cp -a sunday data")
+			const trace = "strace -f -o /dev/null -P data/pay/%s -e inject=/^rename:%s "
+			b.shell.wantFailure(fmt.Sprintf(trace, name, fault) + b.replace)
+			b.wantFailure(b.repair, "run the same restore command again")
+			if got := b.pay.Run(t); got.Code == 0 || !strings.Contains(got.Stderr+got.Stdout, "not complete") {
+				t.Fatalf("after %s at %s, the start = %+v, want a failure", fault, name, got)
+			}
+			b.shell.run(b.replace, "diff -r -x LOCK sunday/pay data/pay/before-restore-*")
+			b.wantBalances(0)
+		}
+	}
+}
