@@ -160,7 +160,7 @@ func TestFailedStartChangesNothing(t *testing.T) {
 		}, "auth.journal is missing" + restoreIt},
 		"a lost directory": {func(s *site) {
 			os.RemoveAll(s.data)
-		}, "auth.journal is missing; .*shop.journal is missing" + restoreIt},
+		}, "^[^\n]*auth.journal is missing; .*shop.journal is missing" + restoreIt},
 		"damage in the only newer record": {func(s *site) {
 			s.add("pay")
 			s.editLines(s.journal("pay"), 6, 7, flipBit)
@@ -201,6 +201,13 @@ func TestFailedStartChangesNothing(t *testing.T) {
 			s.data = s.TempDir()
 			must(s.T, restore(s.backup, s.data, io.Discard))
 		}, "belongs to another DATA_DIR"},
+		"a restored copy that is behind": {func(s *site) {
+			drill := s.TempDir()
+			must(s.T, restore(s.backup, drill, io.Discard))
+			s.add("pay")
+			s.start()
+			s.data = drill
+		}, "another DATA_DIR; for a drill, unset BACKUP.*pay.journal lacks"},
 		"another file": {func(s *site) {
 			s.write(s.backup, []byte("some text without a line end"))
 		}, "is another file"},
