@@ -72,9 +72,12 @@ func TestNumberIsItsOwnWord(t *testing.T) {
 	c, _ := start(t)
 	c.want("PUT /documents/shoes", `{"region":"r","title":"러닝화 270mm"}`, 200, "")
 	c.want("PUT /documents/card", `{"region":"r","title":"RTX3060 2700원, 12 mm"}`, 200, "")
+	c.want("PUT /documents/phone", `{"region":"r","title":"갤럭시 노트5"}`, 200, "")
+	c.want("PUT /documents/laptop", `{"region":"r","title":"노트북 i5"}`, 200, "")
 	for q, want := range map[string]string{
 		"러닝화 270": "shoes", "270MM": "shoes", "27": "", "3060": "card", "rtx3060": "card",
 		"rtx2700": "", "12mm": "card", strings.Repeat("270mm ", maxQueryWords): "shoes",
+		"노트5": "phone", "노트 5": "phone", "i5": "laptop", "i": "",
 	} {
 		c.wantIDs("q="+url.QueryEscape(q), want)
 	}
