@@ -44,6 +44,7 @@ func TestSearch(t *testing.T) {
 	}
 	c.wantIDs("limit=2", "2 0")
 	c.wantIDs("from=2025-03-01T09:00:00Z&to=2025-03-01T10:00:00Z", "1")
+	c.wantIDs("from=2025-03-01+18:00:00+%2B0900&to=2025-03-01+19:00:00%2B09", "1")
 }
 
 func TestWordsAndFields(t *testing.T) {
@@ -119,7 +120,7 @@ func TestRejections(t *testing.T) {
 		c.want("POST /ingest", "{}\n"+line, 400, "line 2")
 	}
 	for _, query := range []string{
-		"from=-1h", "to=now", "limit=0", "limit=1001", "unknown=1",
+		"from=-1h", "to=now", "from=2025-03-01+18:00:00+0900", "limit=0", "limit=1001", "unknown=1",
 		"from=2025-03-01T09:00:00Z&to=2025-03-01T09:00:00Z",
 	} {
 		c.want("GET /search?"+query, "", 400, "query-invalid")
@@ -410,9 +411,11 @@ func TestTimeFields(t *testing.T) {
 		`{"@timestamp":1e12}`:       "2001-09-09T01:46:40Z",
 		`{"ts":1e9,"time":"noon"}`:  "2001-09-09T01:46:40Z",
 
-		`{"ts":"2025-03-01T18:00:00.250+0900"}`: "2025-03-01T09:00:00.25Z",
-		`{"ts":"2025-03-01 05:30:00-03:30"}`:    "2025-03-01T09:00:00Z",
-		`{"ts":"2025-03-01 18:00:00+09"}`:       "2025-03-01T09:00:00Z",
+		`{"ts":"2025-03-01T18:00:00.250+0900"}`:   "2025-03-01T09:00:00.25Z",
+		`{"ts":"2025-03-01 05:30:00-03:30"}`:      "2025-03-01T09:00:00Z",
+		`{"ts":"2025-03-01 18:00:00 +0900"}`:      "2025-03-01T09:00:00Z",
+		`{"ts":"2025-03-01 18:00:00.250 +09:00"}`: "2025-03-01T09:00:00.25Z",
+		`{"ts":"2025-03-01 18:00:00+09"}`:         "2025-03-01T09:00:00Z",
 	} {
 		at, err := checkLine([]byte(line))
 		if got := at.UTC().Format(time.RFC3339Nano); got != want || err != nil {
