@@ -133,7 +133,7 @@ import "crypto/rand"
 func newOrderID() string { return rand.Text() }
 `)
 	m.writeFiles(guide)
-	m.run("go run ./maelstrom check orders", 1, "unknown command")
+	m.run("go run ./maelstrom check orders", 1, "the table checks")
 	m.applyDiff(guide)
 	m.run("go fmt ./... | grep .", 1, "")
 	m.run("go vet ./orders ./maelstrom", 0, "")
