@@ -271,7 +271,19 @@ func TestKoreanSystemMustFitTheFile(t *testing.T) {
 	const prj5186 = `PROJCS["Central Belt",GEOGCS["",DATUM["",SPHEROID["GRS_1980",6378137,298.257222101]]],` +
 		`PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",200000],PARAMETER["False_Northing",600000],` +
 		`PARAMETER["Central_Meridian",127],PARAMETER["Latitude_Of_Origin",38]]`
+	seoulMercator := triangle(14135000, 4518000)
+	withLateCRS := func(geometry, name string) string { // GeoServer writes this order.
+		const collection = `{"type":"FeatureCollection","features":[{"type":"Feature","geometry":%s}],` +
+			`"crs":{"type":"name","properties":{"name":"urn:ogc:def:crs:EPSG::%s"}}}`
+		return fmt.Sprintf(collection, geometry, name)
+	}
 	for _, c := range []struct{ text, crs, want string }{
+		{withLateCRS(seoul5186, "5181"), "", "-crs urn:ogc:def:crs:EPSG::5181"},
+		{withLateCRS(seoul5186, "5181"), "urn:ogc:def:crs:EPSG::5181", ""},
+		{withLateCRS(triangle(120, 30), "5181"), "", ""}, // These are degrees.
+		{withLateCRS(triangle(120, 30), "4326"), "", ""},
+		{seoulMercator, "", "ask the file's publisher"},
+		{seoulMercator, "EPSG:5179", "ask the file's publisher"},
 		{gwangju5179, "", "crs=EPSG:5179 in the URL; that code is a guess"},
 		{seoul5186, "", "crs=EPSG:5186 in the URL; that code is a guess"},
 		{gwangju5179, "EPSG:5186", "outside Korea"},
