@@ -243,6 +243,7 @@ func TestStatementLines(t *testing.T) {
 		}
 		ana.Get("/accounts/ana/entries?format=csv&limit=5").WantProblem(400, "query-invalid")
 		got := ana.Get("/accounts/ana/entries?format=csv&order=newest").Want(200)
+		got.WantHeader("Cache-Control", "no-store")
 		if !strings.Contains(strings.Split(got.Body, "\r\n")[1], "closing,,925") {
 			t.Errorf("the newest-first CSV statement does not start with the closing balance:\n%s", got.Body)
 		}

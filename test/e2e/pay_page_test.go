@@ -170,7 +170,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	minji.submitTransfer("minji", "@hana", "3000", "생일 축하해")
 	minji.confirmPayment("Send ₩3,000 to @hana?")
 	minji.waitFor("the claimable transfer",
-		"$('transfer-status').textContent === '₩3,000 is waiting for @hana to claim it.'")
+		"$('transfer-status').textContent === 'You set ₩3,000 aside for @hana to claim.'")
 	minji.waitFor("the remaining balance",
 		"$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
 	hana := newTab(t, browser, "hana", userPageURL(base, "hana", ""))
