@@ -56,8 +56,10 @@ func testTickets(t *testing.T, c *cluster) {
 	}
 	ana.post(id, "more")
 	minji.streamWithoutHeaders("?ticket=" + minji.ticket() + "&last_event_id=" + position).awaitMessage("more")
+	// event-source-polyfill keeps the first URL's parameter, and adds the newer position.
+	both := "&last_event_id=outdated&lastEventId=" + position
+	minji.streamWithoutHeaders("?ticket=" + minji.ticket() + both).awaitMessage("more")
 	// This position contains line breaks, which would inject a data line if the server echoed it.
-	minji.streamWithoutHeaders("?ticket=" + minji.ticket() + "&lastEventId=" + position).awaitMessage("more")
 	hostile := minji.streamWithoutHeaders("?ticket=x&last_event_id=1%0D%0Adata:%20evil%0A%0A")
 	if e := hostile.next("ticket"); e.ID != "" {
 		t.Errorf("the ticket event echoes the invalid position as %q, want no ID", e.ID)
