@@ -334,7 +334,8 @@ func TestGatewayStopsIfItCannotKeepTheBackup(t *testing.T) {
 					}
 					return context.Canceled
 				}, stop)
-				if after, _ := os.ReadFile(s.backup); !errors.Is(err, errBackup) || !bytes.Equal(after, before) {
+				after, _ := os.ReadFile(s.backup)
+				if !errors.Is(err, errBackup) || !bytes.Equal(after, before) {
 					t.Errorf("%s: follow() = %v, and left %q, want errBackup and %q", name, err, after, before)
 				}
 			})
