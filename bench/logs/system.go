@@ -85,6 +85,9 @@ func measureSystem(
 // measureQuery runs a query repeatedly and returns its latency percentiles and its mean CPU time
 // ("cpu"), in milliseconds.
 func (s *loadedSystem) measureQuery(ctx context.Context, q *querySpec, o options) (report.Figures, error) {
+	if _, err := s.query(ctx, q); err != nil { // This run only fills the caches.
+		return nil, err
+	}
 	var latencies []time.Duration
 	runQueries := func() error {
 		// Run at least once, and stop after o.maxRuns runs or when the time is up.
