@@ -57,7 +57,7 @@ paths:
       requestBody:
         required: true
         content:
-          "*/*": {}
+          application/octet-stream: {}
       responses:
         "201":
           description: The photo was stored.

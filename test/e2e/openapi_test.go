@@ -430,6 +430,15 @@ func decodeJSONBody(
 func (c *apiSpec) checkRouted(
 	e servetest.Exchange, r *http.Request, route *routers.Route, params map[string]string,
 ) error {
+	// A route that lists this type accepts any other too. The spec cannot list */*, because oazapfts
+	// would then send a file as JSON.
+	const anyFile = "application/octet-stream"
+	if body := route.Operation.RequestBody; body != nil {
+		types := body.Value.Content
+		if types[anyFile] != nil && types.Get(r.Header.Get("Content-Type")) == nil {
+			r.Header.Set("Content-Type", anyFile)
+		}
+	}
 	input := &openapi3filter.RequestValidationInput{
 		Request: r, PathParams: params, Route: route,
 		Options: &openapi3filter.Options{
