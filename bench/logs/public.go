@@ -148,6 +148,12 @@ func (b *benchmark) compareWithVictoria(ctx context.Context, d *dataset) {
 	results := b.measureAll(ctx, []system{dongneSystem(b.program), peer}, d)
 	results.Table("ms of CPU time per query; every result is verified", d.columns("cpu")...)
 	goal := func(name, figure string) {
+		var ratios []float64 // If they are on both sides of 1, the result is a tie.
+		own, other := results.Row(dongneName).Rounds, results.Row(peer.name).Rounds
+		for i := range min(len(own), len(other)) {
+			ratios = append(ratios, own[i][figure]/other[i][figure])
+		}
+		b.Step("%s, dongne ÷ %s in each round: %.2f", name, victoriaName, ratios)
 		b.Goal("dongne ÷ "+victoriaName+", "+name, "≤", results.Ratio(dongneName, peer.name, figure), 1)
 	}
 	goal("CPU for ingestion", "CPU s with merges")
