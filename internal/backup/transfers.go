@@ -2,6 +2,8 @@ package backup
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"dongne/internal/sharedlog"
@@ -71,35 +73,33 @@ func mayMoveMoney(command []byte) bool {
 }
 
 // findLaterTransfers describes both sides if the ledger has a transfer that the backup lacks. It
-// returns "" if it has none, or is damaged, because then a restore is the only way to start it.
+// returns "" if it has none, or if it is damaged and needs this backup to start at all.
 func (r *repairRun) findLaterTransfers() string {
+	var liveEnd, backupEnd int64
+	var hasTransfer, isDamaged, isNewLog bool
+	for _, log := range r.ledgerShards() {
+		hasTransfer = hasTransfer || log.shard.transferSlot != 0
+		isDamaged = isDamaged || log.repair.Damage() != nil
+		isNewLog = isNewLog || log.repair.IsNewLog()
+		liveEnd, backupEnd = max(liveEnd, log.shard.live.time), max(backupEnd, log.shard.backup.time)
+	}
 	for _, history := range r.histories[ledgerService] {
 		log := r.logs[ledgerService+"/"+history.log]
-		if log == nil || log.repair.Tail() < history.slot {
-			return ""
-		}
+		isDamaged = isDamaged || log == nil || log.repair.Tail() < history.slot
 	}
-	var liveEnd, backupEnd int64
-	hasTransfer := false
-	for _, log := range r.logs {
-		if !isLedgerShard(log.name) {
-			continue
-		}
-		if log.repair.Damage() != nil {
-			return ""
-		}
-		hasTransfer = hasTransfer || log.shard.transferSlot != 0
-		liveEnd, backupEnd = max(liveEnd, log.shard.live.time), max(backupEnd, log.shard.backup.time)
+	if isDamaged { // The damage can hide its transfers, and the backup of another log has none of them.
+		hasTransfer = isNewLog
 	}
 	if !hasTransfer {
 		return ""
 	}
-	backup := "the backup has none"
-	if backupEnd != 0 {
-		backup = "the backup's from " + formatTime(backupEnd)
-	}
-	return fmt.Sprintf("the ledger is not damaged, and has transfers that the backup lacks. "+
-		"Its last entry is from %s, and %s", formatTime(liveEnd), backup)
+	return fmt.Sprintf("the ledger has transfers that the backup lacks. Its last readable entry is "+
+		"from %s, and the backup's from %s", formatTime(liveEnd), formatTime(backupEnd))
+}
+
+func (r *repairRun) ledgerShards() []*liveLog {
+	logs := slices.Collect(maps.Values(r.logs))
+	return slices.DeleteFunc(logs, func(log *liveLog) bool { return !isLedgerShard(log.name) })
 }
 
 // divergedLedger follows the result of findLaterTransfers if the ledger also lacks part of the backup.

@@ -102,7 +102,7 @@ func (b *bank) wantBalances(want ...int) {
 	})
 }
 
-var twoCauses = []string{"wrong backup", "used again", "Its last entry is from 2", "the backup's from 2"}
+var twoCauses = []string{"wrong backup", "used again", "last readable entry is from 2", "the backup's from 2"}
 
 // The payout in the backup must not be paid again.
 func TestReplaceOldLedger(t *testing.T) {
@@ -128,7 +128,7 @@ func TestReplaceOldLedger(t *testing.T) {
 				b.wantFailure(b.replace, twoCauses...)
 				b.replace = strings.Replace(b.replace, "pay", "pay -force", 1)
 			} else {
-				b.wantFailure(b.repair, "use -replace pay")
+				b.wantFailure(b.repair, "run restore -replace pay")
 			}
 			b.shell.run(b.replace, b.repair, "diff -r -x LOCK old-shard data/pay/before-restore-*/shard-0")
 			b.wantBalances(0, 0)
@@ -180,7 +180,7 @@ func TestTwoShardsWithALostEnd(t *testing.T) {
 		if got := b.pay.Run(t); got.Code == 0 || !strings.Contains(got.Stderr+got.Stdout, "restore pay") {
 			t.Errorf("the start = %+v, want the advice to restore pay", got)
 		}
-		b.wantFailure(b.repair, "use -replace pay")
+		b.wantFailure(b.repair, "run restore -replace pay")
 		b.shell.run(b.replace, "DATA_DIR=data/pay pay verify")
 		b.wantBalances(1000, 0, 0, 0)
 	}
