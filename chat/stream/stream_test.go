@@ -321,7 +321,11 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	fx.publish("a", "first")
 	one.wantEvents("first")
 	two.wantEvents("first")
-	testwait.Eventually(t, "the first flush is counted", func() bool { return fx.hub.Stats().Flushes > 0 })
+	// A portable socket can count a write after the flush has ended and the client has read it.
+	testwait.Eventually(t, "both heads and the first flush are counted", func() bool {
+		stats := fx.hub.Stats()
+		return stats.Flushes > 0 && stats.Writes == 4
+	})
 	before := fx.hub.Stats()
 	for range 50 {
 		fx.publish("a", "a")
