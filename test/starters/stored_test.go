@@ -26,6 +26,8 @@ const (
 	release060 = "e72738e2" // added miniauth's password changes and minichat's idempotency keys
 	release070 = "5166247d" // added the shop's sales and miniauth's bans
 	release080 = "cf3d9819" // added the title and the time of a sale
+
+	release0110 = "59192259" // added the shop's backup
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
