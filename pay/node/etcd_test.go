@@ -154,3 +154,26 @@ func TestCursorAheadOfProcess(t *testing.T) {
 		t.Errorf("Events(%q) on an older ledger = %v, want ErrInvalidCursor", cursor, err)
 	}
 }
+
+// The second node has read a transfer in one shard, and is behind in the other one.
+func TestAnotherWriterIsNoLoss(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1)
+	open := func(seed uint64) *client {
+		conf := config(t.TempDir(), 2)
+		conf.Store = "etcd://" + cluster.Endpoints()[0]
+		conf.Rand = rand.New(rand.NewPCG(seed, 1))
+		conf.PollInterval = time.Hour
+		c := openNode(t, conf)
+		t.Cleanup(c.stop)
+		return c
+	}
+	first, second := open(1), open(2)
+	accounts := first.openInEachShard()
+	for _, current := range accounts {
+		first.do(moveRequest(accounts[0], accounts[1], 10))
+		second.balances(current)
+		second.CompareShards(t.Context())
+		second.wantGauge(false)
+	}
+}

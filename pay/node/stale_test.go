@@ -59,7 +59,7 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	req := ledger.Request{By: "x", Privileged: true, Key: ledger.NewKey("x", "pay"),
 		Action: &ledger.Move{Currency: krw,
 			Legs: []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}}}
-	first.transferWithoutFinish(t, &req)
+	first.RunFirstSteps(t, req, 3) // all except the last one
 	// This makes the second node read the decision.
 	if _, err := second.Account(t.Context(), accounts[0]); err != nil {
 		t.Fatal(err)
@@ -81,30 +81,6 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	}
 	if payee, err := second.Account(t.Context(), accounts[1]); err != nil || payee.Posted.Amount != "5" {
 		t.Errorf("after the retry, the payee has %s, %v; want 5", payee.Posted.Amount, err)
-	}
-}
-
-// transferWithoutFinish runs all steps of a cross-shard transfer except the last one.
-func (n *Node) transferWithoutFinish(t *testing.T, req *ledger.Request) {
-	t.Helper()
-	home := n.homeShard(req)
-	if _, err := n.reserveKey(t.Context(), home, req); err != nil {
-		t.Fatal(err)
-	}
-	result, err := home.proposeOne(t.Context(), *req)
-	if err != nil || !result.Settling {
-		t.Fatalf("proposing the transfer = %+v, %v, want it to be settling", result, err)
-	}
-	var settlement ledger.Settlement
-	home.read(func(s *ledger.State) { settlement, _ = s.Settlement(result.Record) })
-	participant := n.shards[settlement.Shards[0]]
-	prepared, err := participant.proposeOne(t.Context(), settlement.PrepareRequest(0, false))
-	if err != nil || prepared.Rejection != 0 {
-		t.Fatalf("proposing the prepare = %+v, %v, want success", prepared, err)
-	}
-	commit := &ledger.Decide{Transfer: settlement.Transfer, Commit: true}
-	if _, err := home.proposeOne(t.Context(), ledger.Request{Action: commit}); err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -80,6 +80,7 @@ func (proc *payProcess) checkBackup(b ledgerBackup) {
 	proc.verify()
 	proc.start()
 	defer proc.Kill()
+	proc.wantShardsAgree()
 	for i := range b.acknowledged {
 		if !proc.send(&b.acknowledged[i]) {
 			proc.t.Errorf("%s got no definite response from the restored ledger", b.acknowledged[i].path)

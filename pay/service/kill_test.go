@@ -183,9 +183,19 @@ func testKilled(t *testing.T, shards int) {
 		if diff := cmp.Diff(balances, proc.settledBalances()); diff != "" {
 			t.Fatalf("balances after a kill (-from responses +from accounts)\n%s", diff)
 		}
+		if shards > 1 {
+			proc.wantShardsAgree()
+		}
 	}
 	proc.Kill()
 	proc.verify()
+}
+
+// wantShardsAgree waits for the check that follows a start.
+func (proc *payProcess) wantShardsAgree() {
+	proc.t.Helper()
+	proc.AwaitLog(proc.t, "shards compared")
+	proc.bank.Get("/metrics").WantText("\npay_shards_disagree 0\n")
 }
 
 func (proc *payProcess) verify() {
