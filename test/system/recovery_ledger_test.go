@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -183,6 +184,101 @@ func TestTwoShardsWithALostEnd(t *testing.T) {
 		b.wantFailure(b.repair, "run restore -replace pay")
 		b.shell.run(b.replace, "DATA_DIR=data/pay pay verify")
 		b.wantBalances(1000, 0, 0, 0)
+	}
+}
+
+// TestCheckShards follows the numbered steps of "Check pay's shards". Sam has 1,000 won in the
+// backup, and then pays 100 to each other user.
+func TestCheckShards(t *testing.T) {
+	const heading = "Check pay's shards"
+	commands := readManual(t, "docs/operate-backups.md", heading)[heading]
+	verify, restore := commands[0]+" 2> errors", commands[1]
+	kept, restored := []int{700, 100, 100, 100}, []int{1000, 0, 0, 0}
+	for name, c := range map[string]struct {
+		fault string
+		want  []int
+	}{
+		"no fault":          {"true", kept},
+		"a damaged history": {"echo damage | dd of=data/pay/history/shard-0/records conv=notrunc", kept},
+		"a lost end":        {"cp early/shard-1/*.log data/pay/shard-1/", restored},
+		"a copy of a running pay": {
+			"rm -r data/pay/history && cp early/shard-0/*.log data/pay/shard-0/", restored,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBank(t, "SHARDS=2")
+			b.use(func() { b.move("cash", "acct_sam:KRW", 1000).Want(201) })
+			b.backUp()
+			b.shell.run("cp -a data/pay early")
+			b.use(func() {
+				for _, user := range bankUsers[1:] {
+					b.move("acct_sam:KRW", "acct_"+user+":KRW", 100).Want(201)
+				}
+			})
+			b.shell.run(c.fault)
+
+			if !b.shell.succeeds(verify) {
+				message := readFile(t, filepath.Join(b.pay.Dir, "errors"))
+				if dir := regexp.MustCompile(`data/pay/history/shard-\d`).FindString(message); dir != "" {
+					b.shell.run("rm -r " + dir)
+				}
+				hasAlarm := b.startAndCompareShards()
+				if b.shell.succeeds(verify) == hasAlarm {
+					t.Errorf("pay's alarm is %v, but the second verify says otherwise", hasAlarm)
+				}
+				if hasAlarm {
+					b.shell.run("grep 'the shards disagree' errors", restore, verify)
+				}
+			}
+			b.wantBalances(c.want...)
+			if b.startAndCompareShards() {
+				t.Error("the shards disagree after the steps")
+			}
+		})
+	}
+}
+
+// startAndCompareShards runs pay until it has compared its shards, and reports whether they disagree.
+func (b *bank) startAndCompareShards() (disagree bool) {
+	b.use(func() {
+		b.pay.AwaitLog(b.t, "shards compared")
+		metrics := b.pay.Client(b.t).Get("/metrics").Want(200).Body
+		disagree = strings.Contains(metrics, "\npay_shards_disagree 1\n")
+	})
+	return disagree
+}
+
+// undoReplace runs the page's commands that undo a restore -replace. The right backup is
+// tuesday.backup.
+func undoReplace(t *testing.T, shell *operatorShell, service string) {
+	t.Helper()
+	const heading = "Restore one service"
+	shell.run("OLD=$(ls -dt data/" + service + "/before-restore-* | head -n 1); OLD=${OLD##*-}")
+	shell.values[exampleOldFiles] = shell.variable("OLD")
+	for _, command := range readManual(t, "docs/operate-backups.md", heading)[heading][1:] {
+		shell.run(strings.ReplaceAll(command, "auth", service))
+	}
+}
+
+// The operator restores a stale backup, although a newer one could have repaired the ledger.
+func TestUndoReplaceOfLedger(t *testing.T) {
+	b := newBank(t)
+	deposit := func() { b.move("cash", "acct_bea:KRW", 70).Want(201) }
+	for round := 1; round <= 2; round++ {
+		b.backUp()
+		path := filepath.Join(b.pay.Dir, ledgerFile)
+		backedUp := len(bytes.TrimRight([]byte(readFile(t, path)), "\x00"))
+		b.use(deposit)
+		b.shell.run("rm -f tuesday.backup; dongne backup tuesday.backup")
+		b.use(deposit)
+		content := []byte(readFile(t, path))
+		clear(content[backedUp+50:][:50])
+		testcheck.NoError(t, os.WriteFile(path, content, 0o600))
+		b.shell.run(b.replace)
+		b.wantBalances(0, (round-1)*140)
+
+		undoReplace(t, b.shell, "pay")
+		b.wantBalances(0, round*140)
 	}
 }
 
