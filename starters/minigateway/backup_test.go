@@ -197,6 +197,14 @@ func TestFailedStartChangesNothing(t *testing.T) {
 			s.editLines(s.backup, 9, 10, flipBit)
 			s.editLines(s.journal("pay"), 5, 6, dropAll)
 		}, "is damaged, and had records that the journals lack"},
+		"a damaged backup, and a zeroed end": {func(s *site) {
+			s.editLines(s.backup, 9, 10, flipBit)
+			s.editLines(s.journal("pay"), 5, 6, zeroAll)
+		}, "is damaged, and had records that the journals lack"},
+		"a damaged backup, and an interrupted write": {func(s *site) {
+			s.editLines(s.backup, 9, 10, flipBit)
+			appendFile(s.journal("pay"), []byte("a part"))
+		}, "is damaged, but the journals are complete"},
 		"a restored copy": {func(s *site) {
 			s.data = s.TempDir()
 			must(s.T, restore(s.backup, s.data, io.Discard))
@@ -343,6 +351,28 @@ func TestGatewayStopsIfItCannotKeepTheBackup(t *testing.T) {
 	}
 }
 
+func TestGatewayStopsIfAnUpdateHangs(t *testing.T) {
+	for delay, want := range map[time.Duration]error{29 * time.Second: nil, 31 * time.Second: errBackup} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, stop := context.WithCancelCause(t.Context())
+			defer stop(nil)
+			check := func() {
+				if got := context.Cause(ctx); !errors.Is(got, want) {
+					t.Errorf("an update of %v stopped the gateway with %v, want %v", delay, got, want)
+				}
+			}
+			update := func(bool) error {
+				time.Sleep(delay)
+				check()
+				return nil
+			}
+			must(t, stopIfHung(update, stop))
+			time.Sleep(time.Hour)
+			check()
+		})
+	}
+}
+
 func TestDamagedCopyNamesItsIntactPart(t *testing.T) {
 	for _, edit := range []func([]byte) []byte{flipBit, zeroAll, dropAll} {
 		s := newSite(t)
@@ -361,6 +391,12 @@ func TestDamagedCopyNamesItsIntactPart(t *testing.T) {
 func TestRestoreWritesOnlyIntoAnEmptyDirectory(t *testing.T) {
 	s := newSite(t)
 	wantError(t, restore(s.backup, s.data, io.Discard), "not empty")
+
+	// This directory has only the backup's services, and a record that a restore would lose.
+	must(t, os.Remove(filepath.Join(s.data, idFile)))
+	s.add("pay")
+	wantError(t, restore(s.backup, s.data, io.Discard), "not empty")
+	s.editLines(s.journal("pay"), 6, 7, dropAll)
 
 	// This is what a killed restore leaves on a disk of its own.
 	dir := t.TempDir()

@@ -2,7 +2,7 @@
 
 package starters
 
-// These tests give the shop's backup concurrent writers, full disks and kills.
+// These tests give the shop's backup concurrent writers, full and hanging disks, and kills.
 
 import (
 	"fmt"
@@ -20,6 +20,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
 	"dongne/internal/testutil/testcheck"
+	"dongne/internal/testutil/testwait"
 )
 
 // withFastBackup returns a gateway that updates its backup each millisecond, so that many of its
@@ -233,4 +234,38 @@ func TestFirstShopBackupNeedsLittleMemory(t *testing.T) {
 		}
 		p.End(t)
 	}
+}
+
+// A read lease makes a writer's open wait, for 45 seconds by default; see "Leases" in fcntl(2).
+func TestShopStopsWhileItsBackupHangs(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.edit("backup.go", sourceEdit{"= 30 * time.Second", "= 5 * time.Second"})
+	m.run("go build -o bin/ ./...", 0, "")
+	s := deployShop(t)
+	s.trade()
+	s.gateway.End(t)
+	normal := s.gateway.Binary
+	s.gateway.Binary = filepath.Join(m.dir, "bin", "shop")
+	s.gateway.Start(t)
+
+	file, err := os.Open(filepath.Join(s.gateway.Dir, liveBackup))
+	testcheck.NoError(t, err)
+	defer file.Close()
+	_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, file.Fd(), syscall.F_SETLEASE, syscall.F_RDLCK)
+	if errno != 0 {
+		t.Fatalf("cannot lease the backup: %v", errno)
+	}
+	s.as("anna") // The backup needs this sign-up.
+	testwait.Eventually(t, "the shop has closed its port", func() bool {
+		_, err := s.gateway.Client(t).Try("GET", "/health", nil)
+		return err != nil
+	})
+	file.Close()
+	if code := s.gateway.Wait(t); code != 1 || !strings.Contains(s.gateway.Stderr(), "has hung") {
+		t.Errorf("the shop exited with %d and %q, want 1 and the cause", code, s.gateway.Stderr())
+	}
+	s.gateway.Binary = normal
+	s.restore(liveBackup)
+	s.check()
 }
