@@ -33,6 +33,15 @@ func (s *System) LonLat(x, y float64) (lon, lat float64) {
 	return lon / degree, lat / degree
 }
 
+// equals reports whether two systems put a point at the same place, within about a centimeter. It
+// avoids the point (0, 0), which is the same in Web Mercator and in degrees.
+func (s *System) equals(other *System) bool {
+	const toleranceDegrees = 1e-7
+	lon, lat := s.LonLat(1, 1)
+	otherLon, otherLat := other.LonLat(1, 1)
+	return math.Hypot(lon-otherLon, lat-otherLat) < toleranceDegrees
+}
+
 // An origin holds the parameters of a transverse Mercator projection: the central meridian and
 // latitude of origin in radians, the scale factor, and the false easting and northing in meters.
 type origin struct{ lon, lat, scale, east, north float64 }

@@ -277,7 +277,22 @@ func TestKoreanSystemMustFitTheFile(t *testing.T) {
 			`"crs":{"type":"name","properties":{"name":"urn:ogc:def:crs:EPSG::%s"}}}`
 		return fmt.Sprintf(collection, geometry, name)
 	}
+	withCRS := func(geometry, name string) string { // PostGIS writes one in each geometry.
+		return fmt.Sprintf(`{"crs":{"properties":{"name":%q}},%s`, name, geometry[1:])
+	}
+	seoul, busan5187 := withCRS(seoul5186, "EPSG:5186"), triangle(206800, 287100)
+	degrees, utmSouth := triangle(120, 30), withCRS(triangle(500000, 7000000), "EPSG:32752")
 	for _, c := range []struct{ text, crs, want string }{
+		{seoul + withCRS(busan5187, "EPSG:5187"), "", "the crs changes to EPSG:5187"},
+		{seoul + withLateCRS(busan5187, "5187"), "", "the crs changes to"},
+		{seoul + withCRS(busan5187, "EPSG:5181"), "", "the crs changes to"},
+		{withCRS(degrees, "EPSG:4326") + withCRS(seoulMercator, "EPSG:3857"), "", "the crs changes to"},
+		{seoul + withCRS(busan5187, "EPSG:5187"), "EPSG:5186", ""},
+		{seoul + withCRS(busan5187, "urn:ogc:def:crs:EPSG::5186"), "", ""},
+		{seoul + withCRS(busan5187, prj5186), "", ""},
+		{utmSouth + utmSouth, "", ""},
+		{seoul + withCRS(degrees, "EPSG:4326"), "", ""},
+		{withCRS(degrees, "EPSG:4326") + withCRS(triangle(130, 30), "EPSG:5179"), "", ""},
 		{withLateCRS(seoul5186, "5181"), "", "-crs urn:ogc:def:crs:EPSG::5181"},
 		{withLateCRS(seoul5186, "5181"), "urn:ogc:def:crs:EPSG::5181", ""},
 		{withLateCRS(triangle(120, 30), "5181"), "", ""}, // These are degrees.
