@@ -189,6 +189,22 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn(testPassword, "").Want(200)
 }
 
+// An app can replace an entry that has the same name, even if it is for another site.
+func TestSecondFactorIsNamedAfterTheSite(t *testing.T) {
+	for issuer, want := range map[string]string{
+		"https://staging.example.com/auth": "staging.example.com",
+		"https://shop.example.com:8443":    "shop.example.com",
+		"http://[::1]:8081":                "--1",
+	} {
+		ana := startAuth(t, "ISSUER", issuer).clientOf("ana")
+		enrollment := created[struct{ URI string }](ana.Post("/second-factor", object{"password": testPassword}))
+		uri := must(url.Parse(enrollment.URI))
+		if uri.Path != "/"+want+":ana" || uri.Query().Get("issuer") != want {
+			t.Errorf("with ISSUER=%s, the URI is %s, want the issuer %s", issuer, uri, want)
+		}
+	}
+}
+
 func TestGuessingGets429ExceptAtKnownAddress(t *testing.T) {
 	a := startAuth(t)
 	a.logIn("ana")
