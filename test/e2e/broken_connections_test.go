@@ -240,3 +240,23 @@ func TestBrokenConnectionOfSecondFactor(t *testing.T) {
 	p.wantJS("$('factor-error').textContent.includes('to get recovery codes')", "true")
 	p.wantJS("$('factor-state').textContent.startsWith('on')", "true")
 }
+
+// The browser's second copy has a password that the first one has replaced.
+func TestBrokenConnectionKeepsBothPasswords(t *testing.T) {
+	t.Parallel()
+	sys := startSystem(t, "auth")
+	proxy := startBreakingProxy(t, sys.base)
+	sys.base = proxy.url
+	p := sys.visit(t, newBrowser(t), "minji", "/auth/")
+	p.waitFor("the account", "$('factor-state').textContent === 'off'")
+	const second, third = "nine loud magpies sing", "two slow turtles swim"
+	proxy.setFault("/password", true, 0)
+	p.fill("old-password", sys.passwords["minji"], "new-password", second)
+	p.waitForTextIn("#change-error", "keep both passwords")
+	p.checkBothWidths("password")
+
+	p.fill("old-password", second, "new-password", strings.Repeat("a", 20))
+	p.waitFor("another error", "/^(?!.*keep both).+/.test($('change-error').textContent)")
+	p.fill("old-password", second, "new-password", third)
+	p.waitForStatus("change", "Saved.")
+}
