@@ -2,33 +2,26 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"dongne/internal/wait"
 	"dongne/pay/ledger"
 )
 
-// compareShards reads the records of all shards, and reports the transfers of which only one half
-// is left. That happens if a shard has lost the end of its log, and it creates or destroys money.
-// The node keeps running, because this ledger may be the only one.
-//
-// It logs at most one error per shard, and reads one shard at a time, so that requests keep the
-// other cores.
+// compareShards looks for transfers of which only one half is left, because a shard has lost the
+// end of its log. The node keeps running if there is one, because this ledger may be the only one.
 func (n *Node) compareShards(ctx context.Context) {
-	start := time.Now()
-	for _, sh := range n.shards {
+	for _, sh := range n.shards { // one at a time, so that requests keep the other cores
 		if err := n.findLostHalf(ctx, sh); err != nil {
 			return // the node is stopping
 		}
 	}
-	n.config.Logger.Info("shards compared",
-		"agree", !n.shardsDisagree.Load(), "seconds", time.Since(start).Seconds())
+	n.config.Logger.Info("shards compared", "agree", !n.shardsDisagree.Load())
 }
 
 // findLostHalf reports the newest transfer in sh that another shard has lost. It must read all
-// records, because later writes hide where the other shard's log ended. It fails only if the node
-// is stopping.
+// records, because later writes hide where that log ended. It fails only if the node is stopping.
 func (n *Node) findLostHalf(ctx context.Context, sh *shard) error {
+	const message = `the shards disagree; see "Check pay's shards" in docs/operate-backups.md`
 	for record := sh.lastEvent.Load(); record > 0 && ctx.Err() == nil; record-- {
 		var id ledger.ID
 		var witnesses []int
@@ -36,36 +29,31 @@ func (n *Node) findLostHalf(ctx context.Context, sh *shard) error {
 		if err != nil {
 			return err
 		}
-		for _, number := range witnesses {
-			found, err := n.shards[number].hasTransfer(ctx, id)
+		for _, other := range witnesses {
+			found, err := n.shards[other].hasTransfer(ctx, id)
 			if err != nil {
 				return err
 			}
-			if found {
-				continue
+			if !found {
+				n.shardsDisagree.Store(true)
+				n.config.Logger.Error(message, "shard", sh.number, "transfer", id.Transfer(), "lost_in", other)
+				return nil
 			}
-			n.shardsDisagree.Store(true)
-			n.config.Logger.Error(`the shards disagree; see "Check pay's shards" in docs/operate-backups.md`,
-				"shard", sh.number, "transfer", id.Transfer(), "missing_in_shard", number)
-			return nil
 		}
 	}
 	return ctx.Err()
 }
 
-// hasTransfer reports whether the shard has started a transfer, or has a part in it. Before it
-// returns false, it catches up with the log, because another process may have just written the
-// transfer. It waits for an unreachable store, and fails only if the node is stopping.
+// hasTransfer looks up a transfer. After a miss, it catches up with the log and looks again, because
+// another process may have just written it. It waits for a store that is down, until ctx is done.
 func (sh *shard) hasTransfer(ctx context.Context, id ledger.ID) (found bool, err error) {
 	lookUp := func(s *ledger.State) { found = s.HasTransfer(id) }
-	if err := sh.read(lookUp); err != nil || found {
-		return found, err
-	}
-	for sh.catchUp(ctx) != nil {
-		if err := wait.Sleep(ctx, recoveryInterval); err != nil {
-			return false, err
-		}
-	}
 	err = sh.read(lookUp)
+	for err == nil && !found {
+		if err := sh.readFresh(ctx, lookUp); err == nil {
+			break
+		}
+		err = wait.Sleep(ctx, recoveryInterval)
+	}
 	return found, err
 }

@@ -78,9 +78,8 @@ func (n *Node) Metrics(w io.Writer) {
 			due, _ := s.Due(s.LogTime(n.config.Now().UnixNano()), maxExpiriesPerSlot)
 			return len(due)
 		})
-	metrics.Gauge(w, "pay_shards_disagree",
-		"1 if the check after the start has found a transfer that one shard has lost.",
-	).Sample(n.shardsDisagree.Load())
+	metrics.Gauge(w, "pay_shards_disagree", "1 if one shard has lost its half of a transfer.").
+		Sample(n.shardsDisagree.Load())
 	var dirs []*checkpoint.Dir
 	for _, sh := range n.shards {
 		dirs = append(dirs, sh.dir)
