@@ -32,6 +32,7 @@ const (
 const newUsage = `Usage:
   go run . new NAME
   go run . new -standalone DIR -module PATH [-from SERVICE]
+  go run . new -update DIR
 
 The first form writes a service into the directory NAME of this checkout. The service creates, reads,
 updates and deletes items, and the gateway serves it under /NAME/. NAME has up to 32 lowercase
@@ -42,7 +43,10 @@ With -from, that file is the starter of auth, chat, geo, logs, pay or search.
 With -from all, the module has all six, a gateway that serves them at one URL, and a test harness.
 This form needs no checkout: dongne new -standalone hello -module example.com/you/hello
 
-See docs/your-service.md.
+The third form merges this release into such a module, as one git commit. It needs no checkout either,
+and the module's file .dongne-base has the options that created it.
+
+See docs/your-service.md, and docs/upgrade-starters.md for updates.
 `
 
 const newSummary = `Created %[1]s/ with main.go, handlers.go, openapi.yaml, a page and tests.
@@ -60,16 +64,23 @@ func runNew(args []string, embedded fs.FS, stdout io.Writer) error {
 	dir := flags.String("standalone", "", "write a separate module into the `directory`")
 	modulePath := flags.String("module", "", "module `path` for -standalone, such as example.com/you/notes")
 	from := flags.String("from", "", "with -standalone, copy the starter of this `service`, such as chat, or all")
+	copyDir := flags.String("update", "", "merge this release into the module in the `directory`")
 	names, err := parseArgs(flags, newUsage, args, stdout)
 	switch {
 	case err != nil:
 		return err
+	case *copyDir != "" && (*dir != "" || len(names) > 0):
+		return errors.New("-update accepts one directory, and no -standalone")
+	case *copyDir != "":
+		return newUpdate(flags, *copyDir, func(dir string, options []string) error {
+			return runNew(append(options, "-standalone", dir), embedded, io.Discard)
+		}).run(stdout)
 	case *dir != "" && *modulePath != "" && len(names) == 0:
 		return writeStandalone(embedded, *dir, *modulePath, *from, stdout)
 	case *dir == "" && *modulePath == "" && *from == "" && len(names) == 1:
 		return createService(names[0], stdout)
 	}
-	return errors.New("want either NAME, or -standalone DIR -module PATH [-from SERVICE] (see new -h)")
+	return errors.New("want either NAME, -update DIR, or -standalone DIR -module PATH (see new -h)")
 }
 
 // createService writes a service into the current directory, and prints the next steps.

@@ -1,6 +1,7 @@
 // Package project implements two commands of the gateway. The "new" command generates a service
 // from a template, and the "take" command copies services into a separate module. Both must run in
-// a checkout, except for "new -standalone".
+// a checkout, except for "new -standalone" and "new -update". With -update, each merges its output
+// into a module that it has written earlier; start reading that at update.go.
 package project
 
 import (
@@ -20,12 +21,14 @@ import (
 )
 
 // Help is the help text for the commands that [Command] handles.
-const Help = `These commands write code (add -h for details). Only the first works without a checkout:
+const Help = `These commands write code (add -h for details). Only the first two work without a checkout:
 
   new -standalone DIR -module PATH       create a one-file service as a separate module;
                                          add -from chat for a small chat, or -from all for a system
+  new -update DIR                        merge this release into such a module
   new NAME                               create a service from a template, in the directory NAME
-  take DIR -module PATH -services A,B    copy services and their dependencies into a separate module`
+  take DIR -module PATH -services A,B    copy services and their dependencies into a separate module
+  take -update DIR                       merge this checkout into such a copy`
 
 // module is the path of this Go module. It is not a constant, because users may rename the module.
 var module = strings.TrimSuffix(reflect.TypeFor[gateway.Gateway]().PkgPath(), "/internal/gateway")

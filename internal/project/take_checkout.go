@@ -151,9 +151,15 @@ func listEmbeds(ctx context.Context) (map[string][]string, error) {
 
 // runTool runs a program in dir and returns its standard output.
 func runTool(ctx context.Context, dir, program string, args ...string) ([]byte, error) {
+	return runToolWithEnv(ctx, dir, []string{"GOWORK=off"}, program, args...)
+}
+
+func runToolWithEnv(
+	ctx context.Context, dir string, env []string, program string, args ...string,
+) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
-	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	cmd.Env = append(cmd.Environ(), env...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

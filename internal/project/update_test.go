@@ -1,0 +1,331 @@
+//go:build system
+
+package project
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"dongne/internal/testutil/testcheck"
+)
+
+// forEach runs a parallel subtest for each case.
+func forEach[Case any](t *testing.T, cases map[string]Case, test func(*testing.T, Case)) {
+	useOwnGitSettings(t)
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, c)
+		})
+	}
+}
+
+// Each script is followed by an update to release 3.
+func TestUpdateNeedsNoHistory(t *testing.T) {
+	forEach(t, map[string]string{
+		"a skipped release": "start",
+		"a rebase": `start; git branch first HEAD^
+			update 2
+			git rebase -q --force-rebase first`,
+		"a squash": `start; git switch -qc pr
+			update 2
+			git switch -q main; git merge -q --squash pr; commit`,
+		"a revert": `start
+			update 2
+			git revert --no-edit HEAD`,
+		"a second clone": `start; git clone -q . ../second
+			cd second
+			update 2
+			git -C ../shop pull -q ../second
+			cd shop`,
+		"a shallow clone": `start
+			update 2
+			git clone -q --depth 1 "file://$PWD" ../second
+			cd second`,
+		"a dropped history": `start
+			update 2
+			rm -rf .git; git init -q; commit`,
+		"edits before the first commit": "edit; git init -q; commit",
+		"a linked worktree":             "start; git worktree add -q ../linked\ncd linked",
+	}, testUpdateAfter)
+}
+
+func testUpdateAfter(t *testing.T, script string) {
+	o := newOwner(t, "new")
+	o.do(script)
+	o.mustUpdate(3)
+	o.wantRelease(3)
+}
+
+func TestUpdateInAnyDirectory(t *testing.T) {
+	forEach(t, map[string]string{
+		// Git must not take the other copy's obsolete.go for the one that this owner has deleted.
+		"a subdirectory next to another copy": `cp -r . ../other; echo app >../app.js; edit; rm obsolete.go
+			git init -q ..; commit`,
+		"a renamed subdirectory": `git init -q ..; edit; commit
+			update 2
+			mkdir ../services; git mv ../shop ../services/store; git commit -qm Move
+			cd services/store`,
+		"a symbolic link":     "start; mkdir ../links; ln -s ../shop ../links/shop\ncd links/shop",
+		"a renamed directory": "start; mv ../shop ../store\ncd store",
+		"a path with a space": "git init -q ..; edit; mv ../shop '../우리 [shop]'\ncd 우리 [shop]\ncommit",
+	}, testUpdateAfter)
+}
+
+func TestUpdateWithAnyLineEnds(t *testing.T) {
+	const rules = `printf '* text eol=lf\nnoise -text\n'`
+	const commitCRLF = `awk '{ printf "%s\r\n", $0 }' main.go >new; mv new main.go
+		git update-index --cacheinfo 100644 $(git hash-object -w --no-filters main.go) main.go; git commit -qm CRLF`
+	forEach(t, map[string]string{
+		"an edited rule":         "sed s/=auto// .gitattributes >new; mv new .gitattributes; start",
+		"an appended rule":       rules + " >>.gitattributes; start",
+		"a replaced file":        rules + " >.gitattributes; start",
+		"a rule in the parent":   rules + " >../.gitattributes; rm .gitattributes; git init -q ..; edit; commit",
+		"committed CRLF":         "start\n" + commitCRLF,
+		"CRLF without our rules": "rm .gitattributes; start\n" + commitCRLF,
+	}, func(t *testing.T, script string) {
+		o := newOwner(t, "new", func(g *generator) { g.hasNoise = true })
+		o.do(script)
+		o.mustUpdate(2)
+		o.sh("git add --renormalize " + baseName + "; git diff --cached --exit-code")
+		o.mustUpdate(3)
+		o.wantRelease(3)
+	})
+}
+
+func TestUpdateOutput(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start")
+	// These are main.go, limit.go, obsolete.go, the added file and the archive.
+	wantText(t, o.mustUpdate(2), "from 0.1.0 to 0.2.0. Changed files: 5.\nNext, run go mod tidy")
+
+	for _, script := range []string{"true", "gzip -d <.dongne-base | gzip -1 >new; mv new .dongne-base; commit"} {
+		o.do(script)
+		before := o.state()
+		stdout, err := o.update(2)
+		testcheck.NoError(t, err)
+		wantText(t, stdout, "Nothing is new")
+		o.wantState(before)
+	}
+}
+
+func TestUpdateWithAConflict(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start; git config rerere.enabled true; git config rerere.autoUpdate true; echo mine >limit.go; commit")
+	conflict := func() {
+		_, err := o.update(2)
+		wantError(t, "the update", err, "from 0.1.0 to 0.2.0 has conflicts in these files:\n  limit.go\nIn ")
+		wantText(t, err.Error(), "git cherry-pick --continue", "git cherry-pick --abort")
+	}
+	before := o.state()
+	conflict()
+	o.wantStop("is unfinished", 2)
+	o.do("git cherry-pick --abort")
+	o.wantState(before)
+
+	conflict()
+	o.do("git checkout --theirs limit.go; git add limit.go; git cherry-pick --continue")
+	o.wantRelease(2)
+
+	o.do("git reset -q --hard HEAD^")
+	conflict() // Git now remembers the resolution, which the owner must still confirm.
+}
+
+// A stop is a script after start, and a part of the update's error.
+type stop struct{ script, want string }
+
+func testStop(t *testing.T, c stop) {
+	o := newOwner(t, "new")
+	o.do("start; " + c.script)
+	o.wantStop(c.want, 2)
+}
+
+func TestUpdateStopsForTheRepository(t *testing.T) {
+	const ignore = "echo /added >.gitignore; commit; "
+	const addFile = "mkdir added; echo mine >'added/새 파일.go'"
+	forEach(t, map[string]stop{
+		"an uncommitted change": {"echo more >>notes", "commit these changes first:\n M notes"},
+		"a staged change":       {"echo more >>notes; git add notes", "commit these changes first"},
+		"an untracked file":     {addFile, "would overwrite added/새 파일.go"},
+		"an ignored file":       {ignore + addFile, "would overwrite added/새 파일.go"},
+		"an ignored parent":     {ignore + "echo mine >added", "would overwrite added,"},
+		"an ignored link":       {ignore + "ln -s .. added", "would overwrite added,"},
+		"a file that became ignored": {
+			"git rm -q --cached limit.go; echo limit.go >.gitignore; commit", "would overwrite limit.go",
+		},
+		"an unfinished merge": {
+			"git switch -qc other; git commit -q --allow-empty -m Other; git switch -q main; " +
+				"git merge -q --no-ff --no-commit other", "is unfinished",
+		},
+		"no repository": {"rm -rf .git", "not a git repository"},
+		"no commit":     {"rm -rf .git; git init -q", "is not committed"},
+		"no author":     {"git config user.name ''", "Author identity unknown"},
+		"no signature":  {"git config commit.gpgSign true; git config gpg.program false", "failed to sign"},
+		"a rule that overrides all others": {
+			"mkdir .git/info; echo '* text' >.git/info/attributes; git add --renormalize .; " +
+				"git commit -q --allow-empty -m Text", "git would damage",
+		},
+	}, testStop)
+}
+
+func TestUpdateKeepsOtherUntrackedFiles(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start; mkdir added; echo mine >added/data; echo mine >unwanted.go")
+	o.mustUpdate(2)
+	o.do("rm added/data unwanted.go")
+	o.wantRelease(2)
+}
+
+func TestUpdateStopsWithoutGit(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start")
+	t.Setenv("PATH", "")
+	_, err := o.update(2)
+	wantError(t, "the update", err, "an update needs git")
+}
+
+func TestUpdateStopsForTheArchive(t *testing.T) {
+	const guide = `"Create the archive" in dongne's docs/upgrade-starters.md`
+	const replaceTrailer = "{ head -c $(($(wc -c <.dongne-base) - 8)) .dongne-base; echo 1234567; } >../new"
+	const damage = "; cp ../new .dongne-base; commit"
+	forEach(t, map[string]stop{
+		"missing":        {"rm .dongne-base; commit", "is missing; if that is your copy's top directory, see " + guide},
+		"not committed":  {"git rm -q --cached .dongne-base; git commit -qm Remove", "is not committed"},
+		"empty":          {": >../new" + damage, "is damaged"},
+		"cut off":        {"head -c 200 .dongne-base >../new" + damage, "is damaged"},
+		"wrong checksum": {replaceTrailer + damage, "invalid checksum"},
+		"no go.mod":      {"tar -czf ../new main.go" + damage, "has no go.mod"},
+		"a link":         {"ln -s main.go link; tar -czf ../new go.mod link" + damage, `"link" is not a file`},
+		"git's files":    {"tar -czf ../new go.mod .git/HEAD" + damage, `".git/HEAD" is not a file`},
+	}, testStop)
+}
+
+func TestUpdateStopsForAnEntry(t *testing.T) {
+	type entry struct {
+		tar.Header
+		want string
+	}
+	forEach(t, map[string]entry{
+		"in the parent": {tar.Header{Name: "a/../../outside"}, "is not a file or directory of a copy"},
+		"absolute":      {tar.Header{Name: "/outside"}, "is not a file or directory of a copy"},
+		"too large":     {tar.Header{Name: "go.mod", Size: 1<<30 + 1}, "more than 1 GiB"},
+	}, func(t *testing.T, c entry) {
+		var archive bytes.Buffer
+		compressed := gzip.NewWriter(&archive)
+		testcheck.NoError(t, tar.NewWriter(compressed).WriteHeader(&c.Header))
+		testcheck.NoError(t, compressed.Close())
+		o := newOwner(t, "new")
+		testcheck.NoError(t, os.WriteFile(filepath.Join(o.dir, baseName), archive.Bytes(), 0o644))
+		o.do("start")
+		o.wantStop(c.want, 2)
+	})
+}
+
+func TestUpdateStopsForAnotherProgram(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start\nupdate 10")
+	o.wantStop("the copy has release 0.10.0, but this is 0.9.0", 9)
+	o.dongne.Command = "take"
+	o.wantStop("run new -update", 11)
+	o.dongne.Command, o.dongne.Release = "new", ""
+	o.wantStop("this program is itself a copy", 11)
+
+	o = newOwner(t, "take")
+	o.do("start")
+	o.dongne.Command = "new"
+	o.wantStop("run take -update", 2)
+
+	o = newOwner(t, "new", func(g *generator) { g.Release, g.Generator = "", "example.com/mall" })
+	o.do("start")
+	mall := o.dongne
+	for _, o.dongne.record = range []record{
+		{Command: "new", Release: "0.2.0", Generator: "dongne"},
+		{Command: "new", Generator: "example.com/other"},
+	} {
+		o.wantStop("the copy example.com/mall generated this one", 2)
+	}
+	o.dongne = mall
+	o.mustUpdate(2)
+	o.wantRelease(2)
+}
+
+func TestUpdateOptionsOfNew(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start")
+	o.wantStop("cannot generate the new files: unknown starter", 2, "-from", "none")
+	o.wantStop("-from is missing, or is not the one", 2, "-from", "all")
+	o.wantStop("the copy was created as module example.com/shop", 2, "-module", "example.com/shoq")
+
+	o.do("echo module example.com/store >go.mod; commit")
+	o.mustUpdate(2, "-module", "example.com/store")
+	o.mustUpdate(3)
+	o.options = append(o.options, "-module", "example.com/store")
+	o.wantRelease(3)
+}
+
+func TestUpdateOptionsOfTake(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "take")
+	o.do("start")
+	o.wantStop("would remove the service or part that has chat/openapi.yaml", 2, "-services", "auth,pay")
+	o.wantStop("would remove the service or part that has "+storeDir+"/etcd.go", 2, "-without", "etcd")
+
+	o.do("rm -r chat " + storeDir + "; commit")
+	o.mustUpdate(2, "-services", "auth,pay", "-without", "etcd")
+	o.mustUpdate(2, "-without", "")
+	o.mustUpdate(3)
+	o.options = append(o.options, "-services", "auth,pay")
+	o.wantRelease(3)
+}
+
+func TestUpdateWithAnArchiveFromTar(t *testing.T) {
+	type copyKind struct{ command, withOnlyModule string }
+	forEach(t, map[string]copyKind{
+		"a starter": {"new", "-from is missing"},
+		"services":  {"take", "would remove the service"},
+	}, func(t *testing.T, c copyKind) {
+		o := newOwner(t, c.command)
+		o.do("rm .dongne-base; echo '* text=auto eol=lf' >.gitattributes; tar -czf ../new .; mv ../new .dongne-base")
+		o.do("start")
+		o.wantStop("has no record, so add -module and the other options", 2)
+		o.wantStop(c.withOnlyModule, 2, "-module", "example.com/shop")
+		wantText(t, o.mustUpdate(2, o.options...), "from an unrecorded release to 0.2.0")
+		o.mustUpdate(3)
+		o.wantRelease(3)
+	})
+}
+
+func TestUpdateCommandLine(t *testing.T) {
+	useOwnGitSettings(t)
+	o := &owner{t: t, dir: t.TempDir()}
+	t.Chdir(o.dir) // An installed dongne needs no checkout.
+	newCommand := func(args string, embedded fstest.MapFS) error {
+		return runNew(strings.Fields(args), embedded, io.Discard)
+	}
+	testcheck.NoError(t, newCommand("-standalone . -module example.com/talk -from chat", fakeStarter))
+	o.sh("git init -q; commit")
+	newer := maps.Clone(fakeStarter)
+	newer["starters/minichat/fix.txt"] = &fstest.MapFile{Data: []byte("minichat")}
+	wantError(t, "two directories", newCommand("-update . other", newer), "one directory")
+	wantError(t, "-standalone", newCommand("-update . -standalone other", newer), "one directory")
+	testcheck.NoError(t, newCommand("-update .", newer))
+	wantText(t, o.sh("git show HEAD:fix.txt"), "talk")
+
+	chdirToCheckout(t, nil)
+	wantError(t, "new", newCommand("-update .", newer), "cannot update itself")
+	wantError(t, "take", runTake([]string{"-update", "."}, io.Discard), "cannot update itself")
+}
