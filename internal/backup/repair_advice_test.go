@@ -74,8 +74,13 @@ func TestRepairKeepsChatsMessages(t *testing.T) {
 		l.wantAdvice(archive, c.want)
 	}
 
+	// The messages show that the backup is this installation's, even if the other log cannot.
+	l := withLogs(t, 'a', "chat/log", "chat/notify")
+	archive := l.backUp()
+	overwrite(t, filepath.Join(l.dataDir, "chat/notify", firstSegment), 0, make([]byte, testSegmentBytes))
+	l.wantAdvice(archive, keep)
+
 	// A chat that has started empty, and has been used, has other messages than the backup.
-	archive := withLogs(t, 'a', "chat/log", "chat/notify").backUp()
 	withLogs(t, 'b', "chat/log", "chat/notify").
 		wantAdvice(archive, "chat: this may be the wrong backup. Only if chat has started without")
 }
@@ -94,7 +99,8 @@ func TestRepairNamesAnUnmountedDisk(t *testing.T) {
 	must(t, os.Symlink(disk+"-of-logs", filepath.Join(l.dataDir, "logs")))
 	l.repair(archive).wantSuccess(t)
 
-	// The owner of a dead disk removes its link.
+	// The owner of a dead disk removes its link. An empty mount point looks the same.
 	must(t, os.Remove(l.dir()))
+	l.repair(archive).wantFailure(t, "If all disks are mounted")
 	l.wantAdvice(archive, "pay: run restore -replace pay")
 }
