@@ -40,6 +40,8 @@ func newRecord(command string, options ...string) record {
 	return record{command, options, latestRelease(), module}
 }
 
+func (r record) isFromTar() bool { return r.Command == "" }
+
 // A base is the unedited output of "new -standalone" or "take", from which an update merges.
 type base struct {
 	record

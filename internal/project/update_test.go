@@ -156,12 +156,12 @@ func TestUpdateStopsForTheRepository(t *testing.T) {
 	forEach(t, map[string]stop{
 		"an uncommitted change": {"echo more >>notes", "commit these changes first:\n M notes"},
 		"a staged change":       {"echo more >>notes; git add notes", "commit these changes first"},
-		"an untracked file":     {addFile, "would overwrite added/새 파일.go"},
-		"an ignored file":       {ignore + addFile, "would overwrite added/새 파일.go"},
-		"an ignored parent":     {ignore + "echo mine >added", "would overwrite added,"},
-		"an ignored link":       {ignore + "ln -s .. added", "would overwrite added,"},
+		"an untracked file":     {addFile, "move them: added/새 파일.go"},
+		"an ignored file":       {ignore + addFile, "move them: added/새 파일.go"},
+		"an ignored parent":     {ignore + "echo mine >added", "move them: added"},
+		"an ignored link":       {ignore + "ln -s .. added", "move them: added"},
 		"a file that became ignored": {
-			"git rm -q --cached limit.go; echo limit.go >.gitignore; commit", "would overwrite limit.go",
+			"git rm -q --cached limit.go; echo limit.go >.gitignore; commit", "move them: limit.go",
 		},
 		"an unfinished merge": {
 			"git switch -qc other; git commit -q --allow-empty -m Other; git switch -q main; " +
@@ -268,7 +268,7 @@ func TestUpdateOptionsOfNew(t *testing.T) {
 	o.do("start")
 	o.wantStop("cannot generate the new files: unknown starter", 2, "-from", "none")
 	o.wantStop("-from is missing, or is not the one", 2, "-from", "all")
-	o.wantStop("the copy was created as module example.com/shop", 2, "-module", "example.com/shoq")
+	o.wantStop("the copy's go.mod has example.com/shop", 2, "-module", "example.com/shoq")
 
 	o.do("echo module example.com/store >go.mod; commit")
 	o.mustUpdate(2, "-module", "example.com/store")
@@ -281,8 +281,8 @@ func TestUpdateOptionsOfTake(t *testing.T) {
 	useOwnGitSettings(t)
 	o := newOwner(t, "take")
 	o.do("start")
-	o.wantStop("would remove the service or part that has chat/openapi.yaml", 2, "-services", "auth,pay")
-	o.wantStop("would remove the service or part that has "+storeDir+"/etcd.go", 2, "-without", "etcd")
+	o.wantStop("omit the service or part that has chat/openapi.yaml", 2, "-services", "auth,pay")
+	o.wantStop("omit the service or part that has "+storeDir+"/etcd.go", 2, "-without", "etcd")
 
 	o.do("rm -r chat " + storeDir + "; commit")
 	o.mustUpdate(2, "-services", "auth,pay", "-without", "etcd")
@@ -296,17 +296,59 @@ func TestUpdateWithAnArchiveFromTar(t *testing.T) {
 	type copyKind struct{ command, withOnlyModule string }
 	forEach(t, map[string]copyKind{
 		"a starter": {"new", "-from is missing"},
-		"services":  {"take", "would remove the service"},
+		"services":  {"take", "omit the service"},
 	}, func(t *testing.T, c copyKind) {
 		o := newOwner(t, c.command)
-		o.do("rm .dongne-base; echo '* text=auto eol=lf' >.gitattributes; tar -czf ../new .; mv ../new .dongne-base")
+		o.do("echo '* text=auto eol=lf' >.gitattributes")
+		o.createArchive(o.options...)
 		o.do("start")
-		o.wantStop("has no record, so add -module and the other options", 2)
+		o.wantStop("is from tar, so add -module and the other options", 2)
 		o.wantStop(c.withOnlyModule, 2, "-module", "example.com/shop")
-		wantText(t, o.mustUpdate(2, o.options...), "from an unrecorded release to 0.2.0")
+		wantText(t, o.mustUpdate(2, o.options...), "from an unknown release to 0.2.0")
 		o.mustUpdate(3)
 		o.wantRelease(3)
 	})
+}
+
+// createArchive generates release 1 without an archive, as an old release would, and runs tar on it.
+func (o *owner) createArchive(options ...string) {
+	files, _, err := o.dongne.output(options)
+	testcheck.NoError(o.t, err)
+	dir := o.t.TempDir()
+	testcheck.NoError(o.t, files.write(dir, func() error { return nil }))
+	o.sh("tar -czf .dongne-base -C '" + dir + "' .")
+}
+
+// The update would succeed, and silently omit the fixes for what the options lack.
+func TestUpdateWithTheSameMistakeInTheArchive(t *testing.T) {
+	useOwnGitSettings(t)
+	chdirToCheckout(t, map[string]string{"auth/openapi.yaml": "", "chat/openapi.yaml": ""})
+	for _, c := range []struct{ command, options, want string }{
+		{"new", "-module example.com/shop", `defaultPort "", but the copy has "8084"`},
+		{"new", "-module example.com/pasted -from chat", "the copy's go.mod has example.com/shop"},
+		{"take", "-module example.com/shop -services auth", "omit the service or part that has chat/"},
+	} {
+		o := newOwner(t, c.command)
+		o.createArchive(strings.Fields(c.options)...)
+		o.do("mkdir reviews; echo mine >reviews/openapi.yaml; start")
+		o.wantStop(c.want, 2, strings.Fields(c.options)...)
+
+		o.createArchive(o.options...)
+		o.do("sed '2,$d' .gitattributes >new; mv new .gitattributes; commit")
+		o.mustUpdate(2, o.options...)
+	}
+}
+
+// Git writes the archive before most other files.
+func TestUpdateAfterAnInterruption(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start\nupdate 2\ngit reset -q HEAD^; git checkout -q main.go limit.go")
+	o.wantStop("do NOT commit its half, but run git stash", 2)
+	o.do("git stash -q")
+	o.wantStop("move them: added/", 2)
+	o.do("rm -r added\nupdate 2")
+	o.wantRelease(2)
 }
 
 func TestUpdateCommandLine(t *testing.T) {
@@ -328,4 +370,13 @@ func TestUpdateCommandLine(t *testing.T) {
 	chdirToCheckout(t, nil)
 	wantError(t, "new", newCommand("-update .", newer), "cannot update itself")
 	wantError(t, "take", runTake([]string{"-update", "."}, io.Discard), "cannot update itself")
+}
+
+// An installed program would record its own release, and could so take fixes back.
+func TestUpdateOfTakeNeedsTheCheckoutsRelease(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "take", func(g *generator) { g.record = newRecord("take") })
+	o.do("start")
+	chdirToCheckout(t, map[string]string{versionFile: `const Number = "0.1.0"`})
+	wantError(t, "take", runTake([]string{"-update", o.dir}, io.Discard), "are different releases")
 }
