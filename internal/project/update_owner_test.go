@@ -36,7 +36,7 @@ func useOwnGitSettings(t *testing.T) {
 	}
 	for name, value := range map[string]string{
 		"GIT_CONFIG_GLOBAL": filepath.Join(dir, "config"), "GIT_CONFIG_NOSYSTEM": "1", "XDG_CONFIG_HOME": dir,
-		"GIT_CEILING_DIRECTORIES": filepath.Dir(dir), "GIT_EDITOR": "true", "GIT_TEMPLATE_DIR": "",
+		"GIT_CEILING_DIRECTORIES": os.TempDir(), "GIT_EDITOR": "true", "GIT_TEMPLATE_DIR": "",
 		"LC_ALL": "C",
 	} {
 		t.Setenv(name, value)

@@ -176,4 +176,17 @@ func TestAnotherWriterIsNoLoss(t *testing.T) {
 		second.CompareShards(t.Context())
 		second.wantGauge(false)
 	}
+
+	// Without the store, a miss is neither a loss nor a success, so the check waits until a stop.
+	first.do(moveRequest(accounts[0], accounts[1], 10))
+	second.balances(accounts[0])
+	must(t, cluster.Pause(0))
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	second.CompareShards(ctx)
+	if ctx.Err() == nil {
+		t.Error("the comparison has ended without the store")
+	}
+	second.wantGauge(false)
+	must(t, cluster.Resume(0))
 }
