@@ -82,7 +82,8 @@ func (g generator) output(options []string) (fileSet, record, error) {
 		put("added/새 파일.go", "fix %d", g.number)
 	}
 	if *from != "" {
-		put("main.go", "defaultPort = \"808%d\"\n\nfix %d", len(*from), g.number)
+		const main = "// The starter %s.\ndefaultPort = \"808%d\"\n%sfix %d\n"
+		files.put("main.go", fmt.Sprintf(main, *from, len(*from), strings.Repeat("a line\n", 8), g.number))
 	}
 	for _, service := range splitList(*services) {
 		put(service+"/openapi.yaml", "")

@@ -156,12 +156,12 @@ func TestUpdateStopsForTheRepository(t *testing.T) {
 	forEach(t, map[string]stop{
 		"an uncommitted change": {"echo more >>notes", "commit these changes first:\n M notes"},
 		"a staged change":       {"echo more >>notes; git add notes", "commit these changes first"},
-		"an untracked file":     {addFile, "move them: added/새 파일.go"},
-		"an ignored file":       {ignore + addFile, "move them: added/새 파일.go"},
-		"an ignored parent":     {ignore + "echo mine >added", "move them: added"},
-		"an ignored link":       {ignore + "ln -s .. added", "move them: added"},
+		"an untracked file":     {addFile, "delete them: added/새 파일.go"},
+		"an ignored file":       {ignore + addFile, "delete them: added/새 파일.go"},
+		"an ignored parent":     {ignore + "echo mine >added", "delete them: added"},
+		"an ignored link":       {ignore + "ln -s .. added", "delete them: added"},
 		"a file that became ignored": {
-			"git rm -q --cached limit.go; echo limit.go >.gitignore; commit", "move them: limit.go",
+			"git rm -q --cached limit.go; echo limit.go >.gitignore; commit", "delete them: limit.go",
 		},
 		"an unfinished merge": {
 			"git switch -qc other; git commit -q --allow-empty -m Other; git switch -q main; " +
@@ -255,7 +255,7 @@ func TestUpdateStopsForAnotherProgram(t *testing.T) {
 		{Command: "new", Release: "0.2.0", Generator: "dongne"},
 		{Command: "new", Generator: "example.com/other"},
 	} {
-		o.wantStop("the copy example.com/mall generated this one", 2)
+		o.wantStop("example.com/mall, a copy of dongne, generated", 2)
 	}
 	o.dongne = mall
 	o.mustUpdate(2)
@@ -267,8 +267,8 @@ func TestUpdateOptionsOfNew(t *testing.T) {
 	o := newOwner(t, "new")
 	o.do("start")
 	o.wantStop("cannot generate the new files: unknown starter", 2, "-from", "none")
-	o.wantStop("-from is missing, or is not the one", 2, "-from", "all")
-	o.wantStop("the copy's go.mod has example.com/shop", 2, "-module", "example.com/shoq")
+	o.wantStop("-from is missing, or does not match", 2, "-from", "all")
+	o.wantStop("must be example.com/shop", 2, "-module", "example.com/shoq")
 
 	o.do("echo module example.com/store >go.mod; commit")
 	o.mustUpdate(2, "-module", "example.com/store")
@@ -322,19 +322,35 @@ func (o *owner) createArchive(options ...string) {
 // The update would succeed, and silently omit the fixes for what the options lack.
 func TestUpdateWithTheSameMistakeInTheArchive(t *testing.T) {
 	useOwnGitSettings(t)
-	chdirToCheckout(t, map[string]string{"auth/openapi.yaml": "", "chat/openapi.yaml": ""})
+	chdirToCheckout(t, map[string]string{"chat/openapi.yaml": strings.Repeat("a line of chat/openapi.yaml\n", 4)})
 	for _, c := range []struct{ command, options, want string }{
-		{"new", "-module example.com/shop", `defaultPort "", but the copy has "8084"`},
-		{"new", "-module example.com/pasted -from chat", "the copy's go.mod has example.com/shop"},
+		{"new", "-module example.com/shop", "-from is missing"},
+		{"new", "-module example.com/pasted -from chat", "must be example.com/shop"},
 		{"take", "-module example.com/shop -services auth", "omit the service or part that has chat/"},
 	} {
 		o := newOwner(t, c.command)
 		o.createArchive(strings.Fields(c.options)...)
-		o.do("mkdir reviews; echo mine >reviews/openapi.yaml; start")
+		o.do("start")
 		o.wantStop(c.want, 2, strings.Fields(c.options)...)
 
 		o.createArchive(o.options...)
 		o.do("sed '2,$d' .gitattributes >new; mv new .gitattributes; commit")
+		o.mustUpdate(2, o.options...)
+	}
+}
+
+// These owners have the right archive and options, but less of our code than the check looks for.
+func TestUpdateOfAChangedCopyWithAnArchiveFromTar(t *testing.T) {
+	useOwnGitSettings(t)
+	chdirToCheckout(t, map[string]string{"search/openapi.yaml": "openapi: 3.1.0\ninfo:\n  title: ours\n"})
+	for _, c := range []struct{ command, script string }{
+		{"new", "sed s/8084/9090/ main.go >new; mv new main.go"},
+		{"new", "mkdir gateway; mv main.go gateway"},
+		{"take", `mkdir search; printf 'openapi: 3.1.0\ninfo:\n  title: mine\n' >search/openapi.yaml`},
+	} {
+		o := newOwner(t, c.command)
+		o.createArchive(o.options...)
+		o.do(c.script + "; git init -q; commit")
 		o.mustUpdate(2, o.options...)
 	}
 }
@@ -344,9 +360,9 @@ func TestUpdateAfterAnInterruption(t *testing.T) {
 	useOwnGitSettings(t)
 	o := newOwner(t, "new")
 	o.do("start\nupdate 2\ngit reset -q HEAD^; git checkout -q main.go limit.go")
-	o.wantStop("do NOT commit its half, but run git stash", 2)
+	o.wantStop("an update was interrupted, so do not commit", 2)
 	o.do("git stash -q")
-	o.wantStop("move them: added/", 2)
+	o.wantStop("delete them: added/", 2)
 	o.do("rm -r added\nupdate 2")
 	o.wantRelease(2)
 }
@@ -378,5 +394,5 @@ func TestUpdateOfTakeNeedsTheCheckoutsRelease(t *testing.T) {
 	o := newOwner(t, "take", func(g *generator) { g.record = newRecord("take") })
 	o.do("start")
 	chdirToCheckout(t, map[string]string{versionFile: `const Number = "0.1.0"`})
-	wantError(t, "take", runTake([]string{"-update", o.dir}, io.Discard), "are different releases")
+	wantError(t, "take", runTake([]string{"-update", o.dir}, io.Discard), "is not this program's release")
 }
