@@ -197,8 +197,8 @@ func TestSecondFactorIsNamedAfterTheSite(t *testing.T) {
 		"http://[::1]:8081":                "--1",
 	} {
 		ana := startAuth(t, "ISSUER", issuer).clientOf("ana")
-		enrollment := created[struct{ URI string }](ana.Post("/second-factor", object{"password": testPassword}))
-		uri := must(url.Parse(enrollment.URI))
+		response := ana.Post("/second-factor", object{"password": testPassword})
+		uri := must(url.Parse(created[struct{ URI string }](response).URI))
 		if uri.Path != "/"+want+":ana" || uri.Query().Get("issuer") != want {
 			t.Errorf("with ISSUER=%s, the URI is %s, want the issuer %s", issuer, uri, want)
 		}

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// Release 0.12.0 wrote this archive, for the standalone example.
+// This archive has the standalone example, in the format of 0.12.0.
 func TestStoredBase(t *testing.T) {
 	b, err := readBase("testdata/base-1")
 	testcheck.NoError(t, err)

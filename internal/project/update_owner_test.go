@@ -182,7 +182,8 @@ func (o *owner) mustUpdate(number int, options ...string) (stdout string) {
 	if err != nil {
 		o.t.Fatalf("the update to release %d: %v", number, err)
 	}
-	got := o.sh("git rev-parse HEAD^@; git status --porcelain -uno; git diff --name-only HEAD^ HEAD -- :/ ':!.'")
+	got := o.sh(`git rev-parse HEAD^@; git status --porcelain -uno
+		git diff --name-only HEAD^ HEAD -- :/ ':!.'`)
 	if got != before {
 		o.t.Errorf("the parents, uncommitted files and changes elsewhere are %q, want only %q", got, before)
 	}

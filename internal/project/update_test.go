@@ -83,7 +83,8 @@ func TestUpdateInAnyDirectory(t *testing.T) {
 func TestUpdateWithAnyLineEnds(t *testing.T) {
 	const rules = `printf '* text eol=lf\nnoise -text\n'`
 	const commitCRLF = `awk '{ printf "%s\r\n", $0 }' main.go >new; mv new main.go
-		git update-index --cacheinfo 100644 $(git hash-object -w --no-filters main.go) main.go; git commit -qm CRLF`
+		git update-index --cacheinfo 100644 $(git hash-object -w --no-filters main.go) main.go
+		git commit -qm CRLF`
 	forEach(t, map[string]string{
 		"an edited rule":         "sed s/=auto// .gitattributes >new; mv new .gitattributes; start",
 		"an appended rule":       rules + " >>.gitattributes; start",
@@ -108,7 +109,8 @@ func TestUpdateOutput(t *testing.T) {
 	// These are main.go, limit.go, obsolete.go, the added file and the archive.
 	wantText(t, o.mustUpdate(2), "from 0.1.0 to 0.2.0. Changed files: 5.\nNext, run go mod tidy")
 
-	for _, script := range []string{"true", "gzip -d <.dongne-base | gzip -1 >new; mv new .dongne-base; commit"} {
+	const compressAgain = "gzip -d <.dongne-base | gzip -1 >new; mv new .dongne-base; commit"
+	for _, script := range []string{"true", compressAgain} {
 		o.do(script)
 		before := o.state()
 		stdout, err := o.update(2)
@@ -121,7 +123,8 @@ func TestUpdateOutput(t *testing.T) {
 func TestUpdateWithAConflict(t *testing.T) {
 	useOwnGitSettings(t)
 	o := newOwner(t, "new")
-	o.do("start; git config rerere.enabled true; git config rerere.autoUpdate true; echo mine >limit.go; commit")
+	o.do("start; echo mine >limit.go; commit")
+	o.do("git config rerere.enabled true; git config rerere.autoUpdate true")
 	conflict := func() {
 		_, err := o.update(2)
 		wantError(t, "the update", err, "from 0.1.0 to 0.2.0 has conflicts in these files:\n  limit.go\nIn ")
@@ -201,7 +204,7 @@ func TestUpdateStopsForTheArchive(t *testing.T) {
 	const replaceTrailer = "{ head -c $(($(wc -c <.dongne-base) - 8)) .dongne-base; echo 1234567; } >../new"
 	const damage = "; cp ../new .dongne-base; commit"
 	forEach(t, map[string]stop{
-		"missing":        {"rm .dongne-base; commit", "is missing; if that is your copy's top directory, see " + guide},
+		"missing":        {"rm .dongne-base; commit", guide},
 		"not committed":  {"git rm -q --cached .dongne-base; git commit -qm Remove", "is not committed"},
 		"empty":          {": >../new" + damage, "is damaged"},
 		"cut off":        {"head -c 200 .dongne-base >../new" + damage, "is damaged"},

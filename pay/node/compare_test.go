@@ -252,7 +252,8 @@ func BenchmarkCompareShards(b *testing.B) {
 		for n := range batchSize {
 			from := random.IntN(accounts)
 			to := (from + 1 + random.IntN(accounts-1)) % accounts
-			batch = append(batch, withKey(moveRequest(fmt.Sprint("user", from), fmt.Sprint("user", to), 1), sent+n))
+			request := moveRequest(fmt.Sprint("user", from), fmt.Sprint("user", to), 1)
+			batch = append(batch, withKey(request, sent+n))
 		}
 		_, errs := c.Batch(b.Context(), batch)
 		must(b, errors.Join(errs...))
