@@ -155,20 +155,24 @@ func TestCursorAheadOfProcess(t *testing.T) {
 	}
 }
 
-// The second node has read a transfer in one shard, and is behind in the other one.
-func TestAnotherWriterIsNoLoss(t *testing.T) {
-	t.Parallel()
-	cluster := etcdtest.Start(t, 1)
+// openWithoutPolling opens two nodes with two shards each, which read the store only on demand.
+func openWithoutPolling(t *testing.T, endpoint string) (first, second *client) {
 	open := func(seed uint64) *client {
 		conf := config(t.TempDir(), 2)
-		conf.Store = "etcd://" + cluster.Endpoints()[0]
+		conf.Store = "etcd://" + endpoint
 		conf.Rand = rand.New(rand.NewPCG(seed, 1))
 		conf.PollInterval = time.Hour
 		c := openNode(t, conf)
 		t.Cleanup(c.stop)
 		return c
 	}
-	first, second := open(1), open(2)
+	return open(1), open(2)
+}
+
+// The second node has read a transfer in one shard, and is behind in the other one.
+func TestAnotherWriterIsNoLoss(t *testing.T) {
+	t.Parallel()
+	first, second := openWithoutPolling(t, etcdtest.Start(t, 1).Endpoints()[0])
 	accounts := first.openInEachShard()
 	for _, current := range accounts {
 		first.do(moveRequest(accounts[0], accounts[1], 10))
@@ -176,17 +180,4 @@ func TestAnotherWriterIsNoLoss(t *testing.T) {
 		second.CompareShards(t.Context())
 		second.wantGauge(false)
 	}
-
-	// Without the store, a miss is neither a loss nor a success, so the check waits until a stop.
-	first.do(moveRequest(accounts[0], accounts[1], 10))
-	second.balances(accounts[0])
-	must(t, cluster.Pause(0))
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	second.CompareShards(ctx)
-	if ctx.Err() == nil {
-		t.Error("the comparison has ended without the store")
-	}
-	second.wantGauge(false)
-	must(t, cluster.Resume(0))
 }

@@ -66,3 +66,23 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	}
 	c.stop()
 }
+
+// Without the store, a miss is neither a loss nor a success, so the check waits until a stop.
+func TestComparisonWaitsForTheStore(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1)
+	first, second := openWithoutPolling(t, cluster.Endpoints()[0])
+	second.StopLoops()
+	accounts := first.openInEachShard()
+	first.do(moveRequest(accounts[0], accounts[1], 10))
+	second.balances(accounts[0])
+	must(t, cluster.Pause(0))
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	second.CompareShards(ctx)
+	if ctx.Err() == nil {
+		t.Error("the comparison has ended without the store")
+	}
+	second.wantGauge(false)
+	must(t, cluster.Resume(0))
+}
