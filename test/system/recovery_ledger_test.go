@@ -238,6 +238,15 @@ func TestCheckShards(t *testing.T) {
 	}
 }
 
+// Shards that have all lost a payout still agree, so step 1 also asks for a repair.
+func TestValidShardsWithoutAPayout(t *testing.T) {
+	b := newBank(t, "SHARDS=2")
+	b.shell.run("rm -r data && cp -a sunday data", "DATA_DIR=data/pay pay verify")
+	b.wantFailure(b.repair, "run restore -replace pay")
+	b.shell.run(b.replace)
+	b.wantBalances(0)
+}
+
 // startAndCompareShards runs pay until it has compared its shards, and reports whether they disagree.
 func (b *bank) startAndCompareShards() (disagree bool) {
 	b.use(func() {
@@ -280,6 +289,22 @@ func TestUndoReplaceOfLedger(t *testing.T) {
 		undoReplace(t, b.shell, "pay")
 		b.wantBalances(0, round*140)
 	}
+}
+
+// An undo also brings back a lost end, so the page asks for a check of the shards.
+func TestUndoReplaceOfShardsThatDisagree(t *testing.T) {
+	b := newBank(t, "SHARDS=2")
+	b.shell.run("dongne backup tuesday.backup", "cp -a data/pay early")
+	b.use(func() {
+		for _, user := range bankUsers {
+			b.move("cash", "acct_"+user+":KRW", 100).Want(201)
+		}
+	})
+	b.shell.run("rm -r data/pay/history && cp early/shard-0/*.log data/pay/shard-0/")
+	b.shell.run(strings.Replace(b.replace, "pay", "pay -force", 1))
+
+	undoReplace(t, b.shell, "pay")
+	b.wantFailure("DATA_DIR=data/pay pay verify", "the shards disagree")
 }
 
 // strace kills the restore, or reports a full disk, at a rename of each old and new file.
