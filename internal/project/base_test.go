@@ -12,9 +12,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// This archive has the standalone example, in the format of 0.12.0.
+// Release 0.12.0 wrote this archive for the standalone example.
 func TestStoredBase(t *testing.T) {
-	b, err := readBase("testdata/base-1")
+	b, err := readBase("testdata/cafa20c8")
 	testcheck.NoError(t, err)
 	want := record{"new", []string{"-module", "example.com/hello", "-from", ""}, "0.12.0", "dongne"}
 	if diff := cmp.Diff(want, b.record); diff != "" {
