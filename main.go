@@ -44,6 +44,7 @@ var specs embed.FS
 //go:embed starters/*/maelstrom.go starters/minigateway/demo.go starters/minigateway/index.html
 //go:embed starters/minigateway/shop.go starters/minigateway/shop_test.go
 //go:embed starters/minigateway/backup.go starters/minigateway/backup_test.go
+//go:embed starters/minigateway/journal.go starters/minigateway/journal_test.go
 //go:embed starters/minigateway/DEPLOY.md
 var standalone embed.FS
 

@@ -107,7 +107,8 @@ func TestStartersAreSelfContained(t *testing.T) {
 		name := path.Base(f.name)
 		copied := []string{"main.go", "main_test.go"}
 		if f.dir() == "starters/minigateway" {
-			copied = append(copied, "backup.go", "backup_test.go", "demo.go", "shop.go", "shop_test.go")
+			copied = append(copied, "backup.go", "backup_test.go", "demo.go", "journal.go",
+				"journal_test.go", "shop.go", "shop_test.go")
 		}
 		if !slices.Contains(copied, name) {
 			problems = append(problems, "is not copied by new -standalone")

@@ -1,0 +1,128 @@
+// This file stores the sales and your own features, each in a journal. As in a service's journal,
+// a line has the CRC-32 of a record's JSON in hex, a space, and that JSON.
+//
+// The invariant is that the state in memory is what the next start would build from the file.
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"regexp"
+)
+
+// A featureJournal is not safe for concurrent use. Guard it and its state with one lock.
+type featureJournal[T any] struct {
+	path  string
+	apply func(T) // adds a record to the state in memory
+}
+
+// openFeatureJournal reads or creates DATA_DIR/NAME/journal, which BACKUP covers, and calls apply
+// for each record. It fails if the name is invalid or in use, or if the file is damaged.
+func openFeatureJournal[T any](g *gateway, name string, apply func(T)) (*featureJournal[T], error) {
+	valid := regexp.MustCompile(`^[a-z][a-z0-9_-]*$`) // lowercase, because some disks ignore case
+	if !valid.MatchString(name) {
+		return nil, fmt.Errorf("the journal's name %q must match %s", name, valid)
+	}
+	_, isService := services[name]
+	_, isOpen := g.featureJournals.LoadOrStore(name, true)
+	if isService || isOpen || name == "shop" || name == idFile || name == restoringFile {
+		return nil, fmt.Errorf("the journal's name %q is reserved or in use; choose another", name)
+	}
+	j := &featureJournal[T]{path: filepath.Join(g.dataDir, name, "journal"), apply: apply}
+	return j, j.load(g)
+}
+
+// load reads or creates the file. It drops an incomplete last line, which was never acknowledged,
+// and fails for any other damage.
+func (j *featureJournal[T]) load(g *gateway) error {
+	if err := createFile(j.path, nil); err != nil {
+		return err
+	}
+	content, err := os.ReadFile(j.path)
+	if err != nil {
+		return err
+	}
+	end := bytes.LastIndexByte(content, '\n') + 1
+	for line := range bytes.Lines(content[:end]) {
+		data := parseLine(line)
+		var record T
+		err := decodeStrictly(data, &record)
+		if data == nil {
+			err = errors.New("wrong checksum; keep this file, and put back its damaged lines from a copy")
+		}
+		if err != nil {
+			return fmt.Errorf("cannot read the line %.8q in %s: %w", line, j.path, err)
+		}
+		j.apply(record)
+	}
+	if g != nil { // A test's shop may have no gateway.
+		g.log.Info("journal loaded", "file", j.path, "bytes", end, "dropped_bytes", len(content)-end)
+	}
+	return os.Truncate(j.path, int64(end))
+}
+
+// append writes a record, and applies it as the next start would read it, so an unexported field
+// is empty. After an error, it has done neither.
+func (j *featureJournal[T]) append(record T) error {
+	stored, err := j.write(record)
+	if err != nil {
+		return err
+	}
+	j.apply(stored)
+	return nil
+}
+
+// write puts a record on disk, and returns it as decoded. It rejects one that load could not read.
+// If the disk fails, it ends the process, because the file's content is then unknown.
+func (j *featureJournal[T]) write(record T) (stored T, err error) {
+	data, err := json.Marshal(record)
+	if err != nil {
+		return stored, fmt.Errorf("cannot encode a record for %s: %w", j.path, err)
+	}
+	if err := decodeStrictly(data, &stored); err != nil {
+		return stored, fmt.Errorf("the next start could not read a record in %s: %w", j.path, err)
+	}
+	if err := appendFile(j.path, journalLine(data)); err != nil {
+		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
+		os.Exit(1)
+	}
+	return stored, nil
+}
+
+func journalLine(data []byte) []byte {
+	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(data), data)
+}
+
+// createFile is like appendFile, but also creates the directory, and makes both names durable.
+func createFile(path string, data []byte) error {
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	err := appendFile(path, data)
+	for _, name := range []string{dir, filepath.Dir(dir)} {
+		if dir, err := os.Open(name); err == nil {
+			dir.Sync() // Windows does not support this.
+			dir.Close()
+		}
+	}
+	return err
+}
+
+func appendFile(path string, data []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if _, err := file.Write(data); err != nil {
+		return err
+	}
+	return file.Sync()
+}

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestFeatureJournalRejectsNames(t *testing.T) {
+	g := newTestGateway(t)
+	g.dataDir = t.TempDir()
+	_, err := openFeatureJournal(g, "open", func(int) {})
+	must(t, err)
+	for name, want := range map[string]string{
+		"open": "in use", "pay": "in use", "shop": "in use", idFile: "in use", restoringFile: "in use",
+		"Pay": "must match", "": "must match", "..": "must match", "a/b": "must match",
+	} {
+		_, err := openFeatureJournal(g, name, func(int) {})
+		wantError(t, err, want)
+	}
+	if entries, _ := os.ReadDir(g.dataDir); len(entries) != 1 {
+		t.Errorf("DATA_DIR has %v, want only the open journal", entries)
+	}
+}
+
+func TestFeatureJournalAppliesWhatAStartReads(t *testing.T) {
+	type record struct {
+		Number float64
+		Cause  error // It can be encoded, but not decoded.
+		hidden int
+	}
+	var log strings.Builder
+	var applied []record
+	dir := t.TempDir()
+	restart := func() *featureJournal[record] {
+		g := newTestGateway(t)
+		g.dataDir = dir
+		g.log = slog.New(slog.NewTextHandler(&log, nil))
+		applied = nil
+		j, err := openFeatureJournal(g, "notes", func(r record) { applied = append(applied, r) })
+		must(t, err)
+		return j
+	}
+	wantApplied := func(want ...record) {
+		t.Helper()
+		if !slices.Equal(applied, want) {
+			t.Errorf("the applied records are %v, want %v", applied, want)
+		}
+	}
+
+	j := restart()
+	wantError(t, j.append(record{Number: math.NaN()}), "cannot encode")
+	wantError(t, j.append(record{Cause: errSold}), "could not read")
+	must(t, j.append(record{Number: 1, hidden: 2}))
+	wantApplied(record{Number: 1})
+
+	must(t, appendFile(filepath.Join(dir, "notes", "journal"), []byte("torn")))
+	must(t, restart().append(record{Number: 2}))
+	if !strings.Contains(log.String(), "dropped_bytes=4") {
+		t.Errorf("the log is %s, want dropped_bytes=4", &log)
+	}
+	restart()
+	wantApplied(record{Number: 1}, record{Number: 2})
+}
+
+func TestSaleIsAppliedAsGivenOrNotStored(t *testing.T) {
+	s := &shop{journal: filepath.Join(t.TempDir(), "journal")}
+	must(t, s.load())
+	const notUTF8 = "\xff" // JSON replaces it.
+	s.store(sale{Listing: "a:1", Title: notUTF8}, saleOpen)
+	if got := s.sales["a:1"].Title; got != notUTF8 {
+		t.Errorf("the sale's title is %q, want %q", got, notUTF8)
+	}
+
+	size := fileSize(s.journal)
+	defer func() {
+		err, _ := recover().(error)
+		wantError(t, err, "cannot encode")
+		if fileSize(s.journal) != size || len(s.sales) != 1 {
+			t.Errorf("the journal has grown, or the sales are %v, want no change", s.sales)
+		}
+	}()
+	s.store(sale{Listing: "a:2", Time: time.Now().AddDate(10_000, 0, 0)}, saleOpen)
+}
