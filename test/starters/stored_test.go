@@ -28,6 +28,7 @@ const (
 	release080 = "cf3d9819" // added the title and the time of a sale
 
 	release0110 = "59192259" // added the shop's backup
+	release0120 = "cafa20c8" // added a copy's archive
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
