@@ -215,7 +215,8 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 		case <-c.stop:
 			return errors.New("the run is over")
 		case <-hintTimer:
-			if unterminated := network.CheckUnterminated("the node", p.partial.bytes()); unterminated != nil {
+			unterminated := network.CheckUnterminated("the node", p.partial.openFor(newlineGrace))
+			if unterminated != nil {
 				return fmt.Errorf("no reply to init: %s\n%s", unterminated.Text, unterminated.Line)
 			}
 			c.enableDelivery(n) // the node may be waiting for a message from another node
@@ -241,7 +242,11 @@ func (p *process) diagnoseMissingInit(replies <-chan network.Message) string {
 	}
 	p.kill()
 	output := p.lastOutput()
-	switch unterminated := network.CheckUnterminated("the node", p.partial.bytes()); {
+	grace := newlineGrace // the exit may have come between a message and its newline
+	if len(p.stdoutTail.lines()) == 0 {
+		grace = 0 // the node has never ended a line, and may have flushed only at its exit
+	}
+	switch unterminated := network.CheckUnterminated("the node", p.partial.openFor(grace)); {
 	case unterminated != nil:
 		return ": " + unterminated.Text + "\n" + unterminated.Line
 	case len(replies) > 0:

@@ -30,6 +30,7 @@ const (
 	exitTimeout      = 5 * time.Second
 	drainTimeout     = time.Second // how long to read the output of a process after it has exited
 	shutdownGrace    = time.Second // how long a process gets to exit on its own after the run
+	newlineGrace     = time.Second // Maelstrom's Go library writes a message and its newline separately
 )
 
 // A process is one incarnation of a node, from its start until it exits or is killed.
@@ -250,8 +251,9 @@ func (t *tail) lines() []string {
 // A partialLine is a writer that keeps the output since the last newline, up to
 // maxPartialLineBytes.
 type partialLine struct {
-	mu   sync.Mutex
-	text []byte // guarded by mu
+	mu        sync.Mutex
+	text      []byte    // guarded by mu
+	startedAt time.Time // when text got its first byte; guarded by mu
 }
 
 const maxPartialLineBytes = 64 << 10
@@ -263,13 +265,20 @@ func (l *partialLine) Write(b []byte) (int, error) {
 	if end := bytes.LastIndexByte(b, '\n'); end >= 0 {
 		l.text, rest = l.text[:0], b[end+1:]
 	}
+	if len(l.text) == 0 {
+		l.startedAt = time.Now()
+	}
 	l.text = append(l.text, rest[:min(len(rest), maxPartialLineBytes-len(l.text))]...)
 	return len(b), nil
 }
 
-func (l *partialLine) bytes() []byte {
+// openFor returns the line if it has been open for at least d, and otherwise nil.
+func (l *partialLine) openFor(d time.Duration) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if time.Since(l.startedAt) < d {
+		return nil
+	}
 	return bytes.Clone(l.text)
 }
 

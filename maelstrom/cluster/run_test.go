@@ -351,6 +351,33 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	}
 }
 
+// A node that has not replied to init exits with an open line when its stdin is closed.
+func TestNewlineAtTheExitAfterInit(t *testing.T) {
+	for name, tc := range map[string]struct {
+		output    string
+		age       time.Duration // of the open line
+		wantBlame bool
+	}{
+		"exits before a newline":  {"{}\n{}", -time.Hour, false}, // recent even on a busy machine
+		"omits one newline":       {"{}\n{}", newlineGrace, true},
+		"flushes only at the end": {"{}", 0, true},
+	} {
+		ignore := func([]byte) {}
+		args := []string{"-c", `printf %s "$0"; read -r line`, tc.output}
+		p, err := spawn("/bin/sh", args, nil, io.Discard, ignore, ignore)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.requestExit()
+		<-p.exited
+		p.partial.startedAt = time.Now().Add(-tc.age)
+		if got := p.diagnoseMissingInit(nil); strings.Contains(got, newlineError) != tc.wantBlame {
+			t.Errorf("%s: diagnoseMissingInit() = %q, want an error about the newline: %v",
+				name, got, tc.wantBlame)
+		}
+	}
+}
+
 // BenchmarkMessages measures the peak message rate between processes, with nodes that send every
 // message straight back.
 func BenchmarkMessages(b *testing.B) {

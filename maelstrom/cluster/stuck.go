@@ -98,7 +98,8 @@ func (c *cluster) shouldRetry(name string) bool {
 // findUndeliveredReply returns a finding if a node's reply lacks a newline or is addressed to the
 // node itself. Otherwise it returns nil, and the node is probably slow or stuck.
 func findUndeliveredReply(name string, pending unanswered, p *process) *history.Finding {
-	unterminated, output := network.CheckUnterminated(name, p.partial.bytes()), p.stdoutTail.lines()
+	unterminated := network.CheckUnterminated(name, p.partial.openFor(newlineGrace))
+	output := p.stdoutTail.lines()
 	if unterminated != nil || pending.hasReplied || len(output) == 0 {
 		return unterminated
 	}
@@ -119,6 +120,12 @@ func findUndeliveredReply(name string, pending unanswered, p *process) *history.
 // run, because its replies cannot be delivered or because it is stuck. It dumps the stacks of stuck
 // nodes.
 func (c *cluster) reportSilentNodes(ops []history.Op) {
+	for _, name := range c.Nodes {
+		if _, p := c.unansweredBy(name); p != nil && len(p.partial.openFor(0)) > 0 {
+			time.Sleep(newlineGrace) // the newline may still come; one wait covers all nodes
+			break
+		}
+	}
 	var dumps sync.WaitGroup
 	for _, name := range c.Nodes {
 		pending, p := c.unansweredBy(name)
