@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,11 +84,20 @@ func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
 		if len(excerpts) == maxExcerpts || slices.ContainsFunc(run.Findings, hasTail) {
 			continue
 		}
+		// Go reports a deadlock if a handler still waits when the harness closes stdin, so stop there.
+		// A deadlock during the run makes the node exit, and that finding quotes it.
 		var tail nodelog.Tail
-		scanLog(logPath(dir, node), tail.Add) // ignore the error, because a simulated node has no log file
-		if lines := tail.Lines(); len(lines) > 0 {
+		var note []string
+		scanLog(logPath(dir, node), func(line []byte) { // a simulated node has no log, so this may fail
+			if bytes.HasPrefix(line, []byte("fatal error: all goroutines are asleep")) {
+				note = []string{"(The node was still waiting at the end. The full log shows where.)"}
+			} else if note == nil {
+				tail.Add(line)
+			}
+		})
+		if lines := slices.Concat(nodelog.Excerpt(tail.Lines()), note); len(lines) > 0 {
 			title := node + " did not reply to every request. Its log shows"
-			excerpts = append(excerpts, excerpt{node, title, nodelog.Excerpt(lines)})
+			excerpts = append(excerpts, excerpt{node, title, lines})
 		}
 	}
 	return excerpts

@@ -66,6 +66,55 @@ func TestEvidenceOfTimeout(t *testing.T) {
 	}
 }
 
+// Go reports a deadlock at the exit of a node that is only waiting, but that is not the cause of a
+// timeout. A deadlock during the run, and an exception that is printed at the exit, can be.
+func TestEvidenceOmitsOnlyTheDeadlockAtTheExit(t *testing.T) {
+	const (
+		deadlock = "fatal error: all goroutines are asleep - deadlock!"
+		stacks   = "\n\ngoroutine 1 [sync.WaitGroup.Wait]:\nmain.main()\n\t/node/main.go:9 +0x1d\n"
+		waiting  = "(The node was still waiting at the end. The full log shows where.)"
+	)
+	exited := history.Finding{Node: "n1", Kind: history.Exited, Tail: []string{"stderr: " + deadlock}}
+	for name, tc := range map[string]struct {
+		log      string
+		findings []history.Finding
+		want     []string
+	}{
+		"deadlock at the exit": {
+			log:  "asking n2\n" + deadlock + stacks,
+			want: []string{"stderr: asking n2", waiting},
+		},
+		"no other output": {log: deadlock + stacks, want: []string{waiting}},
+		"deadlock during the run": {
+			log:      deadlock + stacks,
+			findings: []history.Finding{exited},
+			want:     []string{"stderr: " + deadlock},
+		},
+		"another fatal error": {
+			log:  "fatal error: concurrent map writes\n",
+			want: []string{"stderr: fatal error: concurrent map writes"},
+		},
+		"Python exception at the exit": {
+			log: "Traceback (most recent call last):\n  File \"node.py\", line 7\nKeyError: 'echo'\n",
+			want: []string{"stderr: Traceback (most recent call last):",
+				`stderr:   File "node.py", line 7`, "stderr: KeyError: 'echo'"},
+		},
+	} {
+		dir := t.TempDir()
+		writeFixture(t, logPath(dir, "n1"), tc.log)
+		run := &history.Run{Ops: failedOp(history.TimedOut, ""), Findings: tc.findings}
+		var quoted []string
+		for _, line := range Evidence(dir, run) {
+			if text, ok := strings.CutPrefix(line, "    | "); ok {
+				quoted = append(quoted, text)
+			}
+		}
+		if diff := cmp.Diff(tc.want, quoted); diff != "" {
+			t.Errorf("%s: evidence mismatch (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 func TestEvidenceStaysInNodeLogs(t *testing.T) {
 	dir := t.TempDir()
 	writeFixture(t, filepath.Join(dir, "other.log"), "not a node's log\n")
