@@ -124,7 +124,8 @@ func (p *process) takeLines() (lines [][]byte, exited bool, err error) {
 func (p *process) unterminated() []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return bytes.Clone(p.stdout)
+	start := bytes.LastIndexByte(p.stdout, '\n') + 1 // a paused node can also have complete lines
+	return bytes.Clone(p.stdout[start:])
 }
 
 func (p *process) setPaused(paused bool) {

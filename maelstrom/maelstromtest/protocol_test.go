@@ -305,3 +305,27 @@ func TestStaleReadByCASIsCaught(t *testing.T) {
 	}
 	t.Error("Check() passed for all seeds, want a stale final read")
 }
+
+// A paused node's timers keep running, so it can have complete lines that are still held back when
+// the run ends. Only the text after them lacks a newline.
+func TestOutputOfNodeThatIsPausedAtTheEnd(t *testing.T) {
+	const heartbeat = `{"src":"n0","dest":"n0","body":{"type":"heartbeat"}}`
+	for output, wantBlame := range map[string]bool{
+		heartbeat + "\n":             false,
+		heartbeat + "\n" + heartbeat: true,
+	} {
+		node := func(n *maelstrom.Node) {
+			echo(n)
+			time.AfterFunc(time.Second/2, func() { io.WriteString(n.Stdout, output) })
+		}
+		run, err := recordRun(t, Echo, node, Nodes(1), TimeLimit(time.Second), Seed(1),
+			Faults("pause"), FaultInterval(time.Hour))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(fmt.Sprint(run.Findings), "trailing newline") != wantBlame {
+			t.Errorf("after the output %q, findings = %+v, want one about the newline: %v",
+				output, run.Findings, wantBlame)
+		}
+	}
+}
