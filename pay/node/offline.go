@@ -10,7 +10,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strconv"
 
 	"dongne/internal/history"
 	"dongne/internal/history/checkpoint"
@@ -219,13 +218,9 @@ func openOffline(ctx context.Context, config Config) (*store.Store, int, error) 
 		return nil, 0, fmt.Errorf("there is no ledger for DATA_DIR=%s and this STORE; "+
 			"set both to the values that pay runs with", config.Dir)
 	}
-	stored, err := s.Setting(ctx, "shards", strconv.Itoa(config.Shards))
+	shards, err := loadShardCount(ctx, s, config)
 	if err != nil {
-		return nil, 0, fmt.Errorf("pay: %w", err)
-	}
-	shards, err := strconv.Atoi(stored)
-	if err != nil || shards < 1 || shards > MaxShards {
-		return nil, 0, fmt.Errorf("pay: the stored number of shards is %q, want 1 to %d", stored, MaxShards)
+		return nil, 0, err
 	}
 	return s, shards, checkLogs(ctx, s, config.Dir, shards)
 }
