@@ -83,6 +83,56 @@ func TestNumberIsItsOwnWord(t *testing.T) {
 	}
 }
 
+func TestSizesAndShapes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	for id, title := range map[string]string{
+		"corner": "원목 ㄱ자 책상", "chair": "의자 책상", "sofa": "ㄷ형소파", "table": "식탁 120*60*72cm",
+		"shelf": "선반 W80*D30", "screen": `27" 모니터`, "laptop": "15.6”노트북", "frame": `액자 8*10"`,
+	} {
+		c.want("PUT /documents/"+id, toJSON(t, document{ID: id, Title: title, Region: "r"}), 200, "")
+	}
+	for q, want := range map[string]string{
+		"ㄱ자 책상": "corner", "ㄷ자 책상": "", "ㄷ형": "sofa", "120*60": "table", "120＊60*72cm": "table",
+		"60*120": "", "w80*d30": "shelf", `27"`: "screen", "27” 모니터": "screen", `32"`: "",
+		`15.6"노트북`: "laptop", `8*10"`: "frame",
+	} {
+		c.wantIDs("q="+url.QueryEscape(q), want)
+	}
+	for _, q := range []string{
+		`"red bike"`, `"bike 27"`, `"27"`, `27""`, `27"|32"`, `-27"`, "bike*", "bi*ke", "12*", "*60",
+		"120*60*", "-120*60", "-red", "-ㄱ자", "ㄱ자*", "ㅈㅈ자", "ㄱ 자", "ㄱ자 책ㅅ",
+	} {
+		c.want("GET /search?q="+url.QueryEscape(q), "", 400, "query-invalid")
+	}
+}
+
+// The exception for sizes and shapes must not touch a query that is valid without it.
+func TestPlainQueryNeedsNoException(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pieces := strings.Split(`1 27 w cm 자 형 책 ㄱ * " ” | - ( ) , . OR`, " ")
+	pieces = append(pieces, " ")
+	for range 20_000 {
+		var q string
+		for range 1 + random.IntN(6) {
+			q += pieces[random.IntN(len(pieces))]
+		}
+		parts := queryPart.FindAllString(q, -1)
+		if slices.ContainsFunc(parts, unsupported.MatchString) {
+			continue
+		}
+		var want []string
+		for _, part := range parts {
+			if phrase := searchable(part); phrase != "" {
+				want = append(want, phrase)
+			}
+		}
+		if got, err := parseQuery(q); !slices.Equal(got, want) {
+			t.Fatalf("parseQuery(%q) = %q, %v; want %q", q, got, err, want)
+		}
+	}
+}
+
 func TestNewestFirst(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, stop := start(t)

@@ -56,8 +56,8 @@ paths:
           description: |
             Up to 32 words and 500 bytes. All words must match, and an empty query matches every
             listing. Parentheses only separate words. Quotes, `*`, `|`, `-word`, AND, OR, NOT and
-            lone Hangul letters are rejected with `query-invalid`. A number also matches next to
-            letters, so 270 finds 270mm.
+            lone Hangul letters are rejected with `query-invalid`, except in sizes and shapes such as
+            `27"`, `120*60` and `ㄱ자`. A number also matches next to letters, so 270 finds 270mm.
           schema: { type: string }
         - name: region
           in: query

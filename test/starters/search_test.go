@@ -19,13 +19,14 @@ func TestSearchMatchesFullService(t *testing.T) {
 			`{"region":"jung","title":"어린이 헬멧","body":"전기자전거를 탈 때\n썼어요","price":0}`,
 			`{"region":"guro","title":"동화\u110e\u1162\u11a8"}`,
 			`{"region":"guro","title":"Galaxy USB-C cable","id":"3"}`,
+			`{"region":"dobong","title":"ㄱ자 선반 120*60","body":"27\" 모니터"}`,
 		} {
 			c.Put(fmt.Sprint("/documents/", i), body).Want(200)
 			c.Get(fmt.Sprint("/documents/", i)).Want(200)
 		}
 		for _, q := range []string{
 			"자전거", "책", "\u110e\u1162\u11a8", "ＧＡＬＡＸＹ, cable", "usb-c", "cable (galaxy)",
-			"자전거(삼천리)",
+			"자전거(삼천리)", "ㄱ자 선반", "120*60", `27"`,
 		} {
 			c.As("kim").Get("/search?q=" + url.QueryEscape(q)).WantText(`"document"`)
 		}
