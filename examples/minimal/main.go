@@ -55,7 +55,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		Handler:      newMux(log, routes(&profileAPI{})),
 		ReadTimeout:  10 * time.Second,
 		WriteTimeout: 30 * time.Second,
-		IdleTimeout:  2 * time.Minute,
+		IdleTimeout:  3 * time.Minute, // longer than a proxy's, or a request could be lost
 		ErrorLog:     slog.NewLogLogger(log.Handler(), slog.LevelError),
 	}
 	log.Info("listening", "address", listener.Addr().String())

@@ -251,6 +251,18 @@ func TestStalledRequestTimesOut(t *testing.T) {
 	}
 }
 
+// Caddy reuses a connection for two minutes, so the server must close it later than that.
+func TestIdleConnectionIsClosedAfterThreeMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := runServer(t, Service{}).dial("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		startTime := time.Now()
+		_, err := io.ReadAll(conn)
+		if idle := time.Since(startTime); err != nil || idle != 3*time.Minute {
+			t.Errorf("the connection was closed after %v with the error %v, want 3m0s", idle, err)
+		}
+	})
+}
+
 func TestOnlyStreamsOutliveTheTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := runServer(t, Service{Streams: []string{"GET /declared"}, Routes: routes{

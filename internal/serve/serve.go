@@ -164,7 +164,7 @@ const (
 	headerTimeout = 5 * time.Second   // from the first byte to the end of the header
 	readTimeout   = 30 * time.Second  // between two reads of the request body
 	writeTimeout  = 60 * time.Second  // between two writes of the response
-	idleTimeout   = 120 * time.Second // between two requests on a connection
+	idleTimeout   = 180 * time.Second // between two requests; Caddy reuses a connection for 120 s
 	drainTimeout  = 15 * time.Second  // from the start of shutdown until requests are canceled
 	cancelTimeout = time.Second       // for the handlers of canceled requests to return
 )

@@ -36,7 +36,7 @@ func serveCommand(ctx context.Context, inv invocation) (int, error) {
 	server := &http.Server{
 		Handler:           report.Handler(store),
 		ReadHeaderTimeout: 10 * time.Second,
-		IdleTimeout:       time.Minute,
+		IdleTimeout:       3 * time.Minute,
 	}
 	stop := context.AfterFunc(ctx, func() { server.Close() })
 	defer stop()

@@ -118,3 +118,26 @@ func TestNoLocalPathsOrRegistries(t *testing.T) {
 	bad = strings.NewReplacer("@", "/", "$", ".").Replace(bad)
 	portable.wantProblems(t, file{"notes", bad}, "see", "TMP", "from")
 }
+
+var (
+	serverLiteral = regexp.MustCompile(`(?s)http\.Server\{(\n.*?\n\t*|[^\n]*)\}`)
+	closesIdle    = regexp.MustCompile(`\b(Read|Idle)Timeout:`) // ReadTimeout is IdleTimeout's default
+	threeMinutes  = regexp.MustCompile(`IdleTimeout: +3 \* time\.Minute,`)
+)
+
+// Caddy reuses a connection for two minutes, and can lose a request if the server closes it sooner.
+func TestServersKeepIdleConnections(t *testing.T) {
+	keepsIdle := rule(func(f file) (problems []string) {
+		if f.dir() == "internal/serve" { // It has a test of the behavior.
+			return nil
+		}
+		for _, server := range serverLiteral.FindAllString(f.text, -1) {
+			if closesIdle.MatchString(server) && !threeMinutes.MatchString(server) {
+				problems = append(problems, "has a server without IdleTimeout: 3 * time.Minute")
+			}
+		}
+		return problems
+	})
+	keepsIdle.check(t, goFiles(false))
+	keepsIdle.wantProblems(t, file{"main.go", "http.Server{ReadTimeout: time.Minute}"}, "IdleTimeout")
+}
