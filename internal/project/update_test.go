@@ -80,6 +80,21 @@ func TestUpdateInAnyDirectory(t *testing.T) {
 	}, testUpdateAfter)
 }
 
+// The checkout hides a directory in which release 3 has a fix, and it must stay hidden.
+func TestUpdateInASparseCheckout(t *testing.T) {
+	forEach(t, map[string]string{
+		"directories":    "--cone other",
+		"a sparse index": "--cone --sparse-index other",
+		"patterns":       "--no-cone '/*' '!/added/'",
+	}, func(t *testing.T, options string) {
+		o := newOwner(t, "new")
+		o.do("start\nupdate 2\ngit sparse-checkout set " + options)
+		o.mustUpdate(3)
+		o.do("test ! -e added; git sparse-checkout disable")
+		o.wantRelease(3)
+	})
+}
+
 func TestUpdateWithAnyLineEnds(t *testing.T) {
 	const rules = `printf '* text eol=lf\nnoise -text\n'`
 	const commitCRLF = `awk '{ printf "%s\r\n", $0 }' main.go >new; mv new main.go
