@@ -159,6 +159,32 @@ func TestUpdateWithAConflict(t *testing.T) {
 	conflict() // Git now remembers the resolution, which the owner must still confirm.
 }
 
+// Release 2 changes a file that this owner has deleted.
+func TestUpdateWithAConflictInADeletedFile(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.do("start; rm limit.go; commit")
+	_, err := o.update(2)
+	wantError(t, "the update", err, "git rm on one that you had deleted")
+	o.do("git rm -q limit.go; git cherry-pick --continue")
+	stdout, _ := o.update(2)
+	wantText(t, stdout, "Nothing is new")
+}
+
+// The update adds a file to a directory whose other files the owner has moved to two places.
+func TestUpdateOfASplitDirectory(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "take")
+	old := []string{"-module", "example.com/shop", "-services", "auth,chat/a,chat/b", "-without", ""}
+	o.do("rm -r chat; start")
+	o.mustUpdate(1, old...)
+	o.do("mkdir one two; git mv chat/a one; git mv chat/b two; commit")
+	_, err := o.update(2, "-services", "auth,chat/a,chat/b,chat")
+	wantError(t, "the update", err, "\n  chat/openapi.yaml\n")
+	o.do("git mv chat/openapi.yaml one; git cherry-pick --continue")
+	wantText(t, o.sh("git show HEAD:main.go"), "fix 2")
+}
+
 // A stop is a script after start, and a part of the update's error.
 type stop struct{ script, want string }
 
@@ -189,6 +215,10 @@ func TestUpdateStopsForTheRepository(t *testing.T) {
 		"no commit":     {"rm -rf .git; git init -q", "is not committed"},
 		"no author":     {"git config user.name ''", "Author identity unknown"},
 		"no signature":  {"git config commit.gpgSign true; git config gpg.program false", "failed to sign"},
+		"a failed hook": {
+			`mkdir .git/hooks; printf '#!/bin/sh\necho objection >&2; exit 1' >.git/hooks/prepare-commit-msg; ` +
+				"chmod +x .git/hooks/*", "objection",
+		},
 		"a rule that overrides all others": {
 			"mkdir .git/info; echo '* text' >.git/info/attributes; git add --renormalize .; " +
 				"git commit -q --allow-empty -m Text", "git would damage",
