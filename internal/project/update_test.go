@@ -403,6 +403,17 @@ func TestUpdateOfAChangedCopyWithAnArchiveFromTar(t *testing.T) {
 	}
 }
 
+// The copy has become a directory of the owner's module.
+func TestUpdateOfACopyWithoutGoMod(t *testing.T) {
+	useOwnGitSettings(t)
+	o := newOwner(t, "new")
+	o.createArchive(o.options...)
+	o.do("rm go.mod; echo module example.com/app >../go.mod; git init -q ..; commit")
+	o.wantStop("must be example.com/shop", 2, "-module", "example.com/app", "-from", "chat")
+	o.mustUpdate(2, o.options...)
+	wantText(t, o.sh("test ! -e go.mod; cat main.go"), "fix 2")
+}
+
 // Git writes the archive before most other files.
 func TestUpdateAfterAnInterruption(t *testing.T) {
 	useOwnGitSettings(t)
