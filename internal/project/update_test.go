@@ -53,6 +53,13 @@ func TestUpdateNeedsNoHistory(t *testing.T) {
 		"a dropped history": `start
 			update 2
 			rm -rf .git; git init -q; commit`,
+		// The guide says to take the older archive. The newer one would hide the reverted fixes.
+		"a conflict in the archive": `start
+			update 2
+			git switch -qc next
+			update 3
+			git switch -q main; git revert --no-edit HEAD; ! git merge next
+			git checkout --theirs main.go; git checkout --ours .dongne-base; commit`,
 		"edits before the first commit": "edit; git init -q; commit",
 		"a linked worktree":             "start; git worktree add -q ../linked\ncd linked",
 	}, testUpdateAfter)
