@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -82,8 +83,9 @@ func (g generator) output(options []string) (fileSet, record, error) {
 		put("added/새 파일.go", "fix %d", g.number)
 	}
 	if *from != "" {
-		const main = "// The starter %s.\ndefaultPort = \"808%d\"\n%sfix %d\n"
-		files.put("main.go", fmt.Sprintf(main, *from, len(*from), strings.Repeat("a line\n", 8), g.number))
+		const main = "// The starter %s.\ndefaultPort = \"808%d\"\ndefaultDir = \"data/%s\"\n%sfix %d\n"
+		filler := strings.Repeat("a line\n", 8)
+		files.put("main.go", fmt.Sprintf(main, *from, len(*from), path.Base(*module), filler, g.number))
 	}
 	for _, service := range splitList(*services) {
 		put(service+"/openapi.yaml", "")

@@ -6,10 +6,12 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"io"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -330,6 +332,27 @@ func TestUpdateOptionsOfNew(t *testing.T) {
 	o.mustUpdate(3)
 	o.options = append(o.options, "-module", "example.com/store")
 	o.wantRelease(3)
+}
+
+func TestUpdateNamesANewDataDirectory(t *testing.T) {
+	type rename struct{ script, module, want string }
+	const setDir = "sed s,data/shop,data/%s, main.go >new; mv new main.go"
+	forEach(t, map[string]rename{
+		"the new path":     {"true", "store", "from data/shop to data/store"},
+		"a moved main.go":  {"mkdir cmd; mv main.go cmd", "store", "from data/shop to data/store"},
+		"a conflict in it": {fmt.Sprintf(setDir, "mine"), "store", "from data/mine to data/store"},
+		"the old path":     {"true", "shop", ""},
+		"already changed":  {fmt.Sprintf(setDir, "store"), "store", ""},
+		"an own directory": {fmt.Sprintf(setDir, "mine"), "shop", ""},
+	}, func(t *testing.T, c rename) {
+		o := newOwner(t, "new")
+		o.do("start; echo module example.com/store >go.mod; " + c.script + "; commit")
+		stdout, err := o.update(2, "-module", "example.com/"+c.module)
+		got := regexp.MustCompile(`from data/\w+ to data/\w+`).FindString(stdout)
+		if got != c.want || err != nil && !strings.Contains(err.Error(), "has conflicts") {
+			t.Errorf("the update printed %q and returned %v, want %q", stdout, err, c.want)
+		}
+	})
 }
 
 func TestUpdateOptionsOfTake(t *testing.T) {
