@@ -196,6 +196,14 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
+func TestTutorialInstallsTheTestedLibrary(t *testing.T) {
+	const library = "github.com/jepsen-io/maelstrom/demo/go"
+	want := "$ go get " + runIn(t, root, nil, "go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", library)
+	if !strings.Contains(readText(t, tutorial), want) {
+		t.Errorf("the tutorial lacks %q", want)
+	}
+}
+
 // Every relative link of the tutorial leads to a file.
 func TestTutorialLinks(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^):#]+)[)#]`)
