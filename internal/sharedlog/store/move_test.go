@@ -448,6 +448,32 @@ func TestSourceIsConsistentAcrossLogs(t *testing.T) {
 	})
 }
 
+// Only a single shard is safe without the number, because that is pay's default.
+func TestSharedStoreRejectsShardsWithoutTheirNumber(t *testing.T) {
+	empty := func(context.Context, func(uint64, []byte) error) error { return nil }
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
+		shared := newCluster()("")
+		for _, c := range []struct {
+			where, log string
+			settings   map[string]string
+			isRejected bool
+		}{
+			{shared, "shard-1", nil, true},
+			{shared, "shard-1", map[string]string{"shards": "2"}, false},
+			{shared, "shard-0", nil, false},
+			{"file", "shard-1", nil, false},
+		} {
+			target, err := store.Open(c.where, t.TempDir(), "pay")
+			must(t, err)
+			logs := []*store.SourceLog{{Name: c.log, First: 1, Read: empty}}
+			_, err = target.PlanRestore(t.Context(), "label", &store.Source{Settings: c.settings, Logs: logs}, nil)
+			if (err != nil) != c.isRejected || err != nil && !strings.Contains(err.Error(), "settings/shards") {
+				t.Errorf("PlanRestore(%+v) = %v", c, err)
+			}
+		}
+	})
+}
+
 // The source has more slots than fit in one request, or more bytes than fit in one segment.
 func TestRestoreLongLog(t *testing.T) {
 	restore := func(t *testing.T, where string, slots uint64, slotBytes int) {

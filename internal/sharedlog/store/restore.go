@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"dongne/internal/sharedlog"
@@ -18,6 +19,8 @@ const maxSlotBytes = live.LargeBatchBytes + 8
 
 // ErrHasData means that a restore was rejected because the store has the service's data.
 var ErrHasData = errors.New("already has data")
+
+var laterShard = regexp.MustCompile("^" + shardPrefix + "[1-9]")
 
 // A Restore writes a Source to a store. Call Begin, Copy and Complete, in that order.
 //
@@ -68,6 +71,11 @@ func (s *Store) PlanRestore(
 		return r, nil
 	}
 	r.logs = append(source.SettingLogs(), r.logs...)
+	// Pay can check a lost number only against files. Here it would store its default of 1 for good.
+	isSharded := slices.ContainsFunc(r.logNames(), laterShard.MatchString)
+	if s.service == "pay" && isSharded && !slices.Contains(r.logNames(), ShardsLog) {
+		return nil, fmt.Errorf("pay's data lacks %s; first start pay on files with its SHARDS", ShardsLog)
+	}
 	if err := r.checkUnused(ctx); err != nil {
 		return nil, err
 	}
