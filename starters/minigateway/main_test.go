@@ -100,7 +100,8 @@ func TestSpecHasTheUserRoutes(t *testing.T) {
 	keys := specKeysByPath(wildcard.ReplaceAllString(string(openapi), "{}"))
 	g := newTestGateway(t)
 	g.isShop = true
-	for route := range (&shop{gateway: g}).userRoutes() {
+	s := &shop{gateway: g} // If your userRoutes needs another field, set it here.
+	for route := range s.userRoutes() {
 		method, path, _ := strings.Cut(wildcard.ReplaceAllString(route, "{}"), "/")
 		method = strings.ToLower(strings.TrimSpace(method)) // If it is empty, any method will do.
 		found := keys["/"+strings.TrimSuffix(path, "{$}")]
