@@ -74,6 +74,21 @@ func TestShopFavoritesInREADME(t *testing.T) {
 	wantFavorites(t, p, "anna", `["bo:1","bo:2"]`)
 }
 
+// The archive has the data and the backup of a shop with the README's favorites. Minji added three
+// listings, and removed one of them.
+func TestShopStoredFeature(t *testing.T) {
+	t.Parallel()
+	const want = `["junho:bike","junho:sofa"]`
+	m := newOwnedModule(t)
+	m.addFavorites()
+	stored := unpackStored(t, "gateway", release0130)
+	m.run(fmt.Sprintf("mkdir data && mv %[1]q/data data/live && mv %[1]q/backup .", stored), 0, "")
+	p := m.startWithBackup()
+	wantFavorites(t, p, "minji", want)
+	m.restoreAndStart(p)
+	wantFavorites(t, p, "minji", want)
+}
+
 // oldFavorites is a feature as 0.12.0's README advised it. Its names are those of the services.
 const oldFavorites = `package main
 
