@@ -463,6 +463,87 @@ func TestNewestMatchesScan(t *testing.T) {
 	}
 }
 
+// TestPages compares the pages with one long search. Where a cursor survives writes, it also
+// changes listings between the pages, including the one at the cursor.
+func TestPages(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	s := &service{index: newIndex()}
+	put := func(id string) {
+		d := document{ID: id, Title: "desk" + strings.Repeat(" old", random.IntN(4))}
+		d.Region = fmt.Sprint(random.IntN(3))
+		s.index.apply(change{ID: id, Document: &d})
+	}
+	for _, test := range []struct {
+		phrases, regions []string
+		order            string
+		hasWrites        bool
+	}{
+		{[]string{"<desk>"}, nil, "relevance", false},
+		{[]string{"<old>"}, []string{"0", "1"}, "newest", true},
+		{nil, nil, "newest", true},
+		{nil, nil, "relevance", true},
+	} {
+		for n := range 200 {
+			put(fmt.Sprint("책 ", n))
+		}
+		var got, want []string
+		for _, h := range s.index.search(test.phrases, test.regions, test.order, 1000) {
+			want = append(want, h.Document.ID)
+		}
+		changed := map[string]bool{}
+		for next, hasNext := "", true; hasNext && len(got) < 1000; {
+			limit := 1 + random.IntN(9)
+			page, err := s.find(t.Context(), test.phrases, test.regions, test.order, next, limit)
+			must(t, err)
+			next, hasNext = page["next"].(string)
+			for _, h := range page["items"].([]hit) {
+				got = append(got, h.Document.ID)
+			}
+			if test.hasWrites {
+				deleted, replaced := got[len(got)-1], fmt.Sprint("책 ", random.IntN(250))
+				s.index.apply(change{ID: deleted})
+				put(replaced)
+				changed[replaced] = true
+			}
+		}
+		isChanged := func(id string) bool { return changed[id] }
+		got, want = slices.DeleteFunc(got, isChanged), slices.DeleteFunc(want, isChanged)
+		if !slices.Equal(got, want) || len(want) < 50 {
+			t.Errorf("the pages of %v have %q, want %q", test, got, want)
+		}
+	}
+}
+
+func TestCursors(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	for _, id := range []string{"a", "b", "c"} {
+		c.want("PUT /documents/"+id, `{"title":"bike","region":"mapo"}`, 200, "")
+	}
+	next := func(query string) string {
+		var page struct{ Next string }
+		must(t, json.Unmarshal(c.want("GET /search?"+query, "", 200, ""), &page))
+		return page.Next
+	}
+	if got := next("limit=3"); got != "" {
+		t.Errorf("a full last page has the cursor %q, want none", got)
+	}
+	best, newest := next("q=bike&limit=1"), next("sort=newest&limit=1")
+	for _, query := range []string{
+		"cursor=x", "cursor=e30", "cursor=%ff", "q=bike&cursor=" + best[:20], "cursor=" + newest,
+		"q=desk&cursor=" + best, "q=bike&region=mapo&cursor=" + best,
+	} {
+		c.want("GET /search?"+query, "", 400, "cursor-invalid")
+	}
+
+	stop()
+	c, _ = start(t)
+	c.wantIDs("q=bike&cursor="+best, "b c")
+	c.want("DELETE /documents/c", "", 204, "")
+	c.want("GET /search?q=bike&cursor="+best, "", 410, "cursor-forgotten")
+	c.wantIDs("sort=newest&cursor="+newest, "b a")
+}
+
 func TestRestart(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, stop := start(t)

@@ -70,9 +70,17 @@ paths:
         - name: limit
           in: query
           schema: { type: integer, minimum: 1, maximum: 100, default: 20 }
+        - name: cursor
+          in: query
+          description: |
+            The previous page's `next`. With another `q`, `region` or `sort`, it is rejected with 400
+            `cursor-invalid`. The pages have each unchanged listing exactly once. A write changes all
+            scores, so a search for words by relevance then fails with 410 `cursor-forgotten`. Other
+            cursors do not expire.
+          schema: { type: string }
       responses:
         "200":
-          description: The first matches in that order.
+          description: A page of matches in that order.
           content:
             application/json:
               schema:
@@ -87,6 +95,7 @@ paths:
                       properties:
                         document: { $ref: "#/components/schemas/Document" }
                         score: { type: number }
+                  next: { type: string, description: The next page's cursor. The last page has none. }
         default: { $ref: "#/components/responses/Problem" }
   /health:
     get:

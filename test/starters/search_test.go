@@ -56,7 +56,13 @@ func TestSearchMatchesFullService(t *testing.T) {
 		c.Get("/search?sort=newest&region=jung,guro").Want(200)
 		c.Get("/search?sort=newest&region=mapo,guro").Want(200)
 		c.Get("/search?sort=oldest").Want(400)
-	}, "score")
+
+		const paged = "/search?sort=newest&region=mapo,guro,jung&limit=2"
+		next := servetest.Decode[struct{ Next string }](c.Get(paged).Want(200)).Next
+		c.Get(paged + "&cursor=" + url.QueryEscape(next)).WantText(`"id":"2"`)
+		c.Get("/search?q=piano&cursor="+url.QueryEscape(next)).WantProblem(400, "cursor-invalid")
+		c.Get("/search?cursor=x").WantProblem(400, "cursor-invalid")
+	}, "score", "next")
 }
 
 func TestSearchSurvivesKill(t *testing.T) {
