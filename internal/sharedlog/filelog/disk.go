@@ -1,6 +1,8 @@
 package filelog
 
 import (
+	"cmp"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -18,6 +20,8 @@ type fileSystem interface {
 	rename(from, to string) error
 	remove(name string) error
 	list() ([]string, error)
+	// checkName fails unless name still refers to the open file f.
+	checkName(name string, f file) error
 	syncDir() error
 	// lock acquires a lock that is released when the process exits. If another process holds the
 	// lock, the error names that process.
@@ -72,6 +76,20 @@ func (d directory) list() ([]string, error) {
 	}
 	defer f.Close()
 	return f.Readdirnames(0)
+}
+
+func (d directory) checkName(name string, f file) error {
+	opened, err := f.(diskFile).Stat()
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(d.path, name)
+	named, err := os.Stat(path)
+	if os.SameFile(opened, named) {
+		return nil
+	}
+	cause := cmp.Or(err, fmt.Errorf("%s was replaced", path))
+	return fmt.Errorf("the file changed while in use: %v; check it, and start again", cause)
 }
 
 func (d directory) syncDir() error { return disk.SyncDir(d.path) }

@@ -6,8 +6,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 
@@ -59,6 +61,43 @@ func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 }
 
 // slotData returns pseudorandom content whose length and bytes depend only on the slot.
+// Open would not find a slot in a file that has lost its name. The directory may now have another
+// version of the log, so a new segment, a snapshot or a trim must not change it either.
+func TestWritesStopIfTheLastSegmentLosesItsName(t *testing.T) {
+	writes := map[string]func(*filelog.Log) error{
+		"Create": func(log *filelog.Log) error {
+			_, err := log.Create(t.Context(), 3, slotData(3))
+			return err
+		},
+		"Rotate":       (*filelog.Log).Rotate,
+		"SaveSnapshot": func(log *filelog.Log) error { return log.SaveSnapshot(t.Context(), 2, []byte("2")) },
+		"Trim":         func(log *filelog.Log) error { return log.Trim(2) },
+	}
+	for name, write := range writes {
+		for _, isReplaced := range []bool{false, true} {
+			dir := filepath.Join(t.TempDir(), "log")
+			log, _ := open(t, dir, filelog.Options{})
+			enginetest.MustCreate(t, log, 1, slotData(1))
+			enginetest.MustCreate(t, log, 2, slotData(2))
+			must(t, log.SaveSnapshot(t.Context(), 1, []byte("1")))
+			must(t, os.Rename(dir, dir+"-old"))
+			if isReplaced {
+				must(t, os.CopyFS(dir, os.DirFS(dir+"-old")))
+			}
+			err := write(log)
+			segment := filepath.Join(dir, "00000000000000000001.log")
+			if !errors.Is(err, sharedlog.ErrStopped) || !strings.Contains(err.Error(), segment) {
+				t.Errorf("%s() = %v, want ErrStopped and %s", name, err, segment)
+			}
+
+			must(t, log.Close())
+			if _, report := open(t, dir+"-old", filelog.Options{}); report.Tail != 2 {
+				t.Errorf("after %s, the old directory has %v, want two slots", name, report)
+			}
+		}
+	}
+}
+
 func slotData(slot uint64) []byte {
 	rng := rand.New(rand.NewPCG(slot, 7))
 	data := make([]byte, 8+rng.IntN(700))

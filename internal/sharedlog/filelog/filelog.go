@@ -64,7 +64,7 @@
 // If the disk is full, a write fails and leaves nothing behind. After any other failed write or
 // sync, the content of the disk is unknown. Another sync would prove nothing, because the kernel may
 // have dropped the pages. The log therefore rejects all writes until it is reopened, but still
-// serves reads.
+// serves reads. It does the same if another process has replaced, moved or deleted the last segment.
 package filelog
 
 import (
@@ -285,8 +285,9 @@ func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Out
 	case len(data) == 0 || len(data) > RecordBytesMax:
 		return sharedlog.NotApplied, fmt.Errorf("filelog: create slot %d: the data has %d bytes, "+
 			"but must have 1 to %d", slot, len(data), RecordBytesMax)
-	case l.stopErr != nil:
-		return sharedlog.Unknown, l.stopErr
+	}
+	if err := l.checkWritable(); err != nil {
+		return sharedlog.Unknown, err
 	}
 	s, err := l.reserveSpace(recordBytes(len(data)))
 	if err != nil {
@@ -330,10 +331,11 @@ func (l *Log) rotateBelow(slot uint64) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	last := l.segments[len(l.segments)-1]
-	if l.stopErr != nil || len(last.entries) == 0 || last.first >= slot {
-		return l.stopErr
+	err := l.checkWritable()
+	if err != nil || len(last.entries) == 0 || last.first >= slot {
+		return err
 	}
-	_, err := l.addSegment(0)
+	_, err = l.addSegment(0)
 	return err
 }
 
@@ -407,11 +409,22 @@ func (l *Log) stopWrites(operation string, err error) error {
 	return l.stopErr
 }
 
-// Failed returns the error that stopped all writes, or nil.
+// checkWritable returns the error that stopped all writes, or nil. It stops them if the last segment
+// has lost its name, as after sed -i, because no Open would find a slot in that file. The caller
+// holds writeMu.
+func (l *Log) checkWritable() error {
+	last := l.segments[len(l.segments)-1]
+	if err := l.files.checkName(last.name, last.file); err != nil {
+		return l.stopWrites("write", err)
+	}
+	return l.stopErr
+}
+
+// Failed returns the error that prevents all writes, or nil.
 func (l *Log) Failed() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	return l.stopErr
+	return l.checkWritable()
 }
 
 // Get returns the bytes of a slot, verified against their checksum, or an error that wraps

@@ -180,6 +180,8 @@ func (m *memFS) remove(name string) error {
 
 func (m *memFS) list() ([]string, error) { return slices.Sorted(maps.Keys(m.current)), nil }
 
+func (m *memFS) checkName(string, file) error { return nil }
+
 func (m *memFS) syncDir() error {
 	if m.countCall() {
 		return errDead

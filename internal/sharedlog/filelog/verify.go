@@ -35,6 +35,7 @@ func (d dryRun) open(name string, create bool) (file, error) {
 func (d dryRun) list() ([]string, error)      { return slices.Collect(maps.Keys(d)), nil }
 func (dryRun) rename(_, _ string) error       { return nil }
 func (dryRun) remove(string) error            { return nil }
+func (dryRun) checkName(string, file) error   { return nil }
 func (dryRun) syncDir() error                 { return nil }
 func (dryRun) lock(string) (io.Closer, error) { return dryRunFile{}, nil }
 
