@@ -95,6 +95,8 @@ type Store struct {
 	nextLine uint64    // number of the next line; used by the writer
 	lastSlot uint64    // the journal's last slot; used by the writer
 
+	hasLoggedStop bool // used by the writer
+
 	// lastPublishedLine is the number of this journal's last line that is in a split. It is set
 	// only if the manifest was rebuilt, and is 0 otherwise. A normal manifest records the last
 	// published slot, but a rebuilt one knows only line numbers.

@@ -210,6 +210,10 @@ func (s *Store) commit(data []byte) error {
 	case errors.Is(err, sharedlog.ErrFull):
 		return fmt.Errorf("%w: %w", ErrDiskFull, err)
 	case err != nil || outcome != sharedlog.Created:
+		if !s.hasLoggedStop { // Otherwise each rejected request would repeat the cause.
+			s.hasLoggedStop = true
+			s.options.Logger.Error("the log has stopped", "error", err)
+		}
 		return fmt.Errorf("%w: slot %d: %v: %v", ErrStopped, s.lastSlot+1, outcome, err)
 	}
 	s.lastSlot++
