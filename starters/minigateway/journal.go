@@ -6,11 +6,11 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,7 +23,8 @@ type featureJournal[T any] struct {
 }
 
 // openFeatureJournal reads or creates DATA_DIR/NAME/journal, which BACKUP covers, and calls apply
-// for each record. It fails if the name is invalid or in use, or if the file is damaged.
+// for each record. It fails if the name is invalid or in use, or if the file is damaged. After a
+// failed read, the name stays in use, because a second attempt would apply some records twice.
 func openFeatureJournal[T any](g *gateway, name string, apply func(T)) (*featureJournal[T], error) {
 	valid := regexp.MustCompile(`^[a-z][a-z0-9_-]*$`) // lowercase, because some disks ignore case
 	if !valid.MatchString(name) {
@@ -35,7 +36,10 @@ func openFeatureJournal[T any](g *gateway, name string, apply func(T)) (*feature
 		return nil, fmt.Errorf("the journal's name %q is reserved or in use; choose another", name)
 	}
 	j := &featureJournal[T]{path: filepath.Join(g.dataDir, name, "journal"), apply: apply}
-	return j, j.load(g)
+	if err := j.load(g); err != nil {
+		return nil, err
+	}
+	return j, nil
 }
 
 // load reads or creates the file. It drops an incomplete last line, which was never acknowledged,
@@ -44,12 +48,8 @@ func (j *featureJournal[T]) load(g *gateway) error {
 	if err := createFile(j.path, nil); err != nil {
 		return err
 	}
-	content, err := os.ReadFile(j.path)
-	if err != nil {
-		return err
-	}
-	end := bytes.LastIndexByte(content, '\n') + 1
-	for line := range bytes.Lines(content[:end]) {
+	var end int64
+	err := eachLine(j.path, 0, math.MaxInt64, func(line []byte) error {
 		data := parseLine(line)
 		var record T
 		err := decodeStrictly(data, &record)
@@ -60,11 +60,16 @@ func (j *featureJournal[T]) load(g *gateway) error {
 			return fmt.Errorf("cannot read the line %.8q in %s: %w", line, j.path, err)
 		}
 		j.apply(record)
+		end += int64(len(line))
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	if g != nil { // A test's shop may have no gateway.
-		g.log.Info("journal loaded", "file", j.path, "bytes", end, "dropped_bytes", len(content)-end)
+		g.log.Info("journal loaded", "file", j.path, "bytes", end, "dropped_bytes", fileSize(j.path)-end)
 	}
-	return os.Truncate(j.path, int64(end))
+	return os.Truncate(j.path, end)
 }
 
 // append writes a record, and applies it as the next start would read it, so an unexported field

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -66,6 +67,30 @@ func TestFeatureJournalAppliesWhatAStartReads(t *testing.T) {
 	}
 	restart()
 	wantApplied(record{Number: 1}, record{Number: 2})
+}
+
+// A feature that ignores the error must not append to a journal that it has read only in part.
+func TestFailedOpenReturnsNoJournal(t *testing.T) {
+	intact := string(journalLine([]byte("1")))
+	for _, bad := range []string{"00000000 2\n", string(journalLine([]byte(`"2"`))), "00000000 \n"} {
+		g := newTestGateway(t)
+		g.dataDir = t.TempDir()
+		path, content := filepath.Join(g.dataDir, "notes", "journal"), intact+bad+intact
+		must(t, createFile(path, []byte(content)))
+		j, err := openFeatureJournal(g, "notes", func(int) {})
+		wantError(t, err, "cannot read the line")
+		if j != nil || fileSize(path) != int64(len(content)) {
+			t.Errorf("with the line %q, the journal is %v, want nil and an unchanged file", bad, j)
+		}
+	}
+}
+
+// On Linux, the null device accepts a write but no sync.
+func TestAppendFileSyncs(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems can sync the null device")
+	}
+	wantError(t, appendFile(os.DevNull, []byte("x")), "^sync ")
 }
 
 func TestSaleIsAppliedAsGivenOrNotStored(t *testing.T) {
