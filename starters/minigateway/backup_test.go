@@ -11,8 +11,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -286,6 +288,53 @@ func TestOnlyCompleteRecordsAreCopied(t *testing.T) {
 		b = s.start()
 	}
 	s.wantRestore()
+}
+
+// Each record goes to the journal a before it goes to z, so z is never longer. A single reading
+// would see a longer z, because it passes many other directories between the two.
+func TestBackupCopiesOneInstant(t *testing.T) {
+	s := newSite(t)
+	for n := range 200 {
+		must(t, os.Mkdir(filepath.Join(s.data, fmt.Sprint("m", n)), 0o700))
+	}
+	var files []*os.File
+	for _, name := range []string{"a", "z"} {
+		s.add(name)
+		file, err := os.OpenFile(s.journal(name), os.O_WRONLY|os.O_APPEND, 0)
+		must(t, err)
+		defer file.Close()
+		files = append(files, file)
+	}
+	b := s.start()
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		for n := range 40_000 {
+			files[n%2].Write(journalLine([]byte("{}"))) // A sync would make this too slow.
+		}
+	})
+	for start := b.copied["z"]; b.copied["z"] == start; {
+		must(t, b.update(false))
+	}
+	if b.copied["z"] > b.copied["a"] {
+		t.Errorf("the backup has these bytes, which no instant had: %v", b.copied)
+	}
+}
+
+// The shop may be out of file descriptors, for example, which is not the fault of another process.
+func TestBackupReportsReadErrors(t *testing.T) {
+	s := newSite(t)
+	b, id := s.start(), filepath.Join(s.data, idFile)
+	must(t, os.Remove(id))
+	must(t, os.Mkdir(id, 0o700))
+	wantError(t, b.update(false), "^read .*"+idFile)
+	_, err := openBackup(s.backup, s.data)
+	wantError(t, err, "^read .*"+idFile)
+
+	b.dataDir = s.backup // It is not a directory.
+	if sizes, err := b.journalSizes(); err == nil && runtime.GOOS != "windows" {
+		t.Errorf("journalSizes() = %v, want an error", sizes)
+	}
 }
 
 func TestBackupFollowsEachSecondAndAtTheStop(t *testing.T) {
