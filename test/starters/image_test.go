@@ -25,6 +25,9 @@ func TestImageKeepsItsProgramsPath(t *testing.T) {
 		"a renamed shop":    {"all", rename, "shop bazaar"},
 		"a renamed starter": {"search", rename, "shop bazaar"},
 		"a moved program":   {"search", "mkdir -p cmd/shop && mv main.go openapi.yaml cmd/shop", "shop"},
+
+		"a moved and renamed program": {"search", "mkdir -p cmd/server && mv *.go *.yaml cmd/server", "server"},
+		"a renamed module and file":   {"search", rename + " && mv main.go server.go", "shop bazaar"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
