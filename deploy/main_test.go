@@ -169,6 +169,12 @@ func TestDebianPackageContents(t *testing.T) {
 			t.Errorf("%q is not among the files:\n%s", want, strings.Join(list, "\n"))
 		}
 	}
+	for _, unit := range []string{"dongne", "dongne@"} {
+		name := unitsDir + "/" + unit + ".service.d/sandbox.conf"
+		if !strings.Contains(data[name], "\nRestartForceExitStatus=SIGPIPE\n") {
+			t.Errorf("%s is %q, want a restart after SIGPIPE", name, data[name])
+		}
+	}
 	if data["usr/lib/dongne/dongne"] != "program" {
 		t.Errorf("usr/lib/dongne/dongne contains %q, want \"program\"", data["usr/lib/dongne/dongne"])
 	}
