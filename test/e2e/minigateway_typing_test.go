@@ -287,13 +287,13 @@ func TestMinigatewayReadingOnAPhone(t *testing.T) {
 	anna.runJS(`messages.scrollTop = messages.scrollHeight`)
 	anna.waitFor("no mark", `unread.hidden`)
 
-	// If more than a page is new, the list must not hide a gap.
+	// If more than a page is new, the list must not have a gap.
 	anna.runJS(`held = /GET .chat.rooms/`)
 	for i := range 60 {
 		room.say(fmt.Sprint("Again ", i))
 	}
 	anna.runJS(`release()`)
-	anna.shows("#messages li", "Again 10")
+	anna.waitFor("all messages", `messages.children.length === 111`)
 }
 
 func TestMinigatewaySaleNoticeAndFocus(t *testing.T) {
