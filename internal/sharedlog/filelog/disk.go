@@ -79,11 +79,14 @@ func (d directory) list() ([]string, error) {
 }
 
 func (d directory) checkName(name string, f file) error {
+	path := filepath.Join(d.path, name)
+	if f.(diskFile).hasPath(path) { // This is only a shortcut.
+		return nil
+	}
 	opened, err := f.(diskFile).Stat()
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(d.path, name)
 	named, err := os.Stat(path)
 	if os.SameFile(opened, named) {
 		return nil

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package filelog
+
+func (diskFile) hasPath(string) bool { return false }
