@@ -152,6 +152,33 @@ func TestShopUpdateKeepsAFeature(t *testing.T) {
 	wantFavorites(t, p, "anna", `["bo:1"]`)
 }
 
+// An owner of 0.13.0 has followed the README, and has set the page's only region.
+func TestShopUpdateKeepsTheREADMEsFeatures(t *testing.T) {
+	t.Parallel()
+	o := newShopOwner(t, release0130, generateShop)
+	o.addFee()
+	o.addFavorites()
+	o.edit("index.html", sourceEdit{"onlyRegion = ''", "onlyRegion = 'home'"})
+	o.do("git init; git add -A; git commit -m Features")
+	p := o.startWithBackup()
+	sellBike(p.Client(t), "old")
+	p.Client(t).Bearer(gatewayToken(p.Client(t), "anna")).Put("/shop/favorites/bo:1", nil).Want(204)
+	p.End(t)
+	o.do("cp -r bin/app bin/old")
+
+	o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
+	o.do("go test . ./search")
+	p = o.startWithBackup()
+	sellBike(p.Client(t), "new")
+	o.restoreAndStart(p)
+
+	p.Binary = o.dir + "/bin/old/shop"
+	c := restart(t, p)
+	sellBike(c, "rollback")
+	c.Bearer(gatewayToken(c, "anna")).Get("/pay/accounts/acct_anna:KRW").WantText(`"amount":"2850"`)
+	wantFavorites(t, p, "anna", `["bo:1"]`)
+}
+
 func TestShopTestNamesRoutesThatTheSpecLacks(t *testing.T) {
 	t.Parallel()
 	const paths = `  /shop/photos/{photo-name}:
