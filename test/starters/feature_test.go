@@ -179,6 +179,26 @@ func TestShopUpdateKeepsTheREADMEsFeatures(t *testing.T) {
 	wantFavorites(t, p, "anna", `["bo:1"]`)
 }
 
+// An owner of 0.13.0 has added an order to search. Pagination must not change its first page.
+func TestSearchUpdateKeepsAnOwnOrder(t *testing.T) {
+	t.Parallel()
+	o := newShopOwner(t, release0130, generateShop)
+	const byAge, orders = "b.serial, a.serial)\n\t\t}\n", `&& order != "newest"`
+	const byPrice = "\t\tif order == \"priciest\" {\n" +
+		"\t\t\treturn cmp.Compare(*b.Document.Price, *a.Document.Price)\n\t\t}\n"
+	o.edit("search/main.go", sourceEdit{byAge, byAge + byPrice})
+	o.edit("search/main.go", sourceEdit{orders, orders + ` && order != "priciest"`})
+	o.do("git init; git add -A; git commit -m Order")
+	o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
+	o.do("go build -o bin/search ./search")
+
+	p := &servetest.Process{Binary: o.dir + "/bin/search", Dir: o.dir, Env: []string{"DATA_DIR=data"}}
+	p.Start(t)
+	admin := p.Client(t).As("admin")
+	admin.Put("/documents/bike", shopBike).Want(200)
+	admin.Get("/search?sort=priciest").WantText(`"id":"bike"`)
+}
+
 func TestShopTestNamesRoutesThatTheSpecLacks(t *testing.T) {
 	t.Parallel()
 	const paths = `  /shop/photos/{photo-name}:
