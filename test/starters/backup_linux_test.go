@@ -135,9 +135,10 @@ func TestShopStopsWhileItsBackupsDiskIsFull(t *testing.T) {
 	mountSmallDisk(t, filepath.Join(s.gateway.Dir, "disk"))
 	s.gateway.Start(t)
 	s.trade()
+	admin := s.as("admin") // On a full disk, the shop may stop before a login.
 	s.try("cat /dev/zero >disk/filler")
 	long := `{"title":"bike","region":"r","body":"` + strings.Repeat("a ", 4000) + `"}`
-	s.as("admin").Try("PUT", "/search/documents/long", long)
+	admin.Try("PUT", "/search/documents/long", long)
 	if code := s.gateway.Wait(t); code != 1 || !strings.Contains(s.gateway.Stderr(), "cannot update BACKUP") {
 		t.Fatalf("the shop exited with %d and %q, want 1 and the backup's error", code, s.gateway.Stderr())
 	}
