@@ -136,7 +136,11 @@ func openNode(name, dir string, log *slog.Logger) (n *node, err error) {
 		changed:   make(chan struct{}),
 	}
 	n.journal, err = openJournal(filepath.Join(dir, "journal"), log, n.apply)
-	return n, err
+	if err != nil {
+		return nil, err
+	}
+	n.journal.isTemporary = true // The adapter in maelstrom.go deletes its own dir right away.
+	return n, nil
 }
 
 // publish stores a new event from this node, and sets the ID of its room or message. IDs sort by
@@ -586,6 +590,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 		return err
 	}
 	defer n.journal.file.Close()
+	n.journal.isTemporary = false // Unlike the adapter, a server must find its journal again.
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -664,8 +669,9 @@ func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
 // A journal is a file with one record per line: the CRC-32 of its JSON in hex, a space, and that
 // JSON. It is not safe for concurrent use.
 type journal struct {
-	file *os.File
-	size int64 // after the last write
+	file        *os.File
+	size        int64 // after the last write
+	isTemporary bool  // if so, the file may be deleted while it is open
 }
 
 // openJournal calls apply for each record. It drops an incomplete last line, which was never
@@ -737,7 +743,7 @@ func (j *journal) append(record any) error {
 func (j *journal) exitIfChanged() {
 	opened, err := j.file.Stat() // If this fails, so does the write.
 	named, cause := os.Stat(j.file.Name())
-	if err == nil && (!os.SameFile(opened, named) || opened.Size() < j.size) {
+	if err == nil && !j.isTemporary && (!os.SameFile(opened, named) || opened.Size() < j.size) {
 		cause = cmp.Or(cause, fmt.Errorf("%s was replaced or shortened", j.file.Name()))
 		fmt.Fprintf(os.Stderr, "the journal changed while in use: %v; check it, and start again\n", cause)
 		os.Exit(1)
