@@ -20,6 +20,7 @@ import (
 type featureJournal[T any] struct {
 	path  string
 	apply func(T) // adds a record to the state in memory
+	size  int64   // after the last load or write
 }
 
 // openFeatureJournal reads or creates DATA_DIR/NAME/journal, which BACKUP covers, and calls apply
@@ -69,6 +70,7 @@ func (j *featureJournal[T]) load(g *gateway) error {
 	if g != nil { // A test's shop may have no gateway.
 		g.log.Info("journal loaded", "file", j.path, "bytes", end, "dropped_bytes", fileSize(j.path)-end)
 	}
+	j.size = end
 	return os.Truncate(j.path, end)
 }
 
@@ -93,11 +95,27 @@ func (j *featureJournal[T]) write(record T) (stored T, err error) {
 	if err := decodeStrictly(data, &stored); err != nil {
 		return stored, fmt.Errorf("the next start could not read a record in %s: %w", j.path, err)
 	}
-	if err := appendFile(j.path, journalLine(data)); err != nil {
+	j.exitIfChanged()
+	line := journalLine(data)
+	if err := appendFile(j.path, line); err != nil {
 		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
 		os.Exit(1)
 	}
+	j.size += int64(len(line))
 	return stored, nil
+}
+
+// exitIfChanged ends the process if the file is gone or shorter, because a new record would hide
+// the loss. Each write opens the file by its name, so a complete copy may replace it.
+func (j *featureJournal[T]) exitIfChanged() {
+	info, err := os.Stat(j.path)
+	if err == nil && info.Size() < j.size {
+		err = fmt.Errorf("%s was shortened", j.path)
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "the journal changed while in use: %v; check it, and start again\n", err)
+		os.Exit(1)
+	}
 }
 
 func journalLine(data []byte) []byte {

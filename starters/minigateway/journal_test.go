@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -81,6 +82,51 @@ func TestFailedOpenReturnsNoJournal(t *testing.T) {
 		wantError(t, err, "cannot read the line")
 		if j != nil || fileSize(path) != int64(len(content)) {
 			t.Errorf("with the line %q, the journal is %v, want nil and an unchanged file", bad, j)
+		}
+	}
+}
+
+func TestLargeJournalLoadsCompletely(t *testing.T) {
+	const records = 64
+	line := journalLine([]byte(`"` + strings.Repeat("x", 100<<10) + `"`))
+	g := newTestGateway(t)
+	g.dataDir = t.TempDir()
+	path := filepath.Join(g.dataDir, "notes", "journal")
+	must(t, createFile(path, slices.Repeat(line, records)))
+	applied := 0
+	_, err := openFeatureJournal(g, "notes", func(string) { applied++ })
+	must(t, err)
+	if size := fileSize(path); applied != records || size != int64(records*len(line)) {
+		t.Errorf("the start applied %d records and left %d bytes, want all", applied, size)
+	}
+}
+
+// A sale must not go into a new or older file. The process ends, so this test starts another.
+func TestShorterJournalEndsTheShop(t *testing.T) {
+	changes := map[string]func(path string) error{
+		"removed":   os.Remove,
+		"shortened": func(path string) error { return os.Truncate(path, fileSize(path)-1) },
+	}
+	if change := changes[os.Getenv("JOURNAL_CHANGE")]; change != nil {
+		s := &shop{journal: os.Getenv("JOURNAL_PATH")}
+		must(t, s.load())
+		s.store(sale{Listing: "a:1"}, saleOpen)
+		must(t, s.load()) // The size must count both what a start has read, and later writes.
+		s.store(sale{Listing: "a:1"}, saleSold)
+		must(t, change(s.journal))
+		s.store(sale{Listing: "a:2"}, saleOpen)
+		return
+	}
+	for name := range changes {
+		path := filepath.Join(t.TempDir(), "journal")
+		child := exec.Command(os.Args[0], "-test.run=^TestShorterJournalEndsTheShop$")
+		child.Env = append(os.Environ(), "JOURNAL_CHANGE="+name, "JOURNAL_PATH="+path)
+		output, err := child.CombinedOutput()
+		if err == nil || !strings.Contains(string(output), "changed while in use") {
+			t.Errorf("%s: the process printed %s and ended with %v, want an exit", name, output, err)
+		}
+		if content, _ := os.ReadFile(path); strings.Contains(string(content), "a:2") {
+			t.Errorf("the %s journal has the new sale, want no write", name)
 		}
 	}
 }
