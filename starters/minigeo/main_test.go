@@ -10,6 +10,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -401,6 +403,27 @@ func TestRoutesMatchSpec(t *testing.T) {
 	slices.Sort(documented)
 	if !slices.Equal(served, documented) {
 		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
+	}
+}
+
+// No start would find a record in the old file. The process ends, so this test starts another.
+func TestReplacedJournalEndsTheService(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot replace an open file")
+	}
+	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
+		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
+		must(t, err)
+		must(t, os.WriteFile(path+".new", nil, 0o600))
+		must(t, os.Rename(path+".new", path))
+		must(t, j.append(1))
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
+	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
+	output, err := child.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "changed while in use") {
+		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
 	}
 }
 

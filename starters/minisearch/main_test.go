@@ -12,7 +12,9 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -611,6 +613,27 @@ func TestSecondProcess(t *testing.T) {
 	t.Chdir(t.TempDir())
 	start(t)
 	wantFailedStart(t, "another process")
+}
+
+// No start would find a record in the old file. The process ends, so this test starts another.
+func TestReplacedJournalEndsTheService(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot replace an open file")
+	}
+	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
+		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
+		must(t, err)
+		must(t, os.WriteFile(path+".new", nil, 0o600))
+		must(t, os.Rename(path+".new", path))
+		must(t, j.append(1))
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
+	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
+	output, err := child.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "changed while in use") {
+		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
+	}
 }
 
 // testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.

@@ -154,6 +154,10 @@ var payBugs = []plantedBug{{
 	old:  "l.catchUp(); err != nil {\n\t\treturn account{}",
 	new:  "error(nil); err != nil {\nreturn account{}",
 	test: "TestConcurrentSpending",
+}, {
+	name: "replaced journal ignored",
+	old:  "j.exitIfChanged()\n",
+	test: "TestReplacedJournalEndsTheService",
 }}
 
 func TestPlantedBugsAreCaught(t *testing.T) {
