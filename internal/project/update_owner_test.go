@@ -49,6 +49,7 @@ type generator struct {
 	record
 	number   int  // 1 for the release 0.1.0
 	hasNoise bool // The output has a file whose bytes put CRLF into the compressed archive.
+	hasPage  bool // The output has index.html, which only release 2 changes.
 }
 
 func (g generator) withRelease(number int) generator {
@@ -77,6 +78,9 @@ func (g generator) output(options []string) (fileSet, record, error) {
 	put("main.go", "fix %d", g.number)
 	put("limit.go", "bug %v", g.number == 2)
 	put("unwanted.go", "")
+	if g.hasPage {
+		put("index.html", "fix %d", min(g.number, 2))
+	}
 	if g.number == 1 {
 		put("obsolete.go", "")
 	} else {

@@ -144,6 +144,26 @@ func TestUpdateOutput(t *testing.T) {
 	}
 }
 
+func TestUpdateNamesAMergedPage(t *testing.T) {
+	const editPage = "{ echo mine; cat index.html; } >new; mv new index.html; commit"
+	type update struct {
+		script     string
+		wantAdvice bool
+	}
+	forEach(t, map[string]update{
+		"both have changed it": {editPage, true},
+		"only the release":     {"true", false},
+		"only the owner":       {"update 2\n" + editPage, false},
+		"only line ends":       {`sed 's/$/\r/' index.html >new; mv new index.html; git add index.html`, false},
+	}, func(t *testing.T, c update) {
+		o := newOwner(t, "new", func(g *generator) { g.hasPage = true })
+		o.do("start\n" + c.script)
+		if got := o.mustUpdate(3); strings.Contains(got, "open the page") != c.wantAdvice {
+			t.Errorf("the update printed %q, want the advice to open the page: %v", got, c.wantAdvice)
+		}
+	})
+}
+
 func TestUpdateWithAConflict(t *testing.T) {
 	useOwnGitSettings(t)
 	o := newOwner(t, "new")

@@ -30,6 +30,7 @@ const (
 	release0110 = "59192259" // added the shop's backup
 	release0120 = "cafa20c8" // added a copy's archive
 	release0130 = "0843735b" // added the journals of the shop's features
+	release0140 = "826815ba" // has no new format, but its copies are updated
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
