@@ -24,7 +24,7 @@ func favoritesBlock(t *testing.T, language string) string {
 // addFavorites applies the example in the gateway's README.
 func (m ownedModule) addFavorites() {
 	m.write("favorites.go", favoritesBlock(m.t, "go"))
-	m.editShop(favoritesBlock(m.t, "diff"))
+	m.editWithDiff("shop.go", favoritesBlock(m.t, "diff"))
 	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + favoritesBlock(m.t, "yaml")})
 }
 
@@ -152,10 +152,18 @@ func TestShopUpdateKeepsAFeature(t *testing.T) {
 	wantFavorites(t, p, "anna", `["bo:1"]`)
 }
 
-// An owner of 0.13.0 has followed the README, and has set the page's only region.
 func TestShopUpdateKeepsTheREADMEsFeatures(t *testing.T) {
-	t.Parallel()
-	o := newShopOwner(t, release0130, generateShop)
+	for _, commit := range []string{release0130, release0140} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			checkUpdateWithFeatures(t, commit)
+		})
+	}
+}
+
+// The owner of a release has followed the README, and has set the page's only region.
+func checkUpdateWithFeatures(t *testing.T, commit string) {
+	o := newShopOwner(t, commit, generateShop)
 	o.addFee()
 	o.addFavorites()
 	o.edit("index.html", sourceEdit{"onlyRegion = ''", "onlyRegion = 'home'"})
@@ -166,7 +174,10 @@ func TestShopUpdateKeepsTheREADMEsFeatures(t *testing.T) {
 	p.End(t)
 	o.do("cp -r bin/app bin/old")
 
-	o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
+	output := o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
+	if !strings.Contains(output, "open the page") {
+		t.Errorf("the update printed %q, want the advice to open the page", output)
+	}
 	o.do("go test . ./search")
 	p = o.startWithBackup()
 	sellBike(p.Client(t), "new")

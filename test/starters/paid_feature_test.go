@@ -1,0 +1,179 @@
+//go:build system
+
+package starters
+
+// These tests build the example in docs/paid-feature.md.
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testcheck"
+)
+
+func pinsBlock(t *testing.T, heading, language string) string {
+	return shopBlocks(t, "../../docs/paid-feature.md", heading, language)
+}
+
+func (m ownedModule) addPins() {
+	const heading = "Add a paid feature to the shop"
+	m.write("pins.go", pinsBlock(m.t, heading, "go"))
+	m.editWithDiff("shop.go", pinsBlock(m.t, heading, "diff"))
+	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + pinsBlock(m.t, heading, "yaml")})
+}
+
+// A pinUser has the listings LOGIN:1 and LOGIN:2. Their token survives a restart.
+type pinUser struct {
+	t            *testing.T
+	shop         *servetest.Process
+	login, token string
+}
+
+func newPinUser(t *testing.T, shop *servetest.Process, login string) pinUser {
+	u := pinUser{t, shop, login, gatewayToken(shop.Client(t), login)}
+	u.client().Post("/shop/wallet", nil).Want(204)
+	u.client().Put("/shop/listings/1", shopBike).Want(204)
+	u.client().Put("/shop/listings/2", shopBike).Want(204)
+	return u
+}
+
+func (u pinUser) client() servetest.Client { return u.shop.Client(u.t).Bearer(u.token) }
+
+func (u pinUser) deposit(amount int) {
+	c := u.shop.Client(u.t)
+	admin := c.Bearer(gatewayToken(c, "admin"))
+	transferKRW(admin, fmt.Sprint(u.login, amount), "shop-cash", "acct_"+u.login+":KRW", amount).Want(201)
+}
+
+func (u pinUser) pin(key, listing string, days int) *servetest.Reply {
+	order := map[string]any{"listing": listing, "days": days}
+	return u.client().Post("/shop/pins", order, "Idempotency-Key", key)
+}
+
+func (u pinUser) wantBalance(amount int) {
+	u.t.Helper()
+	u.client().Get("/pay/accounts/acct_" + u.login + ":KRW").WantText(fmt.Sprintf(`"%d"`, amount))
+}
+
+func (u pinUser) wantDays(listing string, want float64) {
+	u.t.Helper()
+	var pins struct{ Items map[string]time.Time }
+	body := u.client().Get("/shop/pins").Want(200).Body
+	testcheck.NoError(u.t, json.Unmarshal([]byte(body), &pins))
+	if got := math.Round(max(time.Until(pins.Items[listing]).Hours(), 0) / 24); got != want {
+		u.t.Errorf("%s is pinned for %v days, want %v", listing, got, want)
+	}
+}
+
+func TestPaidFeatureRetries(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addFee()
+	m.addFavorites()
+	m.addPins()
+	m.run(`test -z "$(gofmt -l .)" && go vet . && go test -run TestSpec .`, 0, "")
+	p := m.startWithBackup()
+	anna, bo := newPinUser(t, p, "anna"), newPinUser(t, p, "bo")
+	anna.pin("poor", "anna:1", 1).WantProblem(409, "insufficient-funds")
+	anna.deposit(10_000)
+	bo.deposit(10_000)
+
+	for _, key := range []string{"", "\xff", "a b", strings.Repeat("k", 101)} {
+		anna.pin(key, "anna:1", 1).Want(400)
+	}
+	for _, days := range []int{-1, 0, 31} {
+		anna.pin("a", "anna:1", days).Want(400)
+	}
+	anna.pin("a", "anna:1/../bo:1", 1).Want(400)
+	anna.pin("a", "anna:3", 1).Want(404)
+	anna.pin("a", "bo:1", 1).Want(403)
+
+	check := func() {
+		anna.pin("a", "anna:1", 2).Want(204)
+		anna.pin("b", "anna:1", 1).Want(204)
+		bo.pin("a", "bo:1", 1).Want(204) // Each user has their own keys.
+		anna.pin("a", "anna:1", 3).WantProblem(422, "idempotency-key-reused")
+		anna.pin("a", "anna:2", 2).WantProblem(422, "idempotency-key-reused")
+		anna.pin("poor", "anna:1", 1).WantProblem(409, "insufficient-funds")
+		anna.wantBalance(7000)
+		bo.wantBalance(9000)
+		anna.wantDays("anna:1", 3)
+		anna.wantDays("anna:2", 0)
+	}
+	check()
+	anna.client().Delete("/shop/listings/1").Want(204) // A retry must not need the listing.
+	check()
+	p.Kill()
+	p.Start(t)
+	check()
+	m.restoreAndStart(p)
+	check()
+}
+
+// killSource kills the shop at the step that the request's key names, unless it has done so before.
+const killSource = `package main
+
+import (
+	"os"
+	"syscall"
+)
+
+func killAt(step string, id pinID) {
+	if id.ClientKey == step && os.Mkdir(step, 0o700) == nil {
+		syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		select {}
+	}
+}
+`
+
+func TestPaidFeatureSurvivesKill(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addPins()
+	m.write("kill.go", killSource)
+	for step, next := range map[string]string{
+		"opened":   "\terr := s.transfer(",
+		"paid":     "\tstart := time.Now()",
+		"finished": "\tif record := s.pins.byID[id];",
+	} {
+		m.edit("pins.go", sourceEdit{next, fmt.Sprintf("killAt(%q, id)\n", step) + next})
+	}
+	p := m.startWithBackup()
+	for _, step := range []string{"opened", "paid", "finished"} {
+		user, listing := newPinUser(t, p, step), step+":1"
+		user.deposit(5000)
+		order := map[string]any{"listing": listing, "days": 2}
+		reply, err := user.client().Try("POST", "/shop/pins", order, "Idempotency-Key", step)
+		if err == nil {
+			t.Fatalf("%v; want a broken connection", reply)
+		}
+		p.Kill()
+		p.Start(t)
+		for range 2 { // The start has finished the pin, and the retry must change nothing.
+			user.wantBalance(3000)
+			user.wantDays(listing, 2)
+			user.pin(step, listing, 2).Want(204)
+		}
+	}
+}
+
+func TestPaidFeaturePaysAnotherUser(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addPins()
+	m.editWithDiff("pins.go", pinsBlock(t, "Pay another user", "diff"))
+	p := m.startWithBackup()
+	anna, bo := newPinUser(t, p, "anna"), newPinUser(t, p, "bo")
+	anna.deposit(5000)
+	anna.pin("a", "anna:1", 1).Want(400)
+	anna.pin("a", "stranger:1", 1).Want(404)
+	anna.pin("a", "bo:1", 2).Want(204)
+	anna.pin("a", "bo:1", 2).Want(204)
+	anna.wantBalance(3000)
+	bo.wantBalance(2000)
+}
