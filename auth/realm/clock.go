@@ -37,9 +37,14 @@ func (s *State) rewindClock(now int64) {
 		}
 	}
 	for _, sess := range s.sessions {
+		idleLife, maxLife := IdleLife, SessionLife
+		if sess.APIKey() { // It is never refreshed, and its owner has chosen its lifetime.
+			maxLife = time.Duration(sess.Expires-sess.Created) * time.Millisecond
+			idleLife = maxLife
+		}
 		clamp(0, &sess.Created, &sess.Used, &sess.Rotated, &sess.Ended)
-		clamp(IdleLife, &sess.Expires)
-		clamp(SessionLife, &sess.MaxExpires)
+		clamp(idleLife, &sess.Expires)
+		clamp(maxLife, &sess.MaxExpires)
 	}
 	for i := range s.grace {
 		clamp(0, &s.grace[i].rotated)

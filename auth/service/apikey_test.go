@@ -72,6 +72,34 @@ func TestAPIKeyLifecycle(t *testing.T) {
 	ana.Post("/api-keys", object{"name": strings.Repeat("가", 40)}).Want(201)
 }
 
+// A correction of the clock changes no key, except that a key from the wrong clock gets the
+// lifetime that its owner chose.
+func TestAPIKeyKeepsItsExpiryAfterAClockCorrection(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, ahead := range []time.Duration{2 * time.Minute, 20 * day} {
+		a := startAuth(t)
+		earlier := createKey(a.clientOf("root"), object{"days": 1825})
+		a.advance(ahead)
+		meanwhile := createKey(a.clientOf("root"), object{"days": 90})
+		a.advance(-ahead)
+		a.clientOf("root")
+		for _, c := range []struct {
+			age                        time.Duration
+			wantEarlier, wantMeanwhile int
+		}{
+			{90*day - time.Second, 200, 200},
+			{90*day + time.Second, 200, 401},
+			{1825*day - time.Second, 200, 401},
+			{1825*day + time.Second, 401, 401},
+		} {
+			a.advance(a.clockStart.Add(c.age).Sub(a.now()))
+			a.Bearer(earlier.Key).Get("/userinfo").Want(c.wantEarlier)
+			a.Bearer(meanwhile.Key).Get("/userinfo").Want(c.wantMeanwhile)
+			a.restart()
+		}
+	}
+}
+
 // A verifier that does not support limited keys rejects them. Forward auth rejects them too, unless
 // the endpoint requires a group.
 func TestLimitedKeyIsRejectedByDefault(t *testing.T) {

@@ -218,3 +218,36 @@ func TestStoredImportedPasswords(t *testing.T) {
 		a.stop()
 	}
 }
+
+// TestStoredClockCorrection opens the data of release 0.14.0, whose clock was two minutes ahead for
+// one login. Each API key was created for five years, and all except "later" and "root" are older
+// than the correction, which cut them to 30 days. The other names say what happened to a key.
+func TestStoredClockCorrection(t *testing.T) {
+	// A snapshot has only the shortened expiry, but the log gives the key its time back.
+	for fromLog, wantKept := range map[bool]int{false: 401, true: 200} {
+		a, record := openStored(t, "826815ba", fromLog)
+		for _, answer := range record.Answers {
+			got := a.Bearer(record.Secrets[answer.Token]).Get(answer.Path).Want(200).Body
+			if diff := cmp.Diff(answer.Answer, strings.TrimSpace(got)); diff != "" {
+				t.Errorf("from the log %v: GET %s (-want +got):\n%s", fromLog, answer.Path, diff)
+			}
+		}
+		wantStatus := func(status int, names ...string) {
+			for _, name := range names {
+				if got := a.Bearer(record.Secrets[name]).Get("/userinfo").Status; got != status {
+					t.Errorf("from the log %v: the key %s gets %d, want %d", fromLog, name, got, status)
+				}
+			}
+		}
+		ended := []string{
+			"revoked_before", "revoked_after", "revoked_by_admin", "deleted_user", "disabled_user",
+		}
+		wantStatus(200, "kept", "later")
+		wantStatus(401, ended...)
+		a.advance(365 * 24 * time.Hour)
+		wantStatus(wantKept, "kept")
+		wantStatus(200, "later")
+		wantStatus(401, ended...)
+		a.stop()
+	}
+}
