@@ -212,7 +212,7 @@ func (s *Store) discardFilters(
 	if filters, err = deletionFilters(m, info.Deletions, info.Min, info.Max); err != nil {
 		return nil, 0, err
 	}
-	expiredRules, expired := s.options.Retention.expiredFilter(info.Max, s.options.Now().UnixNano())
+	expiredRules, expired := s.options.Retention.expiredFilter(info.Max, s.retentionTime.Load())
 	if expiredRules > s.appliedRules[info.ID] {
 		filters = append(filters, expired)
 	}

@@ -139,6 +139,31 @@ func TestRetentionOnFullDisk(t *testing.T) {
 	})
 }
 
+// After a month of downtime, only the expiry of the old lines can free the disk.
+func TestRetentionFreesAFullDiskAfterDowntime(t *testing.T) {
+	dir, _ := smallDisk(t, 16<<20, 0)
+	synctest.Test(t, func(t *testing.T) {
+		s := sender{T: t, rng: rand.New(rand.NewPCG(3, 1))}
+		options := func(o *Options) { o.segmentBytes, o.Retention = 1<<20, mustParseRetention(t, "30d") }
+		logs := open(t, dir, options)
+		for range 80 {
+			testcheck.NoError(t, s.send(logs))
+			publish(t, logs)
+		}
+		s.fill(logs, ErrDiskFull)
+		testcheck.NoError(t, logs.Close())
+		fillDisk(t, dir)
+		time.Sleep(31 * 24 * time.Hour)
+
+		logs = open(t, dir, options)
+		s.fill(logs, ErrDiskFull)
+		time.Sleep(35 * time.Minute) // the pause, the files' grace period, and the next collection
+		for range 10 {
+			testcheck.NoError(t, s.send(logs))
+		}
+	})
+}
+
 // TestFullJournal checks that publishing frees space in the journal, so that the store can accept
 // far more lines than fit on the journal's disk.
 func TestFullJournal(t *testing.T) {

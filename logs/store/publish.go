@@ -193,11 +193,12 @@ func (s *Store) maintain() {
 		if s.needsFrequentPolls() {
 			wait.Wake(s.pollDue)
 		}
+		s.advanceRetention()
 		now := time.Now()
 		err := s.poll(ctx)
 		if now.Sub(lastMerge) > mergeInterval {
 			_, mergeErr := s.mergeOnce(ctx, minMergeSplits)
-			err = errors.Join(err, mergeErr, s.Retain(ctx))
+			err = errors.Join(err, mergeErr, s.retain(ctx))
 			lastMerge = now
 		}
 		if now.Sub(lastCollect) > collectInterval {
@@ -283,7 +284,8 @@ func (s *Store) publishAll(ctx context.Context) error {
 // found such a group. It is not an error if another process merges those splits first.
 func (s *Store) mergeOnce(ctx context.Context, minSplits int) (bool, error) {
 	return s.rewrite(ctx, split.Merge, func(intact []catalog.Split) []catalog.Split {
-		return chooseMerge(intact, s.options.PublishBytes, s.options.Retention, s.options.Now(), minSplits)
+		now := time.Unix(0, s.retentionTime.Load())
+		return chooseMerge(intact, s.options.PublishBytes, s.options.Retention, now, minSplits)
 	})
 }
 
@@ -431,8 +433,13 @@ func chooseMerge(
 }
 
 // Retain deletes the lines that exceed the retention limits for age or size, and the lines that
-// deletions match.
+// deletions match. It is an operator's request, so it trusts the clock even after a jump.
 func (s *Store) Retain(ctx context.Context) error {
+	s.retentionTime.Store(s.options.Now().UnixNano())
+	return s.retain(ctx)
+}
+
+func (s *Store) retain(ctx context.Context) error {
 	if err := s.fixFutureTimes(ctx); err != nil {
 		return err
 	}
@@ -447,7 +454,7 @@ func (s *Store) dropSplits(ctx context.Context) error {
 	var errs []error
 	limit, newerBytes := s.options.RetentionBytes, int64(0)
 	for _, info := range newestFirst(s.currentManifest().Splits) {
-		expiredRules, expired := s.options.Retention.expiredFilter(info.Max, s.options.Now().UnixNano())
+		expiredRules, expired := s.options.Retention.expiredFilter(info.Max, s.retentionTime.Load())
 		if limit > 0 && newerBytes >= limit {
 			errs = append(errs, s.removeSplit(ctx, &info, "RETENTION_BYTES"))
 		} else if expiredRules > 0 && expiredRules == len(s.options.Retention) {

@@ -166,7 +166,8 @@ func (s *Store) Check(raw []byte, cells []line.Cell) error {
 		return fmt.Errorf("%w %d; to accept such lines again, run logs delete -withdraw %[2]d",
 			ErrDeleted, active.deletions[i].Number)
 	}
-	_, expired := retention.expiredFilter(t, now) // matches nothing if no rule has expired
+	// The filter matches nothing if no rule has expired.
+	_, expired := retention.expiredFilter(t, s.retentionTime.Load())
 	discard, err := mustDiscard([]split.Filter{expired}, raw, t)
 	if !discard || err != nil {
 		return err

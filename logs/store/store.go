@@ -123,6 +123,12 @@ type Store struct {
 	// being tested against the newest deletion, so poll publishes them early. It is guarded by mu.
 	recheckUntil int64
 
+	// retentionTime is the time by which lines expire, in Unix ns. Only start and maintain use
+	// the two fields after it; see clock.go.
+	retentionTime     atomic.Int64
+	steady            sharedlog.Steady
+	isRetentionPaused bool
+
 	cleaning sync.Mutex
 	// appliedRules maps a split's ID to the number of retention rules whose expired lines have
 	// already been removed from that split. It is guarded by cleaning.
@@ -213,6 +219,7 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	}
 	s.manifest = s.catalog.Manifest()
 	s.activateDeletions()
+	s.resumeRetention()
 	s.working.Go(s.sealLoop)
 	if err := s.replay(ctx, report.Tail); err != nil {
 		return fmt.Errorf("journal: %w", err)
