@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,6 +44,24 @@ func TestDeletedUserIsErased(t *testing.T) {
 			s.logIn("bo")
 		})
 	}
+}
+
+// The log's time stays ahead after the clock is set, which must not postpone the erasure.
+func TestDeletedUserIsErasedAfterClockWasAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var ahead atomic.Int64
+		ahead.Store(int64(9 * time.Hour))
+		now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		s := openTestNode(t, func(c *Config) { c.Now = now })
+		s.restart() // This takes a snapshot with the wrong time.
+		ahead.Store(0)
+		wantError(t, "DeleteAccount", s.DeleteAccount(t.Context(), ana, testPassword, fromIP(1)), nil)
+		time.Sleep(25 * time.Minute)
+		synctest.Wait()
+		if bytes.Contains(readAllFiles(t, s.config.Dir), []byte(ana+"@example.com")) {
+			t.Error("the address of a deleted user is on the disk")
+		}
+	})
 }
 
 // Deleting an account needs the password or a recent login.

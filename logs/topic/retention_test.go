@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/queue"
@@ -80,6 +81,27 @@ func TestRetention(t *testing.T) {
 	if len(srv.poll("/queue/idle").Items) != 1 {
 		t.Error("the other topic, which keeps its messages for a week, has lost one")
 	}
+}
+
+// The queue starts three weeks behind, and takes a message before NTP sets the clock.
+func TestClockThatStartsBehindKeepsMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		srv := startServer(t)
+		srv.clock.Store(2e18) // A correction needs a plausible year.
+		for _, value := range []string{"1", "2", "3"} {
+			srv.clock.Add(int64(30 * time.Minute))
+			srv.Post("/queue/t", value).Want(200)
+		}
+		const threeWeeks = int64(21 * 24 * time.Hour)
+		srv.clock.Add(-threeWeeks)
+		srv.restart()
+		srv.Post("/queue/t", "4").Want(200)
+		for _, later := range []int64{threeWeeks, int64(15 * time.Minute)} {
+			srv.clock.Add(later)
+			srv.queue.applyRetention(t.Context())
+		}
+		srv.wantValues("/queue/t", "1", "2", "3", "4")
+	})
 }
 
 // Open must remove the files of topics whose creation or deletion was interrupted.

@@ -255,6 +255,35 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 	c.verify()
 }
 
+// Pay starts nine hours behind after a quiet night, and takes a payment before NTP sets the clock.
+func TestClockThatStartsBehindKeepsHolds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conf, ahead := configAhead(t)
+		const to2030 = int64(30 * 365 * 24 * time.Hour) // A correction needs a plausible year.
+		ahead.Store(to2030)
+		c := openBank(t, conf)
+		ahead.Add(int64(24 * time.Hour))
+		c.do(moveRequest("cash", "a", 100))
+		ahead.Add(int64(30 * time.Minute))
+		expires := conf.Now().Add(8 * time.Hour).UnixNano()
+		hold := &ledger.Hold{Move: newMove("a", "cash", 10), Expires: expires}
+		id, _ := ledger.ParseTransfer(c.do(ledger.Request{Action: hold}).Transfer.ID)
+		c.stop()
+
+		ahead.Add(int64(-9 * time.Hour))
+		c.start()
+		c.do(moveRequest("cash", "a", 1))
+		time.Sleep(30 * time.Second)
+		ahead.Add(int64(9 * time.Hour))
+		time.Sleep(15 * time.Minute)
+		capture := &ledger.Capture{Transfer: id, Amount: 1}
+		if response := c.do(ledger.Request{Action: capture}); response.Rejection != 0 {
+			t.Errorf("the capture was rejected with %v, want success", response.Rejection)
+		}
+		c.stop()
+	})
+}
+
 // TestClockSetBack covers a log whose time is slightly ahead of the system clock. The log's time,
 // not the system clock, must decide whether a new hold has already expired, and when an existing
 // hold is released.

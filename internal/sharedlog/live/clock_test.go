@@ -1,7 +1,9 @@
 package live_test
 
 import (
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -45,6 +47,9 @@ func TestClockThatWasAhead(t *testing.T) {
 		"local clock is behind": {
 			clocks: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, wantLast: 4*hour + 1,
 		},
+		"local clock is behind after a quiet night": {
+			clocks: []time.Duration{0, 23 * hour, 24 * hour, 15 * hour}, wantLast: 24*hour + 1,
+		},
 		"local clock is at 1970":    {clocks: []time.Duration{0, hour, -500000 * hour}, wantLast: hour + 1},
 		"a few seconds are ignored": {clocks: []time.Duration{10 * time.Second, 0}, wantLast: 10*time.Second + 1},
 	} {
@@ -72,4 +77,114 @@ func TestClockThatWasAhead(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A clockWriter is a process whose clock is wrong by an offset. Use it in inPlausibleYear.
+type clockWriter struct {
+	t       *testing.T
+	log     *live.Log[string, int]
+	machine *timedJournal
+	offset  atomic.Int64
+}
+
+// inPlausibleYear runs a test with a fake clock, and with a store that its writers share.
+func inPlausibleYear(t *testing.T, test func(t *testing.T, store *enginetest.Memory)) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
+		test(t, enginetest.NewMemory())
+	})
+}
+
+func startWriter(t *testing.T, store *enginetest.Memory, offset time.Duration) *clockWriter {
+	w := &clockWriter{t: t, machine: &timedJournal{Journal: &enginetest.Journal{}}}
+	w.offset.Store(int64(offset))
+	now := func() time.Time { return time.Now().Add(time.Duration(w.offset.Load())) }
+	var err error
+	w.log, err = live.Open(t.Context(), store.Another(), w.machine, live.Options{Now: now})
+	must(t, err)
+	t.Cleanup(func() { must(t, w.log.Close()) })
+	return w
+}
+
+// writeAfter waits, writes a slot, and checks how many corrections the log then has.
+func (w *clockWriter) writeAfter(d time.Duration, wantCorrections int) {
+	w.t.Helper()
+	time.Sleep(d)
+	propose(w.t, w.log, "x")
+	synctest.Wait()
+	if got := len(w.machine.clock); got != wantCorrections {
+		w.t.Errorf("the log has %d corrections, want %d", got, wantCorrections)
+	}
+}
+
+func TestClockThatIsBehindGetsTimeToBeSet(t *testing.T) {
+	inPlausibleYear(t, func(t *testing.T, store *enginetest.Memory) {
+		right := startWriter(t, store, 0)
+		right.writeAfter(0, 0)
+		right.writeAfter(24*time.Hour, 0)
+		right.writeAfter(30*time.Minute, 0)
+		behind := startWriter(t, store, -9*time.Hour)
+		for range 5 {
+			behind.writeAfter(10*time.Second, 0)
+			right.writeAfter(time.Second, 0)
+		}
+		behind.offset.Store(0)
+		behind.writeAfter(time.Hour, 0)
+		behind.writeAfter(30*time.Minute, 0)
+		behind.offset.Store(int64(-80 * time.Minute)) // A later error gets its own delay.
+		behind.writeAfter(0, 0)
+	})
+}
+
+// The delay starts when the clock is set or a process starts, and not with the next write.
+func TestClockThatWasAheadForLongIsCorrected(t *testing.T) {
+	for name, afterwards := range map[string]func(w *clockWriter, store *enginetest.Memory){
+		"a busy process": func(w *clockWriter, _ *enginetest.Memory) {
+			w.writeAfter(55*time.Second, 0)
+			w.writeAfter(5*time.Second, 1)
+		},
+		"an idle process": func(w *clockWriter, _ *enginetest.Memory) {
+			w.writeAfter(time.Minute, 1)
+		},
+		// It cannot tell whether the other writer has the right time, so it does not insist.
+		"a process that loses the slot": func(w *clockWriter, store *enginetest.Memory) {
+			startWriter(w.t, store, 0).writeAfter(0, 0)
+			w.writeAfter(time.Minute, 0)
+			w.writeAfter(time.Minute+time.Second, 1)
+		},
+		"two new processes": func(w *clockWriter, store *enginetest.Memory) {
+			first := startWriter(w.t, store, 0)
+			time.Sleep(30 * time.Second)
+			second := startWriter(w.t, store, 0)
+			second.writeAfter(0, 0)
+			first.writeAfter(0, 0)
+			first.writeAfter(30*time.Second, 1)
+			second.writeAfter(0, 1)
+			second.writeAfter(time.Minute, 1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inPlausibleYear(t, func(t *testing.T, store *enginetest.Memory) {
+				w := startWriter(t, store, 9*time.Hour)
+				w.writeAfter(0, 0)
+				w.writeAfter(time.Hour, 0)
+				w.offset.Store(0)
+				afterwards(w, store)
+			})
+		})
+	}
+}
+
+// A trimmed log can look like one write after a quiet night.
+func TestCorrectionWaitsIfTheJumpMayBeTrimmed(t *testing.T) {
+	inPlausibleYear(t, func(t *testing.T, store *enginetest.Memory) {
+		right := startWriter(t, store, 0)
+		for range 5 {
+			right.writeAfter(time.Hour, 0)
+		}
+		must(t, store.Trim(t.Context(), 5))
+		right.offset.Store(int64(-3 * time.Hour))
+		right.writeAfter(0, 0)
+		right.writeAfter(time.Minute, 1)
+	})
 }

@@ -52,7 +52,7 @@ func (l *Log[Q, R]) eraseOldData(ctx context.Context, policy Snapshots) {
 		return
 	}
 	age := l.options.Now().Sub(time.Unix(0, l.upkeep.snapshotTime.Load()))
-	if age >= maxSnapshotAge {
+	if age.Abs() >= maxSnapshotAge { // A time from a clock that was ahead must not postpone this.
 		l.snapshotIfDue(ctx, policy, onAge)
 	}
 	if err := l.displaceOldSlots(ctx); err != nil && ctx.Err() == nil {
@@ -84,7 +84,7 @@ func (l *Log[Q, R]) displaceOldSlots(ctx context.Context) error {
 	return l.scheduleCall(func() {
 		now := l.options.Now().UnixNano()
 		idle := time.Duration(-l.replica.Lead(now))
-		if idle >= FillerDelay {
+		if idle.Abs() >= FillerDelay { // If the log is ahead, its time does not show whether it is idle.
 			l.replica.ProposeFiller(now)
 		}
 	})

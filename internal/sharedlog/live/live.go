@@ -158,11 +158,13 @@ type Log[Q, R any] struct {
 	upkeep    upkeep
 
 	// Once run has started, only its goroutine uses these fields.
-	replica     *sharedlog.Replica[Q, R]
-	inDoubt     bool  // the next slot may or may not hold our batch
-	getFailed   bool  // the last get failed with a temporary error
-	checkedLead int64 // the Replica.Lead that checkClock last investigated
-	turns       *turns
+	replica      *sharedlog.Replica[Q, R]
+	inDoubt      bool // the next slot may or may not hold our batch
+	getFailed    bool // the last get failed with a temporary error
+	turns        *turns
+	checkedLead  int64     // the Replica.Lead that checkClock last investigated
+	checkedEarly bool      // that investigation was within correctionDelay
+	leadSince    time.Time // when the log was opened, or was last seen without a lead
 
 	mu      sync.Mutex // guards the following fields
 	queue   []*ticket[Q, R]
@@ -270,6 +272,7 @@ func newLog[Q, R any](engine Engine, machine sharedlog.StateMachine[Q, R],
 		linearizable: config.Linearizable && !config.Exclusive,
 		streamed:     streamed,
 		turns:        newTurns(engine, options.Writer),
+		leadSince:    time.Now(),
 		wake:         make(chan struct{}, 1),
 		done:         make(chan struct{}),
 		frozen:       make(chan struct{}),
