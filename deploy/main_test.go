@@ -174,6 +174,10 @@ func TestDebianPackageContents(t *testing.T) {
 		if !strings.Contains(data[name], "\nRestartForceExitStatus=SIGPIPE\n") {
 			t.Errorf("%s is %q, want a restart after SIGPIPE", name, data[name])
 		}
+		name = unitsDir + "/" + unit + ".service"
+		if !strings.Contains(data[name], "\nAfter=network-online.target time-sync.target\n") {
+			t.Errorf("%s is %q, want it to start after the clock is set", name, data[name])
+		}
 	}
 	if data["usr/lib/dongne/dongne"] != "program" {
 		t.Errorf("usr/lib/dongne/dongne contains %q, want \"program\"", data["usr/lib/dongne/dongne"])
