@@ -63,10 +63,10 @@ func (c Clock) LogTime(t int64) int64 {
 }
 
 // If the time jumps forward by minClockJump or more, a clock might be wrong. Steady then distrusts
-// the time until clockJumpGrace has passed, so that an operator can fix the clock.
+// the time until ClockJumpGrace has passed, so that an operator can fix the clock.
 const (
 	minClockJump   = int64(time.Hour)
-	clockJumpGrace = int64(10 * time.Minute)
+	ClockJumpGrace = int64(10 * time.Minute)
 )
 
 // Steady detects forward jumps in a sequence of times. Use it to postpone expiry after a jump, so
@@ -81,8 +81,8 @@ type Steady struct {
 func (s *Steady) At(now int64) bool {
 	switch {
 	case now-s.last >= minClockJump && s.last != 0:
-		s.graceUntil = now + clockJumpGrace
-	case now < s.graceUntil-clockJumpGrace: // the time has jumped back
+		s.graceUntil = now + ClockJumpGrace
+	case now < s.graceUntil-ClockJumpGrace: // the time has jumped back
 		s.graceUntil = 0
 	}
 	s.last = now
@@ -90,4 +90,4 @@ func (s *Steady) At(now int64) bool {
 }
 
 // Leapt reports whether the time passed to the last call of At was a forward jump.
-func (s *Steady) Leapt() bool { return s.graceUntil == s.last+clockJumpGrace }
+func (s *Steady) Leapt() bool { return s.graceUntil == s.last+ClockJumpGrace }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"slices"
+	"sort"
 )
 
 // DefaultExpiry is the lifetime, in nanoseconds, of a hold or claimable that sets no expiry time.
@@ -97,6 +98,15 @@ func (s *State) postponeExpiries(cutoff, delay int64) {
 // LogTime converts a wall-clock time to log time, using the current offset between the two clocks.
 // Both times are in Unix nanoseconds.
 func (s *State) LogTime(t int64) int64 { return t + s.clock.Ahead() }
+
+// TimeBefore returns the log time of the newest record that is older than t, or 0 if none is.
+func (s *State) TimeBefore(t int64) int64 {
+	older := sort.Search(s.records.Len()-1, func(i int) bool { return s.record(uint32(i+1)).time >= t })
+	if older == 0 {
+		return 0
+	}
+	return s.record(uint32(older)).time
+}
 
 // Due returns up to limit [Expire] requests for the holds and claimables that have expired at the
 // log time now. It is safe to submit the requests more than once. The result next is the earliest

@@ -284,6 +284,31 @@ func TestClockThatStartsBehindKeepsHolds(t *testing.T) {
 	})
 }
 
+// A restart must not end the pause after a jump, and frequent restarts must not prolong it forever.
+func TestRestartsWhileTheClockIsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conf, ahead := configAhead(t)
+		c := openBank(t, conf)
+		c.do(moveRequest("cash", "a", 100))
+		hold := &ledger.Hold{Move: newMove("a", "cash", 10)}
+		id := c.do(ledger.Request{Action: hold}).Transfer.ID
+		ahead.Store(int64(30 * 24 * time.Hour))
+		for minutes := 2; minutes <= 16; minutes += 2 {
+			c.do(moveRequest("cash", "a", 1))
+			c.stop()
+			c.start()
+			time.Sleep(2 * time.Minute)
+			got, err := c.Transfer(t.Context(), id)
+			must(t, err)
+			isExpired := got.Status == "expired"
+			if minutes <= 10 && isExpired || minutes == 16 && !isExpired {
+				t.Errorf("%d minutes after the jump, the hold is %s", minutes, got.Status)
+			}
+		}
+		c.stop()
+	})
+}
+
 // TestClockSetBack covers a log whose time is slightly ahead of the system clock. The log's time,
 // not the system clock, must decide whether a new hold has already expired, and when an existing
 // hold is released.

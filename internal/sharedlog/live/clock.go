@@ -24,10 +24,6 @@ const (
 	// is ahead, the delay only makes that error last a minute longer.
 	correctionDelay = time.Minute
 
-	// maxBriefJump is the span of slots after a jump below which a correction does not wait. For
-	// that long, sharedlog.Steady has prevented any expiry, which a delay could still cause.
-	maxBriefJump = int64(10 * time.Minute)
-
 	// minPlausibleTime is 2026-12-01 in Unix nanoseconds. That was before this code was written, so
 	// a clock that shows an earlier time is wrong.
 	minPlausibleTime = 1796083200e9
@@ -65,7 +61,9 @@ func (l *Log[Q, R]) checkClock(now int64) {
 // logJumpedOver reports whether the slot times jump from before the local time, now, to far after
 // it. Such a jump means that a writer's clock was ahead. If the local clock is behind instead, the
 // log has slots with times close to now. logJumpedOver returns false if it cannot read the log.
-// isBrief reports whether the slots after the jump are known to span less than maxBriefJump.
+//
+// isBrief reports whether the slots after the jump are known to be within sharedlog.ClockJumpGrace.
+// Nothing has then expired yet, but a delay of the correction could change that.
 func (l *Log[Q, R]) logJumpedOver(now int64) (jumped, isBrief bool) {
 	// Convert the local time to the log's time scale, which earlier corrections have shifted.
 	logNow := now + l.replica.Clock().Ahead()
@@ -97,6 +95,6 @@ func (l *Log[Q, R]) logJumpedOver(now int64) (jumped, isBrief bool) {
 	})
 	// A jump is a single slot that accounts for more than half of the log's lead.
 	jumped = !failed && firstAhead.Time-logNow > l.replica.Lead(now)/2
-	isBrief = !followsTrimmed && l.replica.Last().Time-firstAhead.Time < maxBriefJump
+	isBrief = !followsTrimmed && l.replica.Last().Time-firstAhead.Time < sharedlog.ClockJumpGrace
 	return jumped, isBrief
 }
