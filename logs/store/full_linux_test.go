@@ -148,9 +148,8 @@ func TestRetentionFreesAFullDiskAfterDowntime(t *testing.T) {
 		logs := open(t, dir, options)
 		for range 80 {
 			testcheck.NoError(t, s.send(logs))
-			publish(t, logs)
 		}
-		s.fill(logs, ErrDiskFull)
+		publish(t, logs)
 		testcheck.NoError(t, logs.Close())
 		fillDisk(t, dir)
 		time.Sleep(31 * 24 * time.Hour)
@@ -158,6 +157,7 @@ func TestRetentionFreesAFullDiskAfterDowntime(t *testing.T) {
 		logs = open(t, dir, options)
 		s.fill(logs, ErrDiskFull)
 		time.Sleep(35 * time.Minute) // the pause, the files' grace period, and the next collection
+		synctest.Wait()
 		for range 10 {
 			testcheck.NoError(t, s.send(logs))
 		}
