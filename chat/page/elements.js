@@ -75,7 +75,9 @@ const formatBadge = (count) => (count > 99 ? '99+' : String(count));
 // makeConfirmButton returns a button that asks for confirmation on the first press, and runs its
 // action on the second.
 function makeConfirmButton(label, action) {
-  const node = make('button', { className: 'wrong-button' }, label);
+  // In Safari, pressing a button without a tabindex blurs it, so the second press would cancel the
+  // first. See isMouseFocusable in WebKit's Source/WebCore/html/HTMLFormControlElement.cpp.
+  const node = make('button', { className: 'wrong-button', tabIndex: 0 }, label);
   node.onblur = () => {
     node.textContent = label;
     delete node.dataset.confirming;
@@ -84,7 +86,7 @@ function makeConfirmButton(label, action) {
     if (node.dataset.confirming) return action();
     node.dataset.confirming = 'yes';
     node.textContent = t('{0}? Confirm', label);
-    node.focus(); // Safari does not focus a button that is clicked
+    node.focus(); // assistive technology can click a button without focusing it
   };
   return node;
 }
