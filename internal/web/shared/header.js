@@ -5,6 +5,8 @@
 //
 // Behind the gateway, the header links to the other services. If the service runs without a
 // gateway, the header shows the service's name instead.
+//
+// The script also reloads a page that Back restores after its user has logged out.
 'use strict';
 
 const siteHeader = (() => {
@@ -36,11 +38,15 @@ const siteHeader = (() => {
 
   const visiblePollMs = 15_000;
   const hiddenPollMs = 30_000;
+  const userCheckTimeoutMs = 3_000;
+  const userCheckRetryMs = 2_000;
 
   const root = $('site');
   const service = root.dataset.service ?? '';
   const base = location.pathname.replace(/\/docs\/?$/, '/'); // the path of this page's service
 
+  let whoamiURL = 'whoami';
+  let pageUser; // the user who loaded the page: '' if no one was logged in, undefined if unknown
   let developmentUser = '';
   let title = document.title;
   let unread = 0;
@@ -162,6 +168,43 @@ const siteHeader = (() => {
     poll();
   }
 
+  // ---- Back and Forward ----
+
+  // fetchCaller returns the response of whoami, or null if no one is logged in. It returns undefined
+  // if the server is unavailable.
+  async function fetchCaller(timeout) {
+    try {
+      const response = await sendRequest('GET', whoamiURL, { timeout, redirect: 'manual' });
+      if (response.status >= 500 || response.status === 429) return undefined;
+      return response.ok ? await response.json() : null;
+    } catch {
+      return undefined;
+    }
+  }
+
+  const userOf = (caller) => (caller === null ? '' : caller?.user);
+
+  // The back/forward cache restores a page with all its data, even after a logout. Such a page is
+  // reloaded only if the user has changed, so that the same user keeps their drafts and position.
+  // During an outage, a reload would replace it with an error page, so it stays until the server
+  // responds.
+  async function checkRestoredPage() {
+    const shownUser = pageUser;
+    document.body.style.opacity = 0; // hiding the body would lose the focus
+    let caller = await fetchCaller(userCheckTimeoutMs);
+    while (caller === undefined) {
+      document.body.style.opacity = '';
+      await sleep(userCheckRetryMs);
+      caller = await fetchCaller();
+    }
+    if (userOf(caller) === shownUser) document.body.style.opacity = '';
+    else location.reload();
+  }
+
+  addEventListener('pageshow', (event) => {
+    if (event.persisted && pageUser !== '') checkRestoredPage();
+  });
+
   // ---- Start ----
 
   // optional sends a GET request, and returns the response's JSON, or null if the request fails.
@@ -183,10 +226,13 @@ const siteHeader = (() => {
     if (!services) {
       brand.append(' ', make('small', {}, service));
       menu.append(link(base + 'docs', 'reference'));
+      pageUser = userOf(await fetchCaller());
       return new Map();
     }
     showTabs(services);
-    const caller = await optional('/whoami');
+    whoamiURL = '/whoami';
+    const caller = await fetchCaller();
+    pageUser = userOf(caller);
     fillMenu(services, caller);
     if (caller && services.has('chat')) pollUnread(services.get('chat') + 'unread', caller);
     return services;
