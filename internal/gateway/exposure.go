@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -70,6 +71,9 @@ func (d *Development) activeDefaults() []string {
 	isUnset := func(name string) bool { return lookupEnv(d.Environ, name) == "" }
 	if len(d.logins) > 0 {
 		defaults = append(defaults, "SEED: the sample users exist, including admin")
+	} else if logins := filepath.Join(d.Dir, loginsFile); exists(logins) {
+		defaults = append(defaults, "DATA_DIR: the sample users of an earlier start may still "+
+			"exist, including admin, so delete them or change their passwords, and then delete "+logins)
 	}
 	if slices.Contains(d.Supervised, d.Auth) {
 		issuer := cmp.Or(lookupEnv(d.Environ, "ISSUER"), d.Issuer)

@@ -3,6 +3,7 @@ package gateway
 import (
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -95,6 +96,25 @@ func TestExplicitPlayMoneyWorksBehindProxy(t *testing.T) {
 			t.Errorf("pay received %q, want no header", got)
 		}
 	})
+}
+
+// Setting SEED does not remove the sample users of an earlier start.
+func TestSampleUsersOfAnEarlierStartWarn(t *testing.T) {
+	dir := t.TempDir()
+	wantWarning := func(environ, want string) {
+		simulate(t, func(t *testWorld) {
+			if got := startCheckout(t, "DATA_DIR="+dir+" "+environ).warnedDefaults(); got != want {
+				t.Errorf("%s: warned about %q, want %q", environ, got, want)
+			}
+		})
+	}
+	const production = "ISSUER=https://shop.example/auth SEED=[] AUTH_KEY=key USER_IDS=generated " +
+		"DEMO=false TRUSTED_PROXIES=127.0.0.1"
+	wantWarning("", "")
+	wantWarning("SEED=[]", "") // Other machines cannot reach this one.
+	wantWarning(production, "DATA_DIR")
+	check(t, os.Remove(filepath.Join(dir, loginsFile)))
+	wantWarning(production, "")
 }
 
 func TestPublicSettingWarnsAtStartup(t *testing.T) {
