@@ -1,12 +1,13 @@
-# One image contains all binaries, and the command selects one: docker run --log-driver local dongne chat
+# One image contains all binaries, and the command selects one. See docs/operate-containers.md.
 # Build it in the repository root: docker build -f deploy/Dockerfile -t dongne .
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+# Only BuildKit sets BUILDPLATFORM and TARGETARCH. The classic builder builds for its own machine.
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 ARG TARGETARCH
 # Pass --build-arg FLAGS=-dirty to include uncommitted changes.
 ARG FLAGS=
 WORKDIR /src
 COPY . .
-RUN go run ./deploy $FLAGS -for linux/$TARGETARCH -o /dist
+RUN go run ./deploy $FLAGS -for linux/${TARGETARCH:-$(go env GOARCH)} -o /dist
 RUN mkdir /programs /data && tar -xzf /dist/*.tar.gz -C /programs --strip-components=1
 # COPY preserves the mode of a subdirectory, but not of the directory that it is given.
 RUN mkdir -p -m 1777 /rootfs/tmp

@@ -1,5 +1,6 @@
 # Build it in the repository root: docker build -t dongne-operator deploy/operator
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+# Only BuildKit sets BUILDPLATFORM and TARGETARCH. The classic builder builds for its own machine.
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 ARG TARGETARCH
 WORKDIR /src
 COPY . .
