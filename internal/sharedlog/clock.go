@@ -29,9 +29,31 @@ type Clock []Correction
 // wall-clock time.
 type Correction struct{ From, Ahead int64 }
 
-// maxCorrections limits the number of corrections in one log. If a log needs more, the clocks of
-// its writers are unusable.
-const maxCorrections = 1000
+const (
+	// maxCorrections limits the number of corrections in one log. If a log needs more, the clocks
+	// of its writers are unusable.
+	maxCorrections = 1000
+
+	// While one writer's clock stays ahead, each of its slots needs another correction. So that a
+	// busy log does not use them all up, it gets maxRecentCorrections in each correctionWindow. The
+	// window is shorter than ClockJumpGrace, so the next correction comes before expiry resumes.
+	maxRecentCorrections = 3
+	correctionWindow     = ClockJumpGrace / 2
+)
+
+// AllowsCorrection reports whether a writer whose wall-clock time is now should add a correction.
+// It returns false if the log has the maximum number of corrections, or too many from around now.
+// Corrections from a much later time do not count, because their writer's clock was ahead too.
+func (c Clock) AllowsCorrection(now int64) bool {
+	recent := 0
+	for _, correction := range c {
+		age := now - (correction.From - correction.Ahead)
+		if max(age, -age) < correctionWindow {
+			recent++
+		}
+	}
+	return len(c) < maxCorrections && recent < maxRecentCorrections
+}
 
 // Ahead returns how many nanoseconds the log is currently ahead of wall-clock time.
 func (c Clock) Ahead() int64 {

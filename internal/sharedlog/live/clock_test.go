@@ -188,3 +188,45 @@ func TestCorrectionWaitsIfTheJumpMayBeTrimmed(t *testing.T) {
 		right.writeAfter(time.Minute, 1)
 	})
 }
+
+// A correction after each slot of the wrong writer would use up all 1,000.
+func TestBusyWritersDoNotUseUpTheCorrections(t *testing.T) {
+	const month = 30 * 24 * time.Hour
+	for name, test := range map[string]struct {
+		offsets []time.Duration
+		wantMax int // three in five minutes for each clock that is behind another, and the last one
+	}{
+		"one wrong clock":            {[]time.Duration{month, 0}, 22},
+		"one of three clocks":        {[]time.Duration{month, 0, 0}, 22},
+		"two different wrong clocks": {[]time.Duration{month, 24 * time.Hour, 0}, 43},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inPlausibleYear(t, func(t *testing.T, store *enginetest.Memory) {
+				var writers []*clockWriter
+				for _, offset := range test.offsets {
+					writers = append(writers, startWriter(t, store, offset))
+				}
+				for range 1100 {
+					time.Sleep(1500 * time.Millisecond)
+					for _, w := range writers {
+						propose(t, w.log, "x")
+					}
+				}
+				for _, w := range writers {
+					w.offset.Store(0)
+				}
+				time.Sleep(5 * time.Minute)
+				last := writers[len(writers)-1]
+				propose(t, last.log, "x")
+				synctest.Wait()
+				if got := len(last.machine.clock); got > test.wantMax {
+					t.Errorf("the log has %d corrections, want at most %d", got, test.wantMax)
+				}
+				times := last.machine.times
+				if lead := time.Until(time.Unix(0, times[len(times)-1])); lead.Abs() > time.Second {
+					t.Errorf("after the clocks were set, a slot is %v ahead, want 0", lead)
+				}
+			})
+		})
+	}
+}
