@@ -162,6 +162,42 @@ func TestPaidFeatureSurvivesKill(t *testing.T) {
 	}
 }
 
+// stallSource loses pay's response to the payment with the key "stall", while the file stall exists.
+const stallSource = `
+	if _, missing := os.Stat("stall"); missing == nil && id.ClientKey == "stall" {
+		err = problem{502, "stalled", "pay did not respond"}
+	}
+`
+
+func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addPins()
+	m.editWithDiff("pins.go", pinsBlock(t, "Pay another user", "diff"))
+	const onlyOneBuyer = `if s.pins.until[order.Listing].After(time.Now()) {
+		return problem{409, "reserved", "this listing is reserved"}
+	}
+	`
+	m.edit("pins.go", sourceEdit{"record := pin{", onlyOneBuyer + "record := pin{"})
+	m.edit("pins.go", sourceEdit{"record.Price, record.Key)", "record.Price, record.Key)" + stallSource})
+	m.edit("pins.go", sourceEdit{`"regexp"`, "\"os\"\n\"regexp\""})
+	p := m.startWithBackup()
+	newPinUser(t, p, "anna")
+	bo, cy := newPinUser(t, p, "bo"), newPinUser(t, p, "cy")
+	bo.deposit(5000)
+	cy.deposit(5000)
+
+	m.write("stall", "")
+	bo.pin("stall", "anna:1", 1).WantProblem(502, "stalled")
+	cy.pin("a", "anna:1", 1).WantProblem(502, "stalled")
+	cy.pin("b", "anna:2", 2).Want(204) // Other listings are not blocked.
+	m.run("rm stall", 0, "")
+	cy.pin("a", "anna:1", 1).WantProblem(409, "reserved")
+	bo.pin("stall", "anna:1", 1).Want(204)
+	bo.wantBalance(4000)
+	cy.wantBalance(3000)
+}
+
 func TestPaidFeaturePaysAnotherUser(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
