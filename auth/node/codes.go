@@ -63,7 +63,9 @@ type Challenge struct {
 func (n *Node) SendCode(
 	ctx context.Context, address, userID, invitation string, from Requester,
 ) (Challenge, error) {
-	to, err := realm.ParseAddress(address, n.config.Country)
+	var to realm.Identity
+	var err error
+	n.Read(func(s *realm.State) { to, err = s.ResolveAddress(address, n.config.Country) })
 	if err == nil && !n.canSendTo(to) {
 		err = errors.New("this server is not configured to send codes to this kind of address")
 	}

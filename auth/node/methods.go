@@ -139,8 +139,10 @@ func (n *Node) SetEmail(ctx context.Context, user, email, admin string, from Req
 func (n *Node) Users(
 	after realm.UserCursor, query string, limit int,
 ) (found []realm.User, next realm.UserCursor) {
-	address, _ := realm.ParseAddress(query, n.config.Country)
-	n.Read(func(s *realm.State) { found, next = s.Users(after, query, address, limit) })
+	n.Read(func(s *realm.State) {
+		address, _ := s.ResolveAddress(query, n.config.Country)
+		found, next = s.Users(after, query, address, limit)
+	})
 	return found, next
 }
 
@@ -159,8 +161,8 @@ func (n *Node) loginOf(typed string) string {
 // that each lookup finds, or the zero User, and also the normalized address. The two users can
 // differ, because a login can look like an address.
 func (n *Node) findUser(typed string) (byLogin, byAddress realm.User, address realm.Identity) {
-	address, _ = realm.ParseAddress(typed, n.config.Country)
 	n.Read(func(s *realm.State) {
+		address, _ = s.ResolveAddress(typed, n.config.Country)
 		byLogin, _ = s.UserByLogin(normalizeLoginOrPlaceholder(typed))
 		byAddress, _ = s.UserByIdentity(address)
 	})

@@ -37,7 +37,8 @@ var Vars = []serve.Var{
 		Help: "comma-separated host names, besides ISSUER's, to which a social login may return; " +
 			"the gateway sets it to the hosts of its routes"},
 	{Name: "PHONE_COUNTRY", Default: "82",
-		Help: "country calling code for phone numbers that start with 0 instead of a country code"},
+		Help: "country calling code for phone numbers that are entered without one, with or " +
+			"without a leading 0; where dialing has other rules, users must enter the + form"},
 }
 
 // ReadLoginMethods reads the settings in Vars into c. The fields Issuer, Logger and Now must

@@ -17,6 +17,19 @@ const (
 	maxPhoneDigits = 15
 )
 
+// A phonePlan describes a country's mobile numbers. The zero value fits most countries.
+type phonePlan struct {
+	digits    int  // the greatest length without the country code
+	keepsZero bool // whether a leading 0 is part of a number of that length
+}
+
+// phonePlans lists countries in which a mobile number can start with the country's own code, as in
+// India's 91234 56789, or with a 0 that is not a trunk prefix. The source is libphonenumber.
+var phonePlans = map[string]phonePlan{
+	"7": {10, false}, "39": {10, false}, "55": {11, false}, "91": {10, false},
+	"225": {10, true}, "229": {10, true}, "241": {8, true}, "242": {9, true},
+}
+
 // ParseAddress converts an e-mail address or a phone number, as a user typed it, to its normalized
 // Identity. If a phone number has no country code, ParseAddress adds defaultCountry, such as "82",
 // and drops the leading 0 that domestic numbers have in Korea. The error is meant for the user.
@@ -26,8 +39,19 @@ func ParseAddress(typed, defaultCountry string) (Identity, error) {
 		email, err := normalizeEmail(text)
 		return Mail + ":" + Identity(email), err
 	}
-	phone, err := normalizePhone(text, defaultCountry)
+	phone, err := normalizePhone(text, defaultCountry, phonePlans[defaultCountry])
 	return Phone + ":" + Identity(phone), err
+}
+
+// ResolveAddress is like ParseAddress, but prefers the form in which releases up to 0.15.0 stored a
+// phone number, if a user has verified that form. They would otherwise get a new, empty account.
+func (s *State) ResolveAddress(typed, defaultCountry string) (Identity, error) {
+	phone, _ := normalizePhone(normalizeWidth(typed), defaultCountry, phonePlan{})
+	former := Phone + ":" + Identity(phone)
+	if _, isVerified := s.UserByIdentity(former); isVerified {
+		return former, nil
+	}
+	return ParseAddress(typed, defaultCountry)
 }
 
 // normalizeWidth converts full-width characters, which Korean and Japanese keyboards produce, to
@@ -82,7 +106,7 @@ func validParts(parts []string, extraChars string) bool {
 }
 
 // normalizePhone returns a phone number in E.164 format, such as "+821012345678".
-func normalizePhone(text, country string) (string, error) {
+func normalizePhone(text, country string, plan phonePlan) (string, error) {
 	text = strings.Replace(text, "(0)", "", 1) // as in +82 (0)10 1234 5678
 	digits := strings.Map(func(r rune) rune {
 		if strings.ContainsRune(" -.()/‐‑‒–—−ー·", r) {
@@ -98,17 +122,17 @@ func normalizePhone(text, country string) (string, error) {
 		return "", errors.New("is neither an e-mail address nor a phone number")
 	}
 	// Decide whether the number is in the default country. If it is, extract the digits that follow
-	// the country code or the trunk prefix, which is the leading 0 of a domestic number.
+	// the country code and the trunk prefix, which is the leading 0 of a domestic number.
 	subscriber, domestic := strings.CutPrefix(digits, country)
-	national, hasTrunkPrefix := strings.CutPrefix(digits, "0")
-	if !international && hasTrunkPrefix {
-		subscriber, domestic = national, true
-	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) {
-		// The number starts with neither the country code nor 0, as in 10 1234 5678.
+	hasCountryCode := domestic && len(subscriber) >= minPhoneDigits && len(digits) > plan.digits
+	if !international && !hasCountryCode {
 		subscriber, domestic = digits, true
 	}
+	if !plan.keepsZero || len(subscriber) != plan.digits {
+		subscriber = strings.TrimPrefix(subscriber, "0") // many people also write +82 010 …
+	}
 	if domestic && country != "" {
-		digits = country + strings.TrimPrefix(subscriber, "0") // many people write +82 010 …
+		digits = country + subscriber
 	} else if !international {
 		return "", errors.New("must start with + and a country code")
 	}

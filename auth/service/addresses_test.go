@@ -307,3 +307,23 @@ func TestNoticesAreLimited(t *testing.T) {
 		t.Errorf("%d notices beyond the limit were sent", n)
 	}
 }
+
+// Releases up to 0.15.0 stored these numbers wrongly, but an operator's webhook could repair them.
+func TestWronglyStoredPhoneReachesItsAccount(t *testing.T) {
+	for _, test := range []struct{ country, typed, stored string }{
+		{"225", "07 00 00 00 02", "+225700000002"},
+		{"225", "+225 07 00 00 00 02", "+225700000002"},
+		{"91", "91000 00002", "+9100000002"},
+	} {
+		b := startWithMailbox(t, "PHONE_COUNTRY", test.country)
+		b.signUp("minji").Want(202)
+		minji := b.logIn("minji")
+		b.addAddress(b.Bearer(minji.Access), test.stored)
+		if got := b.userByCode(test.typed); got != minji.User {
+			t.Errorf("a code for %s logs in %s, want %s", test.typed, got, minji.User)
+		}
+		if got := b.logIn(test.typed).User; got != minji.User {
+			t.Errorf("the password of %s logs in %s, want %s", test.typed, got, minji.User)
+		}
+	}
+}
