@@ -41,7 +41,7 @@ type Info struct {
 	PixelBytes int  // the most memory that a decoder needs per pixel
 	Tagged     bool // whether the image has a color profile, which may differ from sRGB
 	// Profile is the JPEG segment that contains the ICC profile. It is nil if there is none, or if
-	// the profile is sRGB or too long.
+	// the profile is the standard sRGB one, or is too long.
 	Profile []byte
 }
 
@@ -175,9 +175,10 @@ func (i *Info) parseAppSegment(segment []byte) {
 	if !ok {
 		return
 	}
-	// An sRGB profile can be dropped, because sRGB is the default. Recognize it by its name. The
-	// name can be in UTF-16, so ignore zero bytes.
-	if bytes.Contains(bytes.ReplaceAll(profile, []byte{0}, nil), []byte("sRGB")) {
+	// The standard sRGB profile can be dropped, because sRGB is the default. Recognize it by its
+	// full name, because wide-gamut profiles mention sRGB too, as in Android's "DCI-P3 D65 Gamut
+	// with sRGB Transfer". The name can be in UTF-16, so ignore zero bytes.
+	if bytes.Contains(bytes.ReplaceAll(profile, []byte{0}, nil), []byte("sRGB IEC61966")) {
 		return
 	}
 	i.Tagged = true
