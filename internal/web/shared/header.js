@@ -45,7 +45,7 @@ const siteHeader = (() => {
   const service = root.dataset.service ?? '';
   const base = location.pathname.replace(/\/docs\/?$/, '/'); // the path of this page's service
 
-  let whoamiURL = 'whoami';
+  let whoamiURL = new URL('whoami', location.origin + base);
   let pageUser; // the user who loaded the page: '' if no one was logged in, undefined if unknown
   let developmentUser = '';
   let title = document.title;
