@@ -20,11 +20,12 @@ func pinsBlock(t *testing.T, heading, language string) string {
 	return shopBlocks(t, "../../docs/paid-feature.md", heading, language)
 }
 
+const pinsHeading = "Add a paid feature to the shop"
+
 func (m ownedModule) addPins() {
-	const heading = "Add a paid feature to the shop"
-	m.write("pins.go", pinsBlock(m.t, heading, "go"))
-	m.editWithDiff("shop.go", pinsBlock(m.t, heading, "diff"))
-	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + pinsBlock(m.t, heading, "yaml")})
+	m.write("pins.go", pinsBlock(m.t, pinsHeading, "go"))
+	m.editWithDiff("shop.go", pinsBlock(m.t, pinsHeading, "diff"))
+	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + pinsBlock(m.t, pinsHeading, "yaml")})
 }
 
 // A pinUser has the listings LOGIN:1 and LOGIN:2. Their token survives a restart.
@@ -162,12 +163,16 @@ func TestPaidFeatureSurvivesKill(t *testing.T) {
 	}
 }
 
-// stallSource loses pay's response to the payment with the key "stall", while the file stall exists.
-const stallSource = `
+// addStall makes pins.go lose pay's response for the key "stall", while the file stall exists.
+func (m ownedModule) addStall() {
+	const transfer = "record.Price, record.Key)"
+	m.edit("pins.go", sourceEdit{transfer, transfer + `
 	if _, missing := os.Stat("stall"); missing == nil && id.ClientKey == "stall" {
 		err = problem{502, "stalled", "pay did not respond"}
-	}
-`
+	}`})
+	m.edit("pins.go", sourceEdit{`"regexp"`, `"os"; "regexp"`})
+	m.write("stall", "")
+}
 
 func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
 	t.Parallel()
@@ -179,15 +184,13 @@ func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
 	}
 	`
 	m.edit("pins.go", sourceEdit{"record := pin{", onlyOneBuyer + "record := pin{"})
-	m.edit("pins.go", sourceEdit{"record.Price, record.Key)", "record.Price, record.Key)" + stallSource})
-	m.edit("pins.go", sourceEdit{`"regexp"`, "\"os\"\n\"regexp\""})
+	m.addStall()
 	p := m.startWithBackup()
 	newPinUser(t, p, "anna")
 	bo, cy := newPinUser(t, p, "bo"), newPinUser(t, p, "cy")
 	bo.deposit(5000)
 	cy.deposit(5000)
 
-	m.write("stall", "")
 	bo.pin("stall", "anna:1", 1).WantProblem(502, "stalled")
 	cy.pin("a", "anna:1", 1).WantProblem(502, "stalled")
 	cy.pin("b", "anna:2", 2).Want(204) // Other listings are not blocked.
@@ -196,6 +199,50 @@ func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
 	bo.pin("stall", "anna:1", 1).Want(204)
 	bo.wantBalance(4000)
 	cy.wantBalance(3000)
+}
+
+// The owner of 0.15.0 updates their shop, takes the new example, and rolls both back.
+func TestShopUpdateKeepsThePaidFeature(t *testing.T) {
+	t.Parallel()
+	o := newShopOwner(t, release0150, generateShop)
+	o.addFavorites()
+	o.addPins()
+	oldPage := o.inCheckout("git show " + release0150 + ":docs/paid-feature.md")
+	o.write("pins.go", sectionBlocks(oldPage, pinsHeading, "go"))
+	o.addStall()
+	o.do("git init; git add -A; git commit -m Features")
+	p := o.startWithBackup()
+	sellBike(p.Client(t), "old")
+	bo := newPinUser(t, p, "bo")
+	bo.client().Put("/shop/favorites/anna:1", nil).Want(204)
+	bo.pin("poor", "bo:1", 1).Want(409)
+	bo.deposit(10_000)
+	bo.pin("stall", "bo:1", 1).Want(502) // This record stays open, and is not the listing's last.
+	bo.pin("a", "bo:1", 2).Want(204)
+	p.End(t)
+	o.do("cp -r bin/app bin/old")
+
+	o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
+	o.do("go test .")
+	o.write("pins.go", pinsBlock(t, pinsHeading, "go"))
+	o.do("go build -o bin/app/ ./... && rm stall")
+	check := func() {
+		bo.wantDays("bo:1", 3)
+		bo.pin("poor", "bo:1", 1).Want(409)
+		bo.pin("stall", "bo:1", 1).Want(204)
+		bo.pin("a", "bo:1", 2).Want(204)
+		bo.pin("b", "bo:2", 4).Want(204)
+		bo.wantBalance(3000)
+		wantFavorites(t, p, "bo", `["anna:1"]`)
+	}
+	p.Start(t)
+	check()
+	sellBike(p.Client(t), "new")
+	o.restoreAndStart(p)
+	check()
+	p.Binary = o.dir + "/bin/old/shop"
+	restart(t, p)
+	check()
 }
 
 func TestPaidFeaturePaysAnotherUser(t *testing.T) {

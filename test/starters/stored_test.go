@@ -31,6 +31,7 @@ const (
 	release0120 = "cafa20c8" // added a copy's archive
 	release0130 = "0843735b" // added the journals of the shop's features
 	release0140 = "826815ba" // has no new format, but its copies are updated
+	release0150 = "3eb9b19d" // has no new format, but its manual has the first paid feature
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
