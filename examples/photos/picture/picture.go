@@ -41,7 +41,7 @@ type Info struct {
 	PixelBytes int  // the most memory that a decoder needs per pixel
 	Tagged     bool // whether the image has a color profile, which may differ from sRGB
 	// Profile is the JPEG segment that contains the ICC profile. It is nil if there is none, or if
-	// the profile is the standard sRGB one, or is too long.
+	// the profile is the standard sRGB one, is not for RGB, or is too long.
 	Profile []byte
 }
 
@@ -202,6 +202,9 @@ func (i *Info) parseFrameHeader(segment []byte, progressive bool) error {
 	}
 	i.Height = int(binary.BigEndian.Uint16(segment[1:]))
 	i.Width = int(binary.BigEndian.Uint16(segment[3:]))
+	if components != 3 {
+		i.Profile = nil // A gray or CMYK profile would not fit the output, which is always RGB.
+	}
 	i.Whole = progressive
 	i.PixelBytes = components
 	if progressive {
