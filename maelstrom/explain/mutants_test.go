@@ -142,6 +142,9 @@ var rareCauses = map[string][]ID{
 	// The nodes fall idle before a value has reached any of the others, or all of them. A node
 	// then holds back the later values that depend on it.
 	"broadcast-only-when-busy": {ValueNotSent, ValueNotForwarded, ValueNotReturned},
+	// An add fills the cache from a read of seq-kv, which can be stale.
+	"g-set-cached":   {ValueStaleRead},
+	"counter-cached": {CounterStaleRead},
 	// Several requests go wrong before the next read, or several fit.
 	"bank-debit-first":      {BankWrongRead},
 	"bank-keyless":          {BankWrongRead, BankRejected}, // a rejected request can succeed when it is repeated
