@@ -99,6 +99,12 @@ func (s *State) postponeExpiries(cutoff, delay int64) {
 // Both times are in Unix nanoseconds.
 func (s *State) LogTime(t int64) int64 { return t + s.clock.Ahead() }
 
+// IsCorrectionDeferred reports whether the log is ahead of the wall-clock time now, and may not be
+// corrected at that time.
+func (s *State) IsCorrectionDeferred(now int64) bool {
+	return s.Position().Time > s.LogTime(now) && !s.clock.AllowsCorrection(now)
+}
+
 // TimeBefore returns the log time of the newest record that is older than t, or 0 if none is.
 func (s *State) TimeBefore(t int64) int64 {
 	older := sort.Search(s.records.Len()-1, func(i int) bool { return s.record(uint32(i+1)).time >= t })

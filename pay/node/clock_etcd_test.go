@@ -134,3 +134,22 @@ func TestHoldsSurviveOneWrongClock(t *testing.T) {
 		})
 	}
 }
+
+// The fourth correction has to wait. Until then, the log is ahead although the clock is right.
+func TestHoldsSurviveAClockThatKeepsJumping(t *testing.T) {
+	c := startCluster(t, 1)
+	long, short := c.hold(8*time.Hour), c.hold(2*time.Minute)
+	n := c.nodes[0]
+	for range 4 {
+		c.setClocks([]time.Duration{9 * time.Hour})
+		n.do(moveRequest("cash", "a", 1))
+		c.setClocks([]time.Duration{9*time.Hour + time.Second})
+		n.RunMaintenance(t)
+		c.setClocks([]time.Duration{0})
+		c.advance(10 * time.Second)
+		c.wantStatus(long, "held")
+	}
+	c.advance(5 * time.Minute)
+	c.wantStatus(long, "held")
+	c.wantStatus(short, "expired")
+}

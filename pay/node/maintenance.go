@@ -61,7 +61,9 @@ func (sh *shard) dueExpiries(delay time.Duration) []ledger.Request {
 			wait.Wake(sh.node.expiryDue)
 		}
 		clockIsSteady := sh.steady.At(logTime)
-		if clockIsSteady {
+		// If the log is ahead, a correction normally precedes these requests, and saves the holds
+		// that only seem overdue. So the requests must wait whenever the correction does.
+		if clockIsSteady && !s.IsCorrectionDeferred(now) {
 			due, _ = s.Due(logTime-int64(delay), maxExpiriesPerSlot)
 			return
 		}
