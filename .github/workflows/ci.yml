@@ -17,7 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # Some tests build the releases.
+          fetch-depth: 0 # Some tests build the last release.
       - uses: actions/setup-go@v6
         with:
           go-version: '1.26'

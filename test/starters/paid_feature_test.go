@@ -61,12 +61,16 @@ func (u pinUser) wantBalance(amount int) {
 	u.client().Get("/pay/accounts/acct_" + u.login + ":KRW").WantText(fmt.Sprintf(`"%d"`, amount))
 }
 
-func (u pinUser) wantDays(listing string, want float64) {
-	u.t.Helper()
+func (u pinUser) daysLeft(listing string) float64 {
 	var pins struct{ Items map[string]time.Time }
 	body := u.client().Get("/shop/pins").Want(200).Body
 	testcheck.NoError(u.t, json.Unmarshal([]byte(body), &pins))
-	if got := math.Round(max(time.Until(pins.Items[listing]).Hours(), 0) / 24); got != want {
+	return max(time.Until(pins.Items[listing]).Hours(), 0) / 24
+}
+
+func (u pinUser) wantDays(listing string, want float64) {
+	u.t.Helper()
+	if got := math.Round(u.daysLeft(listing)); got != want {
 		u.t.Errorf("%s is pinned for %v days, want %v", listing, got, want)
 	}
 }
@@ -201,48 +205,24 @@ func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
 	cy.wantBalance(3000)
 }
 
-// The owner of 0.15.0 updates their shop, takes the new example, and rolls both back.
-func TestShopUpdateKeepsThePaidFeature(t *testing.T) {
+// The archive has the data of a shop with the example of 0.15.0. Bo deposited 10,000, and pinned bo:1
+// for one day with the key "stall", and for two with "a". Both are paid, but the first record is
+// still open, although it is not the listing's last.
+func TestShopStoredPaidFeature(t *testing.T) {
 	t.Parallel()
-	o := newShopOwner(t, release0150, generateShop)
-	o.addFavorites()
-	o.addPins()
-	oldPage := o.inCheckout("git show " + release0150 + ":docs/paid-feature.md")
-	o.write("pins.go", sectionBlocks(oldPage, pinsHeading, "go"))
-	o.addStall()
-	o.do("git init; git add -A; git commit -m Features")
-	p := o.startWithBackup()
-	sellBike(p.Client(t), "old")
-	bo := newPinUser(t, p, "bo")
-	bo.client().Put("/shop/favorites/anna:1", nil).Want(204)
-	bo.pin("poor", "bo:1", 1).Want(409)
-	bo.deposit(10_000)
-	bo.pin("stall", "bo:1", 1).Want(502) // This record stays open, and is not the listing's last.
-	bo.pin("a", "bo:1", 2).Want(204)
-	p.End(t)
-	o.do("cp -r bin/app bin/old")
-
-	o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
-	o.do("go test .")
-	o.write("pins.go", pinsBlock(t, pinsHeading, "go"))
-	o.do("go build -o bin/app/ ./... && rm stall")
-	check := func() {
-		bo.wantDays("bo:1", 3)
-		bo.pin("poor", "bo:1", 1).Want(409)
-		bo.pin("stall", "bo:1", 1).Want(204)
-		bo.pin("a", "bo:1", 2).Want(204)
-		bo.pin("b", "bo:2", 4).Want(204)
-		bo.wantBalance(3000)
-		wantFavorites(t, p, "bo", `["anna:1"]`)
+	m := newOwnedModule(t)
+	m.addPins()
+	m.useStoredShop(release0150)
+	bo := newPinUser(t, m.startWithBackup(), "bo")
+	bo.wantBalance(7000)
+	if math.Round(bo.daysLeft("bo:1")) < 1 { // The other two days may have passed.
+		t.Error("the start has not finished the open record")
 	}
-	p.Start(t)
-	check()
-	sellBike(p.Client(t), "new")
-	o.restoreAndStart(p)
-	check()
-	p.Binary = o.dir + "/bin/old/shop"
-	restart(t, p)
-	check()
+	bo.pin("b", "bo:1", 4).Want(204)
+	bo.pin("poor", "bo:1", 1).Want(409)
+	bo.pin("stall", "bo:1", 1).Want(204)
+	bo.pin("a", "bo:1", 2).Want(204)
+	bo.wantBalance(3000)
 }
 
 func TestPaidFeaturePaysAnotherUser(t *testing.T) {

@@ -3,6 +3,7 @@
 package system
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,15 @@ import (
 
 	"dongne/internal/serve/servetest"
 )
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
 
 // queryGit returns the trimmed output of a git command, which is empty if git finds nothing.
 func queryGit(args ...string) string {

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/serve/servetest"
 	"dongne/internal/yaml"
 
 	"github.com/google/go-cmp/cmp"
@@ -106,6 +107,7 @@ func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]stri
 	listed := listSpecCodes(t, dir)
 	codes := slices.Clone(listed)
 	const format = `{{if .Module}}{{.ImportPath}} {{join .GoFiles " "}}{{"\n"}}{{end}}`
+	goTool := &servetest.Process{Binary: "go"}
 	for line := range strings.Lines(goTool.MustRun(t, "list", "-deps", "-f", format, "./"+dir)) {
 		importPath, names, _ := strings.Cut(line, " ")
 		_, packageDir, _ := strings.Cut(importPath, "/")

@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "write the generated pages, and pin a new release")
+var update = flag.Bool("update", false, "write the generated pages, and a new release's data")
 
 const updateCommand = "go test -tags system -run Page ./test/system -update"
 
