@@ -78,7 +78,7 @@ func TestIdentityHeaders(t *testing.T) {
 		for profile, want := range map[string]string{
 			`{"preferred_username":"junho","name":"root","email":"a@b.c","email_verified":false}`: name + "junho\r\n",
 			`{"preferred_username":"junho","email":"a@b.c"}`:                                      name + "junho\r\n",
-			`{"email":"a@b.c","email_verified":true}`:                                             email + "a@b.c\r\n",
+			`{"email":"a@b.c","trusted_email":"a@b.c"}`:                                           email + "a@b.c\r\n",
 			`{"preferred_username":"a@b.c","email":"a@b.c","email_verified":false}`:               "",
 			`{"preferred_username":"a@b.c","trusted_email":"eve@b.c"}`:                            email + "eve@b.c\r\n",
 			`{"preferred_username":"a@b.c","trusted_email":"A@b.c"}`:                              email + "A@b.c\r\n" + name + "a@b.c\r\n",

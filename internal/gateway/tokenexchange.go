@@ -105,7 +105,7 @@ func (s *Sessions) exchange(ctx context.Context,
 		"grant_type":         {"urn:ietf:params:oauth:grant-type:token-exchange"},
 		"subject_token":      {credential},
 		"subject_token_type": {"urn:ietf:params:oauth:token-type:access_token"},
-		"audience":           {audience}, // an older auth ignores it
+		"audience":           {audience},
 	}
 	status, body, err := s.post(ctx, "/oauth2/token", http.Header{}, formType, form.Encode())
 	if err != nil {

@@ -252,12 +252,6 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 	if err := alert.validate(name, a.options.AllowPrivate, true); err != nil {
 		return v, false, err
 	}
-	if _, err := time.ParseDuration(alert.Within); err != nil {
-		// The window uses a unit such as "d", which the previous release cannot parse. Store the
-		// window in hours instead, so that the previous release can read the file after a rollback.
-		window, _ := alert.windowAndThreshold()
-		alert.Within = window.String()
-	}
 	secret, err := webhook.NewSecret(a.options.Secret)
 	if err != nil {
 		return v, false, err

@@ -344,9 +344,7 @@ func TestRoutesManageAlerts(t *testing.T) {
 		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "10", "20", 1), 200, `"count":">20"`},
 		{bothScopes, "GET", "/alerts", "", 200,
 			`"name":"bank","q":"level:error","count":">20","within":"5m","url":"https://hooks.example/","state":`},
-		// A window in days is stored in hours, because the previous release reads it with
-		// time.ParseDuration.
-		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"24h0m0s"`},
+		{bothScopes, "PUT", "/alerts/bank", strings.Replace(good, "5m", "1d", 1), 200, `"within":"1d"`},
 		{bothScopes, "PUT", "/alerts/a.b", good, 400, "name: want"},
 		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, "level:error", "a OR", 1), 400, "q: column 5"},
 		{bothScopes, "PUT", "/alerts/b", strings.Replace(good, ">10", "10", 1), 400, "count: want"},

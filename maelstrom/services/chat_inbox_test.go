@@ -95,21 +95,10 @@ func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	}
 }
 
-// The inbox records a reset event's code. For older versions of chat, which send only a reason, it
-// derives the code from the reason.
 func TestInboxRecordsResetCode(t *testing.T) {
-	for data, want := range map[string]string{
-		`{"code":"node-behind","reason":"any text"}`:                                         resetNodeBehind,
-		`{"code":"history-unknown","reason":"too much was missed"}`:                          "history-unknown",
-		`{"reason":"this node has not heard yet of all that the client saw on another one"}`: resetNodeBehind,
-		`{"reason":"the position is too old"}`:                                               resetTooOld,
-		`{"reason":"too much was missed"}`:                                                   resetTooLarge,
-		`{"reason":"an unknown reason"}`:                                                     "an unknown reason",
-	} {
-		in := newInbox()
-		applyStream(in, "event: reset\ndata: "+data+"\n\n")
-		if !cmp.Equal(in.resets, []string{want}) {
-			t.Errorf("resets after %s = %q, want %q", data, in.resets, want)
-		}
+	in := newInbox()
+	applyStream(in, "event: reset\ndata: "+`{"code":"node-behind","reason":"any text"}`+"\n\n")
+	if !cmp.Equal(in.resets, []string{resetNodeBehind}) {
+		t.Errorf("resets = %q, want %q", in.resets, resetNodeBehind)
 	}
 }

@@ -19,8 +19,7 @@ type StatementQuery struct {
 }
 
 // formatCursor returns the statement cursor for an entry number. The cursor starts with two zeros
-// if the order is newest first, and otherwise with one zero. Older releases parse the cursor as a
-// plain number and ignore the zeros, so old and new processes accept each other's cursors.
+// if the order is newest first, and otherwise with one zero.
 func formatCursor(entry uint32, newestFirst bool) string {
 	if newestFirst {
 		return fmt.Sprintf("00%d", entry)
@@ -28,8 +27,7 @@ func formatCursor(entry uint32, newestFirst bool) string {
 	return fmt.Sprintf("0%d", entry)
 }
 
-// parseCursor returns the entry number in the query's cursor, or 0 if there is no cursor. A cursor
-// from an older release does not specify a sort order, so it is valid for either order.
+// parseCursor returns the entry number in the query's cursor, or 0 if there is no cursor.
 func (req StatementQuery) parseCursor() (uint32, error) {
 	if req.Cursor == "" {
 		return 0, nil

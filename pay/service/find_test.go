@@ -114,7 +114,7 @@ func TestTransferCursorKeepsFilters(t *testing.T) {
 		ana.Get(next + "&" + filter).Want(200)
 		ana.Get(next).WantProblem(400, "cursor-invalid")
 		ana.Get(next+"&reference=b").WantProblem(400, "cursor-invalid")
-		// Earlier releases issued the transfer's ID as the cursor.
+		// On a shared store, a process of release 0.16.0 issues the transfer's ID as the cursor.
 		ana.Get("/transfers?cursor=" + first.Items[0].ID + "&" + filter).Want(200)
 	}
 	first := get[pageOf[transferJSON]](ana, "/transfers?limit=1&from=2020-01-01")

@@ -90,10 +90,10 @@ func (s *fakeServer) write(w http.ResponseWriter, r *http.Request, body []byte) 
 		if strings.HasPrefix(line, "{") {
 			accepted++
 		} else if line != "" {
-			rejected = append(rejected, fmt.Sprintf(`{"line":%d,"reason":"no \u001b[2J"}`, i+1))
+			rejected = append(rejected, fmt.Sprintf(`{"lines":[%d],"count":1,"reason":"no \u001b[2J"}`, i+1))
 		}
 	}
-	fmt.Fprintf(w, `{"accepted":%d,"rejected":[%s],"rejected_total":%d}`,
+	fmt.Fprintf(w, `{"accepted":%d,"causes":[%s],"rejected_total":%d}`,
 		accepted, strings.Join(rejected, ","), len(rejected))
 }
 

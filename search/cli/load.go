@@ -275,12 +275,8 @@ func (l *loader) printCauses(file string, causes *convert.Causes) {
 func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes) error {
 	var response struct {
 		Accepted int64
-		Rejected []struct {
-			Line   int64
-			Reason string
-		}
-		Total  int64 `json:"rejected_total"`
-		Causes []convert.Cause
+		Total    int64 `json:"rejected_total"`
+		Causes   []convert.Cause
 	}
 	l.batches++
 	key := fmt.Sprintf("cli:%s:%d", l.runID, l.batches)
@@ -288,12 +284,6 @@ func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes
 	target := url.URL{Path: "/documents:bulk", RawQuery: l.parameters.Encode()}
 	if err := l.send(ctx, http.MethodPost, target.String(), b.text, header, &response); err != nil {
 		return err
-	}
-	if response.Causes == nil { // from an older server
-		for _, r := range response.Rejected {
-			cause := convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}}
-			response.Causes = append(response.Causes, cause)
-		}
 	}
 	for _, c := range response.Causes {
 		for i, line := range c.Lines {

@@ -140,11 +140,6 @@ func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 		{"limit=1&count=true", "접이식자전거",
 			"BLlbdoDKvK0jKpWrc4pDz3siQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi01NTUyMzUxNDcwLCJTZXEiOjQ1ODc1NX0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOlsyLDZdfSwiUSI6IiDsoJHsnbTsi50g7J6Q7KCE6rGwIiwiU2VhcmNoIjpbMTg0LDEwNSw2NCw1MSwxNjYsMTEyLDE1MiwxOTUsODEsMjI1LDYyLDEyNiwyMDksMTEzLDEwNyw5N119",
 			`{"items":[` + d4 + `1.0882792167831212}],"total":2,"coverage"`},
-		// The cursor of a search for a misspelled word, which found similar words.
-		{"limit=3&count=true", "자즌거",
-			"yW8U15MiRUY2DY834uJ5PXsiQXQiOjU4OTgyMywiQWZ0ZXIiOnsiVmFsdWUiOi0xNzczLCJTZXEiOjQ1ODc1NH0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjoxMCwid29yZHMiOlsyMywwXSwiZnJlcXVlbmNpZXMiOls1XX0sIlNpbWlsYXIiOlswXSwiU2VhcmNoIjpbMTM0LDM1LDc2LDYzLDE5MSwyMDksMTcsMTAzLDEzNyw2Myw4OCwyNDksOTQsMTMwLDQ4LDE3OV19",
-			// Similar words now score lower, so this page repeats listings.
-			`"total":5,"corrected":true,"coverage"`},
 	} {
 		path := "/search?" + c.parameters + "&q=" + url.QueryEscape(c.q) + "&cursor=" + c.cursor
 		client.Get(path).Want(200).WantText(c.want)

@@ -153,7 +153,7 @@ func testIdentity(c client) {
 	}
 	anna.want("GET /logs/search", "", 403, "scope-missing")
 	anna.want("POST /chat/gossip", "{}", 401, "signature-invalid")
-	anna.want("POST /demo/wallet", "", 404, "not-found")
+	anna.want("POST /demo/samples", "", 404, "not-found")
 	anna.want("POST /shop/wallet", "", 404, "not-found")
 	anna.want("GET /search/search?q=50%", "", 400, "query-invalid")
 	c.want("POST /auth/password/reset", `{"login":"anna","code":"a","new_password":"`+password+`"}`,

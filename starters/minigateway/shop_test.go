@@ -29,7 +29,7 @@ func testSales(c client) {
 	c.wantHeader("GET /", "X-Frame-Options", "DENY")
 	c.buy("anna:1", 1000, 401, "unauthenticated")
 	admin, anna, bo, cy := c.logIn("admin"), c.logIn("anna"), c.logIn("bo"), c.logIn("cy")
-	bo.want("POST /demo/wallet", "", 404, "")
+	bo.want("POST /demo/samples", "", 404, "")
 	bo.want("POST /demo/samples", `{"region":"r"}`, 404, "")
 	bo.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 404, "no-dataset")
 	bo.want("POST /shop/wallet", "", 204, "")
@@ -294,7 +294,7 @@ func takeAccountIDs(c client) {
 
 func testDemo(c client) {
 	c.want("GET /", "", 200, "<html data-demo")
-	c.want("POST /demo/wallet", "", 401, "unauthenticated")
+	c.want("POST /shop/wallet", "", 401, "unauthenticated")
 	anna := c.logIn("anna")
 	for _, name := range []string{"Host", "Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"} {
 		for _, route := range []string{"GET /", "POST /demo/samples", "POST /shop/wallet"} {
@@ -304,13 +304,13 @@ func testDemo(c client) {
 
 	anna.with("Idempotency-Key", "1").
 		want("POST /pay/accounts", `{"user":"anna","currency":"KRW"}`, 201, "")
-	anna.want("POST /demo/wallet", "", 204, "")
+	anna.want("POST /shop/wallet", "", 204, "")
 	anna.want("POST /shop/wallet", "", 204, "")
 	anna.want("GET /pay/accounts/acct_anna:KRW", "", 200, `"100000"`)
 	anna.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 200, "riverside")
-	anna.want("PUT /demo/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
-	anna.want("PUT /demo/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
-	anna.want("PUT /demo/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
+	anna.want("PUT /shop/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
+	anna.want("PUT /shop/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
+	anna.want("PUT /shop/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
 	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
 	if id, err := (&shop{gateway: c.g}).openCash(); !strings.HasPrefix(id, "play-money") || err != nil {
 		c.Errorf("openCash() = %q, %v, want the account of the play money", id, err)
@@ -318,7 +318,7 @@ func testDemo(c client) {
 	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
 
 	for range maxWrites { // The demo neither limits nor logs writes.
-		anna.want("POST /demo/wallet", "", 204, "")
+		anna.want("POST /shop/wallet", "", 204, "")
 	}
 	c.logIn("admin").want("GET /logs/search", "", 200, `"items":[]`)
 }
@@ -372,7 +372,6 @@ func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 		{409, "a-rule-of-your-own", ""}:        saleCanceled,
 		{404, "account-unknown", ""}:           saleCanceled,
 		{409, "idempotency-key-in-flight", ""}: saleOpen,
-		{409, "upgrade-unconfirmed", ""}:       saleOpen,
 		{404, "user-unknown", ""}:              saleOpen,
 		{404, "not-found", ""}:                 saleOpen,
 	} {

@@ -116,8 +116,9 @@ func TestLogInWithoutPassword(t *testing.T) {
 	minji.fill("sent-code", <-codes)
 	minji.waitFor("the new address", hasMethods(2)+" && $('me').textContent === 'minji@example.com'")
 
-	// Earlier releases used the fragment #with=PROVIDER to start a login with a provider.
-	junho := newTab(t, browser, "junho", front.url()+"/?next=%2F#with=work")
+	junho := newTab(t, browser, "junho", front.url()+"/")
+	junho.waitFor("the login page", atLoginForm)
+	junho.pressControl("Continue with Work")
 	junho.waitFor("the account", hasMethods(1)+
 		" && $('me').textContent.startsWith('Junho') && location.hash === ''")
 	newTab(t, browser, "stranger", front.url()+"/#code=x").waitForError("started in another tab")

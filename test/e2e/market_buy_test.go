@@ -26,9 +26,6 @@ func (m *marketTest) findAndChat(id string) {
 	const inRoom = "location.pathname === '/chat/' && location.hash.includes('room=')"
 	p.waitFor("the room", inRoom)
 	market := eval[string](p, "location.origin") + "/market/"
-	room := eval[string](p, "new URLSearchParams(location.hash.slice(1)).get('room')")
-	eval[bool](p, "location.assign("+quoted(market+"#room/"+room)+"), globalThis.leaving = true")
-	p.waitFor("the room, from an old link", "!globalThis.leaving && "+inRoom)
 	p.do(chromedp.Navigate(market))
 }
 

@@ -68,7 +68,7 @@ func TestPushFollowsLogin(t *testing.T) {
 		t.Helper()
 		p.do(chromedp.Navigate(sys.base + "/?services"))
 		p.logOut()
-		p.do(chromedp.Navigate(sys.base + "/?next=/market/"))
+		p.do(chromedp.Navigate(sys.base + "/login?next=/market/"))
 		p.logIn(login, sys.passwords[login])
 		p.waitFor("the market", "location.pathname === '/market/'")
 	}

@@ -250,7 +250,7 @@ const logInWithProvider = (id) => goToProvider(id, { next, invitation });
 
 // ---- Start ----
 
-// loadMethods shows the login methods that auth has enabled, and returns its providers.
+// loadMethods shows the login methods that auth has enabled.
 async function loadMethods() {
   const methods = await request('GET', apiPrefix + 'login/ways');
   const canSend = methods.phone || methods.email;
@@ -263,15 +263,16 @@ async function loadMethods() {
   $('new-user-hint').hidden = !canSignUp;
   $('codes-logged-hint').hidden = !methods.codes_logged;
   $('password-hint').textContent = t('passwordHint', methods.password_min);
-  return methods.providers;
 }
 
-// waitForAuth returns the user and the providers. While auth is down, it shows the error and
-// retries.
+// waitForAuth loads the login methods, and returns the user. While auth is down, it shows the error
+// and retries.
 async function waitForAuth() {
   for (;;) {
     try {
-      return { user: await fetchUser(), providers: await loadMethods() };
+      const user = await fetchUser();
+      await loadMethods();
+      return user;
     } catch (error) {
       $('sign-in').hidden = false;
       $('page-error').textContent = describeError(error);
@@ -281,11 +282,11 @@ async function waitForAuth() {
 }
 
 // takeLink returns the parameters in the URL's fragment. If they are meant for this page (a reset
-// code, an invitation or a provider), it removes the fragment from the URL. Any other fragment
-// stays, because it belongs to the next page.
+// code or an invitation), it removes the fragment from the URL. Any other fragment stays, because
+// it belongs to the next page.
 function takeLink() {
   const link = new URLSearchParams(location.hash.slice(1));
-  if (['reset', 'invitation', 'with'].some((name) => link.has(name))) {
+  if (link.has('reset') || link.has('invitation')) {
     history.replaceState(null, '', location.pathname + location.search);
   }
   return link;
@@ -326,7 +327,7 @@ async function start() {
   $('reset-code').value = link.get('reset') ?? '';
   showGreeting();
   setMode('waiting');
-  const { user, providers } = await waitForAuth();
+  const user = await waitForAuth();
 
   if (link.has('reset')) setMode('reset');
   else if (invitation) setMode('signup');
@@ -335,9 +336,7 @@ async function start() {
   showField('code', /^second-factor/.test(query.get('refused')));
   $('page-error').textContent = explainArrival(user);
 
-  const provider = providers.find(({ id }) => id === link.get('with'));
   if (proof) await runAction('page', null, logInWithProof);
-  else if (provider) await runAction('page', null, () => logInWithProvider(provider.id));
   $('sign-in').hidden = false;
   const controls = [...document.querySelectorAll('input, button')];
   controls.find((control) => control.offsetParent && !control.value)?.focus();
