@@ -1,6 +1,9 @@
 package node
 
-import "dongne/internal/sharedlog/live"
+import (
+	"dongne/auth/realm"
+	"dongne/internal/sharedlog/live"
+)
 
 // Without this interface, the log would block writes for the entire encoding of a snapshot.
-var _ live.Copier = machine{}
+var _ live.Copier = realm.Machine{}

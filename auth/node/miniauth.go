@@ -82,8 +82,7 @@ func readMiniauthLine(line string, hashes map[string]string) error {
 // importMiniauth creates miniauth's users, with their logins as IDs, and disables the banned ones.
 // It creates none if one of those IDs might belong to someone else.
 //
-// Release 0.5.0 cannot verify the hashes, so they must not appear in a store that it may be sharing.
-// A new storage format would ensure that too, but would prevent every installation's rollback.
+// It needs files, because its checks assume that no other process creates users meanwhile.
 func (n *Node) importMiniauth(ctx context.Context) error {
 	hashes := n.config.MiniauthHashes
 	if hashes == nil {

@@ -33,7 +33,8 @@ func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) 
 		_, err := n.propose(ctx, &realm.Note{Kind: "reset-code-refused", User: u.ID, Address: from.IP()})
 		return err
 	}
-	result, err := n.addRecovery(ctx, realm.AddReset{User: u.ID, Code: hash, Address: from.IP()}, to)
+	add := realm.AddReset{User: u.ID, Code: hash, Address: from.IP()}
+	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: add, To: to})
 	if err != nil || !result.Code.OK() {
 		return err
 	}
@@ -100,7 +101,7 @@ func (n *Node) AddReset(
 		to = n.User(req.User).Methods.Primary(realm.Mail).Identity
 	}
 	code, add.Code = n.newOneTimeCode()
-	result, err := n.addRecovery(ctx, add, to)
+	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: add, To: to})
 	switch {
 	case err != nil:
 	case result.Code == realm.StepUsed, result.Code == realm.RecoveryUnknown:

@@ -28,8 +28,7 @@ var (
 )
 
 // A ReturnPage is the page to which the browser returns after a social login. The zero value means
-// auth's own page. A ReturnPage is stored as JSON. Older releases ignore its Origin field, and send
-// the browser to ISSUER's host.
+// auth's own page. A ReturnPage is stored as JSON.
 type ReturnPage struct {
 	Origin string `json:",omitempty"` // "" for ISSUER's origin
 	Path   string `json:"Return"`

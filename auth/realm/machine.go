@@ -90,5 +90,13 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 // Snapshot implements sharedlog.StateMachine.
 func (m Machine) Snapshot() ([]byte, bool) { return m.State.Snapshot(), true }
 
+// StartSnapshot implements live.Copier.
+func (m Machine) StartSnapshot(read func(func())) (capture func(), encode func() []byte) {
+	var users, sessions, legacyTokens int
+	read(func() { users, sessions, legacyTokens = m.State.RowCounts() })
+	c := NewCopy(users, sessions, legacyTokens)
+	return func() { c.Capture(m.State) }, c.Encode
+}
+
 // Restore implements sharedlog.StateMachine.
 func (m Machine) Restore(state []byte) error { return m.State.Restore(state) }

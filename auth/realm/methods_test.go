@@ -122,7 +122,7 @@ func TestRecoveryRemovesRecentMethods(t *testing.T) {
 	fx.wantMethods("dan", "work:3")
 }
 
-// releasedUser models how the release at release 0.3.0 stored a user's addresses.
+// releasedUser models how release 0.3.0 stored a user's addresses.
 type releasedUser struct {
 	email      string
 	byOperator bool
@@ -137,9 +137,7 @@ func (u *releasedUser) enter(email string, byOperator bool) {
 	u.email = email
 }
 
-// During an upgrade, processes of the release at release 0.3.0 share the log with processes of
-// the current code. The Methods list must therefore lead to the same decisions as the fields of
-// that release, and must hold everything that the release reads from a snapshot.
+// A replay of a log from release 0.3.0 must lead to the same decisions as that release's fields.
 func TestMethodsAgreeWithRelease(t *testing.T) {
 	emails := []string{"", "a@x", "A@x", "b@x", "c@x"}
 	identities := []Identity{"mailto:a@x", "mailto:b@x", "tel:+1", "work:1"}

@@ -19,7 +19,7 @@ import (
 // reserved even if the "take" command has left those commands and services out of this module.
 var reservedNames = []struct{ pattern, reason string }{
 	{`[^a-z].*|.*-`, "it must start with a letter, and end with a letter or digit"},
-	{`new|take|backup|restore|move|backup-key|confirm-upgrade|backup-count`,
+	{`new|take|backup|restore|move|backup-key|backup-count`,
 		"it is a command of the gateway"},
 	{`docs|peer`, "it is one of the gateway's own paths"},
 	{`auth|chat|geo|logs|pay|photos|search`, "the gateway reserves it for a built-in service"},

@@ -102,6 +102,15 @@ func hasNewerMagic(data []byte) bool {
 	return magic > correctionMagic && magic <= "dSL9"
 }
 
+// WriterOf returns the Writer of an encoded batch, without decoding or verifying the rest. It
+// returns false if data is too short.
+func WriterOf(data []byte) (Writer, bool) {
+	if len(data) < batchHeaderBytes {
+		return Writer{}, false
+	}
+	return Writer(data[24:40]), true
+}
+
 // DecodeBatch decodes the output of Batch.Encode. It rejects any other input with an error that
 // wraps ErrDamaged. The commands share memory with data.
 func DecodeBatch(data []byte) (*Batch, error) {

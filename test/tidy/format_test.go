@@ -34,7 +34,7 @@ var storedFormats = []struct {
 	{"chat", 2, "chat/notify", "command",
 		"kind user id session subscription key by from to events"},
 	{"chat", 2, "chat/notify", "progress", "key place by told events recipients feed_position"},
-	{"chat", 2, "chat/notify", "event", "id room from at users text"},
+	{"chat", 2, "chat/notify", "event", "id room from at users"},
 	{"market", 5, "examples/market", "opCreate", "18 constants"},
 	{"desk", 2, "examples/desk", "change", "? report per_day begun alone erase feed"},
 	{"photos", 2, "examples/photos/album", "change", "photo by delete operator hide show step"},
@@ -43,8 +43,8 @@ var storedFormats = []struct {
 		"regions synonyms plan table holds activate drop version base"},
 }
 
-// A new kind of entry or a new field would make the previous release exit or misread the data. A
-// service must therefore write such data only after the upgrade to a new format has been confirmed.
+// A new kind of entry or a new field would make the previous release exit or misread the data, so it
+// needs a new format.
 func TestStoredFormats(t *testing.T) {
 	for _, pinned := range storedFormats {
 		got := ""

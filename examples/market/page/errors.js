@@ -34,10 +34,6 @@ const problemTexts = {
     '이 이웃과는 거래하거나 채팅할 수 없어요.',
   ],
   'user-gone': ['This person’s account is no longer active.', '더 이상 활동하지 않는 이웃이에요.'],
-  'upgrade-unconfirmed': [
-    'This is not available during an upgrade. Try again later.',
-    '업데이트 중에는 이용할 수 없어요. 나중에 다시 시도해 주세요.',
-  ],
 
   // Pay
   'insufficient-funds': [

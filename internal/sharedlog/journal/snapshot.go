@@ -102,8 +102,8 @@ func (m *machine[C, R]) canSnapshot() bool {
 	return m.state != nil && !m.replaying && m.blockedErr() == nil
 }
 
-// maySaveSnapshot is false if another release has fields that this one lacks, or could not read a
-// snapshot.
+// maySaveSnapshot is false if another release has fields that this one lacks, or if the compactor
+// could not check that.
 func (m *machine[C, R]) maySaveSnapshot() bool {
 	return !m.codec.release.isOutdated() && !m.withholdsSnapshot.Load()
 }

@@ -63,7 +63,11 @@ func (s *Store) Exists(ctx context.Context) (bool, error) {
 	s.claimMu.Lock()
 	defer s.claimMu.Unlock()
 	_, loc, err := s.verifyPairing(ctx)
-	return err == nil && loc.found, err
+	if err != nil || !loc.found {
+		return false, err
+	}
+	err = retryRequest(ctx, func() error { return s.checkFormat(ctx) })
+	return err == nil, err
 }
 
 // verifyPairing checks that the data directory and the store belong together.

@@ -27,9 +27,8 @@ const (
 	almostFull          = 0.8 // fraction of the quota at which Watch warns
 	fullWarningInterval = time.Hour
 
-	// compactAfter is the time from a deletion until etcd's old revisions are compacted. The backup
-	// command of version 0.2.0 reads everything at a single revision, so the compaction must
-	// leave that command time to finish.
+	// compactAfter is the time from a deletion until etcd's old revisions are compacted. Other
+	// clients of the same etcd may still be reading at one of those revisions.
 	compactAfter = time.Hour
 )
 

@@ -208,7 +208,8 @@ func testJournalName(t *testing.T, where string) {
 	}
 }
 
-// The first start after an upgrade serves reads even if the store has no space for the markers.
+// The first start after an upgrade serves reads even if the store has no space for the markers and
+// the format. Watch records the format once there is space.
 func TestFullStoreWithoutMarker(t *testing.T) {
 	memory := etcdtest.NewMemory()
 	memory.Keys["dongne/auth/realm/slot/00000000000000000001"] = etcdtest.Value{Data: []byte("users"), Created: 1}
@@ -227,6 +228,15 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 		if got := firstSlot(t, s, "realm"); got != "users" {
 			t.Errorf("slot 1 is %q, want users", got)
 		}
+		wantFormat(t, s, "auth", 1)
+
+		mu.Lock()
+		memory.Full = false
+		mu.Unlock()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		s.Watch(ctx, discard)
+		wantFormat(t, s, "auth", 3)
 	})
 }
 

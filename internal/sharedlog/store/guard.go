@@ -12,7 +12,8 @@ import (
 
 // A guardedEngine is a running service's log in a shared store. It locks the data directory, so
 // that a Move cannot start there. It also stops the log after a move, which it detects either by
-// reading a sealSlot or because Watch has found the store marked as moved.
+// reading a sealSlot or because Watch has found the store marked as moved. It returns no
+// slot that is in a newer format.
 type guardedEngine struct {
 	sharedEngine
 	store *Store
@@ -53,8 +54,14 @@ func (g guardedEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
 		return nil, *moved
 	}
 	data, err := g.sharedEngine.Get(ctx, slot)
+	if err != nil {
+		return nil, err
+	}
 	if string(data) != sealSlot {
-		return data, err
+		if err := g.store.checkWriter(ctx, data); err != nil {
+			return nil, err
+		}
+		return data, nil
 	}
 	g.store.noticeMove(ctx)
 	if moved := g.store.moved.Load(); moved != nil {

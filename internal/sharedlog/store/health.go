@@ -105,7 +105,7 @@ func (l Logs) Metrics(w io.Writer) {
 		func(log string) any { return l.writeFailure(log) != "" })
 }
 
-// Watch maintains a shared store every minute. It reads the format, measures and compacts a store
+// Watch maintains a shared store every minute. It checks the format, measures and compacts a store
 // that has a quota, shares snapshots, and trims the logs that were opened with Trim. It returns when
 // ctx ends, or immediately if the store is not shared.
 func (s *Store) Watch(ctx context.Context, logger *slog.Logger) {
@@ -124,11 +124,8 @@ func (s *Store) Watch(ctx context.Context, logger *slog.Logger) {
 	wait.Every(ctx, watchInterval, round)
 }
 
-// Metrics writes Prometheus text about a shared store: its format, and its size if it has a quota.
+// Metrics writes Prometheus text about the size of a store that has a quota.
 func (s *Store) Metrics(w io.Writer) {
-	if s.Shared() {
-		s.formatMetrics(w)
-	}
 	if quota, ok := s.backend.(limited); ok {
 		quota.metrics(w)
 	}

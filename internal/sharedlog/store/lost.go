@@ -18,9 +18,8 @@ import (
 const (
 	// lostWritesDirName is the subdirectory of the data directory that has a record for each shared
 	// log. A record has the number and the hash of the newest slot that was read or written,
-	// encoded as a sharedlog.Snapshot without a state. Version 0.3.0 verifies the same records,
-	// but writes one only when it detects a loss. Backups skip the directory, as they skip local
-	// snapshots.
+	// encoded as a sharedlog.Snapshot without a state. Backups skip the directory, as they skip
+	// local snapshots.
 	lostWritesDirName = "lost-writes"
 	// recordDelay is the time from a new slot until the record is saved.
 	recordDelay = time.Second

@@ -43,7 +43,7 @@ type Move struct {
 // moveLabelPrefix distinguishes the label of a move from the label of a restore.
 const moveLabelPrefix = "move-"
 
-// ErrNoData is returned by PlanMove and ConfirmFormat if the service has no data in the store.
+// ErrNoData is returned by PlanMove if the service has no data in the store.
 var ErrNoData = errors.New("found no data")
 
 // PlanMove locks a service's data directory and verifies that the service's data can be moved. The

@@ -52,6 +52,9 @@ type Restore struct {
 func (s *Store) PlanRestore(
 	ctx context.Context, label string, source *Source, convert Converter,
 ) (*Restore, error) {
+	if source.Settings[s.nextFormatSetting()] != "" {
+		return nil, s.newerFormatError()
+	}
 	r := &Restore{store: s, label: label, id: cmp.Or(source.ID, rand.Text()), Warnings: source.Warnings}
 	fromFiles := !source.Shared
 	if source.Shared != s.Shared() && convert != nil {

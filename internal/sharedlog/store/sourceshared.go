@@ -244,6 +244,7 @@ func isPermanent(err error) bool {
 	permanent := []error{
 		sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrDamaged, sharedlog.ErrStopped,
 		sharedlog.ErrRefused, sharedlog.ErrFull, sharedlog.ErrTooLarge, sharedlog.ErrAhead,
+		errNewerFormat,
 	}
 	return slices.ContainsFunc(permanent, func(target error) bool { return errors.Is(err, target) })
 }

@@ -41,7 +41,7 @@
 // process has seen, so that a later start detects if the store has lost it (lost.go). A start also
 // verifies that no older slot is missing (gaps.go).
 //
-// The settings format-<service>-<number> record which format the service may write; see format.go.
+// The settings format-<service>-<number> record the format of the data; see format.go.
 //
 // # Markers
 //
@@ -133,8 +133,8 @@ type Store struct {
 
 	snapshotDue func(own *sharedlog.Head, newest *snapshots.Stored) bool // isSnapshotDue, except in tests
 
-	format atomic.Int32 // see Format
-	abort  func(error)  // stops the service that called Await
+	knownWriters writerSet   // see checkWriter
+	abort        func(error) // stops the service that called Await
 
 	moved            atomic.Pointer[error] // not nil once Watch has found that the data was moved
 	compactionNeeded atomic.Bool           // something was deleted since the last compaction was planned
@@ -168,7 +168,6 @@ func Open(store, dir, service string) (*Store, error) {
 	}
 	s := &Store{service: service, dir: dir, kind: kind, snapshotDue: isSnapshotDue, logger: slog.Default()}
 	s.rejected = map[string][]uint64{}
-	s.format.Store(1)
 	s.abort = func(error) {}
 	store, s.installation = cutInstallation(store)
 	s.backend, err = kind.open(s, store)
@@ -197,7 +196,7 @@ func (s *Store) Shared() bool { return s.remote != nil }
 // process (sharedlog.ErrRefused). Log and Setting make the same checks, but they wait for an
 // unreachable store only after the checks have succeeded once.
 //
-// Await also reads the format of the data (see format.go), and fails if that is too new.
+// Await also raises the format of the data (see format.go), and fails if that is too new.
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 	s.logger = cmp.Or(logger, s.logger)
 	s.abort = func(err error) { serve.Abort(ctx, err) }
@@ -205,7 +204,7 @@ func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 		if err := s.claim(ctx); err != nil {
 			return err
 		}
-		return s.openFormat(ctx)
+		return s.raiseFormat(ctx)
 	})
 }
 
