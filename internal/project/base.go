@@ -109,7 +109,7 @@ func gitMode(mode fs.FileMode) fs.FileMode {
 
 // readBase reads the archive in dir. It fails if that is missing or damaged, or holds no module.
 func readBase(dir string) (*base, error) {
-	const advice = `see "Create the archive" in dongne's docs/upgrade-starters.md`
+	const advice = "restore it from git's history"
 	name := filepath.Join(dir, baseName)
 	data, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -274,11 +274,11 @@ func TestUpdateStopsWithoutGit(t *testing.T) {
 }
 
 func TestUpdateStopsForTheArchive(t *testing.T) {
-	const guide = `"Create the archive" in dongne's docs/upgrade-starters.md`
+	const advice = "restore it from git's history"
 	const replaceTrailer = "{ head -c $(($(wc -c <.dongne-base) - 8)) .dongne-base; echo 1234567; } >../new"
 	const damage = "; cp ../new .dongne-base; commit"
 	forEach(t, map[string]stop{
-		"missing":        {"rm .dongne-base; commit", guide},
+		"missing":        {"rm .dongne-base; commit", advice},
 		"not committed":  {"git rm -q --cached .dongne-base; git commit -qm Remove", "is not committed"},
 		"empty":          {": >../new" + damage, "is damaged"},
 		"cut off":        {"head -c 200 .dongne-base >../new" + damage, "is damaged"},
