@@ -20,8 +20,8 @@ const (
 // in [State.Deletions]. The ID is never reused, because other services identify users by it. No one
 // can take the user's login until the period in the Reserved field has passed.
 //
-// Login codes for the user's addresses are left to expire, because an older release on the same log
-// would still accept them. Even an idle log writes a slot after CodeLife; see live.FillerDelay.
+// Login codes for the user's addresses are left to expire, because a replay of an old log must still
+// accept them. Even an idle log writes a slot after CodeLife; see live.FillerDelay.
 //
 // Errors: UserUnknown, Stale, Invalid. Result: User, Ended.
 type RemoveUser struct {

@@ -167,8 +167,8 @@ func (s *State) removeIdentity(u *user, identity Identity, by, address string) {
 	verified := u.Methods.Verified()
 	i := verified.index(identity)
 	s.setMethods(u, slices.Concat(verified[:i], verified[i+1:]), u.Methods.entered())
-	// No login has a colon, so this reservation blocks nothing, and only WasRemoved reads it. An
-	// older release that shares the log therefore still makes the same decisions.
+	// No login has a colon, so this reservation blocks nothing, and only WasRemoved reads it. A
+	// replay of an old log therefore still makes the same decisions.
 	s.reserveLogin(string(identity), u.ID, math.MaxInt64)
 	s.addEvent(Event{Kind: EventIdentityRemoved, User: u.ID, By: by, Address: address,
 		Detail: identity.Kind()})

@@ -5,8 +5,7 @@ import "slices"
 // An account must stay open while a hold can still pay it. Apply cannot enforce this rule, because
 // older logs contain requests that closed such accounts, and replaying a log must give the same
 // result. Instead, [Machine.Prepare] checks the holds in the account's own shard, and package node
-// checks the holds in other shards. Neither check writes its rejection to the log, so processes
-// that run an older release are not affected.
+// checks the holds in other shards. Neither check writes its rejection to the log.
 
 // AccountToClose returns the ID of the account that a request asks to close. It returns "" if the
 // request does not close an account, or if the account is already closed. It also returns "" if

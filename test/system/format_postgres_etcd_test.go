@@ -4,6 +4,7 @@ package system
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,17 +16,18 @@ import (
 )
 
 // TestStartRaisesSharedFormat moves the data of release 0.2.0, which has format 1, into a shared
-// store, and starts each service that has a newer format there.
+// store, and starts each service that has a newer format there. It then simulates a later release,
+// and rolls that back as docs/upgrade.md says.
 func TestStartRaisesSharedFormat(t *testing.T) {
-	for name, storeURL := range map[string]string{
-		"PostgreSQL": postgrestest.Start(t).URL(),
-		"etcd":       "etcd://" + etcdtest.Start(t, 1).Endpoints()[0],
+	for name, storeURL := range map[string]string{ // each ends where a prefix follows
+		"PostgreSQL": postgrestest.Start(t).URL() + "?prefix=",
+		"etcd":       "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/",
 	} {
 		stored := unpackServices(t, "69627d4")
 		for _, dir := range serviceDirs() {
 			if store.NewestFormat(programName(dir)) > 1 {
 				t.Run(name+"/"+programName(dir), func(t *testing.T) {
-					checkFormatIsRaised(t, stored, dir, storeURL)
+					checkFormatIsRaised(t, stored, dir, storeURL+programName(dir))
 				})
 			}
 		}
@@ -59,6 +61,8 @@ func checkFormatIsRaised(t *testing.T, stored storedServices, dir, storeURL stri
 	}
 	p.End(t)
 
+	backup := filepath.Join(t.TempDir(), "backup")
+	p.MustRun(t, "backup", backup)
 	_, err = s.Setting(t.Context(), setting(newest+1), "allowed")
 	testcheck.NoError(t, err)
 	commands := [][]string{{}, {"backup", "-"}, {"move", "file"}}
@@ -72,13 +76,20 @@ func checkFormatIsRaised(t *testing.T, stored storedServices, dir, storeURL stri
 				service, args, got.Code, got.Stderr)
 		}
 	}
+
+	p.Env = append(p.Env, "DATA_DIR="+t.TempDir(), "STORE="+storeURL+"-restored")
+	p.MustRun(t, "restore", backup)
+	p.Start(t)
+	stored.check(t, dir, p)
+	p.End(t)
 }
 
 // An intruder knows a user's password, and adds their own address as a login method. Only a reset
 // code in format 3 removes that method.
 func checkResetLocksOutIntruder(t *testing.T, auth *servetest.Process) {
-	const address = "intruder@example.com"
-	c, victim := auth.Client(t), sampleWords[0]
+	const address, victim = "intruder@example.com", "anna"
+	c := auth.Client(t)
+	samples["auth"].store(c, victim)
 	intruder := c.Bearer(logInWith(c, victim, upgradePassword))
 	addAddress(auth, intruder, address)
 	intruder.Get("/identities").WantText(address)

@@ -61,8 +61,7 @@ var ErrOtherApp = serve.Problem(http.StatusForbidden, "scope-missing",
 
 // IsForOtherApp reports whether the Authorization header has an upstream token that is bound to an
 // app other than the one with the given audience. It does not verify the token, because a forged
-// audience can only cause a rejection. Tokens from older versions of auth have no app audience, so
-// the result for them is false.
+// audience can only cause a rejection.
 func IsForOtherApp(h http.Header, audience string) bool {
 	return slices.ContainsFunc(token.Unverified(Credential(h)).Audience, func(other string) bool {
 		return strings.HasPrefix(other, AppAudience) && other != audience
