@@ -1,4 +1,4 @@
-module dongne
+module dongne/full
 
 go 1.26.0
 

@@ -21,11 +21,11 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/backup"
-	"dongne/internal/chatlayout"
-	"dongne/internal/gateway"
-	"dongne/internal/project"
-	"dongne/internal/serve"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/project"
+	"dongne/full/internal/serve"
 )
 
 // specs holds the OpenAPI specs. Each top-level directory with an openapi.yaml is a service.

@@ -14,10 +14,10 @@ import (
 	"io"
 	"runtime"
 
-	"dongne/auth/node"
-	"dongne/auth/service"
-	"dongne/internal/backup"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/service"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
 )
 
 //go:embed openapi.yaml

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"testing"
 
-	"dongne/auth/api"
-	"dongne/auth/node"
-	"dongne/auth/service"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/auth/api"
+	"dongne/full/auth/node"
+	"dongne/full/auth/service"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // The forward auth routes accept any method, which OpenAPI cannot express. openapi.yaml lists the

@@ -1,9 +1,9 @@
-module dongne/bench
+module dongne/full/bench
 
 go 1.26.0
 
 require (
-	dongne v0.0.0
+	dongne/full v0.0.0
 	github.com/blevesearch/bleve/v2 v2.5.7
 	github.com/blevesearch/bleve_index_api v1.2.11
 	github.com/golang/geo v0.0.0-20261029132150-f51d36688936
@@ -59,13 +59,13 @@ require (
 	google.golang.org/protobuf v1.36.11 // indirect
 )
 
-replace dongne => ../
+replace dongne/full => ../
 
 tool (
-	dongne
-	dongne/auth
-	dongne/chat
-	dongne/logs
-	dongne/pay
+	dongne/full
+	dongne/full/auth
+	dongne/full/chat
+	dongne/full/logs
+	dongne/full/pay
 	github.com/nats-io/nats-server/v2
 )

@@ -26,12 +26,12 @@ import (
 	"io"
 	"os"
 
-	"dongne/chat/node"
-	"dongne/chat/service"
-	"dongne/internal/backup"
-	"dongne/internal/chatlayout"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/serve"
+	"dongne/full/chat/node"
+	"dongne/full/chat/service"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/serve"
 )
 
 //go:embed openapi.yaml

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/service"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/chat/service"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 func TestContract(t *testing.T) {

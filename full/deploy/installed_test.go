@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/version"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/version"
 )
 
 // nobodyID is the user and group ID of the user nobody.

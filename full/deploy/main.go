@@ -26,7 +26,7 @@ import (
 	"syscall"
 	"time"
 
-	release "dongne/internal/version"
+	release "dongne/full/internal/version"
 )
 
 const usage = `usage: go run ./deploy [-for linux/amd64,…] [-o dist] [-dirty]

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -23,14 +23,14 @@ import (
 	"errors"
 	"io"
 
-	"dongne/geo/api"
-	"dongne/geo/archive"
-	"dongne/geo/cli"
-	"dongne/geo/service"
-	"dongne/geo/worker"
-	"dongne/internal/backup"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/geo/api"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/cli"
+	"dongne/full/geo/service"
+	"dongne/full/geo/worker"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
 )
 
 //go:embed openapi.yaml

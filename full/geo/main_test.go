@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/service"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/geo/service"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 func TestContract(t *testing.T) {

@@ -17,14 +17,14 @@ import (
 	"io"
 	"path/filepath"
 
-	"dongne/internal/backup"
-	"dongne/internal/serve"
-	"dongne/logs/alert"
-	"dongne/logs/cli"
-	"dongne/logs/service"
-	"dongne/logs/ship"
-	"dongne/logs/store"
-	"dongne/logs/topic"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/alert"
+	"dongne/full/logs/cli"
+	"dongne/full/logs/service"
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
+	"dongne/full/logs/topic"
 )
 
 //go:embed openapi.yaml

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/logs/service"
-	"dongne/logs/ship"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/logs/service"
+	"dongne/full/logs/ship"
 )
 
 func TestContract(t *testing.T) {

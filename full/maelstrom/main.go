@@ -31,7 +31,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"dongne/maelstrom/cli"
+	"dongne/full/maelstrom/cli"
 )
 
 func main() {

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // These are the exit codes that the package comment documents.

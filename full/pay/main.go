@@ -23,11 +23,11 @@ import (
 	"errors"
 	"io"
 
-	"dongne/internal/backup"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/serve"
-	"dongne/pay/node"
-	"dongne/pay/service"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/node"
+	"dongne/full/pay/service"
 )
 
 //go:embed openapi.yaml

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/pay/api"
-	"dongne/pay/node"
-	"dongne/pay/service"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/pay/api"
+	"dongne/full/pay/node"
+	"dongne/full/pay/service"
 )
 
 func TestContract(t *testing.T) {

@@ -22,12 +22,12 @@ import (
 	"io"
 	"sync"
 
-	"dongne/internal/backup"
-	"dongne/internal/serve"
-	"dongne/search/cli"
-	"dongne/search/elastic"
-	"dongne/search/node"
-	"dongne/search/service"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
+	"dongne/full/search/cli"
+	"dongne/full/search/elastic"
+	"dongne/full/search/node"
+	"dongne/full/search/service"
 )
 
 //go:embed openapi.yaml

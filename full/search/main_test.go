@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/search/node"
-	"dongne/search/service"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/search/node"
+	"dongne/full/search/service"
 )
 
 func TestContract(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // A credentialSet is a bit set of the kinds of credentials.

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/people"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
 )
 
 // DeparturesScope is the scope that lets a service find out which users were deleted or disabled.

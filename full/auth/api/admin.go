@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // userInPath returns the ID of the user whose ID or login is in the request's path.

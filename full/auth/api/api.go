@@ -10,14 +10,14 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/password"
-	"dongne/auth/realm"
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/token/verify"
+	"dongne/full/auth/node"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/token/verify"
 )
 
 // Handlers has the HTTP handlers of a node. Create it with NewHandlers.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
 )
 
 // loginPromptParam is the query parameter that auth adds to an authorization request before it

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
 )
 
 // An authRequest is an authorization request (RFC 6749, section 4.1.1, and OpenID Connect Core,

@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"net/url"
 
-	"dongne/auth/node"
-	"dongne/internal/edge/login"
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/auth/node"
+	"dongne/full/internal/edge/login"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // NewHandlers returns the handlers of a node that was opened with config.

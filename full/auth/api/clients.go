@@ -4,9 +4,9 @@ import (
 	"errors"
 	"net/http"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // registration is the body of PUT /clients/{client}.

@@ -3,8 +3,8 @@ package api
 import (
 	"net/http"
 
-	"dongne/auth/node"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/internal/serve"
 )
 
 // LoginMethods handles GET /login/ways.

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/internal/serve"
 )
 
 // PreflightPattern is the dynamic route that Guard selects for an allowed CORS preflight request.

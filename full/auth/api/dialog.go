@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/web"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/web"
 )
 
 //go:embed dialog.html dialog.css dialog.js

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // Events handles GET /events. It lists the audit trail, newest first.

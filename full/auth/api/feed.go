@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
-	"dongne/internal/sse"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
 )
 
 const (

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/forward"
-	"dongne/auth/node"
-	"dongne/internal/edge/identity"
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
-	"dongne/internal/token/tokencache"
+	"dongne/full/auth/forward"
+	"dongne/full/auth/node"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token/tokencache"
 )
 
 const (

@@ -3,7 +3,7 @@ package api
 import (
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // Guard runs before every route. It applies the CORS policy, rejects other cross-origin writes, and

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // Identity is a verified address or a linked provider account, in the response of GET /identities.

@@ -10,9 +10,9 @@ import (
 	"net/url"
 	"slices"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // LogOutFromApp handles GET /logout, to which an app redirects the browser to log the user out.

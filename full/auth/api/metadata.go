@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // serviceScopes are the scopes that dongne's services check.

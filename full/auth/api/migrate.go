@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // Migrate handles POST /migrate. It imports the legacy system's tokens. The body has one JSON object per

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
 )
 
 const maxFormBytes = 64 << 10

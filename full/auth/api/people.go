@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/internal/sse"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
 )
 
 // confirmationsPerHeartbeat sets how often an idle stream sends a heartbeat, which is an event ID

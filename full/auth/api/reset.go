@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // AddResetCode handles POST /users/{user}/reset-code.

@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // StartSocialLogin handles POST /login/providers/{provider}.

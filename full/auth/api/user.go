@@ -3,9 +3,9 @@ package api
 import (
 	"net/http"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // SignUp handles POST /signup.

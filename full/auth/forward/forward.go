@@ -27,9 +27,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/edge"
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
 )
 
 // A Dialect is the protocol of a proxy, and the last segment of its endpoint's path.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 var dialects = []Dialect{ExtAuthz, AuthRequest, Traefik, Caddy}

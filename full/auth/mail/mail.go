@@ -21,10 +21,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/metrics"
-	"dongne/internal/serve"
-	"dongne/internal/wait"
-	"dongne/internal/webhook"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/webhook"
 )
 
 // A Channel is a way to deliver a message.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/webhook"
-	"dongne/internal/webhook/webhooktest"
+	"dongne/full/internal/webhook"
+	"dongne/full/internal/webhook/webhooktest"
 )
 
 const secret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const maxReasonBytes = 512

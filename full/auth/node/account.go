@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // reauthenticate checks that a request comes from the user, and not from someone who found an open

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // A deleted user and their pending code leave the disk without further requests. The node then

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // APIKey describes a requested API key, which has some of the user's permissions for a limited

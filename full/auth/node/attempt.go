@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/auth/throttle"
+	"dongne/full/auth/realm"
+	"dongne/full/auth/throttle"
 )
 
 // ThrottledError is returned for an attempt that is rejected because of too many recent failures.

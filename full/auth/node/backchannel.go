@@ -15,10 +15,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/metrics"
-	"dongne/internal/wait"
-	"dongne/internal/webhook"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/webhook"
 )
 
 // This file delivers the logouts that the realm queues. Section numbers refer to OpenID Connect

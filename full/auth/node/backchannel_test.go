@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/webhook"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/webhook"
 )
 
 // noResponse is a pseudo status for an app that accepts a request and never responds.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // A Client is an OAuth client. It is a service that gets its own tokens, an app that users log in

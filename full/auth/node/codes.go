@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/provider"
-	"dongne/auth/realm"
-	"dongne/auth/throttle"
+	"dongne/full/auth/password"
+	"dongne/full/auth/provider"
+	"dongne/full/auth/realm"
+	"dongne/full/auth/throttle"
 )
 
 // Errors of logins by code.

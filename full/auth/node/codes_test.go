@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"testing"
 
-	"dongne/auth/mail"
-	"dongne/internal/testsize"
+	"dongne/full/auth/mail"
+	"dongne/full/internal/testsize"
 )
 
 // loggedCodes is a log writer that extracts the codes that a node logs when it has no way to send

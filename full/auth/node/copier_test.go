@@ -1,8 +1,8 @@
 package node
 
 import (
-	"dongne/auth/realm"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // Without this interface, the log would block writes for the entire encoding of a snapshot.

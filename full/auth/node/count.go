@@ -1,8 +1,8 @@
 package node
 
 import (
-	"dongne/auth/realm"
-	"dongne/internal/backup"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/backup"
 )
 
 // Counter implements backup.Counter. It counts the users and sessions in a backup of auth.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // An Enrollment is a second factor that has not been confirmed yet.

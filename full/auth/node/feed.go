@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 // A feed wakes the subscribers that wait for revocations and audit events. Once per second, it also

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // These scopes give a client information about the user (OpenID Connect Core, section 5.4). The

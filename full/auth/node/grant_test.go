@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // All processes agree about an app and its codes. If several requests redeem one code concurrently,

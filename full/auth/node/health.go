@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 func (n *Node) logs() store.Logs { return store.Logs{"realm": n.log.Stats()} }

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // A Hint holds the claims of an ID token that an app sends back as id_token_hint.

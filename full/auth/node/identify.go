@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"dongne/auth/realm"
-	"dongne/internal/edge/identity"
-	"dongne/internal/edge/session"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/edge/session"
 )
 
 // Credentials are the credentials in a request that a proxy wants to have authorized.

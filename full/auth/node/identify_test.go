@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/edge/session"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/edge/session"
 )
 
 // A proxy cannot refresh a browser's tokens, so the browser's cookies identify the user for as long

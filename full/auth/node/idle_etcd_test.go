@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // An idle node sends few requests to etcd: it polls every quietPollInterval, and catches up once a

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // idTokenType is the typ in the header of an ID token.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/auth/provider"
-	"dongne/auth/realm"
+	"dongne/full/auth/provider"
+	"dongne/full/auth/realm"
 )
 
 // checkIssuer fails if users have linked their accounts to a provider, and its issuer has changed

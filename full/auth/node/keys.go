@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // ensureSigningKey checks that the published keys can be decrypted. It creates a key if there is

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"strings"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // The errors of a login. A client learns nothing beyond their text.

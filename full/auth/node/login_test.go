@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // A sign-up with a taken login gives the same result, and writes as many log entries, as one with a

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"sync"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // A loginGroup merges concurrent logins with the same credentials and IP address into one attempt,

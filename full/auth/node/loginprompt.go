@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // LoginPrompt returns a signed value that auth adds to an authorization request before it sends the

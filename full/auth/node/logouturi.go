@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/auth/realm"
-	"dongne/internal/webhook"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/webhook"
 )
 
 // logoutEndpoint validates and returns a registration's endpoint for back-channel logout (OpenID

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/mail"
-	"dongne/auth/realm"
+	"dongne/full/auth/mail"
+	"dongne/full/auth/realm"
 )
 
 // A template has the texts of one kind of message. Node.send replaces the placeholders CODE and

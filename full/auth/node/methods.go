@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // enteredChallenge returns the challenge for the verification code of an e-mail address that a user

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // miniauthBanMark starts the salt of a user whom miniauth has banned.

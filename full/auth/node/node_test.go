@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token"
 )
 
 // testStart is the initial time of the fake clock.

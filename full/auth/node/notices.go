@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/limit"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/limit"
 )
 
 // A notice tells a user about a change to their account, and what to do if someone else made it.

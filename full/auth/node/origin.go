@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // IsAppOrigin reports whether the value of an Origin header is the origin of a registered redirect

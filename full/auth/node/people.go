@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/limit"
-	"dongne/internal/people"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/limit"
+	"dongne/full/internal/people"
 )
 
 // Each user has a budget for looking up profiles, which refills by 1 every lookupInterval. A

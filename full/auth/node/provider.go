@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/auth/provider"
-	"dongne/auth/realm"
+	"dongne/full/auth/provider"
+	"dongne/full/auth/realm"
 )
 
 // Errors of social login.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/auth/provider"
+	"dongne/full/auth/provider"
 )
 
 // During a rolling upgrade, one version may start a social login and another may finish it. The

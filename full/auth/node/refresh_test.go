@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/testsize"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/testsize"
 )
 
 // A retried refresh gets the same new refresh token, called the successor. Once the successor has

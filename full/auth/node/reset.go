@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // ErrReset is the only error that a client gets for a reset code that is not valid.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // resetCode returns a reset code that the administrator root creates for a user.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // maxReturnBytes leaves room for the longest host name, a port and a path of 100 bytes.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // ErrOtherClient means that a client tried to revoke another client's token.

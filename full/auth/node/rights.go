@@ -8,7 +8,7 @@ import (
 	"errors"
 	"slices"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"math/big"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 const rsaKeyBits = 2048 // RFC 7518, section 3.3, requires at least this size

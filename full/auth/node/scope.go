@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // NarrowedClient is the client_id of a login session's access token if the refresh asked for only

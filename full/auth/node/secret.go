@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // The first byte of a stored secret is one of these marks.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 // readAllFiles returns the concatenated contents of all files under dir.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // createSeedUsers creates the users in SEED that have never existed.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/token"
 )
 
 const serviceTokenEvent = "client-token"

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // Session returns the session with the given ID, even if it has ended or expired, and reports

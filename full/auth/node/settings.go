@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/mail"
-	"dongne/auth/password"
-	"dongne/auth/provider"
-	"dongne/auth/realm"
-	"dongne/internal/serve"
-	"dongne/internal/webhook"
+	"dongne/full/auth/mail"
+	"dongne/full/auth/password"
+	"dongne/full/auth/provider"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/webhook"
 )
 
 // Vars are the settings for sign-up and the login methods.

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/auth/realm"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token/verify"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token/verify"
 )
 
 func storeOf(c etcdtest.Cluster) string { return "etcd://" + strings.Join(c.Endpoints(), ",") }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 
-	"dongne/auth/mail"
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/mail"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // SignUps is the setting SIGNUP, which decides who can create an account.

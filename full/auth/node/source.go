@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/metrics"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // source implements verify.Source for auth's own verifier. Other services fetch the keys and

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/token"
 )
 
 // A client in CLIENTS cannot have the ID of an existing user, because services would mistake the

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token/verify"
 )
 
 // A login takes about as much CPU time for an unknown user as for a known one. The bounds are wide,

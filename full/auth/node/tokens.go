@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // Errors of the token endpoints.

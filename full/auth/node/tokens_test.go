@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/realm"
-	"dongne/internal/testsize"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/testsize"
 )
 
 var mailer = Client{ID: "mailer", Secret: strings.Repeat("m", 32), Scope: []string{"introspect", "mail"}}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 // upstreamActor is the value of the "act" (actor) claim in an upstream token. No user or client can

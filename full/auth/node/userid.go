@@ -16,10 +16,10 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/auth/realm"
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // UserIDs is the setting USER_IDS, which decides whether a new user's login becomes their ID.

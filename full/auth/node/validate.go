@@ -6,8 +6,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/auth/password"
-	"dongne/auth/realm"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
 )
 
 // checkClients fails if a client in CLIENTS has the ID of a user, because services would mistake

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"strings"
 
-	"dongne/auth/realm"
-	"dongne/internal/sharedlog"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // Verify returns the claims of a valid access token or API key. It also checks the state directly,

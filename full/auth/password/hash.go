@@ -44,7 +44,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/nfc"
+	"dongne/full/internal/nfc"
 )
 
 // Limits and sizes.

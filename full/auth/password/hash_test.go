@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 )
 
 const cheapRounds = 7 // for tests that check only the logic

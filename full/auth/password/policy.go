@@ -9,7 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/nfc"
+	"dongne/full/internal/nfc"
 )
 
 // These are the limits on the length of a password, in Unicode code points.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A gatedHasher lets a test control when each key derivation finishes. A derivation sends on the

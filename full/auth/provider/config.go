@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // Config is one item of the setting PROVIDERS.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 // maxClockSkew is how far the provider's clock may differ from ours.

@@ -21,7 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 const maxSubjectBytes = 255 // OpenID Connect Core, section 2

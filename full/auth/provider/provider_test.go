@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/provider/providertest"
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/token"
+	"dongne/full/auth/provider/providertest"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/token"
 )
 
 type object = map[string]any

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // SetClock implements sharedlog.Timed. All times in the state are wall-clock times.

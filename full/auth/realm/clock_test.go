@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // A clock runs 20 days ahead and is then corrected. Afterwards, the invariants hold, and keys and

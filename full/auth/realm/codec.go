@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"unicode/utf8"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // commandVersion is the first byte of a command. The second byte is the kind, and the fields follow

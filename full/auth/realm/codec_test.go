@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testsize"
-	"dongne/internal/wire"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/wire"
 )
 
 // fillRandomly sets every field of v to a random value, recursively.

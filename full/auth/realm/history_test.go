@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testsize"
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // An identityFixture is a state with two users, and helpers for verifying addresses.

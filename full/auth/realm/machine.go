@@ -1,6 +1,6 @@
 package realm
 
-import "dongne/internal/sharedlog"
+import "dongne/full/internal/sharedlog"
 
 // A Call is a request that waits to be written to the log.
 type Call struct {

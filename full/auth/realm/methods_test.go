@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testsize"
 )
 
 func (fx *identityFixture) user(id string) User {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // This file extends the model with three features: limited API keys, app sessions, and e-mail

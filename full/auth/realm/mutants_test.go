@@ -6,7 +6,7 @@ import (
 	"maps"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // mutateAfter returns a mutant that calls mutate after every request.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // GeneratedIDPrefix is the prefix of a generated user ID. A user gets such an ID if their login

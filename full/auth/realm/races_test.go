@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testsize"
 )
 
 // A race simulates two nodes that share a log, and a few clients that concurrently use one user's

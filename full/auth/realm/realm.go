@@ -89,7 +89,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Lifetimes and retention periods.

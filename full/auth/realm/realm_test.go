@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 	"github.com/google/go-cmp/cmp"
 )
 

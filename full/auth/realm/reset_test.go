@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // A modelReset is a reset code in the model.

@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A snapshot starts with snapshotMagic. The following fields are encoded as in a command:

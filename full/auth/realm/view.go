@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // A User is a copy of a user's record. Do not modify its slices.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/auth/api"
-	"dongne/auth/node"
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
+	"dongne/full/auth/api"
+	"dongne/full/auth/node"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A privilege is a group of routes that a credential is allowed to call. The privileges, and the

@@ -9,11 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/auth/api"
-	"dongne/auth/mail"
-	"dongne/auth/realm"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/auth/api"
+	"dongne/full/auth/mail"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A mailbox is a test server together with the channels that receive its messages.

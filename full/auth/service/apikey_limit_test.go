@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"dongne/auth/realm"
+	"dongne/full/auth/realm"
 )
 
 func TestTooManyAPIKeys(t *testing.T) {

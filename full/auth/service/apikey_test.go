@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 // A key keeps its scope for months, at auth and at other services. Revoking it takes effect

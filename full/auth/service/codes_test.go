@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/mail"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/webhook"
-	"dongne/internal/webhook/webhooktest"
+	"dongne/full/auth/mail"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/webhook"
+	"dongne/full/internal/webhook/webhooktest"
 )
 
 const hookSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="

@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 const allowOrigin = "Access-Control-Allow-Origin"

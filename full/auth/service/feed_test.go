@@ -13,9 +13,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // A retryingVerifier retries after ErrUnavailable. A plain verifier waits only a second for a new

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/edge/session"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve/servetest"
 )
 
 // Cookies identify a browser on the hosts that share its session. A browser without them is sent to

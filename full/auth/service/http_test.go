@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/auth/password"
+	"dongne/full/auth/password"
 )
 
 func TestSignUpLogInRefreshAndLogOut(t *testing.T) {

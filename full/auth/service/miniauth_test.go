@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/auth/realm"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // miniauthLine returns a user's line in miniauth's journal, with an optional change to its fields.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/password"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/auth/password"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // wantTexts checks that the next notices go to the keys of want, and contain its values.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/auth/realm"
-	"dongne/internal/people"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
 )
 
 // startWithShop starts a service with the client "shop", which is allowed to follow the status of

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/provider/providertest"
-	"dongne/internal/serve/servetest"
+	"dongne/full/auth/node"
+	"dongne/full/auth/provider/providertest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // startWithProvider starts auth with one social login provider, whose ID is "work".

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/realm"
-	"dongne/internal/serve/servetest"
+	"dongne/full/auth/node"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve/servetest"
 )
 
 type resetCodeResponse struct {

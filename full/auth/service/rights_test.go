@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/auth/api"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/auth/api"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 func setGroups(c servetest.Client, user string, groups ...string) {

@@ -11,15 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"dongne/auth/api"
-	"dongne/auth/node"
-	"dongne/auth/page"
-	"dongne/auth/password"
-	"dongne/auth/realm"
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/token"
+	"dongne/full/auth/api"
+	"dongne/full/auth/node"
+	"dongne/full/auth/page"
+	"dongne/full/auth/password"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/token"
 )
 
 const minAuthKeyBytes = 32

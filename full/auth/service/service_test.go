@@ -17,15 +17,15 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/api"
-	"dongne/auth/node"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sse"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testnet"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/auth/api"
+	"dongne/full/auth/node"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sse"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const (

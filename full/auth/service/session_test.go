@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // TestSessionStatus calls GET /revocations/sessions/{session} through the client that other

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/auth/api"
-	"dongne/internal/serve/servetest"
+	"dongne/full/auth/api"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A storedRecord is the file answers.json in a testdata archive. It has the secrets that an earlier

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/auth/realm"
-	"dongne/internal/serve/servetest"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/serve/servetest"
 )
 
 // exchange requests an upstream token. The overrides are pairs of form field and value.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/node"
-	"dongne/auth/provider/providertest"
-	"dongne/auth/realm"
-	"dongne/internal/people"
+	"dongne/full/auth/node"
+	"dongne/full/auth/provider/providertest"
+	"dongne/full/auth/realm"
+	"dongne/full/internal/people"
 )
 
 // wantNewID signs up and logs in, and checks whether the new user's ID is generated or the login.

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"time"
 
-	"dongne/internal/limit"
+	"dongne/full/internal/limit"
 )
 
 // A bucket is a leaky bucket that counts the failures of one key. The zero value is empty. All

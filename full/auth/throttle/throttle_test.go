@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // A throttler is a Throttle or a mutant of one.

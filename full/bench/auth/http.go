@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/bench/authserver"
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 const dongneName = "dongne"

@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/bench/authserver"
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/internal/wait"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/internal/wait"
 )
 
 const (

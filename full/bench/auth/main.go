@@ -23,8 +23,8 @@ import (
 	"context"
 	"flag"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // options are the flags.

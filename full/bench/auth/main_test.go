@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/authserver"
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/bench/report/reporttest"
 )
 
 func TestRunPrintsEveryGoal(t *testing.T) {

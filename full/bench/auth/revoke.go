@@ -8,10 +8,10 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/bench/authserver"
-	"dongne/bench/load"
-	"dongne/bench/report"
-	"dongne/internal/token/verify"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
+	"dongne/full/internal/token/verify"
 )
 
 const revokeGoal = 100.0 // maximum p99, in ms

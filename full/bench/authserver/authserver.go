@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 const (

@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"time"
 
-	chatroom "dongne/chat/room"
-	"dongne/internal/chatlayout"
-	"dongne/internal/gossip"
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
+	chatroom "dongne/full/chat/room"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 const (

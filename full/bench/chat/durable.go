@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"dongne/bench/report"
+	"dongne/full/bench/report"
 )
 
 // measureDurable runs publishers that each send one message at a time, and wait for the server to

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	chatroom "dongne/chat/room"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	chatroom "dongne/full/chat/room"
 )
 
 const (

@@ -23,9 +23,9 @@ import (
 	"context"
 	"flag"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // options are the flags.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/bench/load"
-	"dongne/bench/report"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
+	"dongne/full/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {

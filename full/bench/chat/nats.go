@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 // natsServer returns a function that starts nats-server. If jetStream is true, the server stores

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // These goals are ratios of dongne's figure to the figure of NATS.

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strconv"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 // A room is a group of streams that receive the same messages. NATS calls it a subject.

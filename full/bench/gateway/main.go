@@ -29,8 +29,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/bench/authserver"
-	"dongne/bench/report"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/report"
 )
 
 // The goals are upper limits for the gateway's CPU time per request. All except cpuGoalMicros are

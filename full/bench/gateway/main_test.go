@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/authserver"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/bench/report/reporttest"
 )
 
 const wrkText = `Running 1s test @ http://127.0.0.1:1/

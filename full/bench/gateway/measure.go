@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/bench/authserver"
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/authserver"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 const (

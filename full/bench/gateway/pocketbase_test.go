@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 // This is the program in PocketBase's releases. It needs Go 1.27.

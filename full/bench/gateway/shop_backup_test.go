@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
 )
 
 const backupTransfers = 100_000

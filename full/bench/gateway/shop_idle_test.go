@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
 )
 
 // BenchmarkIdlePages measures the cores that 500 visible pages of the shop use. Their users have ten

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 // buildStarters returns the directory of the starters' programs.

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // BenchmarkSizes measures the starter system and the full system, each in a new clone of the last

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"dongne/bench/proc"
+	"dongne/full/bench/proc"
 )
 
 // backends holds the addresses, as host:port, of the servers that a proxy calls.

@@ -14,14 +14,14 @@ import (
 
 	"github.com/paulmach/orb"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/demo"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/geo/build"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/demo"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"github.com/tidwall/geojson/geometry"
 	"github.com/tidwall/rtree"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // An engine is an in-process index that finds the region of a point. Points are in degrees, as in

@@ -12,12 +12,12 @@ import (
 
 	"github.com/paulmach/orb"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/geo/dataset"
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 
 	"github.com/paulmach/orb"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/paulmach/orb"
 
-	"dongne/bench/report"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/report"
+	"dongne/full/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {

@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/paulmach/orb"
 
-	"dongne/bench/postgres"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/geo/region"
+	"dongne/full/bench/postgres"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/geo/region"
 )
 
 // postgis is a PostGIS database that contains the country. All queries use one connection and one

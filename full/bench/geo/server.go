@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"os"
 
-	"dongne/geo/api"
-	"dongne/geo/archive"
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/source"
-	"dongne/internal/serve"
+	"dongne/full/geo/api"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/build"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/source"
+	"dongne/full/internal/serve"
 )
 
 const emptyPath = "/empty"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/paulmach/orb"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // A task is the measurement of one engine. It runs in a worker process, so that the engine's heap

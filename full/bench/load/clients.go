@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // RunConcurrently calls f(0) to f(n-1) concurrently, and returns the error with the lowest index.

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/internal/bucket/s3test"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/internal/bucket/s3test"
 )
 
 const (

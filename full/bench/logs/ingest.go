@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/bench/logs/day"
+	"dongne/full/bench/logs/day"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/bench/proc"
+	"dongne/full/bench/proc"
 )
 
 // The logs service's results for the dashboard panels must pass the check, and an empty result must

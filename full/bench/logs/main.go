@@ -30,8 +30,8 @@ import (
 	"fmt"
 	"os"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // options are the flags.

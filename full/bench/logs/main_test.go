@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 // service is a running logs service.

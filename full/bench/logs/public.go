@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/bench/logs/day"
-	"dongne/bench/logs/public"
+	"dongne/full/bench/logs/day"
+	"dongne/full/bench/logs/public"
 )
 
 // generatePublicDataset returns a dataset with its queries and their expected results. It generates

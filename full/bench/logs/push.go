@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/internal/wait"
 )
 
 // isAccessLine reports whether a generated line is pushed in the format of nginx's access log. That

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"dongne/bench/logs/day"
+	"dongne/full/bench/logs/day"
 )
 
 // A querySpec is one query in the language of every system, with its expected result.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // A system is a log store to measure.

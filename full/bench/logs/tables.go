@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/bench/report"
+	"dongne/full/bench/report"
 )
 
 // The goals for ingestion. The goals for queries are in their querySpec.

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/internal/wait"
 )
 
 const (

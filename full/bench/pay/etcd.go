@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"dongne/bench/proc"
+	"dongne/full/bench/proc"
 )
 
 // startEtcd starts a single-node etcd in dir. Like any etcd, it syncs before each acknowledgment.

@@ -39,8 +39,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // options are the flags.

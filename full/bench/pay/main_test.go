@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {

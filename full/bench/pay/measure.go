@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
 )
 
 // A driver runs one measurement against a server.

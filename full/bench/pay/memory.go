@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
+	"dongne/full/internal/wait"
 )
 
 const (

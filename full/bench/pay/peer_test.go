@@ -19,8 +19,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
 )
 
 const (

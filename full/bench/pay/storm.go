@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/report"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
+	"dongne/full/internal/wait"
 )
 
 const stormOrders = 1000 // transfers that are created first and then replayed

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/bench/load"
-	"dongne/bench/postgres"
-	"dongne/bench/proc"
+	"dongne/full/bench/load"
+	"dongne/full/bench/postgres"
+	"dongne/full/bench/proc"
 )
 
 const maxClients = 64 // concurrent clients in any measurement

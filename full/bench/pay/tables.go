@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // The goals are minimums. Unless noted, each is the ratio of dongne's transfer rate to a peer's.

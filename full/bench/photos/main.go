@@ -24,8 +24,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 //go:embed node

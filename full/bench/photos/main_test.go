@@ -4,8 +4,8 @@ import (
 	"os"
 	"testing"
 
-	"dongne/bench/proc"
-	"dongne/bench/report/reporttest"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {

@@ -13,13 +13,13 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/bench/report"
-	"dongne/examples/photos/album"
-	"dongne/examples/photos/engine"
-	"dongne/internal/bucket"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/bench/report"
+	"dongne/full/examples/photos/album"
+	"dongne/full/examples/photos/engine"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
 )
 
 const (

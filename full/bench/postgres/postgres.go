@@ -5,8 +5,8 @@ import (
 	"context"
 	"os"
 
-	"dongne/bench/proc"
-	"dongne/internal/testserver/postgres"
+	"dongne/full/bench/proc"
+	"dongne/full/internal/testserver/postgres"
 )
 
 // settings make every commit durable, and keep checkpoints out of a measurement.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/bench/report"
+	"dongne/full/bench/report"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/bench/load"
-	"dongne/bench/report"
-	"dongne/internal/wait"
+	"dongne/full/bench/load"
+	"dongne/full/bench/report"
+	"dongne/full/internal/wait"
 )
 
 // The names of the figures that MeasureClients and MeasureSteadyState return, in addition to the

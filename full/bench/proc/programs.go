@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/subprocess"
+	"dongne/full/internal/subprocess"
 )
 
 // programsVariable is an environment variable that names a directory of prebuilt executables (auth,

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"dongne/bench/load"
+	"dongne/full/bench/load"
 )
 
 // workerVariable is set in the environment of a process that RunInWorker has started.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"dongne/bench/load"
+	"dongne/full/bench/load"
 )
 
 // Server is a process that accepts connections.

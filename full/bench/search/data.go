@@ -9,8 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/text"
-	"dongne/search/demo"
+	"dongne/full/internal/text"
+	"dongne/full/search/demo"
 )
 
 // topK is the number of hits that a query returns.

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"strings"
 
-	"dongne/bench/load"
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/load"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // The goals for relevance.

@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/text"
-	"dongne/search/index"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/index"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 // A dongneEngine is one shard's index, as the search service uses it.

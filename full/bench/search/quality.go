@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/bench/report"
+	"dongne/full/bench/report"
 )
 
 // korean is the language of the synthetic collection.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // The goals. A speedup is the ratio of a peer's CPU time to dongne's. AND queries must match all

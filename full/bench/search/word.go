@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 const (

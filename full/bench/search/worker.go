@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 	"time"
 
-	"dongne/bench/proc"
-	"dongne/bench/report"
+	"dongne/full/bench/proc"
+	"dongne/full/bench/report"
 )
 
 // An engine is an in-process search index to measure.

@@ -11,12 +11,12 @@ import (
 	"net/http"
 	"net/url"
 
-	"dongne/chat/node"
-	"dongne/chat/notify"
-	"dongne/chat/room"
-	"dongne/internal/peer"
-	"dongne/internal/people"
-	"dongne/internal/serve"
+	"dongne/full/chat/node"
+	"dongne/full/chat/notify"
+	"dongne/full/chat/room"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
 )
 
 // These are the default and the maximum number of items in a page of a list.

@@ -3,7 +3,7 @@ package api
 import (
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 func (h handlers) listBlocks(w http.ResponseWriter, r *http.Request) error {

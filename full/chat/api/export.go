@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"dongne/chat/node"
-	"dongne/internal/serve"
+	"dongne/full/chat/node"
+	"dongne/full/internal/serve"
 )
 
 const exportBufferBytes = 64 << 10

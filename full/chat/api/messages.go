@@ -4,10 +4,10 @@ import (
 	"errors"
 	"net/http"
 
-	"dongne/chat/node"
-	"dongne/chat/room"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/full/chat/node"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
 )
 
 // systemScope allows a service to do two things: send system messages to any room, and check

@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/chat/webpush"
-	"dongne/internal/outbox"
-	"dongne/internal/serve"
+	"dongne/full/chat/webpush"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/serve"
 )
 
 // notifyRoutes returns the routes for push subscriptions and webhooks.

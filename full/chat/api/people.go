@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/chat/room"
-	"dongne/internal/people"
-	"dongne/internal/people/naming"
-	"dongne/internal/serve"
+	"dongne/full/chat/room"
+	"dongne/full/internal/people"
+	"dongne/full/internal/people/naming"
+	"dongne/full/internal/serve"
 )
 
 const (

@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/chat/node"
-	"dongne/chat/notify"
-	"dongne/chat/room"
-	"dongne/internal/outbox"
-	"dongne/internal/peer"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/chat/node"
+	"dongne/full/chat/notify"
+	"dongne/full/chat/room"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // ErrorMappings gives the HTTP status and the problem code for each error that a handler returns.

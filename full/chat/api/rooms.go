@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/chat/room"
-	"dongne/internal/serve"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve"
 )
 
 // maxFilterItems limits the item IDs in one request for a list of rooms.

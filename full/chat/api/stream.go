@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sse"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
 )
 
 // usedTicketRetry is the reconnection delay that is sent to a browser whose ticket is invalid. It

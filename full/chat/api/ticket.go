@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 const (

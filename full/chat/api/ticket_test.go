@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/history"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A retry in the same slot as the first attempt is deferred to the next slot, where it gets the

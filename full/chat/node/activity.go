@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // activityBytesPerLock is how many bytes of old entries are indexed each time Node.mu is held.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/chat/room"
-	"dongne/internal/gossip"
+	"dongne/full/chat/room"
+	"dongne/full/internal/gossip"
 )
 
 const (

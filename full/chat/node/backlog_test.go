@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func backlogOf(t testing.TB, n *Node, user string, from cursor) *backlog {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 var startMessages = flag.Int("messages", 200_000, "number of messages that the benchmarks write")

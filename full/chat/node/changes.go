@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // ErrPositionGone means that the changes since a position cannot be listed.

@@ -9,13 +9,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/chat/room"
-	"dongne/internal/history"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/wire"
+	"dongne/full/chat/room"
+	"dongne/full/internal/history"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/wire"
 )
 
 // A node has one checkpoint for all of its logs (see package checkpoint). The checkpoint has two

@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/chat/room"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 const usage = `Usage:

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"dongne/chat/room"
-	"dongne/internal/backup"
-	"dongne/internal/chatlayout"
-	"dongne/internal/gossip"
+	"dongne/full/chat/room"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/gossip"
 )
 
 // A Counter is chat's [backup.Counter]. It counts the rooms and messages in a log, including the

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 // A cursor is a client's position in its stream. Its text is used as the SSE event ID:

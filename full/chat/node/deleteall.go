@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
-	"dongne/chat/room"
-	"dongne/internal/sharedlog"
+	"dongne/full/chat/room"
+	"dongne/full/internal/sharedlog"
 )
 
 // DeleteAll deletes all messages that a user has sent so far, and returns once the deletion is

@@ -11,15 +11,15 @@ import (
 	"sync"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/chatlayout"
-	"dongne/internal/disk"
-	"dongne/internal/gossip"
-	"dongne/internal/history"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/chat/room"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // A slot cannot be modified in place, because the next slot contains its hash. Erase therefore

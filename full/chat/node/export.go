@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // An ExportLine is one line of a user's data export. Exactly one field is set: Export in the first

@@ -9,15 +9,15 @@ import (
 	"sync"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/disk"
-	"dongne/internal/gossip"
-	"dongne/internal/metrics"
-	"dongne/internal/peer"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/chat/room"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/metrics"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/metrics"
 )
 
 // Ready returns an error until the node can serve reads. After that, the node stays ready and

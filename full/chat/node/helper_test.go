@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/chat/room"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)

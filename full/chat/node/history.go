@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/chat/room"
-	"dongne/internal/history/checkpoint"
+	"dongne/full/chat/room"
+	"dongne/full/internal/history/checkpoint"
 )
 
 // The methods in this file copy encoded events out of the history while holding Node.mu, and decode

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

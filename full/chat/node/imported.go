@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // An importedLog holds the entries that chat had before its data was moved from files to a shared

@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"dongne/chat/room"
-	"dongne/internal/gossip"
-	"dongne/internal/history"
-	"dongne/internal/wire"
+	"dongne/full/chat/room"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history"
+	"dongne/full/internal/wire"
 )
 
 // A journal lists the entries of the logs in the order in which this node applied them. That order

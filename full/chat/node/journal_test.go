@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/gossip"
-	"dongne/internal/history"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history"
+	"dongne/full/internal/testutil/testcheck"
 
 	"pgregory.net/rapid"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/limit"
+	"dongne/full/internal/limit"
 )
 
 // A limiter enforces a rate limit for each key, such as a user. It is safe for concurrent use.

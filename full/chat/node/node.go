@@ -34,13 +34,13 @@ import (
 	"sync"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/chat/stream"
-	"dongne/internal/gossip"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/peer"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/wait"
+	"dongne/full/chat/room"
+	"dongne/full/chat/stream"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/wait"
 )
 
 // Config holds the settings and dependencies of a node.

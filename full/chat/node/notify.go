@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/chat/notify"
-	"dongne/chat/room"
+	"dongne/full/chat/notify"
+	"dongne/full/chat/room"
 )
 
 // NotifierURL returns the URL of the node that sends notifications for unseen messages, or "" if

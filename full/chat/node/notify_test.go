@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/notify"
+	"dongne/full/chat/notify"
 )
 
 // A node that lags behind must not mistake a message that it lacks for a deleted one, or the

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/peer"
+	"dongne/full/chat/room"
+	"dongne/full/internal/peer"
 )
 
 const (

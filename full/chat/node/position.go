@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 // A position is a stream position that is updated one entry at a time. Every entry needs a new SSE

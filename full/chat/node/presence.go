@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/chat/stream"
-	"dongne/internal/sse"
-	"dongne/internal/wait"
+	"dongne/full/chat/room"
+	"dongne/full/chat/stream"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/peer"
+	"dongne/full/internal/peer"
 )
 
 // Every user with a stream is online on a full node and on its peer, also just after another left.

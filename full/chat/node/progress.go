@@ -1,8 +1,8 @@
 package node
 
 import (
-	"dongne/chat/room"
-	"dongne/internal/sharedlog"
+	"dongne/full/chat/room"
+	"dongne/full/internal/sharedlog"
 )
 
 // A progress holds the state that is needed to continue one log. gossipLog and shard embed it, and

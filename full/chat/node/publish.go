@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/chat/room"
-	"dongne/chat/stream"
-	"dongne/internal/sse"
+	"dongne/full/chat/room"
+	"dongne/full/chat/stream"
+	"dongne/full/internal/sse"
 )
 
 // publish sends the updates of the entry that was just applied to the streams. Call it inside

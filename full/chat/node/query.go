@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 const maxQueryBytes = 256

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/chat/room"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 const (

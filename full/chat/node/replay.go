@@ -5,8 +5,8 @@ import (
 	"errors"
 	"math/rand/v2"
 
-	"dongne/chat/room"
-	"dongne/internal/sse"
+	"dongne/full/chat/room"
+	"dongne/full/internal/sse"
 )
 
 // A resumePoint describes what a new stream must be sent before its live updates.

@@ -5,7 +5,7 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // The sizes of the caches in a replayCache. Each applies to one of a cache's two generations.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/gossip"
-	"dongne/internal/history"
+	"dongne/full/chat/room"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history"
 )
 
 // When many clients resume from the same position, each message is read only once, and all clients

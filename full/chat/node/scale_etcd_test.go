@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // BenchmarkNewProcess reports the part of a shared store's events that a new process replays.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // shardedConfig returns the configuration of a node on a new shared store, or with files for 0.

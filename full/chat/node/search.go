@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // Message texts are not in memory, so a search reads them from the history. These constants limit

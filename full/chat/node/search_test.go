@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // One page scans at most maxSearchMessages messages, and later pages continue back to the oldest

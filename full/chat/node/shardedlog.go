@@ -12,15 +12,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/chatlayout"
-	"dongne/internal/gossip"
-	"dongne/internal/metrics"
-	"dongne/internal/peer"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/wire"
+	"dongne/full/chat/room"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/wire"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 
-	"dongne/internal/chatlayout"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // SharedLogs is the set of logs that all nodes use.

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/sharedlog"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

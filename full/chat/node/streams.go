@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/chat/stream"
-	"dongne/internal/gossip"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sse"
+	"dongne/full/chat/room"
+	"dongne/full/chat/stream"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sse"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/internal/history"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/history"
 )
 
 // laggingLog is a fake log that can receive more entries of one origin, and of no other.

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // upkeep marks disconnected users as offline and hides expired messages. It runs once per second

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/gossip"
-	"dongne/internal/sharedlog"
+	"dongne/full/chat/room"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/sharedlog"
 )
 
 var (

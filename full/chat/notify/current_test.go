@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
 )
 
 // followDeletions removes the subscriptions of deleted users, until the Notifier is closed. It

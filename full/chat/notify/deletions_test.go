@@ -4,11 +4,11 @@ import (
 	"net/url"
 	"testing"
 
-	"dongne/internal/people"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/servicetoken"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 func TestDeletedUsersLoseSubscriptions(t *testing.T) {

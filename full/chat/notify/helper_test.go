@@ -18,11 +18,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/chat/webpush/webpushtest"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/token/verify"
+	"dongne/full/chat/webpush/webpushtest"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/token/verify"
 )
 
 // fakeChat is an in-memory Chat with one room. Its messages are numbered from 1, and a position is

@@ -50,14 +50,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/chat/webpush"
-	"dongne/internal/metrics"
-	"dongne/internal/outbox"
-	"dongne/internal/servicetoken"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
-	"dongne/internal/webhook"
+	"dongne/full/chat/webpush"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
+	"dongne/full/internal/webhook"
 )
 
 // Chat gives a Notifier access to chat's messages. A position is a non-empty string that identifies

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/webpush"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/webpush"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

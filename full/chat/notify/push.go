@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/chat/webpush"
-	"dongne/internal/token/verify"
-	"dongne/internal/wait"
+	"dongne/full/chat/webpush"
+	"dongne/full/internal/token/verify"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/chat/webpush"
-	"dongne/internal/feed"
-	"dongne/internal/sharedlog"
+	"dongne/full/chat/webpush"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/sharedlog"
 )
 
 // Limits on the registry's size.

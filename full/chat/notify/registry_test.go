@@ -7,12 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/chat/webpush"
-	"dongne/internal/outbox"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/webpush"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // OpenInStore is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the

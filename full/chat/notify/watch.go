@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 const (

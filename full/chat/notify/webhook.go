@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/outbox"
-	"dongne/internal/webhook"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/webhook"
 )
 
 // UnseenType is the type of the events that are sent to webhooks.

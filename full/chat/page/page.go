@@ -5,8 +5,8 @@ package page
 import (
 	"embed"
 
-	"dongne/internal/serve"
-	"dongne/internal/web"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/web"
 )
 
 //go:embed page.html *.css *.js

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // maxChannelsScanned limits the work for one page of Channels, because writes have to wait while

@@ -3,7 +3,7 @@ package room
 import (
 	"slices"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // One request can create two messages. A client sends a message to one node, gets no response, and

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // An Event is a change that one node has accepted and that every node applies. The log stores

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/history"
-	_ "dongne/internal/testsize" // fixes rapid's seed
+	"dongne/full/internal/history"
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
 )
 
 var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // KeyRetention is how long a retry with the same idempotency key returns the first result.

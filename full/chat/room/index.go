@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // indexes holds the part of the state that grows with the number of messages. The key of an entry

@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

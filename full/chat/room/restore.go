@@ -1,8 +1,8 @@
 package room
 
 import (
-	"dongne/internal/history"
-	"dongne/internal/wire"
+	"dongne/full/internal/history"
+	"dongne/full/internal/wire"
 )
 
 // These are the smallest encoded sizes of list items. wire.Reader.Count takes such a size, so that

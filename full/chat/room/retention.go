@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // Retention is how long messages stay visible in each kind of room. If a kind of room has no entry,

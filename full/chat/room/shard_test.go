@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/chatlayout"
+	"dongne/full/internal/chatlayout"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

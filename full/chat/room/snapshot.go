@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A Snapshot is a copy of the in-memory part of a State at one moment. It is valid only together

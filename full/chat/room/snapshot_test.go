@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -25,7 +25,7 @@
 //   - A late message arrived after a user had already read past it (see reads.go).
 package room
 
-import "dongne/internal/history"
+import "dongne/full/internal/history"
 
 // State is the result of applying a node's events. It is not safe for concurrent use.
 type State struct {

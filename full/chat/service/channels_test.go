@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 type channelJSON struct {

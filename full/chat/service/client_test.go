@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/room"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A userClient sends one user's requests to one node.

@@ -16,13 +16,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/chat/node"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testnet"
+	"dongne/full/chat/node"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testnet"
 )
 
 const secret = "a secret of the test's own"

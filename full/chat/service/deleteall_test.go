@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/node"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/chat/node"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // Deleting all of a user's messages takes effect for every member, on all nodes, and survives a

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testwait"
 )
 
 type ticketJSON struct {

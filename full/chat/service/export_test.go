@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/room"
+	"dongne/full/chat/room"
 )
 
 // exportData holds the parsed lines of an export.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // When the disk is full, a message is rejected with 507 and leaves no trace. Once space is freed, a

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/node"
-	"dongne/chat/room"
-	"dongne/internal/serve/servetest"
+	"dongne/full/chat/node"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // TestIdleRate checks how many requests per second an idle node sends to etcd, including the

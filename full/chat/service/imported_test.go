@@ -7,10 +7,10 @@ import (
 	"os"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A storedImport is the content of a shared store with two shards. The store's first data was

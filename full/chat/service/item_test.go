@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A buyer and a seller get one room per item, even if both create the room during a partition. A

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A message that arrives after a partition is unread on both nodes, even though it sorts before the

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testhttp"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testhttp"
 )
 
 // fakePeople is a fake of auth's GET /people.

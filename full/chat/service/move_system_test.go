@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
 )
 
 // TestMoveCommand moves chat's data from files to PostgreSQL and back with "chat move". It also

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/webpush/webpushtest"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token"
+	"dongne/full/chat/webpush/webpushtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token"
 )
 
 // When a message is posted, an offline user's browser gets a push, and the operator's webhook gets

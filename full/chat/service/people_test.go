@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )

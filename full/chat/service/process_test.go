@@ -19,11 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A relay is a proxy whose address stays the same when its target restarts. While cut is set, it

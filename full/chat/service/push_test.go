@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/webpush/webpushtest"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token/verify"
+	"dongne/full/chat/webpush/webpushtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token/verify"
 )
 
 // Just before chat sends a push, it asks auth whether the user's session is still active. The test

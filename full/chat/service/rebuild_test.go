@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A process whose history files are truncated while it runs closes its streams, rebuilds the files

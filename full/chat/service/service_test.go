@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/serve"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 func TestGossipRejectsItselfAsAPeer(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A storeLink injects faults between a node and the shared logs.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token"
 )
 
 // These tests wait for tokens to expire in real time.

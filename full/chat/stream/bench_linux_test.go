@@ -23,8 +23,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sse"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testsize"
 )
 
 // clientEnv is the environment variable that makes the test binary act as the benchmarks' clients.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // A Conn is one client's stream.

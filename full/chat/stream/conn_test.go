@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	_ "dongne/internal/testsize" // fixes rapid's seed
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
 
 	"pgregory.net/rapid"
 )

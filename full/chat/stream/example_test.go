@@ -8,8 +8,8 @@ import (
 	"net/http/httptest"
 	"time"
 
-	"dongne/chat/stream"
-	"dongne/internal/sse"
+	"dongne/full/chat/stream"
+	"dongne/full/internal/sse"
 )
 
 func Example() {

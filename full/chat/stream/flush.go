@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // run is the flusher goroutine. It schedules flushes and heartbeats, and is the only user of

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestOrderUnderLoad publishes, subscribes and reads concurrently on real sockets. Half of the

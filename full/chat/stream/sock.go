@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // netSock is the portable implementation of sock. It uses one reading and one writing goroutine per

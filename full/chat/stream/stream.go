@@ -44,7 +44,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // Config sets the limits of a Hub. Zero fields select the defaults.

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testwait"
 
 	gocmp "github.com/google/go-cmp/cmp"
 )

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/internal/webhook"
+	"dongne/full/internal/webhook"
 )
 
 const authBytes = 16 // size of a subscription's authentication secret

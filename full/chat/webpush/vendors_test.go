@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/webpush"
-	"dongne/chat/webpush/webpushtest"
+	"dongne/full/chat/webpush"
+	"dongne/full/chat/webpush/webpushtest"
 )
 
 func TestTokenChangesOncePerHour(t *testing.T) {

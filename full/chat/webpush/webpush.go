@@ -21,8 +21,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/token"
-	"dongne/internal/webhook"
+	"dongne/full/internal/token"
+	"dongne/full/internal/webhook"
 )
 
 // MaxTTL is the longest time that push services store a message. They reduce a longer TTL.

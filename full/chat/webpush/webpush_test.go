@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/webpush"
-	"dongne/chat/webpush/webpushtest"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/token"
-	"dongne/internal/webhook"
+	"dongne/full/chat/webpush"
+	"dongne/full/chat/webpush/webpushtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/token"
+	"dongne/full/internal/webhook"
 
 	"github.com/google/go-cmp/cmp"
 )

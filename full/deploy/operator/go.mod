@@ -1,4 +1,4 @@
-module dongne/deploy/operator
+module dongne/full/deploy/operator
 
 go 1.26.0
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/feed"
-	"dongne/internal/serve"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/serve"
 )
 
 // The states of a case.

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // maxResponseBytes limits how much of another service's response is read.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog/journal/journaltest"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog/journal/journaltest"
+	"dongne/full/internal/testsize"
 )
 
 func TestCopyHasEveryField(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
-	"dongne/internal/servicetoken"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
+	"dongne/full/internal/servicetoken"
 )
 
 // followDeletions erases the texts of each user whom auth deletes, until ctx is done.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/people"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // The test starts from the journals of releases 0.1.0 and 0.2.0, in which junho has asked "Why?".

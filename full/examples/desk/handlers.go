@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const (

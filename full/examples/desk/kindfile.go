@@ -14,9 +14,9 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/charset"
-	"dongne/internal/disk"
-	"dongne/internal/serve"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/serve"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestKindsDirectoryIsNotAPattern(t *testing.T) {

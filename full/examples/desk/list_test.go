@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestListsAgainstModel opens more cases than one response holds.

@@ -19,10 +19,10 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestRoutes checks that openapi.yaml and the route table have the same routes.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/internal/people/naming"
-	"dongne/internal/serve"
+	"dongne/full/internal/people/naming"
+	"dongne/full/internal/serve"
 )
 
 // resolveLogins replaces each @login in the form's fields of the type person with the user's ID.

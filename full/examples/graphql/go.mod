@@ -1,11 +1,11 @@
-module dongne/examples/graphql
+module dongne/full/examples/graphql
 
 go 1.26.0
 
-replace dongne => ../..
+replace dongne/full => ../..
 
 require (
-	dongne v0.0.0-00010101000000-000000000000
+	dongne/full v0.0.0-00010101000000-000000000000
 	github.com/Khan/genqlient v0.8.1
 	github.com/google/go-cmp v0.7.0
 	github.com/graph-gophers/graphql-go v1.11.2

@@ -9,7 +9,7 @@ import (
 	"github.com/graph-gophers/graphql-go"
 	gqlerrors "github.com/graph-gophers/graphql-go/errors"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // graphqlMediaType is the media type that GraphQL over HTTP defines. The specification is at

@@ -9,7 +9,7 @@ import (
 	gqlerrors "github.com/graph-gophers/graphql-go/errors"
 	"github.com/graph-gophers/graphql-go/trace/noop"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // These limits are checked before a query runs.

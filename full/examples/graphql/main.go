@@ -20,7 +20,7 @@ import (
 
 	"github.com/graph-gophers/graphql-go"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 //go:embed schema.graphql

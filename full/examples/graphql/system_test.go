@@ -22,8 +22,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const (

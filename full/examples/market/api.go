@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // etagPattern matches a listing's ETag. A proxy that compresses responses may have added "W/".

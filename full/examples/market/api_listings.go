@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // createListing creates a listing. The listing's ID is derived from the user and the idempotency

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // utcOffset is Korea's offset from UTC. The pay service uses an account's offset for the dates in

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
 )
 
 // reserveListing reserves one of the user's listings for a buyer, optionally at a special price.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // originalPhoto matches the path of an uploaded photo, to which a width can be appended.

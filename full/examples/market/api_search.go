@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/people/naming"
-	"dongne/internal/serve"
+	"dongne/full/internal/people/naming"
+	"dongne/full/internal/serve"
 )
 
 // maxListItems is the number of listings that one response may have.

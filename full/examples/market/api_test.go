@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

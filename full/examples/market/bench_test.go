@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
 )
 
 // BenchmarkGrowth measures a market on files, in which each seller has ten short listings. An

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/servicetoken"
 )
 
 const (

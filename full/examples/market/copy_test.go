@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
-	"dongne/internal/sharedlog/journal/journaltest"
-	"dongne/internal/testsize"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
+	"dongne/full/internal/sharedlog/journal/journaltest"
+	"dongne/full/internal/testsize"
 )
 
 func TestCopyHasEveryField(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"dongne/internal/feed"
+	"dongne/full/internal/feed"
 )
 
 // newFollower returns a feed.Follower that reads the given service's events, and stores its

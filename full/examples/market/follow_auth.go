@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"slices"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
 )
 
 // followAuth records which users are disabled or deleted, until ctx is done.

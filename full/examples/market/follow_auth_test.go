@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/servicetoken"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token"
 )
 
 // An authMarket is a market that authenticates its users with a fake auth service.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/feed"
-	"dongne/internal/wait"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/wait"
 )
 
 const (

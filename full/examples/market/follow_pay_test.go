@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/feed"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // buy has junho pay 9,000 won for a new listing, and returns the listing's ID and the transfer's path.

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/limit"
-	"dongne/internal/serve"
+	"dongne/full/internal/limit"
+	"dongne/full/internal/serve"
 )
 
 // The journal also stores the changes that state.apply rejects, so handlers check these limits first.

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestDailyLimits(t *testing.T) {

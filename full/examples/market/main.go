@@ -32,13 +32,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/backup"
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/web"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/web"
 )
 
 //go:embed openapi.yaml

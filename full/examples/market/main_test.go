@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testwait"
 )
 
 const bicycle = `{"title":"접이식 자전거","text":"출퇴근에 썼어요","price":90000,"category":"sports",` +

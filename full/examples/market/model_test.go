@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/people"
-	_ "dongne/internal/testsize" // fixes rapid's seed
+	"dongne/full/internal/people"
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
 
 	"pgregory.net/rapid"
 )

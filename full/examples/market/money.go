@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 
-	iso4217 "dongne/internal/currency"
-	"dongne/internal/units"
+	iso4217 "dongne/full/internal/currency"
+	"dongne/full/internal/units"
 )
 
 // All prices are in this currency's minor unit, such as cents. The page gets these values too.

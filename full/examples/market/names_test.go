@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"testing"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
 )
 
 // Auth has lost the seller with the ID junho, and u_1 now has that login.

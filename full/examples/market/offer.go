@@ -10,8 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
-	"dongne/internal/unicode15"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/unicode15"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // A message is a call that another service must receive. It is retried until there is a response.

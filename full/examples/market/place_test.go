@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestListingAfterBordersChange(t *testing.T) {

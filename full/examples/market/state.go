@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/feed"
-	"dongne/internal/serve"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/serve"
 )
 
 // The operations of a change. Their values are stored in the journal.

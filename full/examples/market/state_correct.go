@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/people"
+	"dongne/full/internal/people"
 )
 
 // A correction can report these statuses in addition to a purchase's statuses.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
 )
 
 // bumpInterval is the minimum time between two bumps of a listing.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
 
 	"github.com/google/go-cmp/cmp"
 )

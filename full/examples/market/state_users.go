@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/people"
+	"dongne/full/internal/people"
 )
 
 // userStatus returns the status of a user's account, as far as the market knows.

@@ -17,9 +17,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/opensearch/opensearchtest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/opensearch/opensearchtest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A testSystem runs the real chat, geo, pay and search services behind one address, and a market

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"log/slog"
 
-	"dongne/examples/photos/album"
-	"dongne/internal/people"
+	"dongne/full/examples/photos/album"
+	"dongne/full/internal/people"
 )
 
 // followDeletions reads the auth service's feed of deleted users, and deletes the photos of each

@@ -5,7 +5,7 @@ package main
 import (
 	"testing"
 
-	"dongne/internal/bucket/s3test"
+	"dongne/full/internal/bucket/s3test"
 )
 
 // TestPhotosInS3Bucket uploads, reads and deletes a photo whose original is stored in S3.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/examples/photos/album"
-	"dongne/internal/disk"
-	"dongne/internal/serve"
+	"dongne/full/examples/photos/album"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/serve"
 )
 
 const (

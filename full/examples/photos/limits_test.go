@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/examples/photos/album"
+	"dongne/full/examples/photos/album"
 )
 
 func TestDailyLimit(t *testing.T) {

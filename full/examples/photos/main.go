@@ -22,15 +22,15 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/examples/photos/album"
-	"dongne/examples/photos/engine"
-	"dongne/internal/backup"
-	"dongne/internal/bucket"
-	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/web"
+	"dongne/full/examples/photos/album"
+	"dongne/full/examples/photos/engine"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/web"
 )
 
 //go:embed openapi.yaml

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/webhook/webhooktest"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/webhook/webhooktest"
 )
 
 // TestRoutes checks that openapi.yaml and the route table have the same routes.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/webhook"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/webhook"
 )
 
 // A purger sends a webhook for each deleted or hidden photo, so that a CDN can stop serving it.

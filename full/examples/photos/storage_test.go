@@ -8,11 +8,11 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/examples/photos/album"
-	"dongne/internal/bucket"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/examples/photos/album"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 type fullBucket struct{ bucket.Bucket }

@@ -20,7 +20,7 @@ import (
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/lock"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 //go:embed migrations/*.sql

@@ -1,9 +1,9 @@
-module dongne/examples/sql
+module dongne/full/examples/sql
 
 go 1.26.0
 
 require (
-	dongne v0.0.0
+	dongne/full v0.0.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/pressly/goose/v3 v3.30.2
 )
@@ -18,4 +18,4 @@ require (
 	golang.org/x/text v0.44.0 // indirect
 )
 
-replace dongne => ../..
+replace dongne/full => ../..

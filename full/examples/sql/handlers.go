@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // listItems returns one page of items, newest first. The cursor is the ID of the last item on the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // itemColumns lists the columns that scanItem reads. With *, this release would fail as soon as the

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const hello = `{"text":"hello"}`

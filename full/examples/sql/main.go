@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/wait"
-	"dongne/internal/web"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/web"
 )
 
 // The spec is not named openapi.yaml, because the gateway would then try to build this module.

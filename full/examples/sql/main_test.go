@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // wantPage checks the IDs on a page of items, and returns the cursor of the next page.

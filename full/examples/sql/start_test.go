@@ -10,10 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres"
-	_ "dongne/internal/testutil/testenv"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres"
+	_ "dongne/full/internal/testutil/testenv"
 )
 
 var (

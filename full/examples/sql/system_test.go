@@ -17,11 +17,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/maelstrom/services/relay"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/maelstrom/services/relay"
 )
 
 func newProcess(t testing.TB, url string) *servetest.Process {

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/archive"
-	"dongne/geo/dataset"
-	"dongne/geo/demo"
-	"dongne/internal/samplecountry"
-	"dongne/internal/serve"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/demo"
+	"dongne/full/internal/samplecountry"
+	"dongne/full/internal/serve"
 )
 
 // Write is the scope that a token needs to change datasets. Reading needs no token.

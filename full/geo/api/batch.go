@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"sync"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/serve"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/serve"
 )
 
 // maxBatchPoints is the maximum number of points in one batch request.

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/geo/archive"
-	"dongne/geo/source"
-	"dongne/internal/charset"
-	"dongne/internal/serve"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/source"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/serve"
 )
 
 // datasets lists the datasets, the timeline and the recent runs.

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/geo/outline"
-	"dongne/geo/tile"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/tile"
 )
 
 // standardProperties are the GeoJSON properties that geo sets on every feature. In a response, they

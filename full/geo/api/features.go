@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/geo/archive"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/serve"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/serve"
 )
 
 // This file implements OGC API Features, part 1, with the conformance classes Core and GeoJSON.

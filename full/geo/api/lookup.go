@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strconv"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // lookup finds the regions of one point.

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/internal/serve"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/serve"
 )
 
 // batchOptions are the fields of a JSON batch request other than its points.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/internal/serve"
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	"dongne/full/geo/plane"
+	"dongne/full/internal/serve"
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/archive"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/serve"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/serve"
 )
 
 // A query holds a request's parameters and the dataset for the requested date. The entire response

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"dongne/geo/region"
-	"dongne/internal/serve"
-	"dongne/internal/text"
+	"dongne/full/geo/region"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/text"
 )
 
 const (

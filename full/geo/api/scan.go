@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // The scanning functions in this file start at a position in a text, and return the position after

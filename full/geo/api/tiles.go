@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/region"
-	"dongne/geo/tile"
-	"dongne/internal/serve"
+	"dongne/full/geo/region"
+	"dongne/full/geo/tile"
+	"dongne/full/internal/serve"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // Header values, as slices that can be assigned to an http.Header without allocating.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/geo/dataset"
+	"dongne/full/geo/dataset"
 )
 
 // Activate adds a version to the timeline at its start date, and replaces any version with the same

@@ -34,8 +34,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/geo/dataset"
-	"dongne/internal/disk"
+	"dongne/full/geo/dataset"
+	"dongne/full/internal/disk"
 )
 
 var (

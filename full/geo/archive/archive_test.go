@@ -16,10 +16,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/geo/dataset"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // buildStrips is a fake Config.Build. Each line of the file has a region's ID, name and width, such

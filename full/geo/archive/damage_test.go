@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/geo/dataset"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/dataset"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // flipBit flips a bit in the middle of a file, and returns the original contents.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/geo/dataset"
+	"dongne/full/geo/dataset"
 )
 
 // TestStartDatePrecedence checks that the start date in the options takes precedence over the start

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/disk"
-	"dongne/internal/wire"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/wire"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/geo/dataset"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/dataset"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // fillDisk uses up the free space in dir, and returns a function that frees it.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // Withdraw removes a version from the timeline, so that the preceding version stays active longer.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestWithdrawAndDelete checks that a version must be withdrawn before it is deleted, and that both

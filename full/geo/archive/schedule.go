@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // A Schedule is a time of day at which a run starts every day. The zero value means never.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestParseSchedule(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"dongne/geo/dataset"
+	"dongne/full/geo/dataset"
 )
 
 // An Entry makes a version active from a date until the next entry's date.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // MaxUploadBytes is the size limit of an upload.

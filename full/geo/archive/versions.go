@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/dataset"
+	"dongne/full/geo/dataset"
 )
 
 // A Version describes a stored dataset.

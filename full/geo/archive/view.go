@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/geo/dataset"
+	"dongne/full/geo/dataset"
 )
 
 // A View is an immutable snapshot of the timeline. A response that is computed from one View never

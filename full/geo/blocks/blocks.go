@@ -11,9 +11,9 @@ package blocks
 import (
 	"fmt"
 
-	"dongne/geo/dataset"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // Layer is the name of the layer that Divide adds.

@@ -12,13 +12,13 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/dataset"
-	"dongne/geo/outline"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A town is a square of land that is about a kilometer wide.

@@ -1,8 +1,8 @@
 package blocks
 
 import (
-	"dongne/geo/delaunay"
-	"dongne/geo/plane"
+	"dongne/full/geo/delaunay"
+	"dongne/full/geo/plane"
 )
 
 // A cluster is a group of nearby buildings.

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/delaunay"
-	"dongne/geo/plane"
-	"dongne/geo/source"
+	"dongne/full/geo/delaunay"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
 )
 
 // smoothingPasses is the number of times that a line between clusters is smoothed.

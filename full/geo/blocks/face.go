@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sort"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
 )
 
 // none is the index that means "no region", "no plot" or "no bridge".

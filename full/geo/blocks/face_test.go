@@ -4,10 +4,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestFacesAt compares facesAt with a naive search on a small grid, where many edges start and end

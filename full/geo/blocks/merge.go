@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/geo/outline"
-	"dongne/geo/region"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/region"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"math"
 	"strings"
 
-	"dongne/geo/dataset"
-	"dongne/geo/outline"
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 const (

@@ -3,7 +3,7 @@ package blocks
 import (
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A pieceMap holds the pieces into which barriers and the lines between clusters divide the

@@ -3,9 +3,9 @@ package blocks
 import (
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // plots are the parts into which barriers divide the regions. Each plot is one face of the

@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/dataset"
-	"dongne/geo/outline"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // buildingsShown is the approximate number of buildings in a picture.

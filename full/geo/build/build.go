@@ -15,12 +15,12 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/blocks"
-	"dongne/geo/dataset"
-	"dongne/geo/outline"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/blocks"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // Progress receives the current stage and the completed fraction of the build, from 0 to 1.

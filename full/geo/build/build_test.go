@@ -10,14 +10,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/demo"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/build"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/demo"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // mustBuild builds a dataset from the text of a file.

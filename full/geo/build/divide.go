@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // maxGapMeters is the largest average width of a gap that the build closes. Such gaps appear when a

@@ -10,10 +10,10 @@ import (
 	"io"
 	"strings"
 
-	"dongne/geo/convert"
-	"dongne/geo/dataset"
-	"dongne/geo/source"
-	"dongne/internal/charset"
+	"dongne/full/geo/convert"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/source"
+	"dongne/full/internal/charset"
 )
 
 // readingShare is the fraction of the progress bar that reading the files takes.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/build"
-	"dongne/geo/source"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/build"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestUnsupportedInput(t *testing.T) {

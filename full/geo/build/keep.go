@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/blocks"
-	"dongne/geo/dataset"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/blocks"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // sourceIDProperty is the property that holds a region's ID from the uploaded file, if the region

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // dropEmptyRegions removes the regions that own no face. It returns the remaining regions, and each

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/source"
+	"dongne/full/geo/source"
 )
 
 // defaultLayers are the default names of levels, the finest first.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/build"
-	"dongne/geo/convert"
-	"dongne/geo/dataset"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/build"
+	"dongne/full/geo/convert"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // Four neighborhoods form a row. The first two are in district 11, and the others in district 12.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // A layerView is one layer of a coverage.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // layerRank returns a layer's index in defaultLayers. An unknown name ranks as the coarsest.

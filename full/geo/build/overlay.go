@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // An overlay holds the areas, in square meters, that the regions of two levels share.

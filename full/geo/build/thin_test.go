@@ -9,13 +9,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/build"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // checkLabels verifies that a lookup of each region's label returns that region, which exercises

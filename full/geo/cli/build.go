@@ -14,13 +14,13 @@ import (
 	"strings"
 	"time"
 
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/region"
-	"dongne/geo/source"
-	"dongne/geo/tile"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/geo/build"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
+	"dongne/full/geo/tile"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 const findingsShown = 3 // the number of findings to print for each kind

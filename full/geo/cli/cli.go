@@ -14,12 +14,12 @@ import (
 	"strings"
 	"time"
 
-	"dongne/geo/build"
-	"dongne/geo/convert"
-	"dongne/geo/dataset"
-	"dongne/geo/source"
-	"dongne/internal/charset"
-	"dongne/internal/terminal"
+	"dongne/full/geo/build"
+	"dongne/full/geo/convert"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/source"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/terminal"
 )
 
 const usage = `Usage:

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // run runs a command line with GEO_URL set to url.

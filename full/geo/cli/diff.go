@@ -7,11 +7,11 @@ import (
 	"flag"
 	"fmt"
 
-	"dongne/geo/build"
-	"dongne/geo/diff"
-	"dongne/geo/region"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/geo/build"
+	"dongne/full/geo/diff"
+	"dongne/full/geo/region"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 const changesShown = 10 // the number of changes to print for each kind

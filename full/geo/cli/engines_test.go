@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestShapefilesOfGDAL reads shapefiles that ogr2ogr writes. If geo does not support the encoding,

@@ -8,9 +8,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"dongne/geo/demo"
-	"dongne/internal/samplecountry"
-	"dongne/internal/terminal"
+	"dongne/full/geo/demo"
+	"dongne/full/internal/samplecountry"
+	"dongne/full/internal/terminal"
 )
 
 // generate writes a synthetic country to standard output. It does not fail if the reader closes the

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/dataset"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/terminal"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/terminal"
 )
 
 // A lookupResult holds the regions that contain a point, the finest first.

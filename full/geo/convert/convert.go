@@ -17,8 +17,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/source"
-	"dongne/internal/charset"
+	"dongne/full/geo/source"
+	"dongne/full/internal/charset"
 )
 
 // A File is an input file that is ready to be parsed. If the original file names its coordinate

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"dongne/geo/convert"
-	"dongne/internal/charset"
-	"dongne/internal/testsize"
+	"dongne/full/geo/convert"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/testsize"
 )
 
 // shpFile returns a .shp file. Each shape is a list of parts, and each part is a list of

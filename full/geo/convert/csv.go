@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/csvtable"
+	"dongne/full/internal/csvtable"
 )
 
 // wktPattern matches a geometry in the well-known text (WKT) format (OGC 06-103r4, section 7). It

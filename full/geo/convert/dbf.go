@@ -10,7 +10,7 @@ import (
 	"io"
 	"unicode/utf8"
 
-	"dongne/internal/charset"
+	"dongne/full/internal/charset"
 )
 
 // A dbfTable reads a dBASE file (.dbf), which consists of fixed-width rows of text.

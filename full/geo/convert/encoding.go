@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/charset"
+	"dongne/full/internal/charset"
 )
 
 // languageDrivers lists the language driver IDs of each code page. A language driver ID is a byte

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"dongne/geo/convert"
-	"dongne/internal/charset"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/convert"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestShapefileEncodings(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/geo/plane"
-	"dongne/internal/charset"
-	"dongne/internal/wire"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/wire"
 )
 
 // These are the shape types and the sizes from the ESRI Shapefile Technical Description (1998).

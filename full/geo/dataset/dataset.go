@@ -37,8 +37,8 @@ package dataset
 import (
 	"errors"
 
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
 )
 
 // ErrDamaged means that a file is not a valid dataset, usually because it changed after it was

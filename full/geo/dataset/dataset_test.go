@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/source"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // smallDataset returns a dataset with three neighborhoods: two adjacent squares, and a triangle

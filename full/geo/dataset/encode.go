@@ -9,9 +9,9 @@ import (
 	"io"
 	"math"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/wire"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/wire"
 )
 
 // Encode returns the file that stores a dataset.

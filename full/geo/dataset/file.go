@@ -11,7 +11,7 @@ import (
 	"io"
 	"strings"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 const (

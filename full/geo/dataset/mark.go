@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/wire"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/wire"
 )
 
 // Mark returns a region's mark.

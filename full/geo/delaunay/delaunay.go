@@ -13,7 +13,7 @@ import (
 	"iter"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // None is the index that means "no half-edge".

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/internal/testsize"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/testsize"
 )
 
 // randomPoints returns random points in a box. In a small box, many points are equal, on one line,

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/big"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // The plane is 3.6e9 units wide and 1.8e9 units high, so twice a triangle's area fits in an int64,

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A hull is the convex hull of a triangulation under construction. For each point on the hull, Out

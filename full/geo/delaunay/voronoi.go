@@ -3,7 +3,7 @@ package delaunay
 import (
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // Cell returns the Voronoi cell of point p, clipped to box. The corners are counterclockwise and

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // An edge is a directed segment of a ring, with its region on the left.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 
-	"dongne/internal/samplecountry"
+	"dongne/full/internal/samplecountry"
 )
 
 const (

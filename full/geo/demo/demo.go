@@ -16,7 +16,7 @@ import (
 	"fmt"
 	"io"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // Limits for Options.

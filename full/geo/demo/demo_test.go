@@ -10,8 +10,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A parsedFeature is a line of the output, as a client would decode it.

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/internal/nfc"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/nfc"
 )
 
 // faults are the defects that occur in real data. Each inject function needs a feature whose first

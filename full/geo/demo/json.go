@@ -3,7 +3,7 @@ package demo
 import (
 	"strconv"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A feature is one line of the output. A region has an id. Any other feature has a kind instead,

@@ -1,6 +1,6 @@
 package demo
 
-import "dongne/geo/plane"
+import "dongne/full/geo/plane"
 
 const (
 	riverRainDivisor = 150.0 // a river carries at least 1/riverRainDivisor of all rain

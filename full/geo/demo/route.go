@@ -4,8 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 
-	"dongne/geo/plane"
-	"dongne/internal/samplecountry"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/samplecountry"
 )
 
 const (

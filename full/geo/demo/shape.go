@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/internal/samplecountry"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/samplecountry"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A link is a weighted edge of a graph.

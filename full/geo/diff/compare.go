@@ -3,7 +3,7 @@ package diff
 import (
 	"slices"
 
-	"dongne/geo/region"
+	"dongne/full/geo/region"
 )
 
 const (

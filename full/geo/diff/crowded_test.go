@@ -5,8 +5,8 @@ package diff
 import (
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // If borders cross too often to compute their overlay, no land counts as shared.

@@ -6,7 +6,7 @@ package diff
 import (
 	"slices"
 
-	"dongne/geo/region"
+	"dongne/full/geo/region"
 )
 
 // A Diff describes the changes between two coverages.

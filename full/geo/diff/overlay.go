@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // A piece is the land that belongs to one particular region in the old coverage, and to one

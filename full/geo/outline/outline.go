@@ -11,8 +11,8 @@ package outline
 import (
 	"math"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"testing"
 
-	"dongne/geo/outline"
-	"dongne/geo/outline/outlinetest"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/testsize"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/outline/outlinetest"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 type edge struct{ a, b plane.Point }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 const fanout = 8 // the number of children (points or smaller boxes) that each box encloses

@@ -4,7 +4,7 @@ package page
 import (
 	"embed"
 
-	"dongne/internal/web"
+	"dongne/full/internal/web"
 )
 
 //go:embed page.html page.css *.js

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // borderEdges returns the edges between different labels, directed so that the smaller label is on

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // TestArrangeCrowded checks that Arrange rejects two inputs: a line of random points (a scribble),

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 func fraction(a, b int64) *big.Rat { return big.NewRat(a, b) }

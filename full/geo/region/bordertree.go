@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A borderTree is a packed R-tree that finds the borders near a point. Each leaf is a short run of

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A Coverage holds layers of regions and their geometry. It is immutable and safe for concurrent

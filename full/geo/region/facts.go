@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A moment is an arc's contribution to the area and centroid of the region on its left. Summed over

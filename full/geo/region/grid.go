@@ -3,7 +3,7 @@ package region
 import (
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A lookupGrid finds the region that contains a point. It casts a ray from the point to the west,

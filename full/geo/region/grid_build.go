@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // sortEastToWest sorts pieces so that no piece is east of an earlier one. isEastOf is only a

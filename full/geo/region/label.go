@@ -3,7 +3,7 @@ package region
 import (
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A labelCell is a square in which findLabel searches.

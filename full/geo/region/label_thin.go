@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // TinySquareMeters is the area up to which a region counts as tiny. A tiny region might not contain

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // ToBorder returns the distance in meters from p to the nearest border of the finest layer. It

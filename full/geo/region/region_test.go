@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A patchGrid is a grid of irregular quadrilaterals, each of which belongs to a random region or to

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A halfArc is a directed arc that bounds the region on its left.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestTooDenseBordersAreRejected uses regions that all meet in one point, like the slices of a pie.

@@ -1,6 +1,6 @@
 package region
 
-import "dongne/geo/plane"
+import "dongne/full/geo/plane"
 
 // Trace joins borders into polygons, without building the indexes of a [Coverage]. Each border's
 // Left and Right must be a region number less than regionCount, or [None]. For each region, Trace

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/geo/archive"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/geo/archive"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestBrokenUpload checks that an interrupted upload leaves no file and no run, with or without a

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/geo/archive"
-	"dongne/geo/demo"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/demo"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A publisher repeatedly uploads and activates the demo country. Region r0001 has a different name

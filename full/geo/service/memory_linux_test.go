@@ -13,11 +13,11 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/geo/archive"
-	"dongne/geo/dataset"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/dataset"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const (

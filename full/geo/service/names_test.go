@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"dongne/geo/archive"
+	"dongne/full/geo/archive"
 )
 
 func TestRegionNamesInOtherSpellings(t *testing.T) {

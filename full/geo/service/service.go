@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/api"
-	"dongne/geo/archive"
-	"dongne/geo/page"
-	"dongne/geo/worker"
-	"dongne/internal/backup"
-	"dongne/internal/serve"
+	"dongne/full/geo/api"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/page"
+	"dongne/full/geo/worker"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
 )
 
 // Vars lists the settings, which are environment variables.

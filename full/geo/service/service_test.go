@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"dongne/geo/archive"
-	"dongne/geo/demo"
-	"dongne/geo/worker"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testwait"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/demo"
+	"dongne/full/geo/worker"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testwait"
 )
 
 // newHandler returns geo's handler for the data in dir, with extra routes. Its clock is fixed at

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/geo/archive"
-	"dongne/geo/demo"
-	"dongne/internal/testsize"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/demo"
+	"dongne/full/internal/testsize"
 )
 
 // A query is a request whose response shows which dataset version it was computed from.

@@ -3,7 +3,7 @@ package source
 import (
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // Angles in grid units.

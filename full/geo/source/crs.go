@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // readCRSMember reads the "crs" member of an object, which names the coordinate system. The 2008

@@ -1,6 +1,6 @@
 package source
 
-import "dongne/geo/plane"
+import "dongne/full/geo/plane"
 
 // An edgeIndex is a bounding volume hierarchy over the edges of a feature's rings. Edge i goes from
 // points[i] to points[i+1]. A leaf box encloses a run of consecutive edges, and every other box

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/charset"
-	"dongne/internal/nfc"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/nfc"
 )
 
 // normalizedText returns a property's text in Unicode NFC, the composed form that keyboards

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A reader converts the features of a file to Data.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // checkInvariants returns an error if data violates the documented invariants of Data.

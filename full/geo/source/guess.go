@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // checkProperties fails if one of the keys names a property that no feature has.

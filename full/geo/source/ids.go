@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // derivedMark separates the two parts of a derived ID, such as Warth~u0qyf8d. It needs no escaping

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
 )
 
 // table returns GeoJSON with one feature per row. The string columns lists the property names, and

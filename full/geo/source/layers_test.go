@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
 )
 
 // features returns one triangular feature for each set of properties, from west to east.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // dropMisplacedHoles drops holes that enclose their shell, and holes inside another hole. Under the

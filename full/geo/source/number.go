@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // readCoordinate reads a number of degrees, and rounds it to grid units. ok is false if the value

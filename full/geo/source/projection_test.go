@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/source"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/source"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestLonLatMatchesPROJ checks that LonLat agrees with the PROJ library to within a centimeter. The

@@ -12,10 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
-	_ "dongne/internal/testsize" // fixes the seed of rapid
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // positionsJSON returns points as a JSON array.

@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // buildRegions turns the features into regions, with one Place per layer. It guesses the layers if

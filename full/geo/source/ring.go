@@ -1,7 +1,7 @@
 package source
 
 import (
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // ringDefects counts the vertices that were removed from a ring.

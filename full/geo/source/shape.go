@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // An outline is a repaired ring. It is either a polygon's outer ring (its shell), which is

@@ -15,8 +15,8 @@
 package source
 
 import (
-	"dongne/geo/plane"
-	"dongne/internal/charset"
+	"dongne/full/geo/plane"
+	"dongne/full/internal/charset"
 )
 
 // Data is the content of a file.

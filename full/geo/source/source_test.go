@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/geo/plane"
-	"dongne/geo/source"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/source"
 )
 
 func read(t *testing.T, text string, o source.Options) (*source.Data, *source.Report) {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // A topology holds the state of a TopoJSON (version 1) file, whose objects share arcs. The arcs can

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // BenchmarkEncode uses a country with 3,481 regions, 580 more in holes, and 820,000 points.

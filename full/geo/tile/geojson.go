@@ -4,8 +4,8 @@
 package tile
 
 import (
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // GeoJSON appends a region's geometry, simplified for a zoom level. It is a Polygon or MultiPolygon

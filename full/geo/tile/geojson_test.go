@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/tile"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/tile"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -3,7 +3,7 @@ package tile
 import (
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // Tile coordinates start in the northwest corner, and y grows to the south.

@@ -3,9 +3,9 @@ package tile
 import (
 	"encoding/binary"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/wire"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/wire"
 )
 
 // The Protocol Buffers keys of the fields in vector_tile.proto. A key is the field's number<<3,

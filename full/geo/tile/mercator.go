@@ -3,7 +3,7 @@ package tile
 import (
 	"math"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 const (

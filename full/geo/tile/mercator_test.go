@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"dongne/geo/plane"
+	"dongne/full/geo/plane"
 )
 
 // TestMercatorYIsAccurate checks all latitudes that tiles cover. It allows an error of 2 mm on a

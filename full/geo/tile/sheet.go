@@ -3,8 +3,8 @@ package tile
 import (
 	"slices"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // A sheet projects a coverage onto a tile. If a tile's buffer crosses the antimeridian, the tile

@@ -3,8 +3,8 @@ package tile
 import (
 	"fmt"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
 )
 
 // Encode returns the given layers of a coverage as a Mapbox Vector Tile 2.1 in Web Mercator. The

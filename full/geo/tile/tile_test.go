@@ -8,13 +8,13 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/geo/outline"
-	"dongne/geo/outline/outlinetest"
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/geo/tile"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/outline"
+	"dongne/full/geo/outline/outlinetest"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/geo/tile"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/geo/plane"
-	"dongne/geo/region"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/plane"
+	"dongne/full/geo/region"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // side returns a number whose sign tells which side of the line ab the point c is on. It returns 0

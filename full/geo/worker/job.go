@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"dongne/geo/archive"
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/diff"
-	"dongne/geo/source"
-	"dongne/internal/charset"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/build"
+	"dongne/full/geo/dataset"
+	"dongne/full/geo/diff"
+	"dongne/full/geo/source"
+	"dongne/full/internal/charset"
 )
 
 // runJob does the work of a request in this process.

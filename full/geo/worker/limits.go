@@ -8,10 +8,10 @@ import (
 	"runtime/debug"
 	"time"
 
-	"dongne/geo/archive"
-	"dongne/geo/dataset"
-	"dongne/internal/memory"
-	"dongne/internal/wait"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/dataset"
+	"dongne/full/internal/memory"
+	"dongne/full/internal/wait"
 )
 
 const (

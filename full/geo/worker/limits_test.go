@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/archive"
-	"dongne/geo/dataset"
-	"dongne/internal/memory"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/dataset"
+	"dongne/full/internal/memory"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestDivideMemory(t *testing.T) {

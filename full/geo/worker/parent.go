@@ -12,8 +12,8 @@ import (
 	"runtime"
 	"strings"
 
-	"dongne/geo/archive"
-	"dongne/internal/subprocess"
+	"dongne/full/geo/archive"
+	"dongne/full/internal/subprocess"
 )
 
 // maxCrashBytes is how much of a child's standard error is kept.

@@ -4,8 +4,8 @@ import (
 	"os"
 	"syscall"
 
-	"dongne/geo/archive"
-	"dongne/internal/memory"
+	"dongne/full/geo/archive"
+	"dongne/full/internal/memory"
 )
 
 // executable returns a path to the running program that stays valid if an upgrade replaces or

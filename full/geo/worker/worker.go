@@ -24,8 +24,8 @@ import (
 	"io"
 	"log/slog"
 
-	"dongne/geo/archive"
-	"dongne/geo/dataset"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/dataset"
 )
 
 // A Pool starts a child process for each job. Its methods may be called concurrently.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const maxResponseBytes = 64 << 10

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // ecsEndpoint is the address at which ECS and Fargate serve the credentials of a task's role. See

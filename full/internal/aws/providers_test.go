@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const relativeURI = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/aws"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // This test uses the example requests and signatures that AWS publishes at

@@ -1,6 +1,6 @@
 package aws
 
-import "dongne/internal/serve"
+import "dongne/full/internal/serve"
 
 // Vars are the variables that this package reads. Their names come from "Settings
 // reference" in the AWS SDKs and Tools Reference Guide.

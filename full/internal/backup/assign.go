@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // assignLogs returns the logs to restore, by service.

@@ -91,9 +91,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
 )
 
 const usage = `Usage:

@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"syscall"
 
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/testsize"
 )
 
 const logCount = 4

@@ -11,9 +11,9 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/internal/history/header"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/wire"
+	"dongne/full/internal/history/header"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/wire"
 )
 
 // This file checks that a service's directory has all the files that the service needs. The gateway

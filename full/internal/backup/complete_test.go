@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 // appendAndCompact appends a slot, saves a snapshot of it, and deletes all older files.

@@ -9,9 +9,9 @@ import (
 	"os"
 	"strings"
 
-	"dongne/internal/memory"
-	"dongne/internal/sharedlog"
-	"dongne/internal/units"
+	"dongne/full/internal/memory"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/units"
 )
 
 // Kind is the type of an Item.

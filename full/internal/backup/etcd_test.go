@@ -19,11 +19,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 
 	"github.com/google/go-cmp/cmp"
 )

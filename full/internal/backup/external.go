@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // externalStores lists the services that can keep data in an external system. A service does so if

@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 )
 
 // The text form of a key is one of these prefixes, followed by 32 bytes in base64url.

@@ -14,9 +14,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // maxValueBytes limits the size of a value in an archive. No store accepts a larger value.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 // ledgerService is the service whose restore undoes payments.

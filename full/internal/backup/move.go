@@ -12,10 +12,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 )
 
 // countCommand is an internal command of the services. The gateway does not contain the services'

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 )
 
 // Outside a checkout, the gateway knows neither the market nor photos, but they use its store.

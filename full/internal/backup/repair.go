@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 // unrepairedService is the one service that a repair leaves out. It starts despite damaged files.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/history/header"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testsize"
-	"dongne/internal/wire"
+	"dongne/full/internal/history/header"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/wire"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"syscall"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/terminal"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/terminal"
 )
 
 // damagedSuffix ends the name under which a repair keeps the damaged copy of a segment.

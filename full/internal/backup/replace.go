@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
 )
 
 // replace implements restore -replace. It is the ordinary restore of one service, with one more step:

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/store"
 )
 
 func (l testLog) replace(archive string, flags ...string) result {

@@ -14,8 +14,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
 )
 
 // restore implements the restore command.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
 )
 
 // standalone returns the commands of a single service that supports the variable STORE.

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // A scan reads the data of one service before its files are written to the archive. It verifies the

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"slices"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // sources maps the name of a service to its data in a shared store.

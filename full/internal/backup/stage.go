@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // The staging directory is a subdirectory of the restore's target directory, and is named

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 func isLedgerShard(log string) bool { return strings.HasPrefix(log, ledgerService+"/shard-") }

@@ -3,7 +3,7 @@ package backup
 import (
 	"testing"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 func TestMayMoveMoneyReadsPaysCommands(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/terminal"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/terminal"
 )
 
 // These are the top-level directories of an archive.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // A key has the form <log>/<part>/<rest>. These are the parts, in the order in which they appear in

@@ -19,9 +19,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/aws"
-	"dongne/internal/serve"
-	"dongne/internal/units"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/units"
 )
 
 var (

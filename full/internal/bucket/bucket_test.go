@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

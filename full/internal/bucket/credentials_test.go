@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/aws"
+	"dongne/full/internal/aws"
 )
 
 // The bucket must sign its requests with the keys from the container credentials endpoint. One test

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/bucket/s3test"
+	"dongne/full/internal/bucket/s3test"
 )
 
 // backends maps the name of each implementation to a function that opens a new, empty bucket.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/aws"
+	"dongne/full/internal/aws"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/aws"
-	"dongne/internal/wait"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -1,3 +1,3 @@
 package bucket
 
-import _ "dongne/internal/unixonly" // this package needs the file locks of Unix
+import _ "dongne/full/internal/unixonly" // this package needs the file locks of Unix

@@ -26,9 +26,9 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/gossip"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // Convert is chat's [store.Converter]. The result depends only on the source. The result's logs are

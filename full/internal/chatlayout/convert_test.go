@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/gossip"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/gossip"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 // These are the names of chat's logs and settings. The function ShardLog returns the shards' names.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/csvtable"
+	"dongne/full/internal/csvtable"
 )
 
 func TestNew(t *testing.T) {

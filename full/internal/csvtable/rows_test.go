@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // readAllRows returns all rows of a text and their line numbers.

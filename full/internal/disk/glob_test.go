@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestGlobTakesDirectoryLiterally(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testutil/testnet"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // testServer is a real HTTP server behind a Listener. Its handler responds to a rejected request

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // corpusEntry is one entry of the corpus, which is the list of valid and invalid requests in

@@ -21,8 +21,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/disk"
-	"dongne/internal/testutil/testnet"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/testutil/testnet"
 )
 
 // newCertificatePEM returns a certificate for localhost and its key, both in PEM format. The

@@ -26,8 +26,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/servicetoken"
-	"dongne/internal/wait"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testnet"
 )
 
 // A fixture simulates two services: one that serves a feed, and one that follows it. The follower

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/sse"
+	"dongne/full/internal/sse"
 )
 
 const (

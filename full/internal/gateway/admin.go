@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/peer"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // AdminScope is the scope that a token needs to operate the gateway.

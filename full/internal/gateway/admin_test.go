@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
 )
 
 // changeRoute sends a change to the admin API as an operator, and fails the test if it is rejected.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // suggestedPages lists the pages that the welcome text can suggest. The text shows at most

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/shadow"
-	"dongne/internal/gateway/upstream"
-	"dongne/internal/serve"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/gateway/shadow"
+	"dongne/full/internal/gateway/upstream"
+	"dongne/full/internal/serve"
 )
 
 // A proxyRequest holds the state of one client request across all of its attempts.

@@ -17,10 +17,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/quota"
-	"dongne/internal/serve"
-	"dongne/internal/testsize"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/gateway/quota"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/testsize"
 )
 
 // newTestProxy returns a proxy that connects to its upstreams with dial.

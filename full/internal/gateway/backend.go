@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // probeTimeout is the timeout of a readiness check.

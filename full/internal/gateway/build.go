@@ -20,9 +20,9 @@ import (
 	"strings"
 	"syscall"
 
-	"dongne/internal/disk"
-	"dongne/internal/serve"
-	"dongne/internal/subprocess"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/subprocess"
 )
 
 // Variable returns the environment variable that holds a service's address, such as CHAT_URL.

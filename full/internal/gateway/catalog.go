@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // module is the path of this Go module. It is not a constant, because users may rename the module.

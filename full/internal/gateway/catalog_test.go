@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/openapi"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestDiscover(t *testing.T) {

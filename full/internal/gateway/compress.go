@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const (

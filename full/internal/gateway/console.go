@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 )
 
 // A Console is the gateway's standard output and standard error. A file or pipe receives the JSON

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/edge/session"
+	"dongne/full/internal/edge/session"
 )
 
 // rewriteCookies adds the route's prefix to the paths of the cookies that an upstream sets. It

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
 )
 
 // This file implements CORS for routes (https://fetch.spec.whatwg.org/#http-cors-protocol).

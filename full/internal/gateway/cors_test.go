@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 const (

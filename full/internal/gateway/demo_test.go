@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 func TestSampleDataAcrossStarts(t *testing.T) {

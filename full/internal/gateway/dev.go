@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/subprocess"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/subprocess"
 )
 
 const (

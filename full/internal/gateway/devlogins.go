@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // A Login is a sample user that the gateway creates for development, in the format of auth's SEED.

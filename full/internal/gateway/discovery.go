@@ -3,7 +3,7 @@ package gateway
 import (
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // metadataPattern is the location of auth's OAuth metadata. For an issuer with a path, such as

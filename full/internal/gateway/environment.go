@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // environment returns the environment of a supervised service. authURL is empty for auth itself,

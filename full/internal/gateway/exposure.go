@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
 )
 
 // playMoneyHeader makes pay turn play money off for one request, if its value is "off". It cannot

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // A fakeAuth is an auth service that issues tokens for any user. Tests change its behavior with

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/edge"
-	"dongne/internal/serve"
-	"dongne/internal/wait"
+	"dongne/full/internal/edge"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/wait"
 )
 
 // streamGrace is the time that a supervised service gets to send a stream's last event, when the

@@ -51,12 +51,12 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/edge"
-	"dongne/internal/edge/session"
-	"dongne/internal/gateway/control"
-	"dongne/internal/peer"
-	"dongne/internal/serve"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/edge"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token/verify"
 )
 
 // The patterns of the endpoints that other gateways call, using package peer.

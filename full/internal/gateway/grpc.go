@@ -1,6 +1,6 @@
 package gateway
 
-import "dongne/internal/serve"
+import "dongne/full/internal/serve"
 
 // startCall prepares a request on a gRPC route. Nothing in a request shows whether it is a unary
 // call or a stream, so startCall treats every request as a stream, which has no read and write

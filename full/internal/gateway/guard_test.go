@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/edge"
+	"dongne/full/internal/edge"
 )
 
 // A request that two servers could parse differently gets a problem response, and reaches no

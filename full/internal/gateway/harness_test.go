@@ -20,12 +20,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testnet"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A testWorld is a test with its own in-memory network and a fake auth.

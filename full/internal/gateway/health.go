@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/chatlayout"
-	"dongne/internal/gateway/upstream"
+	"dongne/full/internal/chatlayout"
+	"dongne/full/internal/gateway/upstream"
 )
 
 const (

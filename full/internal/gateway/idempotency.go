@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/openapi"
-	"dongne/internal/yaml"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/yaml"
 )
 
 // An Idempotency-Key header makes a retry safe only if the service uses the key to detect

@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"dongne/internal/gateway/control"
+	"dongne/full/internal/gateway/control"
 )
 
 // keyedSpec declares Idempotency-Key in each way that OpenAPI allows. It also mentions the name in

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
 )
 
 // appAuthorizationHeader temporarily holds an app's own Authorization header while the session's

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/internal/peer"
-	"dongne/internal/serve"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token/verify"
 )
 
 // realService runs the real server framework as the named service. The service accepts the tokens

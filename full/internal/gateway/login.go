@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/edge/identity"
-	"dongne/internal/edge/session"
-	"dongne/internal/gateway/control"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/serve"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/edge"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge"
+	"dongne/full/internal/serve"
 )
 
 // ownPrefix is the prefix of the gateway's own endpoints on every host. They stay reachable under

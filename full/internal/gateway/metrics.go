@@ -4,8 +4,8 @@ import (
 	"io"
 	"time"
 
-	"dongne/internal/gateway/shadow"
-	"dongne/internal/metrics"
+	"dongne/full/internal/gateway/shadow"
+	"dongne/full/internal/metrics"
 )
 
 // writeMetrics writes the metrics of the routes and of the control node.

@@ -1,6 +1,6 @@
 package gateway
 
-import "dongne/internal/serve"
+import "dongne/full/internal/serve"
 
 // overrides lists the variables that several services read, but that might need a different value
 // for each service. All services that the gateway starts inherit the same environment. To give one

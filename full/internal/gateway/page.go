@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/edge/login"
-	"dongne/internal/serve"
-	"dongne/internal/web"
+	"dongne/full/internal/edge/login"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/web"
 )
 
 //go:embed page.html page.css page.js

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A user who has logged in is sent to a service's home page, unless they are an operator or request

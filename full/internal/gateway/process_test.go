@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/subprocess"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/subprocess"
 )
 
 // childProgram builds the program under testdata/child.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // packageLine matches the line that "go build -v" prints for each compiled package, which is just

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/shadow"
-	"dongne/internal/gateway/upstream"
-	"dongne/internal/serve"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/gateway/shadow"
+	"dongne/full/internal/gateway/upstream"
+	"dongne/full/internal/serve"
 )
 
 const (

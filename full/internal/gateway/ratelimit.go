@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"dongne/internal/gateway/quota"
-	"dongne/internal/serve"
+	"dongne/full/internal/gateway/quota"
+	"dongne/full/internal/serve"
 )
 
 // checkRates counts a request against the route's rate limits and sets the RateLimit headers. It

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // Requests are counted separately for each address (a /64 in IPv6), for each caller, or for an

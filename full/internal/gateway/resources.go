@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // maxLockWait is how long a start waits for a data directory that is in use. The services of a

@@ -9,9 +9,9 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
-	"dongne/internal/wait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
+	"dongne/full/internal/wait"
 )
 
 // A request is authorized once, when it arrives. If it is still running after watchAfter, the

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // endlessResponses maps a path to the start of a response that never ends.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/edge/identity"
+	"dongne/full/internal/edge/identity"
 )
 
 // The limits of the configuration.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/edge/identity"
+	"dongne/full/internal/edge/identity"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
-	"dongne/internal/units"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/units"
 )
 
 // The format of the ROUTES file. A field that a route omits is taken from "defaults", and a field

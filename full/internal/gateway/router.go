@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/edge"
-	"dongne/internal/edge/identity"
-	"dongne/internal/edge/session"
-	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/quota"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/gateway/quota"
+	"dongne/full/internal/serve"
 )
 
 // maxRateKeys is the number of keys that the rate limiter can track. For this many keys, the

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/gateway/quota"
+	"dongne/full/internal/gateway/quota"
 )
 
 const authName = "auth"

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/edge/session"
-	"dongne/internal/serve"
-	"dongne/internal/token/tokencache"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token/tokencache"
 )
 
 const (

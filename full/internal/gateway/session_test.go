@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"dongne/internal/edge/session"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/serve/servetest"
 )
 
 const rightPassword = "login=minji&password=right"

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/edge"
-	"dongne/internal/edge/session"
-	"dongne/internal/gossip"
-	"dongne/internal/peer"
-	"dongne/internal/serve"
+	"dongne/full/internal/edge"
+	"dongne/full/internal/edge/session"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
 )
 
 // Config holds the validated settings of a gateway.

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // The error names every invalid setting and every port that is in use, before anything is opened or

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/openapi"
-	"dongne/internal/yaml"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/yaml"
 )
 
 // mergeSpecs returns the gateway's own spec with the specs of the services added. It leaves out a

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/openapi"
-	"dongne/internal/yaml"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/yaml"
 )
 
 const rootSpec = `openapi: 3.1.0

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/serve"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/serve"
 )
 
 // stats holds a route's counters since the gateway started. The zero value is ready to use.

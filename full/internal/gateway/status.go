@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/shadow"
-	"dongne/internal/serve"
-	"dongne/internal/sse"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/gateway/shadow"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
 )
 
 const (

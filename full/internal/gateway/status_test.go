@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // The start page loads nothing from other origins, and submits no form.

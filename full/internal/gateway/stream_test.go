@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A service that hangs in the middle of a response blocks only that client, which can still

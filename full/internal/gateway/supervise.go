@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/wait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 
 	"github.com/google/go-cmp/cmp"
 )

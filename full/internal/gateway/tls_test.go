@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // writeKeyPair atomically writes a self-signed certificate for 127.0.0.1 and its key, and adds the

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/edge/identity"
-	"dongne/internal/serve"
-	"dongne/internal/token"
-	"dongne/internal/token/tokencache"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/edge/identity"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/tokencache"
+	"dongne/full/internal/token/verify"
 )
 
 var (

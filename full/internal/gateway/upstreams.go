@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // maxUpstreams is the number of servers that may share the requests of a route.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // userIDs returns auth's setting USER_IDS. The other services start only after auth, so if one of

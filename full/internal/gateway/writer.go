@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/chatlayout"
+	"dongne/full/internal/chatlayout"
 )
 
 // Processes that write to one shared log compete for its next position, so several writers are

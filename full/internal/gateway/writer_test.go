@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/chatlayout"
+	"dongne/full/internal/chatlayout"
 )
 
 const writerSpec = `openapi: 3.1.0

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // codecVersion is the first byte of an encoded entry or message. Every value has exactly one

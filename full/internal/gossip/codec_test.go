@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "dongne/internal/testsize" // fixes rapid's seed
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

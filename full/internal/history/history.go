@@ -36,7 +36,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // ErrDamaged means that a history file does not have the content that was written to it.

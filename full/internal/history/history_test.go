@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	_ "dongne/internal/testsize" // fixes rapid's seed
-	"dongne/internal/testutil/testcheck"
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"math/bits"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A run is an immutable file with some of the entries of an index. It consists of buckets and then

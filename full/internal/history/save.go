@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A File describes a saved table, blob list or run.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A stream is an append-only file of records, each followed by its checksum (4 bytes, little

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 const (

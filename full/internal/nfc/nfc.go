@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // A Hangul syllable consists of a leading consonant (19 choices), a vowel (21 choices) and an

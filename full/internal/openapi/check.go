@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // check looks for errors in the document that would make the merged spec invalid, and returns the

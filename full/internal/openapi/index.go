@@ -3,7 +3,7 @@ package openapi
 import (
 	"slices"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // A kind is a type of object in the OpenAPI specification.

@@ -3,7 +3,7 @@ package openapi
 import (
 	"slices"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // A Merger adds the specs of services to the spec of a gateway. It modifies the documents that it

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // A Document is a spec in the form of OpenAPI 3.1.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // pagePath is the path of a service's web page. Merger.Add omits this path, because the page is not

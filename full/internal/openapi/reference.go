@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // maxReferenceChain limits the length of a chain in which each $ref points to another $ref. A

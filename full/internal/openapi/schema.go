@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // upgradeSchemas converts the schema keywords of OpenAPI 3.0 to their form in 3.1. It converts

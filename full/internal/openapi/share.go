@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // This file removes the components that every service repeats, so that a generated client has one

@@ -61,11 +61,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/metrics"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/wait"
-	"dongne/internal/webhook"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/webhook"
 )
 
 // Event is one event of the outbox.

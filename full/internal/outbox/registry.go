@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/webhook"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/webhook"
 )
 
 // Limits on the registry's size.

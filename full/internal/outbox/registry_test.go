@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"

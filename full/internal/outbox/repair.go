@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/internal/webhook"
+	"dongne/full/internal/webhook"
 )
 
 // TestType is the type of the events that Test sends.

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/webhook/webhooktest"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/webhook/webhooktest"
 
 	"github.com/google/go-cmp/cmp"
 )

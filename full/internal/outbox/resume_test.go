@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/webhook"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/webhook"
 )
 
 // wantRetriesForThreeDays checks that the attempts span webhook.Schedule without a long pause.

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/webhook"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/webhook"
 )
 
 // alwaysRespond returns a handler that responds to every event with status.

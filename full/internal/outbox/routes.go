@@ -3,7 +3,7 @@ package outbox
 import (
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // A Route handles a webhook management request. The user argument is the caller, whom the service

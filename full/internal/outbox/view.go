@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/webhook"
+	"dongne/full/internal/webhook"
 )
 
 // Limits of a request.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/internal/webhook"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/webhook"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/internal/wait"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/wait"
 )
 
 // These are the queue limits of one link, which is the connection to one other node. If a queue is

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 // transport is an http.RoundTripper that passes the body of each request to the function. If the

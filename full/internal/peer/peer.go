@@ -25,8 +25,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/internal/serve"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/serve"
 )
 
 // MaxMessageBytes is the size limit for one message.

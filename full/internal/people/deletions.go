@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"dongne/internal/feed"
-	"dongne/internal/servicetoken"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/servicetoken"
 )
 
 // Deletions follows auth's feed of account events, so that a service can remove the data of deleted

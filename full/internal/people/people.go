@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // Scope lets a service follow GET /people/events, see Person.Status, and look up any number of users.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/people"
+	"dongne/full/internal/people"
 )
 
 // clientOf returns a client for a fake auth service, which calls handle for each request. The auth

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/gateway"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // reservedNames lists names that are valid for a gateway route, but that a new service cannot have.

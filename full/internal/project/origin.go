@@ -5,7 +5,7 @@ import (
 	"strings"
 	"text/template"
 
-	"dongne/internal/version"
+	"dongne/full/internal/version"
 )
 
 // license is a copy of LICENSE. The original could be the user's own in a project from "take".

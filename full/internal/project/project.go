@@ -15,9 +15,9 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/internal/gateway"
-	"dongne/internal/serve"
-	"dongne/internal/terminal"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/terminal"
 )
 
 // Help is the help text for the commands that [Command] handles.

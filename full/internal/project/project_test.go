@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // chdirToCheckout changes to a temporary checkout with the given files. It adds a go.mod unless the

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // buildGenerated builds a service as if the "new" command had written it into the checkout. The

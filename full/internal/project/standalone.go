@@ -9,7 +9,7 @@ import (
 	"path"
 	"strings"
 
-	"dongne/internal/gateway"
+	"dongne/full/internal/gateway"
 )
 
 // standaloneGo is the oldest Go version that builds the standalone example and the starters.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"dongne/internal/gateway"
+	"dongne/full/internal/gateway"
 )
 
 var fakeStarter = fstest.MapFS{

@@ -5,7 +5,7 @@ package project
 import (
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestTemplatePassesItsOwnTests(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"syscall"
 
-	"dongne/internal/gateway"
-	"dongne/internal/version"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/version"
 )
 
 const takeUsage = `Usage:

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/gateway"
-	"dongne/internal/yaml"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/yaml"
 )
 
 // A service is a directory with an openapi.yaml.

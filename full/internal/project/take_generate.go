@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/version"
+	"dongne/full/internal/version"
 )
 
 //go:embed takefiles

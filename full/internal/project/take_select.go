@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/gateway"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // rootFiles lists the top-level files that every copy gets, if the checkout has them.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/disk"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/version"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/version"
 )
 
 // These tests need neither a container runtime nor a CI service, because they run the commands of

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/version"
+	"dongne/full/internal/version"
 )
 
 // openCopy resolves the copy's path, and returns its base. It fails if an update must not start.

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // forEach runs a parallel subtest for each case.

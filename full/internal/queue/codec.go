@@ -3,7 +3,7 @@ package queue
 import (
 	"encoding/binary"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // command is a Request decoded from the log. It has only the locations of its messages, not their

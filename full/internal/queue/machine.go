@@ -1,8 +1,8 @@
 package queue
 
 import (
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // Machine adapts a State to sharedlog.StateMachine. It takes requests that are already encoded with

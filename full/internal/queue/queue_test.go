@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	_ "dongne/internal/testsize" // fixes rapid's seed
+	"dongne/full/internal/sharedlog"
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

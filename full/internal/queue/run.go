@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // A Run locates the messages of one Send in the log. The field At is the byte offset of their

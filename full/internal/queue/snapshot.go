@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // snapshotMagic starts a snapshot, and its digit is the format version. In the rest of a snapshot,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // State is the result of applying all requests so far.

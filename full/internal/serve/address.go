@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"dongne/internal/serve/clientaddr"
+	"dongne/full/internal/serve/clientaddr"
 )
 
 // Address returns the client's IP address. If the connection is from one of TRUSTED_PROXIES, the

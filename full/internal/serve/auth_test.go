@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 )
 
 // If AUTH_URL is set, a service verifies tokens itself. Revoking a session closes that session's

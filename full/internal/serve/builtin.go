@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"dongne/internal/version"
+	"dongne/full/internal/version"
 )
 
 // build is the binary's version information, as GET /health reports it.

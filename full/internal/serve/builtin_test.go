@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/version"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/version"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,7 +13,7 @@ import (
 	"text/tabwriter"
 	_ "time/tzdata" // lets TZ work on a system without time zone files, such as a container image
 
-	"dongne/internal/serve/clientaddr"
+	"dongne/full/internal/serve/clientaddr"
 )
 
 // A Var declares an environment variable, with its default and one line of help. A variable that is

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/token"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/token"
 
 	"github.com/google/go-cmp/cmp"
 )

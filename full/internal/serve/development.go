@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // DevelopmentMarker is a file in DATA_DIR. It exists if the service created its data in development

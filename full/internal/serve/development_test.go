@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/disk"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestDevelopmentMarker(t *testing.T) {

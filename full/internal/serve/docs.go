@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"sync"
 
-	"dongne/internal/serve/apidocs"
+	"dongne/full/internal/serve/apidocs"
 )
 
 // docsHandler returns a handler for a service's API reference. It builds the page on the first

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/web"
+	"dongne/full/internal/web"
 )
 
 // javaAccept starts the Accept header that Java's HttpURLConnection sends by default. That header

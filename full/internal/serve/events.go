@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sse"
+	"dongne/full/internal/sse"
 )
 
 // SetEventStream sets the response headers for Server-Sent Events. Two of them stop proxies from

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/wait"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/wait"
 
 	"github.com/google/go-cmp/cmp"
 )

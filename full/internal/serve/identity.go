@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // Audience is the aud claim of the access tokens that auth issues for the services.

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -3,7 +3,7 @@ package serve
 import (
 	"runtime/debug"
 
-	"dongne/internal/memory"
+	"dongne/full/internal/memory"
 )
 
 // memoryHeadroom is the fraction of the container's memory that is reserved for uses that the Go

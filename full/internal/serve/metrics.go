@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/metrics"
+	"dongne/full/internal/metrics"
 )
 
 // durationBuckets are the upper bounds of the request duration histogram.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // The service manager is notified when the service is ready and when it stops. Child processes do

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/internal/web"
+	"dongne/full/internal/web"
 )
 
 // inlineParts matches a page's inline scripts and styles.

@@ -3,7 +3,7 @@ package serve_test
 import (
 	"testing"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 func TestParseAnyURL(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // An Error is an error that is sent to the client in the "problem details" format of RFC 9457. The

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/wait"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/wait"
 )
 
 // Like github.com/daangn/autopprof, the profiler checks CPU and memory use against a threshold at

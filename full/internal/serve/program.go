@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/memory"
-	"dongne/internal/subprocess"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/memory"
+	"dongne/full/internal/subprocess"
 )
 
 // A RunFunc runs a service until ctx is canceled. It reads its settings from getenv (see Env) and

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"net/http"
 
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // StartProvider starts a verifier for the tokens of an external identity provider. It is for a

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 const (

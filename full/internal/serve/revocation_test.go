@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 // A stream may outlive its token. It closes when its session ends, or when the revocation feed has

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // Run serves a service on HOST:PORT until ctx is canceled. With PORT=0 it picks a free port, and the

@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testhttp"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testhttp"
 )
 
 // wantRunning lets a second of virtual time pass, and then checks that Run has not returned.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/memory"
+	"dongne/full/internal/memory"
 
 	"github.com/google/go-cmp/cmp"
 )

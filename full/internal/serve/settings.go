@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // Settings reads typed values from the environment and collects the errors, so that a program can

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 const (

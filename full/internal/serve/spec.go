@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // A renderedSpec is the OpenAPI spec in YAML and in JSON. The server caches it, because rendering

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testnet"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // logBuffer collects what is written to it. It is safe for concurrent use.

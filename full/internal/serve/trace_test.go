@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	_ "dongne/internal/testsize"
-	"dongne/internal/testutil/testhttp"
+	_ "dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testhttp"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -22,8 +22,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token/tokencache"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token/tokencache"
 )
 
 const (

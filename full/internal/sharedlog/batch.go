@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A Hash is a SHA-256 hash, usually of an encoded batch.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

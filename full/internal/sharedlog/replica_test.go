@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

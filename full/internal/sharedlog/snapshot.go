@@ -8,7 +8,7 @@ import (
 	"io"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A Snapshot is the state of a machine as of a slot. Restoring it and applying the later slots has

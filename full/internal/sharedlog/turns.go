@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 const (

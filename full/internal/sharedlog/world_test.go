@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // idSet is the machine under test. It stores each requested ID once, in the order in which the IDs

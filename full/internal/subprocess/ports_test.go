@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // Linux chooses among about 7,000 ports, so these listeners would get about 18 of 64 unreserved ones.

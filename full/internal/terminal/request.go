@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // SIGTERM must terminate a service that is still checking its arguments for a command. The child

@@ -19,8 +19,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
-	"dongne/internal/wait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/wait"
 )
 
 // These are the exit codes. As with grep, code 1 means that the command ran but its result is

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // Flags can appear anywhere. An argument that only looks like a flag is a positional argument or a

@@ -7,7 +7,7 @@ import (
 
 	_ "pgregory.net/rapid"
 
-	_ "dongne/internal/testsize"
+	_ "dongne/full/internal/testsize"
 )
 
 // This test is in an external package, so that the initialization order of testsize and rapid is

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/nfc"
-	"dongne/internal/unicode15"
+	"dongne/full/internal/nfc"
+	"dongne/full/internal/unicode15"
 )
 
 // maxClusterRunes limits the size of a cluster. Additional combining marks are dropped.

@@ -3,8 +3,8 @@ package text
 import (
 	"unicode/utf8"
 
-	"dongne/internal/nfc"
-	"dongne/internal/unicode15"
+	"dongne/full/internal/nfc"
+	"dongne/full/internal/unicode15"
 )
 
 // Fold appends the searchable form of s to buf. That form is valid UTF-8 in NFC, in lowercase and

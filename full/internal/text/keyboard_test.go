@@ -3,7 +3,7 @@ package text_test
 import (
 	"testing"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 func TestKeyboardLayoutConversion(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/nfc"
+	"dongne/full/internal/nfc"
 )
 
 // The plain spelling of a folded word differs from the word in three ways:

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testsize"
-	"dongne/internal/unicode15"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/unicode15"
 )
 
 func fold(s string) string { return string(Fold(nil, s)) }

@@ -13,7 +13,7 @@ package text
 import (
 	"slices"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // MaxWordRunes is the maximum number of characters in a word. A longer word is split.

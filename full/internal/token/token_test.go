@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

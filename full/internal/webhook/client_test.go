@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestIsPublic(t *testing.T) {

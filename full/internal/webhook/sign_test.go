@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/webhook/webhooktest"
+	"dongne/full/internal/webhook/webhooktest"
 
 	"pgregory.net/rapid"
 )

@@ -44,9 +44,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/metrics"
-	"dongne/internal/webhook"
-	"dongne/logs/store"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/webhook"
+	"dongne/full/logs/store"
 )
 
 const (

@@ -20,13 +20,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/webhook"
-	"dongne/internal/webhook/webhooktest"
-	"dongne/logs/api"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/webhook"
+	"dongne/full/internal/webhook/webhooktest"
+	"dongne/full/logs/api"
+	"dongne/full/logs/store"
 )
 
 // fakeEngine returns the result that the test sets for every query.

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/serve"
-	"dongne/internal/units"
-	"dongne/internal/webhook"
-	"dongne/logs/api"
-	"dongne/logs/query"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/units"
+	"dongne/full/internal/webhook"
+	"dongne/full/logs/api"
+	"dongne/full/logs/query"
 )
 
 const maxQueryBytes = 4096

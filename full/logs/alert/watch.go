@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/internal/webhook"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/webhook"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/catalog"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 // These are the scopes that the routes require.

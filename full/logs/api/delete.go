@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 const (

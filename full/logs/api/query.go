@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 const (

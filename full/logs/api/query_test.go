@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/query"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/query"
 )
 
 func TestOnlyNamesBeyondTheLookupLimitAreAssumedToBeFields(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 const (

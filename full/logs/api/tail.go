@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sse"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 const (

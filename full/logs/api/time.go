@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/units"
-	"dongne/logs/line"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/units"
+	"dongne/full/logs/line"
 )
 
 // maxDuration keeps relative times within the range of Unix nanoseconds.

@@ -58,7 +58,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/bucket"
+	"dongne/full/internal/bucket"
 )
 
 const (

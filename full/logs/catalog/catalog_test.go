@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/bucket"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func mustOpen(t testing.TB, b bucket.Bucket, o Options) *Catalog {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/bucket"
+	"dongne/full/internal/bucket"
 )
 
 // checkedName is the object that lists the IDs from MarkChecked, one per line. It is not part of the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // Collect deletes unused files, and returns how many it deleted. It deletes the file of a dropped

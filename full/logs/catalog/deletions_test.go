@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // Each manifest in testdata was written by the version that introduced its format, and must still

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/bucket/s3test"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/bucket/s3test"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestS3 runs two writers, a merger and a collector on a real S3 server while one request in twenty

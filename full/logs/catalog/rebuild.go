@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/bucket"
+	"dongne/full/internal/bucket"
 )
 
 const (

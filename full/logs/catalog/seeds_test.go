@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/testsize"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/testsize"
 )
 
 const (

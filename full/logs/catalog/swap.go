@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/disk"
-	"dongne/internal/wait"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/wait"
 )
 
 // swap calls change with a copy of the newest manifest, and writes the modified copy conditionally.

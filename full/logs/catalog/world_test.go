@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/bucket"
+	"dongne/full/internal/bucket"
 )
 
 var errNoResponse = errors.New("no answer")

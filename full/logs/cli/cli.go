@@ -17,8 +17,8 @@
 package cli
 
 import (
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 const usage = `Usage:

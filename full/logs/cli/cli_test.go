@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // dropResponse is a special value in fakeService.faults. The service stores the batch, and then

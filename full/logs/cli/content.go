@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/charset"
-	"dongne/internal/terminal"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/terminal"
 )
 
 const gzipMagic = "\x1f\x8b"

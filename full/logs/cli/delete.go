@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/terminal"
-	"dongne/logs/store"
+	"dongne/full/internal/terminal"
+	"dongne/full/logs/store"
 )
 
 func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, error) {

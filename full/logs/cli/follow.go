@@ -11,8 +11,8 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/internal/sse"
-	"dongne/internal/terminal"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/terminal"
 )
 
 const (

@@ -14,11 +14,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/charset"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
-	"dongne/logs/format"
-	"dongne/logs/ship"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
+	"dongne/full/logs/format"
+	"dongne/full/logs/ship"
 )
 
 // ingest is one run of the ingest command.

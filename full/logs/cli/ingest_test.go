@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const (

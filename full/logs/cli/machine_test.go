@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // machine is a working directory with log files, a fake clock and a fake service.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/terminal"
-	"dongne/internal/wait"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/wait"
 )
 
 const progressInterval = 200 * time.Millisecond

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // fingerprintBytes is the length of the parts of a file whose hashes identify it.

@@ -18,8 +18,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/terminal"
-	"dongne/logs/line"
+	"dongne/full/internal/terminal"
+	"dongne/full/logs/line"
 )
 
 const maxPageLines = 1000 // the limit for one response of /search

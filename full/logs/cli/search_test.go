@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 )
 
 const completeCoverage = `"coverage":{"complete":true,"failed":[]}`

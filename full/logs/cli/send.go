@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/terminal"
+	"dongne/full/internal/terminal"
 )
 
 const (

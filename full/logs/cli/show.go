@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/terminal"
-	"dongne/logs/line"
+	"dongne/full/internal/terminal"
+	"dongne/full/logs/line"
 )
 
 // The fields that may contain a line's level and service. If a line has several, the first one in

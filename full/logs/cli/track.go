@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/units"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/units"
 )
 
 const (

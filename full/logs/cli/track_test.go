@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // rotator writes numbered lines to a.log, and rotates it in the ways that logrotate does.

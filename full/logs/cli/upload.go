@@ -9,7 +9,7 @@ import (
 	"io"
 	"slices"
 
-	"dongne/logs/format"
+	"dongne/full/logs/format"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestCopyTruncateHole rotates the file of a program that keeps its write offset after the

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // This file implements OpenSearch's standard analyzer. It converts text to lower case and splits it

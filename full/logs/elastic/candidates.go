@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/unicode15"
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // This file builds the index queries that select candidate lines, in the language of package query.

@@ -3,7 +3,7 @@ package elastic
 import (
 	"slices"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // A condition is a parsed query. Its matches function decides which documents match. The other

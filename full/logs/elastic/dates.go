@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 const day = 24 * time.Hour

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"dongne/logs/line"
-	"dongne/logs/store"
+	"dongne/full/logs/line"
+	"dongne/full/logs/store"
 )
 
 const (

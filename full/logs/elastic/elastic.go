@@ -26,10 +26,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/api"
-	"dongne/logs/ship"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/api"
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
 )
 
 const (

@@ -12,13 +12,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	storage "dongne/internal/bucket"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/logs/ship"
-	"dongne/logs/store"
+	storage "dongne/full/internal/bucket"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
 )
 
 // now is the time in all tests.

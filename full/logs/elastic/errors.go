@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"dongne/logs/store"
+	"dongne/full/logs/store"
 )
 
 // A requestError is an error that the client receives in Elasticsearch's format.

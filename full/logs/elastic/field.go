@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // A field is a field name in a query. It can end with .keyword, and it can be a pattern with *.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/api"
-	"dongne/logs/split"
-	"dongne/logs/store"
+	"dongne/full/logs/api"
+	"dongne/full/logs/split"
+	"dongne/full/logs/store"
 )
 
 // This file computes aggregations from groups of lines that the aggregations cannot tell apart. The

@@ -12,11 +12,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/ship"
-	"dongne/logs/store"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
 )
 
 // scanningEngine rejects every grouping, so that aggregations are computed from decoded lines.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 const maxIndexNames = 1000

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // fieldTypes returns the type of each field that occurs in the newest lines, keyed by the field's

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/unicode15"
-	"dongne/logs/query"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/query"
 )
 
 // This file builds conditions on a single field. Both the JSON query DSL and query_string use them.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/api"
-	"dongne/logs/line"
-	"dongne/logs/split"
+	"dongne/full/logs/api"
+	"dongne/full/logs/line"
+	"dongne/full/logs/split"
 )
 
 // metric is an aggregation that summarizes the values of a field, such as avg or cardinality.

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/internal/serve"
-	"dongne/logs/api"
-	"dongne/logs/ship"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/api"
+	"dongne/full/logs/ship"
 )
 
 const maxSearches = 100 // in one _msearch

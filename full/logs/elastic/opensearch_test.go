@@ -12,10 +12,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/opensearch/opensearchtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/opensearch/opensearchtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 var update = flag.Bool("update", false, "record OpenSearch's results in "+recordedFile)

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 const maxQueryStringBytes = 32_000 // OpenSearch's default for search.query.max_query_string_length

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // recordedFile has searches, each followed by a tab and the digest of OpenSearch's result. To add a

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/api"
+	"dongne/full/logs/api"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/api"
-	"dongne/logs/store"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/api"
+	"dongne/full/logs/store"
 )
 
 // TestPagination checks that search_after returns each line exactly once, even though many lines

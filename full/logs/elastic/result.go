@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"dongne/logs/api"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/api"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // A result is the result of a search. Its exported fields are encoded as JSON at the start of the

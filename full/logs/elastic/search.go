@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/split"
-	"dongne/logs/store"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
+	"dongne/full/logs/store"
 )
 
 // runSearch runs a search. If it succeeds, the caller must release the result.

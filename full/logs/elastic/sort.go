@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/logs/api"
-	"dongne/logs/store"
+	"dongne/full/logs/api"
+	"dongne/full/logs/store"
 )
 
 // A sortKey is one key of a search's sort order. It is either the time, or a tiebreaker that puts

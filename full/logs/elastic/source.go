@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/api"
-	"dongne/logs/line"
+	"dongne/full/logs/api"
+	"dongne/full/logs/line"
 )
 
 const maxPatterns = 100 // limits the wildcard patterns in one list of _source, and the entries in "fields"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // terms implements the terms aggregation, which has a bucket for each value of a field.

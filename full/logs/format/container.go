@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // unwrappedLine is one line that a program wrote, without the envelope that a container runtime

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
-	"dongne/internal/charset"
-	"dongne/logs/line"
+	"dongne/full/internal/charset"
+	"dongne/full/logs/line"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // describeTable parses text as a table in the given format, where "" means detection. For each

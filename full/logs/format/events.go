@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 const (

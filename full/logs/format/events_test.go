@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize"
-	"dongne/logs/line"
+	_ "dongne/full/internal/testsize"
+	"dongne/full/logs/line"
 )
 
 const (

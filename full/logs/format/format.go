@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Field is a name and a value that were parsed from a line.

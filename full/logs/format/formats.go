@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // format is a log format. The fields firstBytes, contains and check are cheap tests that rule out

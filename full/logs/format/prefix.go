@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // maxPrefixBytes limits the text that another program has put before a line.

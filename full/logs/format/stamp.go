@@ -3,7 +3,7 @@ package format
 import (
 	"bytes"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // stamp is the kind of timestamp that a line has.

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"regexp"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // trace is the kind of stack trace that an event ends with. It matters only in events without a

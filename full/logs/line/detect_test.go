@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 var december = Clock{Now: time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()}

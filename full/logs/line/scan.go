@@ -17,7 +17,7 @@ import (
 	"math/bits"
 	"unicode/utf8"
 
-	"dongne/internal/charset"
+	"dongne/full/internal/charset"
 )
 
 const (

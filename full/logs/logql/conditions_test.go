@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize"
+	_ "dongne/full/internal/testsize"
 )
 
 // TestConditions checks the conditions that follow from each query. A wanted result has these

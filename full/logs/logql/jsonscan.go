@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 const hexDigits = "0123456789abcdefABCDEF"

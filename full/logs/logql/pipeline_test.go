@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // The expected values in this package follow https://grafana.com/docs/loki/latest/query/, or the

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/logs/logql"
-	"dongne/logs/logql/metric"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/logql/metric"
 )
 
 // groupSize is the number of lines in a group, and the total length of their text.

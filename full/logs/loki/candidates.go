@@ -8,10 +8,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/logs/line"
-	"dongne/logs/logql"
-	"dongne/logs/query"
-	"dongne/logs/record"
+	"dongne/full/logs/line"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/query"
+	"dongne/full/logs/record"
 )
 
 const (

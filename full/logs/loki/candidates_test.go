@@ -8,13 +8,13 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/format"
-	"dongne/logs/line"
-	"dongne/logs/logql"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // These are the pieces of random lines, as JSON source text. They are chosen so that the stored

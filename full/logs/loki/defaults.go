@@ -3,7 +3,7 @@ package loki
 import (
 	"slices"
 
-	"dongne/logs/record"
+	"dongne/full/logs/record"
 )
 
 // Loki adds these two labels when it receives a line (discover_service_name and discover_log_levels

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestLabelsAgreeWithLoki checks which labels a query sees on pushed lines, by counting the lines

@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 	"slices"
 
-	"dongne/logs/line"
-	"dongne/logs/logql"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/line"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 const (

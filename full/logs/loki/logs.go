@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"sync"
 
-	"dongne/logs/logql"
-	"dongne/logs/logql/metric"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/logql/metric"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // queryLogs responds with the first or last lines that match a log query.

@@ -26,12 +26,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/api"
-	"dongne/logs/logql"
-	"dongne/logs/logql/metric"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/api"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/logql/metric"
+	"dongne/full/logs/query"
+	"dongne/full/logs/store"
 )
 
 // These constants limit the memory for series, samples and responses.

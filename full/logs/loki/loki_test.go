@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/ship"
-	"dongne/logs/store"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
 )
 
 // now is the time of all tests, in Unix seconds.

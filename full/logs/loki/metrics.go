@@ -1,6 +1,6 @@
 package loki
 
-import "dongne/logs/logql/metric"
+import "dongne/full/logs/logql/metric"
 
 // Read passes the samples of a range aggregation to its accumulators. Together with Reserve, it
 // makes a request a [metric.Source].

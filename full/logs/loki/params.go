@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/logql"
-	"dongne/logs/logql/metric"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/logql/metric"
 )
 
 const (

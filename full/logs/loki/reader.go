@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/logs/logql"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // recordReader runs a pipeline on stored records. It is not safe for concurrent use.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/logql"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/logql"
 )
 
 // TestReaderStopsAtTheDeadline checks that the pipeline itself stops at the request's deadline. The

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/logs/logql/metric"
+	"dongne/full/logs/logql/metric"
 )
 
 // categorizeFlag is sent by clients that want each line's metadata and parsed labels returned with

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"sync/atomic"
 
-	"dongne/logs/logql"
-	"dongne/logs/logql/metric"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/logql/metric"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 const (

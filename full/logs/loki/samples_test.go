@@ -10,13 +10,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/format"
-	"dongne/logs/logql"
-	"dongne/logs/logql/metric"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/format"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/logql/metric"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // aggregation returns a metric query that is likely to produce a sample from the given record.

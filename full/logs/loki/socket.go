@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const (

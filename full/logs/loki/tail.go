@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/api"
-	"dongne/logs/logql"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/api"
+	"dongne/full/logs/logql"
+	"dongne/full/logs/store"
 )
 
 const (

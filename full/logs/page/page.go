@@ -6,8 +6,8 @@ import (
 	"embed"
 	"strings"
 
-	"dongne/internal/web"
-	"dongne/logs/line"
+	"dongne/full/internal/web"
+	"dongne/full/logs/line"
 )
 
 //go:embed page.html page.css *.js

@@ -3,8 +3,8 @@ package query
 import (
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
 )
 
 func BenchmarkMatch(b *testing.B) {

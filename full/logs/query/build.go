@@ -3,7 +3,7 @@ package query
 import (
 	"slices"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // The functions in this file build queries without Parse, for implementations of other query

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/nfc"
+	"dongne/full/internal/nfc"
 )
 
 // A Hangul syllable can be written as one character (NFC), or as the two or three jamo that it

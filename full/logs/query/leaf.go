@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Leaf is a term of a query. It tests one value at a time.

@@ -4,7 +4,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // pair describes an opening quote or parenthesis that has a matching closing one. A quote or

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // These are the limits of a query. They bound the time of Parse and Match. In the worst case, Match

@@ -8,8 +8,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/unicode15"
-	"dongne/logs/line"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/line"
 )
 
 // Wildcards are encoded as bytes that never occur in UTF-8, so that they differ from the literal

@@ -13,8 +13,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"dongne/internal/unicode15"
-	"dongne/logs/line"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/line"
 )
 
 // queryCase is a query's text, and a naive implementation of its meaning.

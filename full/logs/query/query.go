@@ -67,7 +67,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Error is a syntax error in a query.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // CheckStorable is like CheckRanges, for a query that will be stored, such as a deletion or an alert.

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // parseTerm parses the part of a term that follows the field name.

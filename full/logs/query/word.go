@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/unicode15"
-	"dongne/logs/line"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/line"
 )
 
 // word is a word to find, which may have wildcards.

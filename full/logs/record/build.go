@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/format"
-	"dongne/logs/line"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
 )
 
 // maxReusedNames is the size above which Builder.taken is replaced with a new map. Clearing a large

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"iter"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // AppendString appends text, which must be valid UTF-8, as a JSON string.

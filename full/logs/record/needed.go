@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Needs lists the parts of an [Entry] that a reader, such as a LogQL query, uses. The labels are

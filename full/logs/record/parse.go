@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"time"
 
-	"dongne/logs/format"
-	"dongne/logs/line"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
 )
 
 // maxInnerObjects limits the depth to which JSON objects are parsed if each one is encoded as a

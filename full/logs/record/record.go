@@ -81,7 +81,7 @@ import (
 	"bytes"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Event is a log line together with its envelope, which is everything else that the shipper sent.

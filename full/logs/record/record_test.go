@@ -11,10 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/format"
-	"dongne/logs/line"
+	_ "dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC).UnixNano()

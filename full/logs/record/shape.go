@@ -3,7 +3,7 @@ package record
 import (
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // maxShapeCacheBytes limits the total length of the keys and paths in a shapeCache.

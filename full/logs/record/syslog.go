@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // isSyslog reports whether an object is a syslog envelope. A document from a custom rsyslog

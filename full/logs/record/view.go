@@ -3,7 +3,7 @@ package record
 import (
 	"bytes"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Label is a field as LogQL sees it, with its LogQL name and its value as plain text.

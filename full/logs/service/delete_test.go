@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/cli"
-	"dongne/logs/query"
-	"dongne/logs/ship"
-	"dongne/logs/store"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/cli"
+	"dongne/full/logs/query"
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
 )
 
 // TestDeleteCommand checks that the command only counts lines unless -yes is given, and that

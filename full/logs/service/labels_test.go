@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/cli"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/cli"
 )
 
 func TestIngestLabels(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"unicode"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // pastedLines returns log lines by file name. If the variable PUBLIC_LINES is set, it reads the

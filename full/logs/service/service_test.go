@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/logs/alert"
-	"dongne/logs/topic"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/logs/alert"
+	"dongne/full/logs/topic"
 )
 
 // start runs logs in this process until the test ends. env holds pairs of name and value.

@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/bucket/s3test"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/wait"
+	"dongne/full/internal/bucket/s3test"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/wait"
 )
 
 const soakPause = 20 * time.Millisecond // between two requests of a client

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
-	"dongne/logs/line"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // The methods in this file turn the lines of every route into records. If a line is rejected, they

@@ -13,11 +13,11 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"dongne/internal/serve"
-	"dongne/logs/format"
-	"dongne/logs/line"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 const (

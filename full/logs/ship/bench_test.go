@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/logs/line"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // discardStore is a Store that discards all lines.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/logs/line"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // bulkAction is the line that precedes a document in a bulk request.

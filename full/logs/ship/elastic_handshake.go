@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/logs/record"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/record"
 )
 
 // Before they send any lines, Elasticsearch shippers check the version and the license, and whether

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/logs/store"
+	"dongne/full/logs/store"
 )
 
 func TestBulk(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"unicode/utf8"
 
-	"dongne/internal/charset"
+	"dongne/full/internal/charset"
 )
 
 // A line is never rejected for its encoding. These warnings go into the service's log, and into the

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // singleMessage returns the field msg of the only line in lines.

@@ -9,11 +9,11 @@ import (
 	"regexp"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/logs/format"
-	"dongne/logs/line"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // ingestResponse is the response to POST /ingest.

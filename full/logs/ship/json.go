@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"dongne/internal/serve"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/store"
 )
 
 // readJSON reserves memory for the decoded values, and then decodes body into v. It skips values of

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const minKeyBytes = 16

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
-	"dongne/logs/record"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/record"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/logs/line"
-	"dongne/logs/record"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
 )
 
 var (

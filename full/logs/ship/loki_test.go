@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/logs/format"
-	"dongne/logs/record"
+	"dongne/full/logs/format"
+	"dongne/full/logs/record"
 )
 
 // lokiLines are the lines that TestLokiJSON and TestLokiProto expect for their valid entries.

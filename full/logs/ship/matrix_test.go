@@ -13,11 +13,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 // shippedLine is a line with the shipper's timestamp, which is zero if the shipper sends none.

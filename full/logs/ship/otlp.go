@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // otlpExample shows the form of an export in error messages.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/logs/line"
-	"dongne/logs/record"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
 )
 
 // These types mirror the JSON form of logs.proto and common.proto in opentelemetry-proto. That form

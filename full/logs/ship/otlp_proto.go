@@ -10,9 +10,9 @@ import (
 	"net/http"
 	"strconv"
 
-	"dongne/internal/serve"
-	"dongne/logs/line"
-	"dongne/logs/record"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
 )
 
 // maxValueDepth limits the nesting of an AnyValue.

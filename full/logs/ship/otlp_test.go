@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/logs/record"
-	"dongne/logs/store"
+	"dongne/full/logs/record"
+	"dongne/full/logs/store"
 )
 
 const exportJSON = `{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"pay"}},{"key":"host","value":{"stringValue":"r"}}]},

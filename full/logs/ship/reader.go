@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dongne/logs/format"
+	"dongne/full/logs/format"
 )
 
 // newReader returns a format.Reader that is configured by the request's query parameters format,

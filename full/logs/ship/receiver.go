@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 const (

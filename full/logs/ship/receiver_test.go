@@ -13,7 +13,7 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestReadFrame checks how a TCP stream is split into messages. In the table, "!" stands for a

@@ -59,9 +59,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/logs/line"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/logs/line"
+	"dongne/full/logs/store"
 )
 
 const (

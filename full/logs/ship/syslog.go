@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/logs/format"
-	"dongne/logs/line"
-	"dongne/logs/record"
+	"dongne/full/logs/format"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
 )
 
 // Syslog returns a function that stores syslog messages as lines. Syslog has no responses to report

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/record"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/record"
 )
 
 // TestSystemdService sends the output of a systemd service through each kind of shipper. systemd

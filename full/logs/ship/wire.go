@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // blank returns the placeholder for a scalar of this form. A blank line is a line whose scalars are

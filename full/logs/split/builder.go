@@ -3,7 +3,7 @@ package split
 import (
 	"slices"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/query"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/query"
 )
 
 // searchFile opens a split and returns the lines that match root, in the same way as a search.

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // dictIndexes holds the position of each cell's value in a dictionary.

@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A split starts and ends with a magic string, whose last digit is the format version.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // Filter selects lines by a query and a time range.

@@ -7,7 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A split's index maps the hash of each word to the blocks and granules that contain it. It can

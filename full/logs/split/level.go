@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // levelField is the column with each line's level (line.Level), or "" if the line has none. The

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 const (

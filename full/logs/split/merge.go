@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Merge combines the lines of several complete split files into a new one. It also returns the new

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 
-	"dongne/internal/unicode15"
-	"dongne/logs/line"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/line"
 )
 
 // HasNewWordRune reports whether a value in the file has a character of unicode15.IsNewWordRune.

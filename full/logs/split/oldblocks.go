@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // Splits of version 1 lack two things that a search relies on. First, their blocks have no level

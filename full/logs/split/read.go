@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // ErrDamaged means that a split is corrupt or truncated.

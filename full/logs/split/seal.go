@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/wire"
-	"dongne/logs/query"
+	"dongne/full/internal/wire"
+	"dongne/full/logs/query"
 )
 
 // A Sealed block is one whose lines are compressed and will not change.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // Source provides the bytes of a split.

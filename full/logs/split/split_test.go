@@ -13,10 +13,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // sampleLines returns n random lines. Most have the same shape, and a few have unusual ones.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/query"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/query"
 )
 
 // The test data has a split of each format version. Each must contain all lines and return the same

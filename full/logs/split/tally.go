@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/line"
+	"dongne/full/logs/line"
 )
 
 // Messages from one program differ in only a few places, such as numbers, addresses and IDs. Each

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/query"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/query"
 )
 
 // fragments are typical parts of log messages, including some that could be mistaken for a variable

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // lexicon holds the templates that all blocks of a split share for a field. In a version 1 split,

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"sync"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // texts is a list of strings. It is safe for concurrent use.

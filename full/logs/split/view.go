@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // BlockView is a block that a query is reading. It loads the block's parts on demand, and is not

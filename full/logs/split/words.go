@@ -3,8 +3,8 @@ package split
 import (
 	"slices"
 
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // searchable reports whether a term without a field name searches the column.

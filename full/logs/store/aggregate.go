@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/split"
+	"dongne/full/logs/split"
 )
 
 // maxTimeBuckets is the maximum number of time buckets in a result.

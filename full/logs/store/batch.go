@@ -5,8 +5,8 @@ import (
 	"errors"
 	"hash/crc32"
 
-	"dongne/internal/wire"
-	"dongne/logs/record"
+	"dongne/full/internal/wire"
+	"dongne/full/logs/record"
 )
 
 // A slot of the journal holds the lines of one or more calls of Append, and the IDs and idempotency

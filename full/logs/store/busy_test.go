@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // sentLines records the lines that were sent, and whether they were acknowledged.

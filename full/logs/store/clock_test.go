@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const clockDay = 24 * time.Hour

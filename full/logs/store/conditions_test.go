@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/bucket"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // laxBucket ignores some conditions of Put, or rejects all writes.

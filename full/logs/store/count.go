@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/internal/backup"
-	"dongne/logs/catalog"
+	"dongne/full/internal/backup"
+	"dongne/full/logs/catalog"
 )
 
 // Counter implements backup.Counter for the logs service. It counts the lines in the splits, and

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // This test corrupts one byte of one split. If a query reads that byte, it must report the split

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 const (

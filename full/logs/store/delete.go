@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"dongne/internal/wait"
-	"dongne/logs/catalog"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/wait"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/catalog"
-	logline "dongne/logs/line"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/catalog"
+	logline "dongne/full/logs/line"
 )
 
 func TestDeleteRemovesLinesEverywhere(t *testing.T) { synctest.Test(t, deleteRemovesLinesEverywhere) }

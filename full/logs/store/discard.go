@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/logs/catalog"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // Deletions and retention describe the lines to discard as filters. The optimized search only finds

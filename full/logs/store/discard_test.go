@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // faultySearches are searches with a deliberate bug. Each runs a different query from the requested

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"dongne/logs/query"
+	"dongne/full/logs/query"
 )
 
 // HasField reports whether any line in a time range has the field with the given path. If from and

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // smallDisk mounts a tmpfs of diskBytes, and creates a file of fillerBytes on it. The returned

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/logs/split"
+	"dongne/full/logs/split"
 )
 
 // An open-ended time range must not be rejected for having too many time buckets. Its result has

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/internal/wait"
-	"dongne/internal/wire"
-	"dongne/logs/split"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/wire"
+	"dongne/full/logs/split"
 )
 
 // maxUnsealedBlocks is the number of blocks that can wait to be compressed (sealed). If the queue

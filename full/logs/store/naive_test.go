@@ -15,11 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // The tests in this file compare search, deletion and retention with a naive scan. The lines look

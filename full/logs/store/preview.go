@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 const (

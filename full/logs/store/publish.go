@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
-	"dongne/logs/catalog"
-	"dongne/logs/line"
-	"dongne/logs/split"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/line"
+	"dongne/full/logs/split"
 )
 
 const (

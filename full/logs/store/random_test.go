@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/query"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
 )
 
 // row is a fully parsed line, for the naive implementation of queries.

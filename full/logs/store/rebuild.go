@@ -9,9 +9,9 @@ import (
 	"slices"
 	"sort"
 
-	"dongne/internal/bucket"
-	"dongne/logs/catalog"
-	"dongne/logs/split"
+	"dongne/full/internal/bucket"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/split"
 )
 
 const initialFooterBytes = 64 << 10 // the first guess at a footer's size; usually large enough

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestLostManifestIsRebuilt(t *testing.T) { synctest.Test(t, lostManifest) }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"dongne/internal/wait"
-	"dongne/logs/catalog"
-	"dongne/logs/split"
+	"dongne/full/internal/wait"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/split"
 )
 
 // A split from release 0.6.0 or earlier has the words of the Go version that built that release. For

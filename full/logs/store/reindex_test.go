@@ -12,12 +12,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/bucket"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/logs/catalog"
-	"dongne/logs/split"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/split"
 )
 
 // go127Data returns a directory that release 0.6.0 wrote when it was built with Go 1.27. It has four

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/units"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // Retention sets the maximum age of lines. The first rule whose query matches a line applies. A

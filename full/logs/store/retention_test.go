@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // These tests use a fake clock, so the store does no maintenance in the background.

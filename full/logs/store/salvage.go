@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/wire"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/wire"
 )
 
 // Two kinds of directory can exist next to the directory "journal":

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/disk"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestDamagedJournalIsSalvaged(t *testing.T) { synctest.Test(t, damagedJournalTest) }

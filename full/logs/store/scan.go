@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // Scan selects the lines that [Store.ScanValues] reads.

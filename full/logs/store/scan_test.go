@@ -16,11 +16,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/line"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/line"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 type visitor = func(times []int64, raw []byte) error

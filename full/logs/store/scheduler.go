@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // ErrTooManyQueries means that too many queries are running. The same query may succeed later.

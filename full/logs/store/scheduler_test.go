@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/bucket"
+	"dongne/full/internal/bucket"
 )
 
 // Short queries must stay fast while many long ones run. A few long queries continue, and the

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/logs/catalog"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 const (

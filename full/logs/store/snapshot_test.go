@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // The journal's snapshot holds no lines, so none are lost if it is damaged.

@@ -6,9 +6,9 @@ import (
 	"io"
 	"slices"
 
-	"dongne/internal/metrics"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/metrics"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // Stats returns the store's sizes and counters.

@@ -34,13 +34,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/wait"
-	"dongne/logs/catalog"
-	"dongne/logs/split"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/wait"
+	"dongne/full/logs/catalog"
+	"dongne/full/logs/split"
 )
 
 // Options configures [Open]. Zero fields select the defaults.

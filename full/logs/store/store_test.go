@@ -12,9 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/bucket"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/query"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/query"
 )
 
 // open opens a store in dir, and closes it when the test ends. If the function change is not nil,

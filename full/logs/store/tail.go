@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/internal/wait"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 const (

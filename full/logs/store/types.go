@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/logs/query"
-	"dongne/logs/split"
+	"dongne/full/logs/query"
+	"dongne/full/logs/split"
 )
 
 // These are the errors with which the store rejects a request.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/internal/queue"
-	"dongne/internal/serve"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
 )
 
 // groupOffsets is the body of a commit request and of its response. Offsets maps each partition to

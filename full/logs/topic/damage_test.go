@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A damaged topic must be reported instead of recreated, and the other topics must still work.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestFullDisk checks that a send to a full disk is rejected with 507 and stores nothing. Reading

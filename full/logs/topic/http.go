@@ -6,11 +6,11 @@ import (
 	"os"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/queue"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // These are the scopes that the routes require.

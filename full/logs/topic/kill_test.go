@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // TestMain serves a queue in the processes that TestKilled starts.

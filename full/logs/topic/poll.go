@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/queue"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/units"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/units"
 )
 
 const (

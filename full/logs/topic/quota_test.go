@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 func TestExceededQuotaIsAFullDisk(t *testing.T) {

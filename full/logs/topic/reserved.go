@@ -3,7 +3,7 @@ package topic
 import (
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // rejectElasticsearch wraps a handler so that it rejects a request such as POST /queue/_bulk. Such

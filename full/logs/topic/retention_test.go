@@ -12,11 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/queue"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func diskBytes(t *testing.T, dir string) (total int64) {

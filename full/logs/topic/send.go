@@ -14,11 +14,11 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
-	"dongne/internal/queue"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/unicode15"
-	"dongne/logs/line"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/unicode15"
+	"dongne/full/logs/line"
 )
 
 const (

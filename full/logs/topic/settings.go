@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/queue"
-	"dongne/internal/serve"
-	"dongne/internal/units"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/units"
 )
 
 // Info describes a topic's settings and size.

@@ -3,7 +3,7 @@ package topic
 import (
 	"testing"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // Existing queues store the fingerprint of each send, so it must not change, or retries would fail

@@ -29,12 +29,12 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/metrics"
-	"dongne/internal/queue"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 const (

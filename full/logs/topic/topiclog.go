@@ -5,9 +5,9 @@ import (
 	"context"
 	"sync/atomic"
 
-	"dongne/internal/queue"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 const (

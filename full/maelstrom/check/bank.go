@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/workload"
 )
 
 // bankRejection is the name of the error with which a bank rejects a request. A rejection is final,

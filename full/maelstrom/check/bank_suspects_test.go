@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 func TestBankSuspects(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/workload"
 
 	"github.com/anishathalye/porcupine"
 	"pgregory.net/rapid"

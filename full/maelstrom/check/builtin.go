@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"math/big"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // This file has rules that are stricter than the workloads require. The chat and pay services

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/history"
 )
 
 func TestCausalOrderRule(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // A Verdict is the result of a checker. Verdicts are ordered from False to True, and the verdict of

@@ -3,7 +3,7 @@ package check
 import (
 	"testing"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // These histories show where our verdict and upstream's can differ. See parseScript for the

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A counterRun holds the adds and reads of a counter history.

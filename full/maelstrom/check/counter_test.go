@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 
 	"pgregory.net/rapid"
 )

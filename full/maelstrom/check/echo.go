@@ -3,9 +3,9 @@ package check
 import (
 	"encoding/json"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // checkEcho requires every echo request to get its text back, unless the node was killed or paused

@@ -9,9 +9,9 @@ import (
 	"time"
 	"unicode"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // This file has the checks that apply to all workloads.

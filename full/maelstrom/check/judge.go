@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/edn"
+	"dongne/full/maelstrom/edn"
 )
 
 // A judge collects the results of our own rules for one run. It reports them in the order in which

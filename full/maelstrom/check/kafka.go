@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/workload"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/workload"
 )
 
 // A kafkaRun holds the logs that a kafka history reveals.

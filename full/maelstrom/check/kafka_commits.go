@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A violation or a note about committed offsets requires at least this much evidence, so that a

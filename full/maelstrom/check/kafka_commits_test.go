@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // commitScript returns a valid kafka run whose journal has these requests about key 9:

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/workload"
 )
 
 // These are the limits and the dimensions, in pixels, of the drawing of a log. The drawing shows

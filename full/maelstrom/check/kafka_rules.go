@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // hasAmbiguousOffset reports whether the message lacks a unique offset, or shares its offset with

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A Lag is how far a poll was behind in one key. The lag starts when any operation first shows that

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // An anomaly is an error that Jepsen's checker also reports. It lists the entries involved, which

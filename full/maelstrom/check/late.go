@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
 )
 
 // Late messages barely affect the measured latencies, as long as at most one message in every

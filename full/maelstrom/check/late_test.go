@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // Check adds a note about the harness's own lag in only two cases: the lag can explain a timeout,

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // These histories are typical of the nodes that people write while they learn. Some of the

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 
 	"github.com/anishathalye/porcupine"
 	"github.com/google/go-cmp/cmp"

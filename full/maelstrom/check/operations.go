@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // operations holds a run's history, and the derived data and options that all checkers need.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
 )
 
 // settleTime is how long a node may need after a fault to retry and catch up.

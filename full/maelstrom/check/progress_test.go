@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // addsAfterPartition returns a run with a partition from 0 s to 1 s. At the given start time, node

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 
 	"pgregory.net/rapid"
 )

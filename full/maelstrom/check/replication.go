@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/maelstrom/elle"
+	"dongne/full/maelstrom/elle"
 )
 
 // The note about missing replication needs this much evidence, so that a short or unlucky

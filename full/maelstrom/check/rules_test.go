@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 
 	"github.com/google/go-cmp/cmp"
 )

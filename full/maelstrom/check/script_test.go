@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // parseScript builds a run from a script. Each line takes 10 ms:

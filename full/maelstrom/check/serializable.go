@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/workload"
 )
 
 // This file checks whether a bank's history is strictly serializable, which means that some order

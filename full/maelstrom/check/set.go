@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A setRun tracks the elements of a set through a history. Operations are identified by their index

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/edn"
+	"dongne/full/maelstrom/edn"
 )
 
 // An elementOutcome is the result for one element under the rules of Jepsen's checker "set-full".

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/elle"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/elle"
+	"dongne/full/maelstrom/history"
 )
 
 // A txnRun holds the transactions of a history.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/workload"
 )
 
 // txnScript builds a run of sequential transactions. Each line has a client, a request and a reply,

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A request counts as unanswered only if it has waited longer than two limits. One limit is

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // In every workload, a request that never gets a reply is a violation, unless a fault or a finding

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // checkUniqueIDs requires all generated IDs to be different.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // This file has the parts of upstream's results that all workloads share. The workload-specific

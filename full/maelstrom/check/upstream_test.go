@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 
 	"github.com/google/go-cmp/cmp"
 )

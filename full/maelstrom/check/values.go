@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // This file compares JSON values as Clojure does, because upstream is written in Clojure. For

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/edn"
+	"dongne/full/maelstrom/edn"
 )
 
 func TestCanonical(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/elle"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/elle"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/workload"
 )
 
 // analyzeCommand checks a stored run again with the current checkers, and rewrites its report. With

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/workload"
 )
 
 // For every workload, analyze prints the same conclusion and writes the same files as the run did.

@@ -17,10 +17,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/suite"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/suite"
 )
 
 const checkUsage = `usage: maelstrom check [chat|pay] [--seeds A-B] [--store DIRECTORY]

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/suite"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/suite"
 )
 
 // A checkProgress prints the progress of concurrent checks.

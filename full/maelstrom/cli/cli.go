@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/version"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/internal/version"
+	"dongne/full/maelstrom/nodelog"
 )
 
 // These are the program's exit codes. The first three report the verdict. The last two mean that

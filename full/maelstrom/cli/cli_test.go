@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // runCommand runs a command line in this process, and returns its output. It stops the test unless

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/report"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/report"
 )
 
 // conclusionLines returns the lines that conclude a run: its summary, its verdict and the reasons

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/explain"
+	"dongne/full/maelstrom/explain"
 )
 
 func TestDescribeCauses(t *testing.T) {

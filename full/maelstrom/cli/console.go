@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/cluster"
-	"dongne/maelstrom/nodelog"
-	"dongne/maelstrom/report"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/cluster"
+	"dongne/full/maelstrom/nodelog"
+	"dongne/full/maelstrom/report"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/workload"
 )
 
 const demoUsage = `usage: maelstrom demo [OPTIONS]

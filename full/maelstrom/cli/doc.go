@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/simulate"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/simulate"
+	"dongne/full/maelstrom/workload"
 )
 
 const protocolText = `A node is a program that reads messages from stdin and writes messages to stdout. A message is a

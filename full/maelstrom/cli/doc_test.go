@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/workload"
 )
 
 // Every workload has a guarantee, and example requests with successful replies.

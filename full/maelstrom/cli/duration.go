@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // maxFlagDuration is the longest duration that an option accepts. It is far above any useful value,

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/node"
 )
 
 const mutantsUsage = `usage: maelstrom mutants [NAME…] [OPTIONS]

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/maelstrom/check"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/maelstrom/check"
 )
 
 // The mutants command reports the mutants that the checkers catch, the seeds in which they miss a

@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/node/stdio"
-	"dongne/maelstrom/sim"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/node/stdio"
+	"dongne/full/maelstrom/sim"
 )
 
 const nodeUsage = `usage: maelstrom node NAME [ARGUMENTS]

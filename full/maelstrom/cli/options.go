@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/elle"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/simulate"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/elle"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/simulate"
+	"dongne/full/maelstrom/workload"
 )
 
 var errHelp = errors.New("help requested")

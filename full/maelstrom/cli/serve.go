@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/maelstrom/report"
+	"dongne/full/maelstrom/report"
 )
 
 // serveCommand serves the stored reports over HTTP until ctx is done.

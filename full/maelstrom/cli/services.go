@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/cluster"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/services"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/cluster"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/services"
 )
 
 // servicesOptions are the options of the services command.

@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/services"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/services"
 )
 
 func mustParseServices(t *testing.T, args ...string) *servicesOptions {

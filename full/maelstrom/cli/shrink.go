@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/internal/version"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/shrink"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/units"
+	"dongne/full/internal/version"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/shrink"
+	"dongne/full/maelstrom/simulate"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/shrink"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/shrink"
+	"dongne/full/maelstrom/simulate"
 )
 
 const defaultDiskLatency = 500 * time.Microsecond // the duration of a write, including its fsync

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/report"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/report"
 )
 
 // summarize returns the labeled lines that are printed above the verdict. Scripts search for the

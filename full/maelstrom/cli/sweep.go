@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/nodelog"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/nodelog"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/simulate"
 )
 
 const (

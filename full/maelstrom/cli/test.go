@@ -14,12 +14,12 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/cluster"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/sim"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/cluster"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/sim"
 )
 
 // testCommand runs a workload against real processes.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 func TestChildrenOfExitedNodeAreKilled(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
 )
 
 const (

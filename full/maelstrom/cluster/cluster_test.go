@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/workload"
 )
 
 // echoConfig configures an echo run with two nodes and about 40 operations, or fewer on a busy

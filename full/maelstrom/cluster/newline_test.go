@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/maelstrom/network"
+	"dongne/full/maelstrom/network"
 )
 
 const (

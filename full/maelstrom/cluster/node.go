@@ -12,12 +12,12 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
 )
 
 const (

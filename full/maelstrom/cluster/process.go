@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/internal/subprocess"
+	"dongne/full/maelstrom/nodelog"
 )
 
 const (

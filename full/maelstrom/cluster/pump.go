@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
 )
 
 // A pump is a goroutine that delivers an endpoint's messages when they are due.

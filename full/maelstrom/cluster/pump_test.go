@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/maelstrom/network"
+	"dongne/full/maelstrom/network"
 )
 
 // The lag decides whether a result blames the machine, so a slow node must not add to it.

@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
-	testnode "dongne/maelstrom/cluster/testdata/node"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/workload"
+	testnode "dongne/full/maelstrom/cluster/testdata/node"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/workload"
 )
 
 // nodeEnvVar is set for child processes. It makes the test binary act as the node in testdata.

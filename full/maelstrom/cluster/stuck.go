@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/nodelog"
 )
 
 // defaultStuckAfter is the default of Config.StuckAfter. Even a busy machine does not delay a node

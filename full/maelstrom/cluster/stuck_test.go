@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
 )
 
 // A node is stuck only if its requests go unanswered for StuckAfter while no fault is in effect.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 type (

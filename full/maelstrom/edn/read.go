@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A Reader reads a sequence of EDN or JSON values, and returns each as JSON. Keywords and symbols

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // A weakStore is a kind of register store that interleaves the micro-operations of transactions.

@@ -3,7 +3,7 @@ package explain
 import (
 	"fmt"
 
-	"dongne/maelstrom/check"
+	"dongne/full/maelstrom/check"
 )
 
 const maxSuspects = 3 // that one cause describes

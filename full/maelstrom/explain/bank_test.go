@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 )
 
 func TestBank(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A value is an integer that a client broadcast or added to a set.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A counter holds the facts about a g-counter or pn-counter run.

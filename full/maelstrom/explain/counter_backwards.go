@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A decrease is a read of a g-counter that returned less than the same client's previous read.

@@ -3,7 +3,7 @@ package explain
 import (
 	"slices"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A ledger interprets the writes to a register as adds. Each write has a base, which is the value

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 const adviceSendTotals = "Have each node periodically send the total of its own adds instead of " +

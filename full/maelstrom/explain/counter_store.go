@@ -3,7 +3,7 @@ package explain
 import (
 	"fmt"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // A lag is how far a node's last view of a register is behind the register.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
+	"dongne/full/maelstrom/check"
 )
 
 // storeCall returns two lines for parseScript. In the first, a node sends seq-kv a request for the

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // explainExit describes the first node that exited. It returns false if none did.

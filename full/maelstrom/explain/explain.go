@@ -13,8 +13,8 @@ import (
 	"cmp"
 	"slices"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 )
 
 // An ID identifies an explanation. Unlike the text of a Cause, it is stable.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A journal indexes the messages and faults of a run. An "event" in this package is an index into

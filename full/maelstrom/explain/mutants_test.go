@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/simulate"
-	"dongne/maelstrom/workload"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/simulate"
+	"dongne/full/maelstrom/workload"
 )
 
 // trueCauses lists the causes that follow from each mutant's bug. Each listed cause must be

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 )
 
 // parseScript builds a run from lines that start with a time in milliseconds:

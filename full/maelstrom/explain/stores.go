@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // These are the names of the built-in key-value stores. Package network implements them, and

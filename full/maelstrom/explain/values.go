@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // An absence holds the facts about one value that one read lacks.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 const (

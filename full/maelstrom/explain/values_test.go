@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 )
 
 // prelude sends the values 5 and 6 to all nodes. From these messages, the scanner learns which

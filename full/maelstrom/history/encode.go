@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // WriteEDN writes ops in the format of Jepsen's history.edn, one map per line.

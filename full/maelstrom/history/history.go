@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A Type says whether an Op is an invocation or a completion, and gives a completion's outcome.

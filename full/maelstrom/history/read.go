@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // Read parses a history in Jepsen's format, in EDN or JSON. The operations can be top-level values,

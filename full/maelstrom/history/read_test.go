@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 )
 
 // Read returns the same operations for each format in which other tools write a history.

@@ -18,10 +18,10 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/workload"
 )
 
 // Config holds the settings of an Interpreter.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/workload"
 
 	"github.com/google/go-cmp/cmp"
 )

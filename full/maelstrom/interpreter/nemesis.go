@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/sim"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/sim"
 )
 
 // A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
 
 	"github.com/google/go-cmp/cmp"
 )

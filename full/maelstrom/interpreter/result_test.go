@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 func TestFindingDuringSetupHasTimeZero(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
 )
 
 // If the last request to a node times out, the node gets more requests while ShouldRetry returns

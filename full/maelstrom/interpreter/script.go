@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/workload"
 )
 
 // A Script lists the faults and operations of a run. A run without a script picks them at random,

@@ -3,7 +3,7 @@ package interpreter
 import (
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // This file implements the phase that Config.FinalWrites enables. The phase shows whether the nodes

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/maelstrom/nodelog"
+	"dongne/full/maelstrom/nodelog"
 )
 
 // All nodes share the standard logger, so a pprof label identifies the node that wrote each line.

@@ -77,11 +77,11 @@ import (
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/nodelog"
-	"dongne/maelstrom/report"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/nodelog"
+	"dongne/full/maelstrom/report"
 )
 
 // A Workload selects the requests that clients send, and the rules that the replies must satisfy.

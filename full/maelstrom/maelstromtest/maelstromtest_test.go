@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/workload"
 
 	"github.com/google/go-cmp/cmp"
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"

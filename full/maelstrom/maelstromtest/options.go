@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/elle"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/elle"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/workload"
 )
 
 const (

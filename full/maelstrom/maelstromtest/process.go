@@ -9,7 +9,7 @@ import (
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // A process is one run of a node, from its start until it exits or is killed. It serves as the

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
+	"dongne/full/maelstrom/check"
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/maelstromtest"
+	"dongne/full/maelstrom/maelstromtest"
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )

@@ -12,10 +12,10 @@ import (
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
 )
 
 // raceBatchInterval is how long messages are held under the race detector, to be delivered together.

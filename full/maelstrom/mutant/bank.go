@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/node"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/node"
+	"dongne/full/pay/ledger"
 )
 
 // bankMutants returns the mutants of the bank workload. Most have a flawed state machine, and one

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/node"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/node"
 )
 
 func broadcastMutants() []Mutant {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 func counterMutants() []Mutant {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 // peerTimeout is how long the counters in this file wait for another node.

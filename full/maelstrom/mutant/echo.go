@@ -3,7 +3,7 @@ package mutant
 import (
 	"time"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 func echoMutants() []Mutant {

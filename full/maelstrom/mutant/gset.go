@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 func gSetMutants() []Mutant {

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 func kafkaMutants() []Mutant {

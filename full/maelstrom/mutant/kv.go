@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // These constants name the arguments of oldReads, fromSnapshot and delayLastWrite.

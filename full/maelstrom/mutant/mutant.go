@@ -9,7 +9,7 @@ package mutant
 import (
 	"slices"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 // A Mutant is a program that is wrong on purpose. A checker must catch it, and a learner can run it

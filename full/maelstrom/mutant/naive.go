@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 // naiveBroadcast is the usual first attempt at broadcast. It sends each new value to its neighbors

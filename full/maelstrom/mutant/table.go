@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A flawedTable is like node.Table, but runs each transaction with a txnRunner, which may have a

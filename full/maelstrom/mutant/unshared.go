@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 // unsharedMutants returns programs that discard data or do not share it with other nodes. The

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // correct returns the correct program of a workload.

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"dongne/maelstrom/edn"
+	"dongne/full/maelstrom/edn"
 )
 
 // Clients tracks all open and closed clients of a network, by name.

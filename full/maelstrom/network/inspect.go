@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A Presence is the state of a name in the network.

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 )
 
 // A client's read misses its own write if the other replica handles the read (probability 1/2) and

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A Message is sent from one endpoint to another.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 
 	"github.com/google/go-cmp/cmp"
 )

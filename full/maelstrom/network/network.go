@@ -21,8 +21,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // Never is a time later than any other. It means that nothing is scheduled.

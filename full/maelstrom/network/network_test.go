@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 const ms = time.Millisecond

@@ -3,7 +3,7 @@ package network
 import (
 	"encoding/json"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // Serve lets a service handle a message and returns its reply, or false if it does not reply.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // This file has the services that Maelstrom adds to the network. Three are key-value stores: lin-kv

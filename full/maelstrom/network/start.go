@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // An initState determines which messages an endpoint receives. Other messages wait in its queue. An

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // available is a Program that runs transactions on its local registers, even during a partition. It

@@ -17,9 +17,9 @@ import (
 	"reflect"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/rawjson"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/pay/ledger"
 )
 
 const (

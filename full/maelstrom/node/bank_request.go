@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // bankRecoveryDelay is how old an unfinished transfer between shards must be before a read treats

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/sharedlog"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/pay/ledger"
 )
 
 // testShards is a number of shards that puts account a in a different shard than accounts b and y.

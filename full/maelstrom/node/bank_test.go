@@ -11,9 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
-	"dongne/pay/ledger"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/pay/ledger"
 )
 
 // A testCluster connects three nodes and seq-kv directly, so that every message arrives

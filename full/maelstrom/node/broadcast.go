@@ -18,7 +18,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 // broadcast is a Program in which each value is one gossip entry.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // gossipBody encodes a gossip.Message as JSON that is readable in a message diagram. Vectors use

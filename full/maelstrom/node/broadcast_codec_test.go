@@ -8,10 +8,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/rawjson"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 )
 
 var (

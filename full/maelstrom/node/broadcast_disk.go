@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 // A writeQueue holds the entries that gossip has accepted until they are on disk. Each entry is one

@@ -3,8 +3,8 @@ package node
 import (
 	"encoding/json"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // Every message is one line, and Maelstrom's Go library cannot read a line of 64 KiB. These limits

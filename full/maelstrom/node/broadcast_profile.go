@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 func broadcastSpec() Spec {

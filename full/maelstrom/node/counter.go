@@ -20,8 +20,8 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A CounterRequest is an add or a read. Client and Number identify an add.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // This file forwards requests to one node, the proposer. Any node is allowed to write to the log,

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/queue"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/queue"
+	"dongne/full/internal/sharedlog"
 )
 
 // maxKafkaPollBytes limits the total size of the messages that one poll returns. The next poll

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // Every node can serve every log from any offset, and returns the committed offsets.

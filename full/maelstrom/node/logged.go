@@ -18,7 +18,7 @@ import (
 	"errors"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // onLog implements Program for a state machine with requests of type Q and results of type R.

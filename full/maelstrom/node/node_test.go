@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/rawjson"
 )
 
 func TestProgramsListsEveryWorkload(t *testing.T) {

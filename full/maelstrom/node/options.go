@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // An option is a command-line argument of a program: "--name value" or "--name=value".

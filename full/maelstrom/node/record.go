@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"time"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A recordedCall is a line of a recording. It is either the start of a program, or one call of a

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A program repeats its outputs for the same inputs, and Replay reports any difference.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

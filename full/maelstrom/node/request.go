@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // A Request is a received message: a client's request, or a reply from a service or another node.

@@ -25,7 +25,7 @@ import (
 	"math"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

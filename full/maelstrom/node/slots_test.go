@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // When a read times out, the reads of the following slots that were sent with it are probably lost

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // The micro-operations of transactions, by the names that clients give them.

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 )
 
 // genValue generates values of types with and without a fast path in Append.

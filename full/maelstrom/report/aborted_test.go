@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // A run whose nodes did not start is listed with its reason, and cannot be analyzed again.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // drawArrow draws a message from the row in which it was sent to the row in which it was received.

@@ -6,7 +6,7 @@ import (
 	"encoding/base64"
 	"html/template"
 
-	"dongne/internal/web"
+	"dongne/full/internal/web"
 )
 
 // assets are the pages' templates, styles and scripts. Styles and scripts are copied into each page,

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/web"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/web"
+	"dongne/full/maelstrom/history"
 )
 
 const (

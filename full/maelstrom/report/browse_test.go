@@ -12,9 +12,9 @@ import (
 	"testing/fstest"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {

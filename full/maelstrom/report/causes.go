@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
 
 	"github.com/google/go-cmp/cmp"
 )

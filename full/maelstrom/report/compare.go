@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
 )
 
 // A comparison is the data for compare.html.

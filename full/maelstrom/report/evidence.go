@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/nodelog"
 )
 
 const (

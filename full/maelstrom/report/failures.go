@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/nodelog"
 )
 
 const (

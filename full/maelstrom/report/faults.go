@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 const maxFaultChars = 160 // in the description of a fault

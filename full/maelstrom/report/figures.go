@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // operationStats are the statistics of one kind of operation, such as "read". The field names are

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // The figure "messages per operation" counts only the messages between servers. This holds in the

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/nodelog"
 )
 
 // Limits on what index.html shows. The other files have the rest.

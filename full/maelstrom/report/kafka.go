@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 const maxKeys = 500 // at most this many keys get their own files

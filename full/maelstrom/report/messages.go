@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // The plots' sizes in pixels.

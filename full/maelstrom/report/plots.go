@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
 )
 
 const (

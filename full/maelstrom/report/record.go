@@ -14,9 +14,9 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 )
 
 // A record is the content of test.json. It has all data of a run except the operations, which are

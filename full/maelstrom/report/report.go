@@ -36,12 +36,12 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/disk"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/nodelog"
+	"dongne/full/internal/disk"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/nodelog"
 )
 
 // Options configure Write.

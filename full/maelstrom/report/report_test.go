@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
 
 	"github.com/google/go-cmp/cmp"
 )

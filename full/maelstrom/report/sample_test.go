@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // A sampleBuilder builds a realistic run of the broadcast workload. Clients send requests to five

@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"fmt"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // A Summary is the report of the command "maelstrom check": one short page that links to the

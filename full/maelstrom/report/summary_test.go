@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
+	"dongne/full/maelstrom/check"
 )
 
 // The list of runs shows a summary's verdict and reason, and does not offer to compare it.

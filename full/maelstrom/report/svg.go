@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
 )
 
 // The colors of operation outcomes and of faults.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // This file has chat's checks. They are pure functions of what the clients observed.

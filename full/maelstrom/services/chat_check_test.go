@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // healthyChat returns the observations of a correct run with two nodes, and these messages:

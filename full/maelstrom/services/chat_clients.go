@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // createRooms creates the clients and the rooms, and waits until every node lists all rooms. The

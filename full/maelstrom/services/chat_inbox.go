@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sse"
+	"dongne/full/internal/sse"
 )
 
 // An inbox holds the messages that a chat app would show to its user. The events of the user's

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/sse"
+	"dongne/full/internal/sse"
 )
 
 // applyStream applies the server-sent events in text to an inbox, and returns the number of resets.

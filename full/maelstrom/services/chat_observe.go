@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
 )
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

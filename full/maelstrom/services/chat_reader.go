@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sse"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/sse"
+	"dongne/full/maelstrom/history"
 )
 
 const (

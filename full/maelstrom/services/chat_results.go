@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/edn"
+	"dongne/full/maelstrom/edn"
 )
 
 // chatCounts are the statistics of a chat run.

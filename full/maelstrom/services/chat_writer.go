@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 const (

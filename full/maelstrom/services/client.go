@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/relay"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/services/relay"
 )
 
 const (

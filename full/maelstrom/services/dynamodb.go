@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"dongne/internal/testserver/dynamodb"
+	"dongne/full/internal/testserver/dynamodb"
 )
 
 const tableName = "dongne"

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/services/relay"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/services/relay"
 )
 
 // A nemesis executes the steps of a fault plan in order, and records them in the history.

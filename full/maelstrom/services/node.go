@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
 )
 
 // A node is one instance of the service. It runs one process at a time, always with the same data

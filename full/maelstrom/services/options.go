@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
+	"dongne/full/maelstrom/history"
 )
 
 // Options configure Run. Dir is required. The other fields have defaults.

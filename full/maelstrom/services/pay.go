@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 const (

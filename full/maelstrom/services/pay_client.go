@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // Probabilities of a payer's choices. A value of n means that the payer makes the choice with

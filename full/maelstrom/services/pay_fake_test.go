@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // A fakePay is a small in-memory implementation of pay, which all nodes share. It can lose requests

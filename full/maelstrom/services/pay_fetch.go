@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // A stateFetcher fetches the final state of one pay node.

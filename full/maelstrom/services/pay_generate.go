@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/internal/wait"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/units"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 const maxRecentTransfers = 24 // how many transfers the pool keeps for each action

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 const maxFakeRunTime = 5 * time.Minute // the longest wait for a bug to be triggered often enough

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/sim"
+	"dongne/full/maelstrom/sim"
 )
 
 // minDelay and maxDelay bound the one-way latency of a delay fault. For comparison, requests time

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"dongne/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres"
 )
 
 // postgresServer makes a single PostgreSQL server implement storeServers. Its methods ignore the

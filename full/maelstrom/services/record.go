@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // maxFindings limits the findings that a run records. One is enough to make the run invalid.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // history returns the run in the form that package report takes.

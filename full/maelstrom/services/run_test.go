@@ -10,11 +10,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/report"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/report"
 )
 
 // A run proves nothing if a requested fault had no effect, or if no request was acknowledged.

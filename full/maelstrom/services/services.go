@@ -31,14 +31,14 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/testserver/dynamodb"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/units"
-	"dongne/internal/wait"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/testserver/dynamodb"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/units"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/history"
 )
 
 // Limits of Options.

@@ -16,13 +16,13 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/services/relay"
-	"dongne/maelstrom/sim"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/services/relay"
+	"dongne/full/maelstrom/sim"
 )
 
 // A storage is the store that the nodes of a run share: the etcd servers e1 to e3, the DynamoDB

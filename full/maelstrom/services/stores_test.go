@@ -16,11 +16,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/maelstrom/services/paycheck"
-	"dongne/maelstrom/services/relay"
-	"dongne/maelstrom/sim"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/maelstrom/services/paycheck"
+	"dongne/full/maelstrom/services/relay"
+	"dongne/full/maelstrom/sim"
 )
 
 // TestOnEtcd checks that chat and pay keep their guarantees when the faults also affect their etcd

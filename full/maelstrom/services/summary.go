@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // A Summary describes a run in complete sentences. The counters behind it are in the results.

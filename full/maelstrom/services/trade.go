@@ -13,9 +13,9 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // trade is the workload of the example market. Each service runs as one process, so partitions cut

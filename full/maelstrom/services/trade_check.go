@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/services/paycheck"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/services/paycheck"
 )
 
 // A tradeView is what the services report about one listing at the end.

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/history"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/history"
 )
 
 const (

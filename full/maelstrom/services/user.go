@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/maelstrom/sim"
+	"dongne/full/internal/wait"
+	"dongne/full/maelstrom/sim"
 )
 
 const switchNodeOneIn = 50 // the user moves to a random node before one in this many operations

@@ -1,9 +1,9 @@
 package shrink
 
 import (
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/simulate"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/simulate"
+	"dongne/full/maelstrom/workload"
 )
 
 // Cone returns the events that explain a run. It keeps an event if a client's operation caused the

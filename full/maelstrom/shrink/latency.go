@@ -3,10 +3,10 @@ package shrink
 import (
 	"time"
 
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/simulate"
 )
 
 // simplifyLatencies gives all messages the same latency, except for those that must be early or

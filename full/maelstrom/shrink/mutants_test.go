@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/simulate"
 )
 
 // defaultMutants are shrunk in every test run. The list has one or two mutants for each workload,

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // planted is an echo program with a planted bug. It replies incorrectly once its process has

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/simulate"
 )
 
 // Format encodes a schedule as indented JSON.
@@ -70,7 +70,7 @@ package found
 import (
 	"testing"
 
-	"dongne/maelstrom/shrink"
+	"dongne/full/maelstrom/shrink"
 )
 
 // TestFound fails until the bug is fixed:

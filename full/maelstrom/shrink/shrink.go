@@ -12,11 +12,11 @@ import (
 	"slices"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/simulate"
 )
 
 // A Trial simulates a schedule, and reports whether it reproduces the failure.

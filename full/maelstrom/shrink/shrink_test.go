@@ -9,12 +9,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/simulate"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/simulate"
+	"dongne/full/maelstrom/workload"
 )
 
 func schedule(t testing.TB, name string, seed uint64, kinds ...string) simulate.Schedule {

@@ -16,7 +16,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // A World holds the virtual clock and the scheduled events.

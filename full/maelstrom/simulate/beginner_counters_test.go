@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
 )
 
 // The test runs two counters that beginners often write. Their only flaw is that seq-kv can give

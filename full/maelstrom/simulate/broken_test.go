@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/sim"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/sim"
 )
 
 // Each case breaks a part of the harness itself, so that the network or a service violates its

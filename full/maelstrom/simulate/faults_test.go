@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/network"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/network"
 )
 
 // The built-in programs are also correct with other arguments, cluster sizes and latencies.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
 )
 
 // glomersRun returns the setup of the broadcast challenge in Fly.io's Gossip Glomers. It has 25

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/node"
+	"dongne/full/internal/gossip"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/node"
 )
 
 // Each rule of gossipRun catches a node that breaks it.

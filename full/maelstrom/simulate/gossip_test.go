@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/internal/testsize"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/sim"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/sim"
 )
 
 // A gossipRun is a run of the broadcast node that also watches disks and messages, to check the

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/workload"
 )
 
 // Each mutant must break its checker rule for some seed. Its twin, which is the same program

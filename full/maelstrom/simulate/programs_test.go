@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/workload"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/workload"
 )
 
 // Without a disk, killing a node can lose the values that no other node has yet. All nodes must

@@ -8,14 +8,14 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/workload"
 )
 
 // A Schedule holds everything that determines a run and its verdict, and can be stored as JSON. All

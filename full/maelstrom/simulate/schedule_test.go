@@ -9,11 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/workload"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/workload"
 )
 
 // schedule returns a run with five nodes, a mean latency of 10 ms and two clients per node. It has

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // serviceClientSpec returns a program that handles each client request with a series of queries to

@@ -9,11 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/node"
-	"dongne/maelstrom/workload"
+	"dongne/full/internal/testsize"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/node"
+	"dongne/full/maelstrom/workload"
 )
 
 // counterFreshness is the extra guarantee of the built-in counters. A read includes every add that

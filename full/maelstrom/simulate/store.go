@@ -3,8 +3,8 @@ package simulate
 import (
 	"fmt"
 
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // badReplies are the replies of a faulty store. Each key is the kind of fault, a space, and the

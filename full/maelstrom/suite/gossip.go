@@ -4,11 +4,11 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/simulate"
 )
 
 func gossipCheck() Check {

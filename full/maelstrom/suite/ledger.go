@@ -3,9 +3,9 @@ package suite
 import (
 	"math/rand/v2"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/simulate"
 )
 
 func ledgerCheck() Check {

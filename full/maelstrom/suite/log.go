@@ -3,12 +3,12 @@ package suite
 import (
 	"math/rand/v2"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/simulate"
 )
 
 func logCheck() Check {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // plantSource is a file that is added to each package with a bug. It lets one binary contain all

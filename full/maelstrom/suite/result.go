@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/explain"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/report"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/explain"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/report"
+	"dongne/full/maelstrom/simulate"
 )
 
 // A Result collects the results of a check's simulated runs and its real run.

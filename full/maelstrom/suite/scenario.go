@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/simulate"
-	"dongne/maelstrom/workload"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/simulate"
+	"dongne/full/maelstrom/workload"
 )
 
 const clientsPerNode = 2

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/simulate"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/simulate"
 )
 
 // maxSeedDuration is the real time after which a simulated run is abandoned. A run takes a few

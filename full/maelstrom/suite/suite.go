@@ -11,11 +11,11 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/sim"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/sim"
+	"dongne/full/maelstrom/simulate"
 )
 
 // Seeds is the number of simulated runs of each check. They use the seeds 1 to Seeds.

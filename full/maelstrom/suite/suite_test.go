@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/interpreter"
-	"dongne/maelstrom/simulate"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/interpreter"
+	"dongne/full/maelstrom/simulate"
 
 	"github.com/google/go-cmp/cmp"
 )

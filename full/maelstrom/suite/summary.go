@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/units"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/history"
-	"dongne/maelstrom/rawjson"
-	"dongne/maelstrom/report"
+	"dongne/full/internal/units"
+	"dongne/full/maelstrom/check"
+	"dongne/full/maelstrom/history"
+	"dongne/full/maelstrom/rawjson"
+	"dongne/full/maelstrom/report"
 )
 
 // Summary describes the result for the terminal and the report. Its numbers count what happened in

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // The bank's accounts are named "0" to "7". Their opening balances range from 10 to 80, so that

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // These constants give the clients the same mix of operations as Jepsen's (jepsen/tests/kafka.clj).

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/rawjson"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // An Invocation is an operation for a client to perform.

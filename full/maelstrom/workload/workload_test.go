@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/network"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/network"
+	"dongne/full/maelstrom/rawjson"
 )
 
 func nodeNames(n int) (names []string) {

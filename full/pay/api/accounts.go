@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
 )
 
 // listAccounts responds with a page of accounts. Listing another owner's accounts requires

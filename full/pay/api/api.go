@@ -21,10 +21,10 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 const (

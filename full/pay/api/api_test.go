@@ -15,12 +15,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/outbox"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	_ "dongne/internal/testsize" // fixes the seed of rapid
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/people/naming"
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/people/naming"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // maxKeyBytes limits an item's idempotency key. The Idempotency-Key header has the same limit.

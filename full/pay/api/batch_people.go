@@ -6,11 +6,11 @@ import (
 	"errors"
 	"net/http"
 
-	"dongne/internal/people/naming"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/people/naming"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // checkReceivers returns a *Problem for each item whose receiver is a login instead of an ID, or

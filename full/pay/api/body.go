@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
 )
 
 // Body is the JSON body of a write request.

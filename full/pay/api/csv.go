@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // Each stream gets a random reconnection delay, so that clients do not all reconnect together.

@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
 )
 
 // This file has the field types and checks that the request bodies share. Many functions take a

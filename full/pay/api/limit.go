@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/limit"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/limit"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // maxFailuresPerHour limits a user's failed attempts to settle a transfer while they are over the

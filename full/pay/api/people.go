@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/people"
-	"dongne/internal/people/naming"
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
+	"dongne/full/internal/people"
+	"dongne/full/internal/people/naming"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
 )
 
 // A reference is the string by which a request names a user. Package naming decides whether it is

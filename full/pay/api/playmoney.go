@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
 )
 
 // maxPlayMoney is the largest amount that one request can add, in minor units.

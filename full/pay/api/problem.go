@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/outbox"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // Problem describes why a request was rejected or failed. A batch response embeds it as JSON for

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
 )
 
 func TestFailedReads(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // queryParser parses query parameters and records the first error in err, so that a handler can

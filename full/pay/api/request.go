@@ -9,10 +9,10 @@ import (
 	"time"
 	"unicode"
 
-	"dongne/internal/serve"
-	"dongne/internal/units"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/units"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // parseRequest builds a ledger request from the path, the If-Match header and the JSON body. It

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	iso4217 "dongne/internal/currency"
+	iso4217 "dongne/full/internal/currency"
 )
 
 // This file formats the cells of a statement with format=spreadsheet. CSV has no types, so a

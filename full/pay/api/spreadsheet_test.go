@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	iso4217 "dongne/internal/currency"
+	iso4217 "dongne/full/internal/currency"
 )
 
 func TestSpreadsheetAmount(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // Statement is a page of an account's entries.

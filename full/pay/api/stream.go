@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/outbox"
-	"dongne/internal/serve"
-	"dongne/internal/sse"
-	"dongne/pay/node"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
+	"dongne/full/pay/node"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/outbox"
+	"dongne/full/internal/outbox"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 func (h handlers) getTransfer(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {

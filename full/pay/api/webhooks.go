@@ -3,9 +3,9 @@ package api
 import (
 	"net/http"
 
-	"dongne/internal/outbox"
-	"dongne/internal/serve"
-	"dongne/pay/node"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/node"
 )
 
 // webhookRoutes returns the handlers that manage webhooks. They all require ScopeWrite. A caller

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const benchAccounts = 1 << 16

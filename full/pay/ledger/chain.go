@@ -3,7 +3,7 @@ package ledger
 import (
 	"slices"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // applyChain executes linked requests atomically and fills in their results. If one request is

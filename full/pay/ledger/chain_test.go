@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 	"github.com/google/go-cmp/cmp"
 )
 

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestClosePayeeOfHold(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // Encode returns the log command for a list of requests. A command is the number of requests, as a

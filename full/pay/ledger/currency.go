@@ -1,6 +1,6 @@
 package ledger
 
-import "dongne/internal/currency"
+import "dongne/full/internal/currency"
 
 // Currency is an ISO 4217 code, such as KRW.
 type Currency [3]byte

@@ -3,7 +3,7 @@ package ledger
 import (
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // escrowTest is a shard in which the user ana has placed an escrow of 100 KRW.

@@ -4,8 +4,8 @@ import (
 	"bufio"
 	"crypto/sha256"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
 )
 
 // Hash returns a hash of the live state and the entire history. States that have applied the same

@@ -4,7 +4,7 @@ import (
 	"hash/fnv"
 	"iter"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // These are the fields by which the index tables.terms can find a record. A field together with a

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // Key is a hashed idempotency key. Requests with the same key take effect at most once.

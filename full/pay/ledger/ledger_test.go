@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/pay/ledger"
 )
 
 // A testLedger applies commands to one shard. Each command gets its own slot, one second after the

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // The live state is encoded with package wire, in the layout below. A number is a varint, and [x]

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestLoadRejectsInvalidLiveState passes Load a live state that is truncated, too long or from another shard.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Call is one or more requests that are written to the log as a single command.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

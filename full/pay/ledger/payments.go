@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // findTransfer returns the record of a transfer. It returns TransferUnknown if the ID does not

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 func TestExplainUnknownTransfer(t *testing.T) {

@@ -3,9 +3,9 @@ package ledger
 import (
 	"testing"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestAdvanceFeed(t *testing.T) {

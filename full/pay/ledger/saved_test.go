@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // savedState is a checkpoint in memory.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // TestModelSeeds is a longer version of TestModel with fixed seeds. It fails unless every kind of

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
 )
 
 // State is the ledger of one shard. Reads may run concurrently with each other, but not with a

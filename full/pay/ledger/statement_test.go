@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -3,8 +3,8 @@ package ledger
 import (
 	"encoding/binary"
 
-	"dongne/internal/history"
-	"dongne/internal/wire"
+	"dongne/full/internal/history"
+	"dongne/full/internal/wire"
 )
 
 // Format identifies how the history and the live state are encoded. This file defines the first

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 var errChainNotSubmitted = errors.New("a linked request could not be submitted")

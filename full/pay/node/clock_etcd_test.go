@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/pay/ledger"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/pay/ledger"
 )
 
 // startFakeEtcd returns the STORE of a new etcd in memory.

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // checkForeignHolds rejects a request to close an account if a hold in another shard might still

@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 
-	"dongne/internal/wait"
-	"dongne/pay/ledger"
+	"dongne/full/internal/wait"
+	"dongne/full/pay/ledger"
 )
 
 // compareShards looks for transfers of which only one half is left, because a shard has lost the

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // A comparison has what a node has logged about its shards.

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // Concludes reports whether the request settles all that is left of a transfer, and its caller has

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/backup"
-	"dongne/pay/ledger"
+	"dongne/full/internal/backup"
+	"dongne/full/pay/ledger"
 )
 
 // Counter implements backup.Counter. It counts the accounts and transfers in a backup by replaying

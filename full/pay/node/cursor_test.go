@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // The expected value is the one that release 0.6.0 computes when it is built with Go 1.26. U+1FAE9

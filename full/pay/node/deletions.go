@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/feed"
-	"dongne/internal/people"
-	"dongne/pay/ledger"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/people"
+	"dongne/full/pay/ledger"
 )
 
 // followDeletions closes the wallets of the users that the auth service deletes, until ctx is done.

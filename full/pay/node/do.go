@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/pay/ledger"
 )
 
 // Response is the result of a write request. It holds a rejection, a transfer or an account. If the

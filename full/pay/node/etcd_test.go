@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/outbox"
-	"dongne/internal/sharedlog"
-	"dongne/internal/webhook"
-	"dongne/pay/ledger"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/webhook"
+	"dongne/full/pay/ledger"
 )
 
 // Each shard numbers its events from 1. An event ID consists of the shard number and the event

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/pay/ledger"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/pay/ledger"
 )
 
 // StopLoops stops the node's background loops, so that the test controls when maintenance runs.

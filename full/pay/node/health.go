@@ -6,10 +6,10 @@ import (
 	"io"
 	"strconv"
 
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/metrics"
-	"dongne/internal/sharedlog/store"
-	"dongne/pay/ledger"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/pay/ledger"
 )
 
 // shardLogStats returns the statistics of each shard's log.

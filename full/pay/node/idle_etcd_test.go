@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // TestIdleRate checks that an idle process rarely reads its store, but still sees another process's

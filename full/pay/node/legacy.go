@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // Earlier releases saved the entire state of a shard in a snapshot file. That state is no longer

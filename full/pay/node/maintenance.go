@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/pay/ledger"
+	"dongne/full/internal/wait"
+	"dongne/full/pay/ledger"
 )
 
 const (

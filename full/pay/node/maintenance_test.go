@@ -15,11 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // appendToLog writes requests directly to a shard's log, like a process that crashes before it

@@ -46,16 +46,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/outbox"
-	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/wait"
-	"dongne/pay/ledger"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/outbox"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/wait"
+	"dongne/full/pay/ledger"
 )
 
 // Config holds the settings and dependencies of a node.

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 )

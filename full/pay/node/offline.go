@@ -11,13 +11,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/history"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/history/header"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/pay/ledger"
+	"dongne/full/internal/history"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/history/header"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/pay/ledger"
 )
 
 // endOfTime is later than any time in the ledger, in Unix nanoseconds.

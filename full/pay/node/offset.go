@@ -1,7 +1,7 @@
 package node
 
 import (
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // defaultUTCOffset gives a new account the UTC offset of this process, unless the request sets one.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // Transfer returns the current state of a transfer. It returns ErrTransferUnknown if there is no

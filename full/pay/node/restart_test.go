@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/testsize"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 )

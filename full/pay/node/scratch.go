@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"os"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // scratchLedger is a shard that a command replays once, from its first slot. Its history is in a

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // With a shared store, the data directory has each shard's history, but never settings/shards.

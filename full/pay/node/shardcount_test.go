@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/pay/node"
+	"dongne/full/pay/node"
 )
 
 // commands are the three ways to open a ledger.

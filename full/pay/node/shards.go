@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // One request may write to several logs, because its accounts and its idempotency key can belong to

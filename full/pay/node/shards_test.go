@@ -3,8 +3,8 @@ package node_test
 import (
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/pay/ledger"
 )
 
 // Although the Prepare is not applied, the money has left the payer, and the transfer can complete.

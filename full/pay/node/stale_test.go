@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/pay/ledger"
 )
 
 // TestRetryOnAnotherNodeWaitsForPayee simulates a node that crashes after it commits a cross-shard

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/pay/ledger"
+	"dongne/full/pay/ledger"
 )
 
 // StatementQuery selects a page of an account's entries.

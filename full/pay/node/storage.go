@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/history"
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/pay/ledger"
+	"dongne/full/internal/history"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/pay/ledger"
 )
 
 // storedLedger is the state machine of one shard. It adds a lock and a checkpoint directory to

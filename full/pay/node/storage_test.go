@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
 )
 
 // openWithHold returns a node with one shard, in which account "a" has an open hold.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/unicode15"
-	"dongne/pay/ledger"
+	"dongne/full/internal/unicode15"
+	"dongne/full/pay/ledger"
 )
 
 // maxSearchedAccounts limits how many of a user's accounts one call to Transfers searches.

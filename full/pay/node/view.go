@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/outbox"
-	"dongne/pay/ledger"
+	"dongne/full/internal/outbox"
+	"dongne/full/pay/ledger"
 )
 
 // View reads the ledger on behalf of one caller. A full view shows everything. A user's view shows:

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/pay/ledger"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/pay/ledger"
 )
 
 func TestScanEventsStopsWhenPageIsFull(t *testing.T) {

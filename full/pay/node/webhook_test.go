@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
 )
 
 // TestNULInMemoDoesNotBlockWebhook covers memos with U+0000, which old ledgers may contain. A

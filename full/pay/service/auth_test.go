@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/pay/api"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/pay/api"
 
 	"github.com/google/go-cmp/cmp"
 )

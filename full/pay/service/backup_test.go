@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestBackupUnderLoad repeatedly backs up a ledger with four shards while it handles about 1,000

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 )
 
 // TestCloseReceiverOfHold checks that an account cannot be closed while a hold or an escrow can

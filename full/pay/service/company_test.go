@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A companyTest has the company account "cash". The user kim opened it, and has since lost

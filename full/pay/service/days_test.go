@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestDailyLimitUsesAccountsUTCOffset checks that the daily limit resets at midnight in the

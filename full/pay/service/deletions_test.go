@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/node"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/node"
 )
 
 // TestDeletedUser deletes the user dan in the auth service. Pay must close dan's wallet and void

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/pay/ledger"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/pay/ledger"
 )
 
 // TestRejectionDetails checks that a problem's detail names the cause of the rejection. That must

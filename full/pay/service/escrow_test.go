@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestEscrowPermissions checks that the payer can capture an escrow only in full and only for its

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // TestEtcdWithUsers runs pay on an etcd that requires a password and TLS, and checks that pay never

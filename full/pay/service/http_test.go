@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/pay/ledger"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/pay/ledger"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
 
 	"github.com/google/go-cmp/cmp"
 )

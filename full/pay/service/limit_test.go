@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/pay/node"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/pay/node"
 )
 
 func (a userClient) postBatch(key string, items []object) *servetest.Reply {

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 )
 
 // directory is a fake for the auth service's route GET /people, which looks up users by ID or

@@ -8,8 +8,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"dongne/internal/serve"
-	"dongne/pay/node"
+	"dongne/full/internal/serve"
+	"dongne/full/pay/node"
 )
 
 // RunOfflineCommand runs the verify or export command. Both read the logs directly, so the server

@@ -14,10 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/ledger"
-	"dongne/pay/node"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/ledger"
+	"dongne/full/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/pay/node"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/pay/node"
 )
 
 func TestPlayMoneyIsOffByDefault(t *testing.T) {

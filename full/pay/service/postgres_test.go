@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestPostgresDump runs pg_dump on a ledger with several shards under load, and restores the dump

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 func TestReportsAgree(t *testing.T) {

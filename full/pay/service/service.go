@@ -10,13 +10,13 @@ import (
 	"os"
 	"slices"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/internal/servicetoken"
-	"dongne/internal/sharedlog/store"
-	"dongne/pay/api"
-	"dongne/pay/node"
-	"dongne/pay/page"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/servicetoken"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/pay/api"
+	"dongne/full/pay/node"
+	"dongne/full/pay/page"
 )
 
 // Vars lists the settings, which are environment variables.

@@ -15,13 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testwait"
-	"dongne/pay/node"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/pay/node"
 )
 
 var must = testcheck.NoError

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/pay/node"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestPayUserByName pays a user's wallet by naming the user. Only that user or an operator can open

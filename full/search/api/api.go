@@ -13,12 +13,12 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/currency"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/live"
-	"dongne/search/node"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/currency"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // Write is the scope that permits changing listings, regions and plans. Any valid token can search.

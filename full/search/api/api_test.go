@@ -11,16 +11,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/convert"
-	"dongne/search/node"
-	"dongne/search/query"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/convert"
+	"dongne/full/search/node"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // fakeEngine is an Engine that records its calls and returns preset results.

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/charset"
-	"dongne/internal/serve"
-	"dongne/search/convert"
-	"dongne/search/node"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/serve"
+	"dongne/full/search/convert"
+	"dongne/full/search/node"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/search/segment"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/search/segment"
 )
 
 const (

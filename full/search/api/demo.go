@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"dongne/internal/samplecountry"
-	"dongne/internal/serve"
-	"dongne/search/demo"
-	"dongne/search/node"
+	"dongne/full/internal/samplecountry"
+	"dongne/full/internal/serve"
+	"dongne/full/search/demo"
+	"dongne/full/search/node"
 )
 
 // The size of the sample data.

@@ -12,11 +12,11 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/serve"
-	"dongne/internal/unicode15"
-	"dongne/search/convert"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/unicode15"
+	"dongne/full/search/convert"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // The limits of a listing.

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/search/node"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/search/node"
 )
 
 var errRegion = errors.New(

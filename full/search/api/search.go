@@ -11,13 +11,13 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/internal/currency"
-	"dongne/internal/serve"
-	"dongne/internal/text"
-	"dongne/search/node"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/currency"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/text"
+	"dongne/full/search/node"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/full/internal/serve"
+	"dongne/full/search/node"
+	"dongne/full/search/shard"
 )
 
 const maxRegionsBytes = 8 << 20

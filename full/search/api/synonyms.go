@@ -3,7 +3,7 @@ package api
 import (
 	"net/http"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // synonymsBody has the custom synonym groups, which apply in addition to the built-in ones.

@@ -35,8 +35,8 @@ import (
 	"os"
 	"slices"
 
-	"dongne/internal/disk"
-	"dongne/internal/wire"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/wire"
 )
 
 const (

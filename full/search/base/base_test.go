@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // randomLog returns the writes of a log with the given number of slots, and a Reader for them. A

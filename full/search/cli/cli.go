@@ -8,7 +8,7 @@
 // The entry point is RebuildCommand for rebuild, and Commands for the other three.
 package cli
 
-import "dongne/internal/terminal"
+import "dongne/full/internal/terminal"
 
 const usage = `Usage:
 

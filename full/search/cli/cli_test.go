@@ -19,10 +19,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/search/api"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/search/api"
 )
 
 // fakeServer is a search server that records its requests. It needs a lock, because after an

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestLoadEncodings(t *testing.T) {

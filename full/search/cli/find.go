@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/terminal"
-	"dongne/internal/units"
-	"dongne/search/api"
-	"dongne/search/shard"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
+	"dongne/full/search/api"
+	"dongne/full/search/shard"
 )
 
 const maxPageSize = 100 // the most results that one response can have

@@ -10,10 +10,10 @@ import (
 	"os/signal"
 	"syscall"
 
-	"dongne/internal/terminal"
-	"dongne/search/api"
-	"dongne/search/demo"
-	"dongne/search/shard"
+	"dongne/full/internal/terminal"
+	"dongne/full/search/api"
+	"dongne/full/search/demo"
+	"dongne/full/search/shard"
 )
 
 const maxRegions = 20_000 // the server's limit

@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/charset"
-	"dongne/internal/serve"
-	"dongne/internal/terminal"
-	"dongne/internal/units"
-	"dongne/search/convert"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
+	"dongne/full/search/convert"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/internal/terminal"
-	"dongne/internal/units"
+	"dongne/full/internal/terminal"
+	"dongne/full/internal/units"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/search/elastic"
+	"dongne/full/internal/serve"
+	"dongne/full/search/elastic"
 )
 
 const rebuildUsage = `Usage: search rebuild NEW_INDEX

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/search/convert"
+	"dongne/full/search/convert"
 )
 
 func TestCausesGroupSimilarReasons(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"fmt"
 	"io"
 
-	"dongne/internal/charset"
-	"dongne/internal/csvtable"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/csvtable"
 )
 
 // MaxLineBytes limits the size of a listing as JSON. Any valid listing fits, even if it contains

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/csvtable"
-	"dongne/internal/serve"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/convert"
+	"dongne/full/internal/csvtable"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/convert"
 )
 
 // syntaxError matches the detail for invalid JSON, whose wording depends on the Go version.

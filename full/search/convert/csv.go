@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/csvtable"
+	"dongne/full/internal/csvtable"
 )
 
 // maxHeaderBytes limits a table's header as JSON, because each row repeats the column names.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // attributeKeys are the keys of a Record that can be filled from a column.

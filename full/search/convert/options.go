@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/charset"
-	"dongne/internal/currency"
+	"dongne/full/internal/charset"
+	"dongne/full/internal/currency"
 )
 
 // Options control how a file is read. The zero value of each field is its default.

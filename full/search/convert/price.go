@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"dongne/internal/currency"
+	"dongne/full/internal/currency"
 )
 
 // symbols maps each upper-case symbol to the currencies that use it. The backslash is listed

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/currency"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/convert"
+	"dongne/full/internal/currency"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/convert"
 )
 
 func interpret(t *testing.T, o *convert.Options, line string) (convert.Listing, error) {

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // TestSampleDataIsStable compares hashes of the sample data with fixed values, because a change to

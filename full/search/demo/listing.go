@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // Now is the reference time of the sample data. The newest listings are a few seconds older.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // An InputStyle is the way that a query's main word is typed.

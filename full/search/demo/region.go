@@ -7,8 +7,8 @@ package demo
 import (
 	"math"
 
-	"dongne/internal/samplecountry"
-	"dongne/search/shard"
+	"dongne/full/internal/samplecountry"
+	"dongne/full/search/shard"
 )
 
 // DefaultRegions is the default number of neighborhoods.

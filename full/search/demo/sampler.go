@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"sort"
 
-	"dongne/internal/samplecountry"
-	"dongne/search/shard"
+	"dongne/full/internal/samplecountry"
+	"dongne/full/search/shard"
 )
 
 // A regionSampler picks random regions and random points in them.

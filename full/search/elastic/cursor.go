@@ -6,9 +6,9 @@ import (
 	"encoding/base64"
 	"encoding/json"
 
-	"dongne/search/interpret"
-	"dongne/search/node"
-	"dongne/search/rank"
+	"dongne/full/search/interpret"
+	"dongne/full/search/node"
+	"dongne/full/search/rank"
 )
 
 // cursor holds what a search needs to fetch its next page. Text, Scoring and Reading record how the

@@ -36,8 +36,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/wait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/wait"
 )
 
 // Config contains the settings of an Engine.

@@ -14,13 +14,13 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/interpret"
-	"dongne/search/node"
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/interpret"
+	"dongne/full/search/node"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 func vocabularyOf(counts map[string]int64) vocabulary {

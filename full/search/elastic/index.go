@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // mappingVersion is the version of the mapping in indexDefinition. In version 1, listings were

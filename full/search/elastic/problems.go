@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/search/segment"
+	"dongne/full/internal/serve"
+	"dongne/full/search/segment"
 )
 
 var errShardsUnavailable = serve.Problem(http.StatusServiceUnavailable, "incomplete",

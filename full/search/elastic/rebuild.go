@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"dongne/search/shard"
+	"dongne/full/search/shard"
 )
 
 // RebuildResult describes a finished rebuild.

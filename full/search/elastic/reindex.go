@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"dongne/internal/unicode15"
+	"dongne/full/internal/unicode15"
 )
 
 // smallLettersOfNewCapitals are the letters of Unicode 15 that have a capital only in later

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/text"
-	"dongne/search/interpret"
-	"dongne/search/node"
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/interpret"
+	"dongne/full/search/node"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 // positionBase is the numeric base in which a write's position is formatted for clients.

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/search/interpret"
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/full/search/interpret"
+	"dongne/full/search/node"
+	"dongne/full/search/shard"
 )
 
 // These are the IDs of the documents that store settings instead of listings. They cannot collide

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/full/search/node"
+	"dongne/full/search/shard"
 )
 
 // tableVersion is the version of the only shard table that this engine reports. The table assigns

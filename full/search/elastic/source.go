@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/text"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 // source is a listing as the cluster stores it. A listing from an index with mapping version 1 can

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/search/interpret"
-	"dongne/search/shard"
+	"dongne/full/internal/wait"
+	"dongne/full/search/interpret"
+	"dongne/full/search/shard"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/text"
-	"dongne/search/interpret"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/interpret"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 const (

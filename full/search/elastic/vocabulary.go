@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/text"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/serve"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // maxBulkActions limits a bulk request to a few megabytes of typical listings.

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/wait"
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/full/internal/wait"
+	"dongne/full/search/node"
+	"dongne/full/search/shard"
 )
 
 const (

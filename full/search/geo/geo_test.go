@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/full/search/node"
+	"dongne/full/search/shard"
 )
 
 // fakeGeo is a geo service whose responses are determined by its fields.

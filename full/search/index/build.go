@@ -3,8 +3,8 @@ package index
 import (
 	"slices"
 
-	"dongne/internal/wait"
-	"dongne/search/segment"
+	"dongne/full/internal/wait"
+	"dongne/full/search/segment"
 )
 
 // flushUpTo ensures that all writes up to position are in segments, where searches can see them.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/segment"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/segment"
 )
 
 // TestConcurrentUseSeesConsistentSnapshots runs searches, checkpoints, merges and calls to Forget

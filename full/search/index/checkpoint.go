@@ -15,9 +15,9 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/disk"
-	"dongne/internal/wait"
-	"dongne/internal/wire"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/wait"
+	"dongne/full/internal/wire"
 )
 
 const (

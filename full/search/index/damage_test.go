@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/segment"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/segment"
 )
 
 // smallIndexFiles returns the files of an index with three segments and some replaced and deleted

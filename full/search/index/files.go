@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // createSegmentFile creates a segment file with the next number, calls write to fill it, and syncs

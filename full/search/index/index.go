@@ -31,8 +31,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/internal/wait"
-	"dongne/search/segment"
+	"dongne/full/internal/wait"
+	"dongne/full/search/segment"
 )
 
 // Buffered writes become a segment in the background when they reach one of these limits. If they

@@ -9,10 +9,10 @@ import (
 
 	diff "github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 func open(t testing.TB, dir string, o Options) *Index {

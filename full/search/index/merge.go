@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/search/segment"
+	"dongne/full/search/segment"
 )
 
 // The limits of the merge policy. The limits on the number of segments apply only to segments that

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"dongne/search/segment"
+	"dongne/full/search/segment"
 )
 
 // A part is a segment of the index, with its tombstones and its storage.

@@ -3,8 +3,8 @@ package index
 import (
 	"strings"
 
-	"dongne/internal/unicode15"
-	"dongne/search/segment"
+	"dongne/full/internal/unicode15"
+	"dongne/full/search/segment"
 )
 
 // reindex returns a part with the same versions and tombstones as p, and with the words that package

@@ -23,10 +23,10 @@
 package interpret
 
 import (
-	"dongne/internal/text"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 // enoughHits is the number of hits at which a plain query is not widened further. A query is plain

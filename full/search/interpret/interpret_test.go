@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/interpret"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/interpret"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 // vocabulary is a naive interpret.Vocabulary for titles of about two words.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/text"
-	"dongne/search/query"
-	"dongne/search/shard"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
+	"dongne/full/search/shard"
 )
 
 // maxPlaces is the maximum number of place names that are tried in one query. For example, 강남구 역삼동

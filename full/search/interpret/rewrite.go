@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/text"
-	"dongne/search/query"
-	"dongne/search/rank"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
 )
 
 // rewriter collects alternatives for the words of a query, and writes queries that include them.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/text"
-	"dongne/search/query"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 const (

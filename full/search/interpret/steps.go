@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/text"
-	"dongne/search/query"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
 )
 
 // This file has the steps that the package comment lists. Each step after the first reports whether

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // Limits for custom synonyms.

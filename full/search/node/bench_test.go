@@ -3,11 +3,11 @@ package node_test
 import (
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/demo"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/demo"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // nodeWithListings returns a node with sample listings, and a circle around the center of each

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/search/node"
+	"dongne/full/search/node"
 )
 
 // A cluster is a group of nodes that share one etcd and call each other over HTTP.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"dongne/search/segment"
+	"dongne/full/search/segment"
 )
 
 // resolveGroups counts the other matches in each hit's collapse group, which consists of the

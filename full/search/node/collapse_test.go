@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // TestDuplicateListingsAreCollapsed checks that a seller's listings with the same title appear as

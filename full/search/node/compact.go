@@ -10,10 +10,10 @@ import (
 	"sort"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
-	"dongne/search/base"
-	"dongne/search/index"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/search/base"
+	"dongne/full/search/index"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/base"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/base"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // TestCompactionLosesNoListings restarts a node from the files that a crash at each step of a

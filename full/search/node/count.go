@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 
-	"dongne/internal/backup"
-	"dongne/search/base"
+	"dongne/full/internal/backup"
+	"dongne/full/search/base"
 )
 
 // Counter counts the listings in a backup. It implements backup.Counter.

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/backup"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/node"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/node"
 )
 
 // TestCounter counts the listings of a compacted log, some of which were replaced or deleted.

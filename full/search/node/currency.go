@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/currency"
-	"dongne/internal/disk"
+	"dongne/full/internal/currency"
+	"dongne/full/internal/disk"
 )
 
 // currencyFile is the file in DATA_DIR that records CURRENCY.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/search/segment"
+	"dongne/full/internal/serve"
+	"dongne/full/search/segment"
 )
 
 const (

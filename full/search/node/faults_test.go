@@ -27,11 +27,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/node"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/node"
 )
 
 // TestClusterToleratesPartitions writes and searches on every node. While one node is partitioned,

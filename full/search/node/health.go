@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 func (n *Node) logs() store.Logs { return store.Logs{"log": n.log.Stats()} }

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"dongne/search/interpret"
+	"dongne/full/search/interpret"
 )
 
 // queryResult is the result of one rewritten query, with the shards that were needed for it.

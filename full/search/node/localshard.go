@@ -12,13 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
-	"dongne/search/base"
-	"dongne/search/index"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
+	"dongne/full/search/base"
+	"dongne/full/search/index"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

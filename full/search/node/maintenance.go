@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/metrics"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/wait"
-	"dongne/search/index"
-	"dongne/search/shard"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/wait"
+	"dongne/full/search/index"
+	"dongne/full/search/shard"
 )
 
 const (

@@ -36,14 +36,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/peer"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/search/base"
-	"dongne/search/shard"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/search/base"
+	"dongne/full/search/shard"
 )
 
 const (

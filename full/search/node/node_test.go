@@ -13,12 +13,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/text"
-	"dongne/search/node"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/text"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // open opens a node with long timeouts, because the test machine may be busy.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/text"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 func TestSeparatorsBetweenDigits(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 const relocateBatchSize = 500 // the number of listings that are looked up at a time

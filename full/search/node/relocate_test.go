@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // These are values for the last argument of Relocate.

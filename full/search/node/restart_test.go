@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/wait"
-	"dongne/search/node"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/wait"
+	"dongne/full/search/node"
 )
 
 // TestOpenRejectsDifferentStore checks that Open fails if STORE is not the store that the data

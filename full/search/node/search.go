@@ -15,12 +15,12 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/limit"
-	"dongne/internal/text"
-	"dongne/search/interpret"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/limit"
+	"dongne/full/internal/text"
+	"dongne/full/search/interpret"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 // Search searches the listings as of one log position. It queries one replica of each shard that

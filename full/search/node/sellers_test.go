@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/text"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // TestPlaceholderSeller checks that a seller's listings with the same title are collapsed into one

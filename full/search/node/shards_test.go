@@ -12,12 +12,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/node"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // A model tracks the listings that the collection must contain.

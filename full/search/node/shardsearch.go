@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/text"
-	"dongne/internal/wait"
-	"dongne/search/interpret"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/internal/wait"
+	"dongne/full/search/interpret"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
 )
 
 // A shardRequest is a search of specific shards. Nodes send it to each other as JSON.

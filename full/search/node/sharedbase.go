@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
-	"dongne/search/base"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/search/base"
 )
 
 // One node at a time compacts a shared log. Every node counts the bytes that were written since the

@@ -11,11 +11,11 @@ import (
 	"math"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
-	"dongne/search/interpret"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
+	"dongne/full/search/interpret"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // The first byte of a log command is its kind:

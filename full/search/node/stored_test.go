@@ -4,7 +4,7 @@ import (
 	"encoding/hex"
 	"testing"
 
-	"dongne/search/segment"
+	"dongne/full/search/segment"
 )
 
 // Logs store the digests of idempotency keys and of requests, so these digests must not change.

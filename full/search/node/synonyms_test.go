@@ -3,9 +3,9 @@ package node_test
 import (
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/node"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/node"
 )
 
 func TestSynonymsSurviveRestart(t *testing.T) {

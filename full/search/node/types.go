@@ -3,12 +3,12 @@ package node
 import (
 	"errors"
 
-	"dongne/internal/text"
-	"dongne/search/index"
-	"dongne/search/query"
-	"dongne/search/rank"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/text"
+	"dongne/full/search/index"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // These are the errors of a node. A node also returns the errors of package query for an invalid

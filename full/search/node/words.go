@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/text"
-	"dongne/internal/wait"
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/internal/text"
+	"dongne/full/internal/wait"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 const (

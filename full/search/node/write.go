@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/search/interpret"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/search/interpret"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 const (

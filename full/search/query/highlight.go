@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dongne/internal/text"
-	"dongne/internal/unicode15"
+	"dongne/full/internal/text"
+	"dongne/full/internal/unicode15"
 )
 
 // A Span is a range of bytes in a string.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // marked returns s with brackets around the spans.

@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dongne/internal/text"
-	"dongne/internal/unicode15"
+	"dongne/full/internal/text"
+	"dongne/full/internal/unicode15"
 )
 
 // The size limits of a query.

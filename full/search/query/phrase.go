@@ -3,7 +3,7 @@ package query
 import (
 	"regexp"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // numberSeparators maps the punctuation between two digits of a query to the text that a listing

@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
-	"dongne/internal/text"
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
+	"dongne/full/internal/text"
 )
 
 // drawText generates text from operators, words and unusual Unicode characters.

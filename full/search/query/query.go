@@ -37,7 +37,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // An Error is a syntax error in a query or a filter.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 func mustParse(t testing.TB, input string, mode text.Mode) *Query {

@@ -3,8 +3,8 @@ package rank
 import (
 	"slices"
 
-	"dongne/internal/text"
-	"dongne/search/query"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
 )
 
 // Part is the contribution of one query word, or of the age or price, to a listing's score.

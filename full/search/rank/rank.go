@@ -29,7 +29,7 @@ package rank
 import (
 	"math"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // K1 and B are BM25's parameters.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/wait"
-	"dongne/search/demo"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/wait"
+	"dongne/full/search/demo"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/disk"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A Process is a search server whose URL stays the same across restarts.

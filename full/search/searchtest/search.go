@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // A Page is the response to a search.

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/demo"
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/demo"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 const benchDocuments = 200_000

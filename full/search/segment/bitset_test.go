@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // commonWords returns a segment in which each of n words is common enough for a bitmap.

@@ -7,8 +7,8 @@ import (
 	"iter"
 	"slices"
 
-	"dongne/internal/text"
-	"dongne/search/rank"
+	"dongne/full/internal/text"
+	"dongne/full/search/rank"
 )
 
 // Version is a listing as it was after one write.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 // Duplicate listings are collapsed into one hit. A collapse group consists of the documents of one

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/segment"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/segment"
 )
 
 // TestCollapseGroupsMatchBruteForce runs a search, and takes the collapse groups of its hits. It

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 // A Collector gathers the results of one request from any number of segments, which may belong to

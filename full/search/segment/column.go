@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/bits"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 // A row holds the numeric attributes of one version.

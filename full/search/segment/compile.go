@@ -3,9 +3,9 @@ package segment
 import (
 	"slices"
 
-	"dongne/internal/text"
-	"dongne/internal/wire"
-	"dongne/search/query"
+	"dongne/full/internal/text"
+	"dongne/full/internal/wire"
+	"dongne/full/search/query"
 )
 
 // buildIterator returns an iterator over the documents that match the query, the regions and the

@@ -3,7 +3,7 @@ package segment
 import (
 	"encoding/binary"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 // A cursor iterates over the posting list of one term, or over the merged postings of several

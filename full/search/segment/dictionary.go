@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // A dictionary assigns consecutive numbers to distinct terms, starting at 0.

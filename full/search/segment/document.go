@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // Document is one listing.

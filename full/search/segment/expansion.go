@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // mergedPostings is the decoded union of several posting lists, in ascending document order.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 // Constants of the file format, which the package comment describes.

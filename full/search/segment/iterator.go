@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"dongne/internal/text"
-	"dongne/search/query"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
 )
 
 // An iterator visits the documents that match one part of a query in ascending order, and scores

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/text"
-	"dongne/internal/wire"
-	"dongne/search/query"
-	"dongne/search/rank"
+	"dongne/full/internal/text"
+	"dongne/full/internal/wire"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
 )
 
 // A Lexicon holds the words of a collection and the number of documents that contain each. It is

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"io"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 // Dropped takes the place of a version's new number if the merge omits that version.

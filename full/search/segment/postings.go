@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 const (

@@ -1,8 +1,8 @@
 package segment
 
 import (
-	"dongne/search/query"
-	"dongne/search/rank"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
 )
 
 // Sort is the order of hits. Ties are broken by the newest write.

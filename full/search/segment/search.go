@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/search/query"
-	"dongne/search/rank"
+	"dongne/full/search/query"
+	"dongne/full/search/rank"
 )
 
 // maxSteps is the maximum number of postings and documents that a search may visit in one segment.

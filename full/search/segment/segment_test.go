@@ -14,11 +14,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/text"
-	"dongne/search/query"
-	"dongne/search/segment"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/text"
+	"dongne/full/search/query"
+	"dongne/full/search/segment"
 )
 
 func TestDocumentRoundTrip(t *testing.T) {

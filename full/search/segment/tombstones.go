@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/internal/text"
+	"dongne/full/internal/text"
 )
 
 // Tombstones records which versions of one segment were replaced, moved to another shard or

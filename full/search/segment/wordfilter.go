@@ -3,7 +3,7 @@ package segment
 import (
 	"math/bits"
 
-	"dongne/search/rank"
+	"dongne/full/search/rank"
 )
 
 // A wordFilter skips the documents that contain too few of the query's frequent words to reach the

@@ -13,14 +13,14 @@ import (
 	"sync/atomic"
 	"testing"
 
-	geoapi "dongne/geo/api"
-	"dongne/geo/archive"
-	"dongne/geo/worker"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/geo"
+	geoapi "dongne/full/geo/api"
+	"dongne/full/geo/archive"
+	"dongne/full/geo/worker"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/geo"
 )
 
 // startGeo starts a geo service in this process.

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/demo"
-	"dongne/search/searchtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/demo"
+	"dongne/full/search/searchtest"
 )
 
 // startCluster starts nodes that share a log in etcd, with two replicas of each shard.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"dongne/search/api"
-	"dongne/search/segment"
+	"dongne/full/search/api"
+	"dongne/full/search/segment"
 )
 
 // testAttributes covers filters, areas, sort orders and facets. The listings' creation times are at

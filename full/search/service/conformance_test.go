@@ -14,11 +14,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/api"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/api"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 func TestConformance(t *testing.T) { runConformance(t, startBuiltIn) }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/search/api"
-	"dongne/search/segment"
+	"dongne/full/search/api"
+	"dongne/full/search/segment"
 )
 
 // Each want field lists the IDs of the expected hits. "a > b" means that a ranks before b. "a?" is

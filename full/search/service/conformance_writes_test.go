@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"sync"
 
-	"dongne/internal/serve/servetest"
-	"dongne/search/api"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/search/api"
 )
 
 func testWrites(s *subject) {

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/currency"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/cli"
-	"dongne/search/node"
+	"dongne/full/internal/currency"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/cli"
+	"dongne/full/search/node"
 )
 
 func TestCurrencyCannotChangeSilently(t *testing.T) {

@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testnet"
-	"dongne/search/node"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testnet"
+	"dongne/full/search/node"
 )
 
 // startVirtual starts a search node that holds all shards, inside a synctest bubble.

@@ -12,14 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/demo"
-	"dongne/search/node"
-	"dongne/search/searchtest"
-	"dongne/search/segment"
-	"dongne/search/shard"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/demo"
+	"dongne/full/search/node"
+	"dongne/full/search/searchtest"
+	"dongne/full/search/segment"
+	"dongne/full/search/shard"
 )
 
 // reshard computes and activates a plan for a number of shards. It returns false if the node is down.

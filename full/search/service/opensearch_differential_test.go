@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
-	"dongne/internal/text"
-	"dongne/search/api"
-	"dongne/search/demo"
-	"dongne/search/shard"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/text"
+	"dongne/full/search/api"
+	"dongne/full/search/demo"
+	"dongne/full/search/shard"
 )
 
 // testDifferential loads the same generated listings into both engines, and compares the outcomes

@@ -7,11 +7,11 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/opensearch"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/elastic"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/opensearch"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/elastic"
 )
 
 // A request must fail immediately when the cluster rejects it. These tests check that without

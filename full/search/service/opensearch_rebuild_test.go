@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/cli"
-	"dongne/search/elastic"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/cli"
+	"dongne/full/search/elastic"
 )
 
 func (index *testIndex) name() string { return strings.TrimPrefix(index.path, "/") }

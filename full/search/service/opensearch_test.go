@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/opensearch/opensearchtest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/elastic"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/opensearch/opensearchtest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/elastic"
 )
 
 var runningCluster = flag.String("cluster", "",

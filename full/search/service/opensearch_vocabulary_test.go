@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
-	"dongne/search/api"
-	"dongne/search/elastic"
-	"dongne/search/node"
-	"dongne/search/segment"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/search/api"
+	"dongne/full/search/elastic"
+	"dongne/full/search/node"
+	"dongne/full/search/segment"
 )
 
 // testManyWords searches for a prefix that matches 66,000 words. That is more than the 65,536 that

@@ -4,8 +4,8 @@ import (
 	"net/url"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // Release 0.6.0 wrote these listings when it was built with Go 1.27, which counts U+2EBF0 (X) and

@@ -9,16 +9,16 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/currency"
-	"dongne/internal/peer"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/search/api"
-	"dongne/search/elastic"
-	"dongne/search/geo"
-	"dongne/search/node"
-	"dongne/search/page"
-	"dongne/search/shard"
+	"dongne/full/internal/currency"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/search/api"
+	"dongne/full/search/elastic"
+	"dongne/full/search/geo"
+	"dongne/full/search/node"
+	"dongne/full/search/page"
+	"dongne/full/search/shard"
 )
 
 const (

@@ -6,14 +6,14 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/search/elastic"
-	"dongne/search/geo"
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/search/elastic"
+	"dongne/full/search/geo"
+	"dongne/full/search/node"
+	"dongne/full/search/shard"
 )
 
 // start runs search in this process until the test ends.

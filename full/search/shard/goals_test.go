@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/internal/testsize"
-	"dongne/search/demo"
-	"dongne/search/shard"
+	"dongne/full/internal/testsize"
+	"dongne/full/search/demo"
+	"dongne/full/search/shard"
 )
 
 // TestPlansMeetBalanceAndFanOutGoals checks the balance and fan-out of full-size plans. With -v, it

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"dongne/search/shard"
+	"dongne/full/search/shard"
 )
 
 // lonScale is the length of a degree of longitude in Korea, relative to a degree of latitude.

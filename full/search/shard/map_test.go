@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/search/demo"
-	"dongne/search/shard"
+	"dongne/full/search/demo"
+	"dongne/full/search/shard"
 )
 
 const maxSVGBytes = 1 << 20

@@ -12,9 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/shard"
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/shard"
 )
 
 func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, previous *shard.Table) *shard.Plan {

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/search/shard"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/search/shard"
 )
 
 // allRegionIDs has the IDs of all test regions. A generated table lists some of them.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 const builder = "go.opentelemetry.io/collector/cmd/builder@v0.165.0"

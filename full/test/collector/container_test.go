@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // maxPartBytes is the size at which containerd splits a line (max_container_log_line_size).

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -1,9 +1,9 @@
-module dongne/test/collector
+module dongne/full/test/collector
 
 go 1.26.0
 
 require (
-	dongne v0.0.0-00010101000000-000000000000
+	dongne/full v0.0.0-00010101000000-000000000000
 	github.com/google/go-cmp v0.7.0
 	github.com/twmb/franz-go v1.22.2
 	github.com/twmb/franz-go/pkg/kadm v1.19.0
@@ -17,4 +17,4 @@ require (
 	golang.org/x/crypto v0.58.0 // indirect
 )
 
-replace dongne => ../..
+replace dongne/full => ../..

@@ -8,7 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // postToPay sends a request to pay from the account page, and fails the test unless it succeeds.

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // These are the paths at which Debian's packages install Apache.

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // These are the users that startAuth creates.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"dongne/auth/password"
+	"dongne/full/auth/password"
 )
 
 const testPassword = "five grey herons wade" // the password of all test users

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A breakingProxy can close the browser's connection after the service has stored a write. Chromium

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"

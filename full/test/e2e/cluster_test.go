@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A cluster is two chat nodes.

@@ -20,9 +20,9 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A deployment is a gateway, the auth service and an app. TestProxiesMatchGateway runs its

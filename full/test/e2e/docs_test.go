@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 
 	"github.com/chromedp/chromedp"
 	"github.com/getkin/kin-openapi/openapi3"

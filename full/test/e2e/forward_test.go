@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestProxiesMatchGateway runs one table of scenarios through the gateway, nginx, Caddy, Traefik and an

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // A specClient sends requests to the gateway, and validates every response against the gateway's

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/chromedp/chromedp"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // runOgrinfo runs GDAL's ogrinfo and returns its output. It fails the test on any error or warning.

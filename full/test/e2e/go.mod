@@ -1,11 +1,11 @@
-module dongne/test/e2e
+module dongne/full/test/e2e
 
 go 1.26.0
 
-replace dongne => ../..
+replace dongne/full => ../..
 
 require (
-	dongne v0.0.0-00010101000000-000000000000
+	dongne/full v0.0.0-00010101000000-000000000000
 	github.com/chromedp/cdproto v0.159.0
 	github.com/chromedp/chromedp v0.23.0
 	github.com/coreos/go-oidc/v3 v3.21.0
@@ -76,7 +76,7 @@ require (
 )
 
 tool (
-	dongne/maelstrom
+	dongne/full/maelstrom
 	github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen
 	github.com/ogen-go/ogen/cmd/ogen
 )

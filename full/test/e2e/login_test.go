@@ -16,9 +16,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"dongne/auth/mail"
-	"dongne/auth/provider/providertest"
-	"dongne/internal/webhook"
+	"dongne/full/auth/mail"
+	"dongne/full/auth/provider/providertest"
+	"dongne/full/internal/webhook"
 )
 
 // receiveCodes starts a webhook for auth's messages. It returns the settings that make auth use it,

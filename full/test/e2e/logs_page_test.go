@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"

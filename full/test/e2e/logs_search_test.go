@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -14,12 +14,12 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
-	"dongne/logs/line"
-	"dongne/logs/ship"
-	"dongne/logs/store"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/logs/line"
+	"dongne/full/logs/ship"
+	"dongne/full/logs/store"
 )
 
 // These tests run third-party log shippers against the logs service. Every shipper retries until it

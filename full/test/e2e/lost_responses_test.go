@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/auth/password"
+	"dongne/full/auth/password"
 
 	"github.com/chromedp/chromedp"
 )

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestStoreBeforeInit checks that a node is allowed to call the storage services before it replies

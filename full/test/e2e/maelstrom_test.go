@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/chromedp/chromedp"
 )

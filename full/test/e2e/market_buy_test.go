@@ -3,7 +3,7 @@ package e2e
 import (
 	"github.com/chromedp/chromedp"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // findAndChat finds a listing by searching for a misspelled word, and then opens the chat room

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/chromedp/chromedp"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestMarketKeepsLaterText checks how prices are read, and types during slow saves.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestTakeCreatesWorkingModule copies the project with the command "take", and adds a new service
@@ -111,7 +111,7 @@ func main() {
 import (
 	"testing"
 
-	"dongne/maelstrom/maelstromtest"
+	"dongne/full/maelstrom/maelstromtest"
 )
 
 func TestEcho(t *testing.T) { maelstromtest.Run(t, maelstromtest.Echo, node) }

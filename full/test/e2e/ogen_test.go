@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 
 	_ "github.com/ogen-go/ogen/conv" // the generated client imports these
 	_ "github.com/ogen-go/ogen/ogenerrors"

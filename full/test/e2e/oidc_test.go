@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const appSecret = "thirty-two bytes or more of an app"

@@ -22,8 +22,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"

@@ -23,8 +23,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/gateway"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/serve/servetest"
 )
 
 // root is the repository's root directory.

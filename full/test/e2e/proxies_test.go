@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // This file runs nginx, Caddy and Traefik with the configurations in docs/auth-proxies.md.

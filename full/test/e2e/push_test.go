@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/chat/webpush/webpushtest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/chat/webpush/webpushtest"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"

@@ -12,8 +12,8 @@ import (
 
 	"github.com/chromedp/cdproto/browser"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // startDevServer runs a script in a copy of the directory frontend, and returns its server's URL.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const starterPassword = "sunny day in seoul"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestSocialLogin logs in through the gateway in a browser. The identity provider is the npm

@@ -15,10 +15,10 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"dongne/auth/provider/providertest"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/auth/provider/providertest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestTraefikExample follows the example in docs/auth-proxies.md in a browser. It changes only the

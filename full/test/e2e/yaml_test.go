@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/google/go-cmp/cmp"

@@ -21,11 +21,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/deploy/operator/api/v1alpha1"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const (

@@ -1,14 +1,14 @@
-module dongne/test/kubernetes
+module dongne/full/test/kubernetes
 
 go 1.26.0
 
-replace dongne => ../..
+replace dongne/full => ../..
 
-replace dongne/deploy/operator => ../../deploy/operator
+replace dongne/full/deploy/operator => ../../deploy/operator
 
 require (
-	dongne v0.0.0-00010101000000-000000000000
-	dongne/deploy/operator v0.0.0-00010101000000-000000000000
+	dongne/full v0.0.0-00010101000000-000000000000
+	dongne/full/deploy/operator v0.0.0-00010101000000-000000000000
 	github.com/go-logr/logr v1.4.3
 	github.com/miekg/dns v1.1.74
 	k8s.io/api v0.37.0

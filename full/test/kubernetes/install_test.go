@@ -8,10 +8,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcert"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcert"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // example searches a page in docs/ for the first code block that contains the given text, and

@@ -18,8 +18,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
-	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/deploy/operator/api/v1alpha1"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // interruptiblePatches is an addition to the kustomization. It sends the operator's requests to the

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/wait"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/wait"
 )
 
 const (

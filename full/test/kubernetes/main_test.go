@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // imagesVariable names the environment variable that holds the directory of the images. The

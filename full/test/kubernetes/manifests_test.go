@@ -12,10 +12,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testrelease"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testrelease"
 )
 
 // TestBaseManifests starts with a Secret that has only the keys of the previous release. It adds

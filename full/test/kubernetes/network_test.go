@@ -15,7 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // These addresses exist only in the test's network namespaces.

@@ -7,7 +7,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
-	"dongne/deploy/operator/api/v1alpha1"
+	"dongne/full/deploy/operator/api/v1alpha1"
 )
 
 const sample = repository + "/deploy/operator/config/samples/release.yaml"

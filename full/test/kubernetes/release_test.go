@@ -17,11 +17,11 @@ import (
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/internal/gateway"
-	"dongne/internal/gateway/control"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/deploy/operator/api/v1alpha1"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/gateway/control"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // lenientGuard configures a release's guard to need only a few requests, and to ignore latency,

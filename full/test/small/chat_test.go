@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testwait"
 )
 
 type chatItem struct{ ID, Text string }

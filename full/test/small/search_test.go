@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestSearchMatchesFullService(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"os"
 	"testing"
 
-	"dongne/internal/openapi"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A generated client's methods are named after the IDs, and must survive a move to the full service.

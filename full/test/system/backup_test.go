@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // backUpAndRestore backs up the data of a running gateway, and restores it into a new directory.

@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/maelstrom/services/relay"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/maelstrom/services/relay"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // BenchmarkIdleStreams measures how much the resident memory of the gateway and of chat grows for

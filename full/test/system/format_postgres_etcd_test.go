@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestStartRaisesSharedFormat moves the data of release 0.2.0, which has format 1, into a shared

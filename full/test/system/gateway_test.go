@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/serve/servetest"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // noUsers is a setting that keeps auth from creating the development users. It is for tests that do

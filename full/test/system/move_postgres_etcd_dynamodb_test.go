@@ -18,12 +18,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/dynamodb/dynamodbtest"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const movedPayment = `{"from":"bank","to":"shop","amount":{"amount":"5000","currency":"KRW"}}`

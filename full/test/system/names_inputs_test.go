@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/openapi"
-	"dongne/internal/yaml"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/yaml"
 )
 
 // otherFields lists, by service, the text fields and parameters that never name a user.

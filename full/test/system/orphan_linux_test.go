@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // prSetChildSubreaper is PR_SET_CHILD_SUBREAPER of prctl(2). It makes orphaned descendants of this

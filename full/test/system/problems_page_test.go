@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/yaml"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/yaml"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const bankAccount = `{"id":"bank","currency":"KRW","kind":"asset"}`

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const storesPage = "docs/operate-stores.md"

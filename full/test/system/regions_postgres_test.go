@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // regionSettings returns the settings of auth and of the gateway in Seoul from the manual, one per

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testutil/testrelease"
-	"dongne/internal/version"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testutil/testrelease"
+	"dongne/full/internal/version"
 )
 
 var releaseHeading = regexp.MustCompile(`(?m)^## (\d+\.\d+\.\d+)`)

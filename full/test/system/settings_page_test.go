@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )

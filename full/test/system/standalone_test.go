@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // TestStandaloneModule creates the standalone module outside a checkout, tests and builds it without a

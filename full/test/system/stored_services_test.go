@@ -13,10 +13,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testrelease"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testrelease"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // Each release has an archive with a data directory for each of its services. A service stored one

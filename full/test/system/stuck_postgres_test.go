@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestReadsWithoutSynchronousStandby runs two pay processes, and makes PostgreSQL wait for a

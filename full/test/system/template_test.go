@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testrelease"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testrelease"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // writeReleasedService replaces root/reviews with the service that a release's command

@@ -14,8 +14,8 @@ import (
 	"time"
 	"unsafe"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // openTerminal returns both ends of a pseudo-terminal; see pts(4).

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testrelease"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testrelease"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // awkward has a letter, a capital and an emoji that are newer than Unicode 15, and characters that

@@ -17,15 +17,15 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/people"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testrelease"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/chat/room"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testrelease"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // TestRollingUpgrade runs the last release and the current version of each service on one etcd. Each

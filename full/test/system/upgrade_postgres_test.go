@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // upgradePayOnPostgres starts two old pay processes. It upgrades them one at a time under load, and

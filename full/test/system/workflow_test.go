@@ -9,8 +9,8 @@ import (
 	"testing"
 	"text/template"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // setupGoSteps matches a step that has the output "version", and the use of that output. Without

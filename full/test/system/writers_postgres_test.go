@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/chat/room"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/chat/room"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A replica is a process behind a relay. The relay adds the header Replica, with the relay's URL,

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/serve/clientaddr"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/clientaddr"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestManifestsTrustPrivatePodAddresses(t *testing.T) {

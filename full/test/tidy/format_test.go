@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // storedFormats pins the declarations that define what a service writes to a shared store. Each row

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/openapi"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/yaml"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/yaml"
 )
 
 // visitNodes calls visit once for every node under the roots, following $ref.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/version"
-	"dongne/internal/yaml"
+	"dongne/full/internal/version"
+	"dongne/full/internal/yaml"
 )
 
 // ownSpecs returns the OpenAPI specs of the gateway, the services and the examples. It lists their

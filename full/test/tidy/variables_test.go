@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/gateway"
-	"dongne/internal/serve"
+	"dongne/full/internal/gateway"
+	"dongne/full/internal/serve"
 )
 
 var variableName = regexp.MustCompile(`^"[A-Z][A-Z0-9_]+"$`)

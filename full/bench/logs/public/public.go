@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // Files holds sample logs, with one file per program.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/bench/report"
+	"dongne/full/bench/report"
 )
 
 // Run runs a benchmark, and fails the test unless the benchmark measures every system and its

@@ -15,7 +15,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"dongne/chat/webpush"
+	"dongne/full/chat/webpush"
 )
 
 // Browser holds the private key and the authentication secret of a subscription.

@@ -26,9 +26,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
-	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/deploy/operator/internal/controller"
-	"dongne/deploy/operator/internal/gateway"
+	"dongne/full/deploy/operator/api/v1alpha1"
+	"dongne/full/deploy/operator/internal/controller"
+	"dongne/full/deploy/operator/internal/gateway"
 )
 
 const requestTimeout = 10 * time.Second

@@ -23,11 +23,11 @@ import (
 	"sync"
 	"time"
 
-	"dongne/examples/photos/engine"
-	"dongne/internal/bucket"
-	"dongne/internal/feed"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/examples/photos/engine"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/feed"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // MaxSidePixels is the maximum width and height of a stored photo.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/examples/photos/engine"
-	"dongne/internal/bucket"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/examples/photos/engine"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // A gatedBucket counts its reads, and blocks them until the channel gate is closed.

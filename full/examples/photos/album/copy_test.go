@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/internal/sharedlog/journal/journaltest"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog/journal/journaltest"
+	"dongne/full/internal/testsize"
 )
 
 func TestCopyHasEveryField(t *testing.T) {

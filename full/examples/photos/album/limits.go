@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/limit"
-	"dongne/internal/serve"
+	"dongne/full/internal/limit"
+	"dongne/full/internal/serve"
 )
 
 const (

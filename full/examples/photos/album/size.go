@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/examples/photos/engine"
+	"dongne/full/examples/photos/engine"
 )
 
 // Widths lists the widths, in pixels, in which photos are available.

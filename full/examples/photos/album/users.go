@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/feed"
+	"dongne/full/internal/feed"
 )
 
 // Users returns the IDs of all users who have uploaded or deleted a photo, in no particular order.

@@ -18,8 +18,8 @@ import (
 	"os/exec"
 	"runtime"
 
-	"dongne/examples/photos/picture"
-	"dongne/internal/memory"
+	"dongne/full/examples/photos/picture"
+	"dongne/full/internal/memory"
 )
 
 // The maximum number of pixels in a photo, for each implementation.

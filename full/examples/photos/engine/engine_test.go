@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/examples/photos/picture"
+	"dongne/full/examples/photos/picture"
 )
 
 // thumbnail is the size and quality to which these tests convert photos.

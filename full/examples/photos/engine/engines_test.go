@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/examples/photos/picture"
+	"dongne/full/examples/photos/picture"
 )
 
 func TestVipsEngine(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"math"
 	"slices"
 
-	"dongne/examples/photos/picture"
-	"dongne/examples/photos/scale"
+	"dongne/full/examples/photos/picture"
+	"dongne/full/examples/photos/scale"
 )
 
 // If a JPEG and its scaled result are within these limits, Go needs about as little CPU time as

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"dongne/internal/memory"
+	"dongne/full/internal/memory"
 )
 
 func TestContainerMemory(t *testing.T) {

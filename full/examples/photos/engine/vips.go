@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/examples/photos/picture"
+	"dongne/full/examples/photos/picture"
 )
 
 const (

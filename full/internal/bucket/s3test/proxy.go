@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 // Fault is a kind of failure that the proxy can inject.

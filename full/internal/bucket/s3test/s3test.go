@@ -23,7 +23,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/testserver/daemon"
 )
 
 const (

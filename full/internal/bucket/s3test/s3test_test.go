@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/bucket"
-	"dongne/internal/bucket/s3test"
+	"dongne/full/internal/bucket"
+	"dongne/full/internal/bucket/s3test"
 )
 
 func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {

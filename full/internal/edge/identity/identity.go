@@ -20,9 +20,9 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // refreshTokenPattern matches auth's refresh tokens. They are not valid in the Authorization

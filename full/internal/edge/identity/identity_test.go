@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // jwt returns a token with the given claims, an empty header and a fake signature.

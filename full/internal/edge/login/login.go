@@ -15,8 +15,8 @@ import (
 	"html"
 	"net/http"
 
-	"dongne/internal/serve"
-	"dongne/internal/web"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/web"
 )
 
 //go:embed page.html page.css *.js

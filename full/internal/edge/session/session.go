@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/token"
-	"dongne/internal/token/verify"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/verify"
 )
 
 // RefreshMargin is the remaining lifetime at which an access token is refreshed. The margin keeps

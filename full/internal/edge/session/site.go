@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // warningInterval is the minimum time between warnings about misconfigured proxies. Any client can

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 func newManager(issuer, domain string) *Manager {

@@ -5,7 +5,7 @@ package control
 import (
 	"testing"
 
-	"dongne/internal/gossip"
+	"dongne/full/internal/gossip"
 )
 
 func TestHistoryIsBoundedWhileAPeerIsDown(t *testing.T) {

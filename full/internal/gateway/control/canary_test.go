@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 const candidateURL = "http://127.0.0.1:9001"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"dongne/internal/gossip"
-	"dongne/internal/wire"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/wire"
 )
 
 const (

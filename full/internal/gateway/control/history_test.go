@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/gossip"
-	"dongne/internal/testsize"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/testsize"
 )
 
 // An entryGenerator creates entries from three nodes, with increasing stamps.

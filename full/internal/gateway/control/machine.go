@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 // machine implements the shared log's state machine. It is a separate type so that Node does not

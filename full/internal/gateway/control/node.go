@@ -13,12 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/gossip"
-	"dongne/internal/metrics"
-	"dongne/internal/peer"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/wait"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -24,10 +24,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/peer"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testsize"
+	"dongne/full/internal/peer"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/testsize"
 )
 
 var (

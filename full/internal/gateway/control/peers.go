@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"dongne/internal/gossip"
-	"dongne/internal/peer"
+	"dongne/full/internal/gossip"
+	"dongne/full/internal/peer"
 )
 
 // logLink logs when a peer stops accepting messages, and when it accepts them again.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 // The fixture is a log that a gateway at release 0.1.0 wrote, with a snapshot and later slots. Its

@@ -49,7 +49,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/limit"
+	"dongne/full/internal/limit"
 )
 
 const (

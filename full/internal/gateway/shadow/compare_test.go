@@ -14,7 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize" // fixes rapid's seed
+	_ "dongne/full/internal/testsize" // fixes rapid's seed
 )
 
 // jsonResponse returns a recorded 200 response with a JSON body. header has pairs of names and

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testnet"
 )
 
 // A fixture has a pool, a client that uses it, and an in-memory network.

@@ -3,7 +3,7 @@ package checkpoint
 import (
 	"syscall"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // adviseReadAhead turns read-ahead on or off for a mapping; see madvise(2).

@@ -2,7 +2,7 @@
 
 package checkpoint
 
-import "dongne/internal/history"
+import "dongne/full/internal/history"
 
 // adviseReadAhead does nothing, because package syscall has Madvise only on Linux.
 func adviseReadAhead([]byte, bool) {}

@@ -46,11 +46,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/internal/disk"
-	"dongne/internal/history"
-	"dongne/internal/history/header"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/history"
+	"dongne/full/internal/history/header"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 const (

@@ -16,13 +16,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A notebook is a small state machine that owns a Dir. Its history has every note, and its live

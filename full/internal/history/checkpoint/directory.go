@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 const (

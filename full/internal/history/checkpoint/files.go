@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // syncEveryBytes limits how much is written to a history file between two syncs. The service's log

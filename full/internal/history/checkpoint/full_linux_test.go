@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/disk"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // TestStartOnFullDisk simulates the first start after an upgrade to a release with history files:

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
-	"dongne/internal/history"
+	"dongne/full/internal/history"
 )
 
 // Guard calls f, which is allowed to use the history. Call Guard with Config.Lock held, at least

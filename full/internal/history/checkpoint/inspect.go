@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // Inspect passes the checkpoint in a directory to config.Load, and changes nothing on disk. The

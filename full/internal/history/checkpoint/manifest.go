@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/disk"
-	"dongne/internal/history"
-	"dongne/internal/history/header"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/history"
+	"dongne/full/internal/history/header"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // A checkpoint's directory has these files:

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"dongne/internal/history"
-	"dongne/internal/serve"
+	"dongne/full/internal/history"
+	"dongne/full/internal/serve"
 )
 
 // maxRebuilds limits how many times one process rebuilds its history, because a failing disk would

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"dongne/internal/history"
-	"dongne/internal/serve"
+	"dongne/full/internal/history"
+	"dongne/full/internal/serve"
 )
 
 func TestRunWithRebuild(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/history"
-	"dongne/internal/metrics"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/history"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 const (

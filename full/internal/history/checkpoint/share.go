@@ -9,8 +9,8 @@ import (
 	"io"
 	"log/slog"
 
-	"dongne/internal/history"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/history"
+	"dongne/full/internal/sharedlog"
 )
 
 // A Remote is a log in a shared store that can also hold one checkpoint. A process without a

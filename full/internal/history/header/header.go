@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 const (

@@ -21,8 +21,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/people"
-	"dongne/internal/serve"
+	"dongne/full/internal/people"
+	"dongne/full/internal/serve"
 )
 
 const (

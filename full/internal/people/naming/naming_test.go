@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/people"
+	"dongne/full/internal/people"
 )
 
 type silentAuth struct{}

@@ -11,7 +11,7 @@ import (
 	"embed"
 	"html"
 
-	"dongne/internal/web"
+	"dongne/full/internal/web"
 )
 
 //go:embed *.html *.css *.js

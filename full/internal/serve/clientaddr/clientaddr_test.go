@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "dongne/internal/testsize" // fixes the seed of rapid
+	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

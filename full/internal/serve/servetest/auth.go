@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sse"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/token"
 )
 
 // Auth is a fake auth service for tests. It signs tokens, and serves its public key, its

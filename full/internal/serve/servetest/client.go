@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"dongne/internal/testutil/testhttp"
+	"dongne/full/internal/testutil/testhttp"
 )
 
 // The HTTP client for tests is documented in package testhttp.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/openapi"
-	"dongne/internal/serve"
-	"dongne/internal/yaml"
+	"dongne/full/internal/openapi"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/yaml"
 )
 
 // Contract wraps a handler and checks each response against the service's OpenAPI spec. The test

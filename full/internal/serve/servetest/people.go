@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/sse"
-	"dongne/internal/token"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/token"
 )
 
 // A statusChange is an event of auth's GET /people/events.

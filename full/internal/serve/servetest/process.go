@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testsize"
+	"dongne/full/internal/testsize"
 )
 
 // servingVariable is an environment variable that Main sets. When a test starts the test binary as

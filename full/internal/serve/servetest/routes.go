@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // Routes fails the test unless an OpenAPI spec and a route table have the same methods and paths,

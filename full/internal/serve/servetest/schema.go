@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // This file and the files schema_*.go validate values against JSON Schema 2020-12. Package openapi

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // checkObject checks the keywords for objects. Other values always pass.

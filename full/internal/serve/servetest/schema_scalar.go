@@ -15,7 +15,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // decodeJSON decodes one JSON value. Its numbers are json.Number, so they lose no precision.

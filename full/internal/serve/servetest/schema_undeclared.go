@@ -3,7 +3,7 @@ package servetest
 import (
 	"fmt"
 
-	"dongne/internal/yaml"
+	"dongne/full/internal/yaml"
 )
 
 // A fieldNote records that a field of the body was checked against one schema, and whether that

@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 const spec = `openapi: 3.1.0

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve/servetest"
 )
 
 func TestStored(t *testing.T) {

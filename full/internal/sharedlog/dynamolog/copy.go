@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -14,14 +14,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/aws"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/dynamolog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testserver/dynamodb/dynamodbtest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/dynamolog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/sharedlog/dynamolog"
-	"dongne/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/full/internal/sharedlog/dynamolog"
+	"dongne/full/internal/testserver/dynamodb/dynamodbtest"
 )
 
 // fake is an HTTP transport to an in-memory DynamoDB that can inject faults.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // TestRandomFaults must catch an engine that guesses unknown outcomes.

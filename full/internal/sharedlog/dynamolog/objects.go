@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Objects stores named values as items, under a partition key that no log uses. It implements

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testsize"
 )
 
 // Three replicas use a DynamoDB that injects a random fault into every third request, and has

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/aws"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/dynamolog"
-	"dongne/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/dynamolog"
+	"dongne/full/internal/testserver/dynamodb/dynamodbtest"
 )
 
 // responder is a transport that calls a function for each request.

@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/aws"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 var (

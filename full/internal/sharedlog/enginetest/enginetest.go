@@ -18,11 +18,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
 )
 
 func TestMemoryPassesSuite(t *testing.T) {

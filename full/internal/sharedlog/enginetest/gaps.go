@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const gapTestSlots = 120

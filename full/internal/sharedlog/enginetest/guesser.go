@@ -3,8 +3,8 @@ package enginetest
 import (
 	"context"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // Guesser is an engine with a deliberate bug. It reports Guess whenever the outcome of a Create is

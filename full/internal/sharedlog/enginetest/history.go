@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // Journal is a state machine that records every request that is applied to it, including

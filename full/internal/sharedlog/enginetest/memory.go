@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Memory is an in-memory engine for tests. Any number of replicas can use one Memory, or several

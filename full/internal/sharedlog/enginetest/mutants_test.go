@@ -11,9 +11,9 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // mutants lists engines with a deliberate bug, each with the subtest of the suite that must catch

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Config contains the addresses of an etcd cluster and the credentials for it.

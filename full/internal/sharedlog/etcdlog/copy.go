@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -14,14 +14,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/etcdlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )

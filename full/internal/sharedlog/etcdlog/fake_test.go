@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // fake is an in-memory etcd that can inject faults.

@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/etcdlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const acksBetweenFaults = 30

@@ -5,8 +5,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/etcdlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/etcdlog"
 )
 
 func TestGatewayDisabled(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Objects stores named values under a key prefix, next to the logs. It implements

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/etcdlog"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 func startCluster(t *testing.T) *etcdlog.Cluster {

@@ -5,10 +5,10 @@ package etcdlog_test
 import (
 	"testing"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/etcdlog"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 func TestUsersOnEtcd(t *testing.T) {

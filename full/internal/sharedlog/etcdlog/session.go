@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/etcdlog"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // userPassword contains characters that are special in URLs and JSON.

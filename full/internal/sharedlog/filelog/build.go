@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // A Builder writes a new log quickly, by syncing once per segment instead of once per slot. The

@@ -9,9 +9,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // crashModel runs a log on a directory that loses unsynced data, and tracks the data that must

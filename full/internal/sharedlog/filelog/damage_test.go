@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
 )
 
 // writeLog writes the payloads to a new log and closes it. It returns the log's directory and its

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // fileSystem has the operations that a log performs on its directory. Names are relative to that

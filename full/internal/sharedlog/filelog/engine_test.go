@@ -4,9 +4,9 @@ import (
 	"context"
 	"testing"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // trimmer adapts a Log to enginetest.Trimmer.

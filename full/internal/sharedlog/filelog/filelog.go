@@ -79,8 +79,8 @@ import (
 	"slices"
 	"sync"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"os"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 // Follower finds the end of the records in a segment while this process or another one appends to

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // After each append, a Follower finds the same end as the log. If the last record is incomplete,

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 // The test fills a disk of 3 MiB. Create then fails and reads still work. Writes resume once there

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // An inspection verifies a log's files completely, and changes nothing. Unlike Open, it indexes

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/testsize"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/testsize"
 )
 
 const (

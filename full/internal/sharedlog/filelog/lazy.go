@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // indexedSegments is how many of the newest segments a lazy log verifies in Open and keeps indexed.

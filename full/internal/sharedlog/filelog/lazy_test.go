@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestLazyLogIndexesOnlyNewestSegments(t *testing.T) {

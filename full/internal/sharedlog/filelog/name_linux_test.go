@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // If readID always failed, checkName would still be correct, but every write would be slower.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 // Purge removes trimmed slots from the disk even if their segment is not full. If the segment also

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

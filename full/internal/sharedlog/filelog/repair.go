@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 var errOtherHistory = errors.New("another history")

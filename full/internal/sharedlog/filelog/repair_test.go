@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A badDisk fails each read that touches one block.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wire"
 )
 
 const (

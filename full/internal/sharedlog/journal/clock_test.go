@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // writeAt starts a journal with the clock at a time, and returns the time that a new change gets.

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // A kind says which of the two stored types is meant: the change or the state. Its value is the

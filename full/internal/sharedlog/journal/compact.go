@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 const (

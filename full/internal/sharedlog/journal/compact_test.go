@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // slowValue takes a minute to encode, once it has a counter for the encodings in progress.

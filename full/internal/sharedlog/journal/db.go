@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/store"
 )
 
 const (

@@ -19,9 +19,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // notes is the state of the tests' service.

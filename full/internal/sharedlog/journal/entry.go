@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/wire"
+	"dongne/full/internal/wire"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // An idle journal on a shared store ends up with only empty slots, which also stops its fillers.

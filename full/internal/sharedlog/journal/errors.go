@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // A stopError explains why the journal accepts no changes. It matches sharedlog.ErrStopped.

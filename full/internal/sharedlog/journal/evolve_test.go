@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"dongne/internal/sharedlog/journal"
-	_ "dongne/internal/testsize" // gives rapid a fixed seed
+	"dongne/full/internal/sharedlog/journal"
+	_ "dongne/full/internal/testsize" // gives rapid a fixed seed
 )
 
 // These are the item types of five releases. The second release has two variants: item2Omitting

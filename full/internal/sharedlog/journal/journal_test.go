@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"dongne/internal/sharedlog/journal"
-	_ "dongne/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/sharedlog/journal"
+	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
 // The total is still there when the journal is opened again.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // maxHeldEntries is how many entries the replay at startup holds back before it applies them. This

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // fillableEngine rejects all writes while full is set.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // A shelf is a state that stores a list of all changes.

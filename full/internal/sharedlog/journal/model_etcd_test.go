@@ -14,11 +14,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"dongne/internal/backup"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 func runBackupCommand(t *testing.T, e env, args ...string) {

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // Services that use the same prefix in an etcd do not read each other's changes.

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // TestOpenReadsStoredJournal opens a journal that release 0.2.0 wrote.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // This file keeps a changed Apply from rewriting the past.

@@ -16,12 +16,12 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/backup"
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // The test binary is also a service. POST /notes/boom panics. With EXIT_ON_BOOM, the process exits

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // A release is a program's set of stored fields.

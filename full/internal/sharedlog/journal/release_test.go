@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/journal"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/journal"
 )
 
 // A countingShelf is a state with a field that no change contains.

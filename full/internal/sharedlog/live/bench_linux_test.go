@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 const commandBytes = 256

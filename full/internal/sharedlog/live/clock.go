@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // copiedList is a list that calls write before and after it is copied.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // This file limits how long a trimmed log retains data that was deleted from its state.

@@ -6,9 +6,9 @@ import (
 	"os"
 	"strconv"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // sum is a machine that adds numbers. A request is a number, and its result is the new total.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // slowCreateThreshold is how long fresh reads wait for a create to finish. After that, they are

@@ -36,8 +36,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 // An Engine stores slots. Its methods must have their own timeouts, because Log.Close waits for the

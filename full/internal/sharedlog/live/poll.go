@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/wait"
+	"dongne/full/internal/wait"
 )
 
 const (

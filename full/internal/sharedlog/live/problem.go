@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
 )
 
 // A Failure maps an error that a Log returns to an HTTP response.

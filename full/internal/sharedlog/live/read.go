@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Read calls f while the machine's state does not change. Any number of calls may run concurrently.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 // repairRetryDelay is the pause after the engine has rejected the command from

@@ -8,8 +8,8 @@ import (
 	"io"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/wait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/wait"
 )
 
 // slowSnapshotThreshold is how long fresh reads wait for the encoding of a snapshot.

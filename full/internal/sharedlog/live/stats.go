@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // Stats describes the progress and health of a Log, for metrics and readiness checks.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 func TestStats(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // minGapPollInterval limits the rate of gets while the log waits for another writer's slot.

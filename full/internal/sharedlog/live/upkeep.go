@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // snapshotRetryDelay is the pause after a failed snapshot if Snapshots.Every is 0.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/pgwire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/pgwire"
 )
 
 const (

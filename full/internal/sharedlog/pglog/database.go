@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/pgwire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/pgwire"
 )
 
 const (

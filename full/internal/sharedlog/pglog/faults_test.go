@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/pglog"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/pglog"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testwait"
 )
 
 func testRejections(t *testing.T, server *postgres.Server) {

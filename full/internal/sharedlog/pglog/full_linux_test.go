@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
 )
 
 func TestFullDisk(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/pgwire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/pgwire"
 )
 
 const (

@@ -60,9 +60,9 @@ import (
 	"strings"
 	"sync"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/pgwire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/pgwire"
 )
 
 const (

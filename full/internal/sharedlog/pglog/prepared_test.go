@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/pgwire"
-	"dongne/internal/testserver/postgres"
+	"dongne/full/internal/sharedlog/pgwire"
+	"dongne/full/internal/testserver/postgres"
 )
 
 // testPrepared follows a prepared statement from a failed first use to its loss in the middle of a

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testcert"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcert"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func TestParseURL(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testcert"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcert"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func message(kind byte, body string) string { return string(appendMessage(nil, kind, []byte(body))) }

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/pgwire"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcert"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog/pgwire"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcert"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const selectTransport = `SELECT concat_ws(' ', coalesce(version, 'plain'),

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/pgwire"
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcert"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/sharedlog/pgwire"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcert"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // hba is the server's pg_hba.conf. It gives each role its own way to log in.

@@ -40,7 +40,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"log/slog"
 	"os"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 // Based is a shared log that was opened with TrimBased. Its base is a file in the service's own

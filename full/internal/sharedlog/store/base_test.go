@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // A log that was opened with TrimBased retains every slot that no base covers.

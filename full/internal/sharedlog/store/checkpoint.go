@@ -7,8 +7,8 @@ import (
 	"io"
 	"log/slog"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 // The methods in this file implement checkpoint.Remote. Checkpoints are stored like shared

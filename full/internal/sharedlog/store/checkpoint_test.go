@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/history/checkpoint"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/history/checkpoint"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
 )
 
 func TestShareCheckpoint(t *testing.T) {

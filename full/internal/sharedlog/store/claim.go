@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 // location describes a service's data under one prefix of a store.

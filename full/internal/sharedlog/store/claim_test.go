@@ -11,9 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/store"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 const (

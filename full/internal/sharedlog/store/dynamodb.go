@@ -8,9 +8,9 @@ import (
 	"net/url"
 	"strings"
 
-	"dongne/internal/aws"
-	"dongne/internal/sharedlog/dynamolog"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/aws"
+	"dongne/full/internal/sharedlog/dynamolog"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 var dynamodbKind = &kind{

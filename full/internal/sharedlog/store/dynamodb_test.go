@@ -10,12 +10,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/dynamodb/dynamodbtest"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/dynamodb/dynamodbtest"
 )
 
 var dynamodbEngine = engine{

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // TestEngine runs the engine suite on logs whose snapshots are shared through the store.

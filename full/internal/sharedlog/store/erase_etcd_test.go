@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // A register is a state machine whose snapshot has only the last item.

@@ -17,10 +17,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/metrics"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/etcdlog"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dongne/internal/sharedlog/etcdlog"
+	"dongne/full/internal/sharedlog/etcdlog"
 )
 
 // Fits reports whether an etcd with the given size and quota has space for a snapshot.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // Setting fails if etcd refuses the connection. If etcd does not respond, Setting waits until its

@@ -4,8 +4,8 @@ import (
 	"context"
 	"log/slog"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 // Due reports whether a local snapshot should replace the shared one.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 var fileKind = &kind{

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 // A format is a version number for everything that a service writes to its store. A program reads

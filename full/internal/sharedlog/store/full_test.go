@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/etcd/etcdtest"
 )
 
 // A real etcd that is full reports its size and quota, even to a client without credentials.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

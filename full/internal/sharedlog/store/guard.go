@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"os"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 // A guardedEngine is a running service's log in a shared store. It locks the data directory, so

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/metrics"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/wait"
+	"dongne/full/internal/metrics"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"log/slog"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 // kind describes one type of store.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // memoryBackend is a shared store with one log, which supports only Create, Get and Close.

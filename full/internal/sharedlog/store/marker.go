@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
-	"dongne/internal/wait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
+	"dongne/full/internal/wait"
 )
 
 // sharedMarker is a slot of a service's marker log in a shared store. The last slot of that log is

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // A Move takes a stopped service from one store to another. Call Begin, Copy, Fence, Seal, Commit and

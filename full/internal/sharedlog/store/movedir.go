@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/disk"
+	"dongne/full/internal/disk"
 )
 
 // A Move keeps its state in a subdirectory of the service's data directory:

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/pglog"
-	"dongne/internal/sharedlog/pgwire"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/pglog"
+	"dongne/full/internal/sharedlog/pgwire"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 var postgresKind = &kind{

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/pgwire"
-	"dongne/internal/testserver/postgres"
+	"dongne/full/internal/sharedlog/pgwire"
+	"dongne/full/internal/testserver/postgres"
 )
 
 // sharedPostgres is started by the first test that needs it. Each cluster is a database in it.

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"testing"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testutil/testcert"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testutil/testcert"
 )
 
 // The password in these URLs is "hush", which must not appear in any error.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 const (

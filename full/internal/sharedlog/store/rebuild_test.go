@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // writeWithSnapshot appends three items, a snapshot and a fourth item.

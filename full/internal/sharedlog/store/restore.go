@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
 )
 
 // maxSlotBytes is the size of the largest slot that every shared store accepts. It is 8 bytes above

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 // writeFileLog writes a log to the store's directory, and opens the copy.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // A Restore appends slots in batches of about this size.

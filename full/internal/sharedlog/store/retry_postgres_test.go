@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testserver/postgres/postgrestest"
 )
 
 // TestStartSurvivesStatementTimeout starts a service repeatedly. In round n, the nth read of the

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // sealSlot is the content of the slot that a Move appends to each log in the shared store that it

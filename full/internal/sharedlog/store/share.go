@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
 )
 
 // These constants determine when a process uploads its snapshot to replace the shared one. They

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/snapshots"
-	"dongne/internal/sharedlog/store"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/snapshots"
+	"dongne/full/internal/sharedlog/store"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/disk"
+	"dongne/full/internal/sharedlog"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog"
+	"dongne/full/internal/sharedlog"
 )
 
 // baseName is the file in a log's directory that holds the log's base (see Based). It is also the

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
 )
 
 // UsesStore reports whether a service whose data is in files supports the STORE setting. It decides

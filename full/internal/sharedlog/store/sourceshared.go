@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/snapshots"
-	"dongne/internal/wait"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/snapshots"
+	"dongne/full/internal/wait"
 )
 
 const (

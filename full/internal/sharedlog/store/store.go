@@ -81,11 +81,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/snapshots"
-	"dongne/internal/wait"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/snapshots"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/enginetest"
+	"dongne/full/internal/sharedlog/live"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func open(t *testing.T, text, dir string) *store.Store {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/serve"
+	"dongne/full/internal/serve"
 )
 
 // Vars are the variables that select and configure a service's store. The functions Read and Where

@@ -20,8 +20,8 @@ import (
 	"syscall"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/wait"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/wait"
 )
 
 const (

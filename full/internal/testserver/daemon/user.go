@@ -7,7 +7,7 @@ import (
 	"os/user"
 	"strconv"
 
-	"dongne/internal/subprocess"
+	"dongne/full/internal/subprocess"
 )
 
 // UnprivilegedUser returns the Process.User for a program that refuses to run as root. That is the

@@ -15,8 +15,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/testserver/daemon"
 )
 
 const healthTimeout = 500 * time.Millisecond

@@ -19,8 +19,8 @@ import (
 	"sync"
 	"time"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/testserver/daemon"
 )
 
 const (

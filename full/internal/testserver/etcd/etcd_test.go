@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testserver/etcd/etcdtest"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/testserver/daemon"
 )
 
 // node is one server of a cluster.

@@ -17,7 +17,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/testserver/daemon"
 )
 
 // jvmOptions make a node small and quick to start. Tests are too short to benefit from the

@@ -13,8 +13,8 @@ import (
 	"runtime"
 	"syscall"
 
-	"dongne/internal/subprocess"
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/subprocess"
+	"dongne/full/internal/testserver/daemon"
 )
 
 // instance is what a Server and a Pooler have in common: a process with its own directory and port.

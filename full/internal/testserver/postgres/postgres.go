@@ -20,7 +20,7 @@ import (
 	"strings"
 	"syscall"
 
-	"dongne/internal/testserver/daemon"
+	"dongne/full/internal/testserver/daemon"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testserver/postgres/postgrestest"
-	"dongne/internal/testutil/testcert"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcert"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 func wantRows(t *testing.T, server *postgres.Server, url, query, want string) {

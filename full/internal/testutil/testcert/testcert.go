@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // Certificates holds the paths of PEM files: a certificate authority, and the certificates that it

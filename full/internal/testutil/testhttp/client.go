@@ -17,8 +17,8 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testnet"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testutil/testnet"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // A Client sends the requests of a test. It is a value: As, Bearer and With return changed copies.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"testing"
 
-	"dongne/internal/sse"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/testutil/testwait"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // A Release is a version number, such as "0.2.0", with its abbreviated commit hash.

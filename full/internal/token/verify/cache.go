@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 const slotsPerBucket = 8 // the two arrays of a bucket then fill one CPU cache line each

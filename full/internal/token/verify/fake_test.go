@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 const issuer = "https://auth.example"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"dongne/internal/token"
-	"dongne/internal/wait"
+	"dongne/full/internal/token"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/sse"
-	"dongne/internal/token"
+	"dongne/full/internal/sse"
+	"dongne/full/internal/token"
 )
 
 const (

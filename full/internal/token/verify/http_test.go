@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testutil/testhttp"
-	"dongne/internal/token"
+	"dongne/full/internal/testutil/testhttp"
+	"dongne/full/internal/token"
 
 	"github.com/google/go-cmp/cmp"
 )

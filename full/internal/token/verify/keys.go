@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/limit"
-	"dongne/internal/token"
+	"dongne/full/internal/limit"
+	"dongne/full/internal/token"
 )
 
 const (

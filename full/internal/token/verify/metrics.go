@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/metrics"
+	"dongne/full/internal/metrics"
 )
 
 // outcome classifies the result of Verify, for metrics.

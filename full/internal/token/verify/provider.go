@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/internal/token"
-	"dongne/internal/wait"
+	"dongne/full/internal/token"
+	"dongne/full/internal/wait"
 )
 
 // Provider returns a Source for an identity provider other than auth. Use it with Options.Foreign.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/token"
+	"dongne/full/internal/token"
 )
 
 // The fake provider serves only a discovery document and a changing key set. The tests of package

@@ -53,9 +53,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/token"
-	"dongne/internal/token/tokencache"
-	"dongne/internal/wait"
+	"dongne/full/internal/token"
+	"dongne/full/internal/token/tokencache"
+	"dongne/full/internal/wait"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testwait"
-	"dongne/internal/token"
+	"dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testwait"
+	"dongne/full/internal/token"
 
 	"github.com/google/go-cmp/cmp"
 )

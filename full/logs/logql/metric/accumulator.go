@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"dongne/logs/logql"
+	"dongne/full/logs/logql"
 )
 
 // Range collects the samples of one range aggregation.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/logs/logql"
+	"dongne/full/logs/logql"
 )
 
 func (e *evaluator) compileAggregation(expr *logql.VectorAggregation) (operator, error) {

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"dongne/logs/logql"
+	"dongne/full/logs/logql"
 )
 
 // compileBinary returns the operator for a binary operation. A scalar is represented as a vector

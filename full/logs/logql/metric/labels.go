@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/logql"
+	"dongne/full/logs/logql"
 )
 
 // Labels is a set of labels, encoded so that it can be a map key. It is a sequence of names and

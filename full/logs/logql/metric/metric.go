@@ -17,7 +17,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/logs/logql"
+	"dongne/full/logs/logql"
 )
 
 // MaxSeries limits the series in a result. Intermediate series are limited only by memory.

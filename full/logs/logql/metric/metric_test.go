@@ -14,9 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	_ "dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/logs/logql"
+	_ "dongne/full/internal/testsize"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/logs/logql"
 )
 
 // labelsOf returns a label set. Its arguments are alternating names and values.

@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/wire"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/internal/sharedlog/filelog"
+	"dongne/full/internal/wire"
 )
 
 // A disk stores records in a file log. Each slot is a batch of records:

@@ -21,7 +21,7 @@ import (
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 
-	"dongne/maelstrom/node"
+	"dongne/full/maelstrom/node"
 )
 
 // An Env holds the streams, environment variables, clock and randomness of the process.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/sharedlog"
-	"dongne/maelstrom/mutant"
-	"dongne/maelstrom/node"
+	"dongne/full/internal/sharedlog"
+	"dongne/full/maelstrom/mutant"
+	"dongne/full/maelstrom/node"
 )
 
 // A process is a driver whose stdin and stdout are pipes.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // An analysis is a history together with the data that the checks derive from it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/maelstrom/edn"
-	"dongne/maelstrom/rawjson"
+	"dongne/full/maelstrom/edn"
+	"dongne/full/maelstrom/rawjson"
 )
 
 // maxValueRunes limits how much of a value a violation shows.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/units"
+	"dongne/full/internal/units"
 )
 
 // An effect is a transfer or an account that an acknowledged request created.

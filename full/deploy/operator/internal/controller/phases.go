@@ -11,8 +11,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/deploy/operator/internal/gateway"
+	"dongne/full/deploy/operator/api/v1alpha1"
+	"dongne/full/deploy/operator/internal/gateway"
 )
 
 var errNoVerdict = errors.New("waiting for enough requests for the gateway's verdict")

@@ -36,8 +36,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
-	"dongne/deploy/operator/api/v1alpha1"
-	"dongne/deploy/operator/internal/gateway"
+	"dongne/full/deploy/operator/api/v1alpha1"
+	"dongne/full/deploy/operator/internal/gateway"
 )
 
 // finalizer keeps a deleted Release until its changes are undone.

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"dongne/deploy/operator/api/v1alpha1"
+	"dongne/full/deploy/operator/api/v1alpha1"
 )
 
 // candidateName returns the name of the candidate's Deployment and Service. The name is different

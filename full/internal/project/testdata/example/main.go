@@ -17,11 +17,11 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/backup"
-	"dongne/internal/serve"
-	"dongne/internal/sharedlog/journal"
-	"dongne/internal/sharedlog/store"
-	"dongne/internal/web"
+	"dongne/full/internal/backup"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/journal"
+	"dongne/full/internal/sharedlog/store"
+	"dongne/full/internal/web"
 )
 
 //go:embed openapi.yaml

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/serve"
-	"dongne/internal/serve/servetest"
+	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 )
 
 // start runs the service in memory on a data directory, and returns a client without a user. The

@@ -6,9 +6,9 @@ import (
 	"context"
 	"testing"
 
-	"dongne/internal/testserver/dynamodb"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testserver/dynamodb"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // Start starts dynalite with the table Table, and returns its URL. The server stops when the test

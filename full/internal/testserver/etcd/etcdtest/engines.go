@@ -9,9 +9,9 @@ import (
 	"net/url"
 	"testing"
 
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // Start starts a cluster of 1 or 3 real servers that stops when the test ends.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // cluster is a group of HTTP servers that share one Memory.

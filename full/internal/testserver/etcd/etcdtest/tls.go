@@ -3,8 +3,8 @@ package etcdtest
 import (
 	"testing"
 
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testutil/testcert"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testutil/testcert"
 )
 
 // Certificates are the TLS files of an etcd cluster and its clients.

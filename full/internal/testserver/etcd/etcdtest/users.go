@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"testing"
 
-	"dongne/internal/testserver/daemon"
-	"dongne/internal/testserver/etcd"
-	"dongne/internal/testutil/testcheck"
+	"dongne/full/internal/testserver/daemon"
+	"dongne/full/internal/testserver/etcd"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 const rootPassword = "root's own"

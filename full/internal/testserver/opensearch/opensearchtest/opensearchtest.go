@@ -7,9 +7,9 @@ import (
 	"os"
 	"testing"
 
-	"dongne/internal/testserver/opensearch"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testserver/opensearch"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // startTimeout is longer than testwait.Timeout, because a JVM that shares the CPUs with many other

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testserver/postgres"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
+	"dongne/full/internal/testserver/postgres"
+	"dongne/full/internal/testutil/testcheck"
+	"dongne/full/internal/testutil/testwait"
 )
 
 // Start starts a server with the default configuration.

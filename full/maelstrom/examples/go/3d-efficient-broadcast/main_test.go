@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/maelstromtest"
+	"dongne/full/maelstrom/maelstromtest"
 )
 
 // The test runs in virtual time, so a busy machine does not change the latencies.

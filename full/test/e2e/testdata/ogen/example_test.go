@@ -13,7 +13,7 @@ import (
 	"os"
 	"strings"
 
-	"dongne/test/e2e/clients/pay"
+	"dongne/full/test/e2e/clients/pay"
 
 	"github.com/ogen-go/ogen/ogenerrors"
 )

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"os"
 
-	"dongne/test/e2e/clients/pay"
+	"dongne/full/test/e2e/clients/pay"
 )
 
 func addToken(_ context.Context, r *http.Request) error {

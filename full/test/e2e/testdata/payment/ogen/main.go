@@ -7,7 +7,7 @@ import (
 	"log"
 	"os"
 
-	"dongne/test/e2e/clients/pay"
+	"dongne/full/test/e2e/clients/pay"
 
 	"github.com/ogen-go/ogen/ogenerrors"
 )
