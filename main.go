@@ -1,4 +1,4 @@
-// Command minigateway starts the services, and serves them at one URL, each under /NAME/.
+// Command dongne starts the services, and serves them at one URL, each under /NAME/.
 //
 // A service trusts the header X-User, and listens only on loopback. The invariant is that the
 // gateway never forwards a client's X-User. It asks the auth service about every token instead:
@@ -78,7 +78,7 @@ The settings are environment variables, with these defaults:
 
 const (
 	defaultPort     = "8080"
-	defaultDir      = "data/minigateway"
+	defaultDir      = "data/dongne"
 	maxAttempts     = 30  // throttled requests per address and minute
 	maxWrites       = 120 // per user and minute with -shop, and as many refreshes
 	maxSlots        = 8   // open requests per user with -shop; see admit
@@ -87,9 +87,6 @@ const (
 	maxLogWait      = 500 * time.Millisecond
 	recheckInterval = 3 * time.Second // for the token of an open stream
 )
-
-// sourcePrefix, followed by a service's name, is that service's directory in the module.
-const sourcePrefix = "./starters/mini"
 
 //go:embed openapi.yaml
 var openapi []byte
@@ -659,7 +656,7 @@ func (g *gateway) checkData(backupPath string) (err error) {
 			return fmt.Errorf("BACKUP: %w", err)
 		}
 	} else if g.isShop {
-		g.log.Warn("the shop has no backup; set BACKUP, as Back up in DEPLOY.md shows")
+		g.log.Warn("the shop has no backup; set BACKUP, as Back up in docs/deploy.md shows")
 	}
 	return g.checkUsers()
 }
@@ -745,7 +742,7 @@ func (g *gateway) serveRoutes(listener net.Listener, mux *http.ServeMux) error {
 func (g *gateway) runService(ctx context.Context, binDir, name string, listening chan string) error {
 	dir := filepath.Join(g.dataDir, name)
 	awaitUnlock(dir)
-	cmd := exec.CommandContext(ctx, executable(binDir, name))
+	cmd := exec.CommandContext(ctx, filepath.Join(binDir, name))
 	// Without USER_HEADER, a service accepts only a local Host, which stops DNS rebinding.
 	cmd.Env = append(os.Environ(), "HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
 		"ADMIN="+g.admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1", "DONGNE_IGNORE_SIGNALS=1")
@@ -807,11 +804,6 @@ func awaitUnlock(dir string) {
 	}
 }
 
-// executable returns the path of a service's program, which Go names after its directory.
-func executable(binDir, service string) string {
-	return filepath.Join(binDir, filepath.Base(sourcePrefix+service))
-}
-
 // findServices returns the directory of the gateway's executable, if all services are there too.
 func findServices() (binDir string, err error) {
 	self, err := os.Executable()
@@ -820,7 +812,7 @@ func findServices() (binDir string, err error) {
 	}
 	own, _ := debug.ReadBuildInfo()
 	for _, name := range slices.Sorted(maps.Keys(services)) {
-		file, err := exec.LookPath(executable(filepath.Dir(self), name))
+		file, err := exec.LookPath(filepath.Join(filepath.Dir(self), name))
 		if err != nil {
 			return "", fmt.Errorf("the service %s is not next to the gateway's executable", name)
 		}
@@ -836,7 +828,7 @@ func buildServices(ctx context.Context, binDir string) error {
 	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binDir+"/")
 	cmd.Dir = moduleRoot()
 	for name := range services {
-		cmd.Args = append(cmd.Args, sourcePrefix+name)
+		cmd.Args = append(cmd.Args, "./"+name)
 	}
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build failed: %w\n%s", err, output)

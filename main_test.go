@@ -28,7 +28,7 @@ func TestSystem(t *testing.T) {
 	binDir := t.TempDir()
 	must(t, buildServices(t.Context(), binDir))
 	for name := range services { // Go's test cache then notices a change to a service.
-		os.ReadDir(filepath.Join(moduleRoot(), sourcePrefix+name))
+		os.ReadDir(filepath.Join(moduleRoot(), name))
 	}
 	t.Setenv("NODE_ID", "")
 	t.Setenv("ADMIN_PASSWORD", password)

@@ -1,4 +1,4 @@
-// Command miniauth logs users in with passwords, and authenticates requests for a proxy.
+// Command auth logs users in with passwords, and authenticates requests for a proxy.
 //
 // A login opens a session and returns two signed tokens. The access token is a short-lived JWT,
 // which anyone can verify with the public key. The refresh token is exchanged for the next pair.
@@ -55,7 +55,7 @@ const usage = `The settings are environment variables, with these defaults:
 
 const (
 	defaultPort      = "8081"
-	defaultDir       = "data/miniauth"
+	defaultDir       = "data/auth"
 	maxBodyBytes     = 8 << 10
 	maxUsers         = 100_000
 	maxSessions      = 20 // per user; one more revokes the least recently refreshed

@@ -1,4 +1,4 @@
-// Command minichat is a group chat with history and live streams, on one node or several.
+// Command chat is a group chat with history and live streams, on one node or several.
 //
 // Each new room or message is an event. An origin, which is one run of one node, numbers its events
 // from 1. The invariant is that a node stores an event only after everything that its origin had
@@ -55,7 +55,7 @@ const usage = `The settings are environment variables, with these defaults:
 
 const (
 	defaultPort       = "8082"
-	defaultDir        = "data/minichat"
+	defaultDir        = "data/chat"
 	maxBodyBytes      = 1 << 20
 	maxTextBytes      = 8 << 10
 	maxNameBytes      = 256

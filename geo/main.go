@@ -1,4 +1,4 @@
-// Command minigeo finds the neighborhood that contains a point. You upload the borders as GeoJSON,
+// Command geo finds the neighborhood that contains a point. You upload the borders as GeoJSON,
 // and it stores them on disk and serves lookups from memory.
 //
 // The invariant: every point of the land is in exactly one region, even on a border or a corner.
@@ -61,7 +61,7 @@ const usage = `The settings are environment variables, with these defaults:
 
 const (
 	defaultPort  = "8083"
-	defaultDir   = "data/minigeo"
+	defaultDir   = "data/geo"
 	maxBodyBytes = 64 << 20
 	degree       = 10_000_000 // in the units of a point; one unit is at most 1.1 cm
 )

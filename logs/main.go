@@ -1,4 +1,4 @@
-// Command minilogs stores JSON log lines, and searches them by word, field and time.
+// Command logs stores JSON log lines, and searches them by word, field and time.
 //
 // Lines are appended to a file until it has about 1 MiB, so each file covers a period of time.
 // Memory holds only a small index for each file: its time range, and a Bloom filter of its words.
@@ -54,7 +54,7 @@ const usage = `The settings are environment variables, with these defaults:
 
 const (
 	defaultPort = "8086"
-	defaultDir  = "data/minilogs"
+	defaultDir  = "data/logs"
 
 	maxBodyBytes     = 1 << 20
 	maxLineBytes     = 64 << 10

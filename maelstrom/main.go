@@ -1,4 +1,4 @@
-// Command minimaelstrom tests a distributed program under faults, as Jepsen's Maelstrom does.
+// Command maelstrom tests a distributed program under faults, as Jepsen's Maelstrom does.
 //
 // A node is a process that reads and writes JSON messages, one per line. The harness is everything
 // around the nodes: their network, their key-value stores and their clients. It therefore sees
@@ -27,7 +27,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"go/build"
 	"io"
 	"maps"
 	"math"
@@ -49,7 +48,7 @@ import (
 var usage = `The command "check [` + strings.Join(checkedServices(), "|") +
 	`]" builds the nodes of all these services, or of one, and tests them.
 The command "test OPTIONS [-- NODE ARGUMENTS]" tests any node, and "test -h" lists the options.
-For anything else, use the full harness: go run ./maelstrom in a clone of dongne.`
+For anything else, use the full harness: go run ./maelstrom in dongne's directory full.`
 
 const (
 	exitInvalid   = 1 // A node broke a rule.
@@ -1395,11 +1394,11 @@ func check(ctx context.Context, services []string, out io.Writer) error {
 		}
 		fmt.Fprintf(out, "%s: %s\n", c.service, c.rule)
 		bin := "bin/" + c.service + ".node" // Windows runs no file without an extension.
-		if err := buildNode(ctx, "./starters/mini"+c.service, bin); err != nil {
+		if err := buildNode(ctx, "./"+c.service, bin); err != nil {
 			return err
 		}
 		args := "--bin " + bin + " --nemesis-interval 0.5 --rate 200 " + c.options
-		fmt.Fprintln(out, "$ go run ./starters/minimaelstrom test", args)
+		fmt.Fprintln(out, "$ go run ./maelstrom test", args)
 		if err := test(ctx, strings.Fields(args), out); err != nil {
 			return err
 		}
@@ -1407,22 +1406,12 @@ func check(ctx context.Context, services []string, out io.Writer) error {
 	return nil
 }
 
-// buildNode compiles a service with its adapter. Naming maelstrom.go overrides its build tag.
+// buildNode compiles a service with its adapter.
 func buildNode(ctx context.Context, dir, bin string) error {
-	service, err := build.ImportDir(dir, 0)
-	if err != nil {
+	if _, err := os.Stat(dir + "/maelstrom.go"); err != nil {
 		return fmt.Errorf("%w\nRun check in the module's root directory", err)
 	}
-	bin, err = filepath.Abs(bin)
-	if err != nil {
-		return err
-	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-C", dir, "-o", bin)
-	if _, err := os.Stat(dir + "/maelstrom.mod"); err == nil { // It has the adapter's library.
-		cmd.Args = append(cmd.Args, "-modfile", "maelstrom.mod")
-		cmd.Env = append(os.Environ(), "GOWORK=off") // A workspace does not allow -modfile.
-	}
-	cmd.Args = slices.Concat(cmd.Args, service.GoFiles, []string{"maelstrom.go"})
+	cmd := exec.CommandContext(ctx, "go", "build", "-tags", "maelstrom", "-o", bin, dir)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("cannot build the node with %v: %w\n%s", cmd, err, output)
 	}

@@ -1,4 +1,4 @@
-// Command minipay is a double-entry ledger with accounts, transfers and statements.
+// Command pay is a double-entry ledger with accounts, transfers and statements.
 //
 // An asset account is money that you have, and a liability account is money that you owe to a
 // user. The legs of a transfer sum to zero, so assets always equal liabilities in each currency.
@@ -56,7 +56,7 @@ const usage = `The settings are environment variables, with these defaults:
 
 const (
 	defaultPort  = "8085"
-	defaultDir   = "data/minipay"
+	defaultDir   = "data/pay"
 	maxBodyBytes = 16 << 10
 	maxAmount    = 1<<62 - 1 // also the highest balance, so a balance plus an amount fits in int64
 )

@@ -600,7 +600,7 @@ func TestTwoLedgersActLikeOneMap(t *testing.T) {
 	}
 }
 
-// The following tests are for the plumbing, which is the same in all starters.
+// The following tests are for the plumbing, which is the same in all services.
 
 func TestLock(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)

@@ -1,4 +1,4 @@
-// Command minisearch finds marketplace listings by their words and their region.
+// Command search finds marketplace listings by their words and their region.
 //
 // Each region has an inverted index, which maps a term to the listings that contain it, so a search
 // in one neighborhood never reads the listings of another. An English word is one term. Korean
@@ -56,7 +56,7 @@ const usage = `The settings are environment variables, with these defaults:
 
 const (
 	defaultPort = "8084"
-	defaultDir  = "data/minisearch"
+	defaultDir  = "data/search"
 
 	maxBodyBytes  = 1 << 20
 	maxQueryBytes = 500
