@@ -33,21 +33,6 @@ import (
 //go:embed openapi.yaml */openapi.yaml
 var specs embed.FS
 
-// standalone holds the files that the command "new -standalone" copies. They are listed one by one,
-// because embedding the whole directory would include binaries and other local files. If you delete
-// examples/minimal or starters, delete their directives too.
-//
-//go:embed examples/minimal/main.go examples/minimal/main_test.go examples/minimal/openapi.yaml
-//go:embed examples/minimal/README.md examples/minimal/Dockerfile examples/minimal/.gitignore
-//go:embed examples/minimal/.github/workflows/ci.yml examples/minimal/.gitattributes
-//go:embed starters/*/main.go starters/*/main_test.go starters/*/openapi.yaml starters/*/README.md
-//go:embed starters/*/maelstrom.go starters/minigateway/demo.go starters/minigateway/index.html
-//go:embed starters/minigateway/shop.go starters/minigateway/shop_test.go
-//go:embed starters/minigateway/backup.go starters/minigateway/backup_test.go
-//go:embed starters/minigateway/journal.go starters/minigateway/journal_test.go
-//go:embed starters/minigateway/DEPLOY.md
-var standalone embed.FS
-
 var vars = []serve.Var{
 	{Name: "HOST", Default: "127.0.0.1",
 		Help: "address to listen on; without auth or AUTH_URL, it must be a loopback address"},
@@ -94,7 +79,7 @@ func main() {
 			strings.Join(catalog.Names(), ", ") + ".\n\n" + backup.Help + "\n\n" + project.Help,
 		Vars: allVars,
 		Commands: []serve.Command{
-			project.Command(standalone),
+			project.Command,
 			backup.GatewayCommand(allVars, catalog.Names(), gateway.FindExecutable,
 				backup.Layout{Service: "chat", Convert: chatlayout.Convert}),
 		},

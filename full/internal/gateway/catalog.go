@@ -13,10 +13,6 @@ import (
 // module is the path of this Go module. It is not a constant, because users may rename the module.
 var module = strings.TrimSuffix(reflect.TypeFor[Gateway]().PkgPath(), "/internal/gateway")
 
-// StandaloneExample is the one example that is not a service of the gateway. It shares no code with
-// the services, and runs behind the gateway like any other app: as a route with an upstream.
-const StandaloneExample = "examples/minimal"
-
 // A Catalog lists the services that the gateway knows.
 type Catalog struct {
 	Spec     []byte     // the gateway's own openapi.yaml
@@ -36,8 +32,7 @@ func Discover(embedded, workDir fs.FS) Catalog {
 		return c
 	}
 	for _, b := range readBackends(workDir, "examples/*/openapi.yaml") {
-		isAvailable := CheckName(b.Name) == nil && !slices.Contains(c.Names(), b.Name)
-		if isAvailable && b.Dir != StandaloneExample {
+		if CheckName(b.Name) == nil && !slices.Contains(c.Names(), b.Name) {
 			c.Backends = append(c.Backends, b)
 		}
 	}

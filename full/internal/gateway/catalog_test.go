@@ -21,11 +21,10 @@ func TestDiscover(t *testing.T) {
 		"module other\n":          "[chat my_pay]",
 	} {
 		workDir := fstest.MapFS{
-			"go.mod":                            {Data: []byte(goMod)},
-			"examples/desk/openapi.yaml":        {},
-			"examples/chat/openapi.yaml":        {}, // the name is taken
-			"examples/admin/openapi.yaml":       {}, // the name is reserved
-			StandaloneExample + "/openapi.yaml": {},
+			"go.mod":                      {Data: []byte(goMod)},
+			"examples/desk/openapi.yaml":  {},
+			"examples/chat/openapi.yaml":  {}, // the name is taken
+			"examples/admin/openapi.yaml": {}, // the name is reserved
 		}
 		if got := fmt.Sprint(Discover(embedded, workDir).Names()); got != want {
 			t.Errorf("with %q the services are %s, want %s", goMod, got, want)

@@ -15,11 +15,11 @@ import (
 )
 
 // reservedNames lists names that are valid for a gateway route, but that a new service cannot have.
-// Each pattern must match the entire name. The names of commands and built-in services stay
-// reserved even if the "take" command has left those commands and services out of this module.
+// Each pattern must match the entire name. The names of built-in services stay reserved even if
+// their directories have been deleted.
 var reservedNames = []struct{ pattern, reason string }{
 	{`[^a-z].*|.*-`, "it must start with a letter, and end with a letter or digit"},
-	{`new|take|backup|restore|move|backup-key|backup-count`,
+	{`new|backup|restore|move|backup-key|backup-count`,
 		"it is a command of the gateway"},
 	{`docs|peer`, "it is one of the gateway's own paths"},
 	{`auth|chat|geo|logs|pay|photos|search`, "the gateway reserves it for a built-in service"},
@@ -44,7 +44,7 @@ func checkName(name string) error {
 // findConflict returns the reason why a new service cannot have the given name, or "" if the name
 // is available. The name must be valid for a gateway route.
 func findConflict(name string) string {
-	for _, existing := range []string{name, "examples/" + name, "starters/" + name} {
+	for _, existing := range []string{name, "examples/" + name} {
 		if _, err := os.Lstat(existing); err == nil {
 			return existing + " already exists"
 		}
@@ -54,7 +54,7 @@ func findConflict(name string) string {
 			return reserved.reason
 		}
 	}
-	if name == path.Base(module) {
+	if name == path.Base(module) || name == "dongne" { // The release files use the second name.
 		return "it is the name of the gateway's executable"
 	}
 	if owner := store.LegacyOwner(name, ""); store.IsBuiltIn(owner) {

@@ -29,24 +29,13 @@ const (
 	examplePort = "18080"
 )
 
-const newUsage = `Usage:
-  go run . new NAME
-  go run . new -standalone DIR -module PATH [-from SERVICE]
-  go run . new -update DIR
+const newUsage = `Usage: go run . new NAME
 
-The first form writes a service into the directory NAME of this checkout. The service creates, reads,
-updates and deletes items, and the gateway serves it under /NAME/. NAME has up to 32 lowercase
-letters, digits and hyphens, and starts with a letter: reviews, user-profile, oauth2.
+Writes a service into the directory NAME of this module. The service creates, reads, updates and
+deletes items, and the gateway serves it under /NAME/. NAME has up to 32 lowercase letters, digits
+and hyphens, and starts with a letter: reviews, user-profile, oauth2.
 
-The second form writes a one-file service as a separate module that needs only the standard library.
-With -from, that file is the starter of auth, chat, geo, logs, pay or search.
-With -from all, the module has all six, a gateway that serves them at one URL, and a test harness.
-This form needs no checkout: dongne new -standalone hello -module example.com/you/hello
-
-The third form merges this release into such a module, as one git commit. It needs no checkout either,
-and the module's file .dongne-base has the options that created it.
-
-See docs/your-service.md, and docs/upgrade-starters.md for updates.
+See docs/your-service.md.
 `
 
 const newSummary = `Created %[1]s/ with main.go, handlers.go, openapi.yaml, a page and tests.
@@ -59,28 +48,15 @@ Next, read docs/your-service.md.
 `
 
 // runNew runs the "new" command.
-func runNew(args []string, embedded fs.FS, stdout io.Writer) error {
-	flags := flag.NewFlagSet("new", flag.ContinueOnError)
-	dir := flags.String("standalone", "", "write a separate module into the `directory`")
-	modulePath := flags.String("module", "", "module `path` for -standalone, such as example.com/you/notes")
-	from := flags.String("from", "", "with -standalone, copy the starter of this `service`, such as chat, or all")
-	copyDir := flags.String("update", "", "merge this release into the module in the `directory`")
-	names, err := parseArgs(flags, newUsage, args, stdout)
-	switch {
-	case err != nil:
+func runNew(args []string, stdout io.Writer) error {
+	names, err := parseArgs(flag.NewFlagSet("new", flag.ContinueOnError), newUsage, args, stdout)
+	if err != nil {
 		return err
-	case *copyDir != "" && (*dir != "" || len(names) > 0):
-		return errors.New("-update accepts one directory, and no -standalone")
-	case *copyDir != "":
-		return newUpdate(flags, *copyDir, func(dir string, options []string) error {
-			return runNew(append(options, "-standalone", dir), embedded, io.Discard)
-		}).run(stdout)
-	case *dir != "" && *modulePath != "" && len(names) == 0:
-		return writeStandalone(embedded, *dir, *modulePath, *from, stdout)
-	case *dir == "" && *modulePath == "" && *from == "" && len(names) == 1:
-		return createService(names[0], stdout)
 	}
-	return errors.New("want either NAME, -update DIR, or -standalone DIR -module PATH (see new -h)")
+	if len(names) != 1 {
+		return errors.New("want one NAME (see new -h)")
+	}
+	return createService(names[0], stdout)
 }
 
 // createService writes a service into the current directory, and prints the next steps.
@@ -96,6 +72,19 @@ func createService(name string, stdout io.Writer) error {
 		return err
 	}
 	fmt.Fprintf(stdout, newSummary, name, port)
+	return nil
+}
+
+// writeFiles creates dir with the given texts, by file name. If a write fails, it removes dir.
+func writeFiles(dir string, texts map[string]string) error {
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	for name, text := range texts {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			return errors.Join(err, os.RemoveAll(dir))
+		}
+	}
 	return nil
 }
 

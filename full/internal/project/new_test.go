@@ -24,7 +24,7 @@ func TestNewFillsInNameAndFreePort(t *testing.T) {
 		{"example", "Example", "8086"},
 	} {
 		var out strings.Builder
-		if err := runNew([]string{tt.name}, nil, &out); err != nil {
+		if err := runNew([]string{tt.name}, &out); err != nil {
 			t.Fatal(err)
 		}
 		wantText(t, out.String(), "http://127.0.0.1:"+tt.port)
@@ -72,8 +72,9 @@ func TestNewRejectsNames(t *testing.T) {
 		"lowercase letters":  {"", "Reviews", "a_test", "../x", "a/b", "리뷰", strings.Repeat("a", 33)},
 		"start with a":       {"2fa", "a-"},
 		"already exists":     {"notes", "desk"},
-		"command":            {"new", "take", "backup", "restore", "move", "backup-key"},
+		"command":            {"new", "backup", "restore", "move", "backup-key"},
 		"own paths":          {"docs", "gateway", "status", "peer"},
+		"executable":         {"full", "dongne"},
 		"built-in service":   {"logs", "pay"},
 		"DATA_DIR":           {"programs", "profiles"},
 		"special meaning":    {"vendor", "testdata"},
@@ -86,7 +87,7 @@ func TestNewRejectsNames(t *testing.T) {
 	}
 	for reason, names := range reasons {
 		for _, name := range names {
-			err := runNew([]string{name}, nil, io.Discard)
+			err := runNew([]string{name}, io.Discard)
 			if err == nil || !strings.Contains(err.Error(), reason) {
 				t.Errorf("new %q: error is %v, want one with %q", name, err, reason)
 			}
@@ -105,14 +106,11 @@ func TestNewArguments(t *testing.T) {
 	chdirToCheckout(t, nil)
 	// Each key has the arguments, and each value is a part of the expected error.
 	for args, want := range map[string]string{
-		"":                            "want either",
-		"one two":                     "want either",
-		"one -module m":               "want either",
-		"-standalone d":               "want either",
-		"-standalone d one -module m": "want either",
-		"one -port 1":                 "not defined: -port",
+		"":            "want one NAME",
+		"one two":     "want one NAME",
+		"one -port 1": "not defined: -port",
 	} {
-		wantError(t, "new "+args, runNew(strings.Fields(args), nil, io.Discard), want)
+		wantError(t, "new "+args, runNew(strings.Fields(args), io.Discard), want)
 	}
 }
 
@@ -120,13 +118,12 @@ func TestHelpNeedsNoCheckout(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, args := range []string{"-h", "reviews --help"} {
 		var out strings.Builder
-		if err := runNew(strings.Fields(args), nil, &out); !errors.Is(err, flag.ErrHelp) {
+		if err := runNew(strings.Fields(args), &out); !errors.Is(err, flag.ErrHelp) {
 			t.Errorf("new %s: error is %v, want flag.ErrHelp", args, err)
 		}
-		wantText(t, out.String(), "go run . new NAME", "-module path")
+		wantText(t, out.String(), "go run . new NAME")
 	}
-	wantError(t, "new", runNew([]string{"reviews"}, nil, io.Discard), "no go.mod")
-	wantError(t, "take", runTake(strings.Fields("../a -module a -services chat"), io.Discard), "no go.mod")
+	wantError(t, "new", runNew([]string{"reviews"}, io.Discard), "no go.mod")
 }
 
 func TestFailedWriteLeavesNothing(t *testing.T) {

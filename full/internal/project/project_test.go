@@ -36,6 +36,13 @@ func readFile(t *testing.T, file string) string {
 	return string(text)
 }
 
+func wantError(t *testing.T, call string, err error, want string) {
+	t.Helper()
+	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		t.Errorf("%s: error is %v, want %q", call, err, want)
+	}
+}
+
 func TestRequireCheckout(t *testing.T) {
 	for gomod, want := range map[string]string{
 		"module " + module + "\n\ngo 1.26\n": "",

@@ -331,3 +331,6 @@ func TestInterruptedRestoreOfEarlierVersion(t *testing.T) {
 	}
 	mustStart(t, "file", filepath.Join(parent, "used/pay"), "pay")
 }
+
+// engines are the shared stores to test.
+var engines = []engine{postgresEngine, etcdEngine, dynamodbEngine}

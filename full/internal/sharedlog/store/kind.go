@@ -132,3 +132,7 @@ func usage() string {
 	}
 	return strings.Join(forms, ", or ")
 }
+
+// kinds are the stores that STORE can select. To add one, write a file that declares a kind, and
+// list it here.
+var kinds = []*kind{fileKind, postgresKind, etcdKind, dynamodbKind}

@@ -17,8 +17,7 @@
 // health of a service's logs. Start reading at store.go, and then kind.go.
 //
 // Each kind of store implements the interface backend in its own file. Only that file imports the
-// kind's engine. The command "take", which copies a service into a module of its own, can therefore
-// leave a kind out by omitting one file. kinds.go lists the kinds of this module.
+// kind's engine. kind.go lists the kinds.
 //
 // # Layout
 //
