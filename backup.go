@@ -341,6 +341,9 @@ func (b *backup) compareJournal(name string, size int64) (c comparison, err erro
 
 // restore fills an empty dataDir with the journals at the backup's last moment, and prints its time.
 func restore(path, dataDir string, out io.Writer) error {
+	if err := rejectFullData(dataDir); err != nil {
+		return err
+	}
 	b := &backup{path: path, dataDir: dataDir, copied: map[string]int64{}}
 	if err := b.load(); err != nil {
 		return err

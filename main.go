@@ -24,6 +24,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"net"
@@ -635,12 +636,12 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
 
-	binDir, err := findServices()
-	if err != nil {
-		g.log.Info("building the services", "reason", err)
+	binDir, findErr := findServices()
+	if findErr != nil {
+		g.log.Info("building the services", "reason", findErr)
 		binDir = filepath.Join(moduleRoot(), "bin", "services")
 		if err := buildServices(ctx, binDir); err != nil {
-			return fmt.Errorf("the services are not all next to the gateway, and %w", err)
+			return fmt.Errorf("%w, and %w", findErr, err)
 		}
 	}
 	return g.serve(listener, binDir)
@@ -648,6 +649,9 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 
 // checkData fails if the services must not start on DATA_DIR. It changes no file.
 func (g *gateway) checkData(backupPath string) (err error) {
+	if err := rejectFullData(g.dataDir); err != nil {
+		return err
+	}
 	if _, err := os.Stat(filepath.Join(g.dataDir, restoringFile)); err == nil {
 		return fmt.Errorf("the restore into %s is incomplete; run -restore again", g.dataDir)
 	}
@@ -659,6 +663,21 @@ func (g *gateway) checkData(backupPath string) (err error) {
 		g.log.Warn("the shop has no backup; set BACKUP, as Back up in docs/deploy.md shows")
 	}
 	return g.checkUsers()
+}
+
+// rejectFullData fails if dataDir has files of the larger services, which this program would ignore.
+func rejectFullData(dataDir string) error {
+	for _, name := range append(slices.Sorted(maps.Keys(services)), ".") {
+		dir := filepath.Join(dataDir, name)
+		for _, pattern := range []string{"store.json", "timeline.json", "*/0000000000*.log"} {
+			if files, _ := fs.Glob(os.DirFS(dir), pattern); len(files) > 0 {
+				return fmt.Errorf("DATA_DIR: %s is from the larger services; use that data with "+
+					"\"go run .\" in full/ (see CHANGELOG.md), or set another DATA_DIR",
+					filepath.Join(dir, files[0]))
+			}
+		}
+	}
+	return nil
 }
 
 func isLocal(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
@@ -805,6 +824,7 @@ func awaitUnlock(dir string) {
 }
 
 // findServices returns the directory of the gateway's executable, if all services are there too.
+// Other modules and releases have programs with the same names, but with other stored formats.
 func findServices() (binDir string, err error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -816,8 +836,9 @@ func findServices() (binDir string, err error) {
 		if err != nil {
 			return "", fmt.Errorf("the service %s is not next to the gateway's executable", name)
 		}
-		if info, err := buildinfo.ReadFile(file); err == nil && info.Main.Path != own.Main.Path {
-			return "", fmt.Errorf("%s is from another module", file)
+		if info, err := buildinfo.ReadFile(file); err == nil && info.Main != own.Main {
+			return "", fmt.Errorf("%s is from another module or version (%s %s)",
+				file, info.Main.Path, info.Main.Version)
 		}
 	}
 	return filepath.Dir(self), nil
@@ -827,8 +848,9 @@ func findServices() (binDir string, err error) {
 func buildServices(ctx context.Context, binDir string) error {
 	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binDir+"/")
 	cmd.Dir = moduleRoot()
-	for name := range services {
-		cmd.Args = append(cmd.Args, "./"+name)
+	own, _ := debug.ReadBuildInfo()
+	for name := range services { // A relative path could name another module's service.
+		cmd.Args = append(cmd.Args, own.Main.Path+"/"+name)
 	}
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build failed: %w\n%s", err, output)

@@ -238,7 +238,7 @@ func (s *shop) finishSale(id string) error {
 func (s *shop) transfer(from, to string, amount int64, key string) error {
 	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
 	err := s.callAs(from, "pay", "POST /transfers", key, body, nil)
-	// A pay with several processes sends these without deciding the transfer, so an earlier attempt can still succeed.
+	// The full pay sends these without deciding the transfer, so an earlier attempt can still succeed.
 	undecided := []string{"idempotency-key-in-flight", "user-unknown", "not-found"}
 	if p, _ := errors.AsType[problem](err); slices.Contains(undecided, p.Code) {
 		return fmt.Errorf("%w; pay responded with %v", errServiceDown, p)

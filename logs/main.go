@@ -611,9 +611,24 @@ func main() {
 	}
 }
 
-// lockDir creates dir, and fails if another process uses it. Go has no portable file lock, so the
-// owner listens on a socket in dir.
+// rejectFullData fails if dir has files of the larger services, which this program would ignore.
+func rejectFullData(dir, program string) error {
+	for _, pattern := range []string{"store.json", "timeline.json", "*/0000000000*.log"} {
+		if files, _ := fs.Glob(os.DirFS(dir), pattern); len(files) > 0 {
+			return fmt.Errorf("DATA_DIR: %s is from the larger services; use that data with "+
+				"\"go run %s\" in full/ (see CHANGELOG.md), or set another DATA_DIR",
+				filepath.Join(dir, files[0]), program)
+		}
+	}
+	return nil
+}
+
+// lockDir creates dir, and fails if it belongs to another process or program. Go has no portable
+// file lock, so the owner listens on a socket in dir.
 func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
+	if err := rejectFullData(dir, "./"+filepath.Base(defaultDir)); err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("DATA_DIR: %w", err)
 	}

@@ -63,6 +63,9 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 	if err := env.Err(); err != nil {
 		return err
 	}
+	if err := serve.RejectSmallData("chat", dir); err != nil {
+		return err
+	}
 	s, err := store.Open(location, dir, "chat")
 	if err != nil {
 		return err

@@ -84,6 +84,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -257,6 +258,9 @@ func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.S
 		return withExitCode(func(ctx context.Context, c *terminal.Command, args []string) error {
 			p, err := locate()
 			if err != nil {
+				return err
+			}
+			if err := serve.RejectSmallData(cmp.Or(p.service, "gateway"), p.dir); err != nil {
 				return err
 			}
 			return f(ctx, p, c, args)

@@ -62,6 +62,7 @@ type Program struct {
 //
 // Main also sets up these process-wide features:
 //
+//   - It does not start on a small program's data; see [RejectSmallData].
 //   - It maintains the [DevelopmentMarker] in DATA_DIR.
 //   - It sets the Go memory limit from the cgroup (see memory.Share), unless GOMEMLIMIT is set.
 //   - It writes profiles to DATA_DIR/profiles when CPU or memory use stays high.
@@ -160,6 +161,9 @@ func awaitSignals(signals <-chan os.Signal, cancel func()) {
 // runProcess sets up the process-wide features that Main describes, and calls Run.
 func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	getenv := claimNotifySocket(Env(p.Vars, os.Getenv))
+	if err := RejectSmallData(p.name(), getenv("DATA_DIR")); err != nil {
+		return err
+	}
 	env := NewSettings(getenv) // errors are left to Run, which reports all invalid settings together
 	if logs := env.URL("LOGS_URL"); logs != nil {
 		shipper := Ship(logs, getenv("LOGS_KEY"), p.name(), stdout)

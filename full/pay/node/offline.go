@@ -14,6 +14,7 @@ import (
 	"dongne/full/internal/history"
 	"dongne/full/internal/history/checkpoint"
 	"dongne/full/internal/history/header"
+	"dongne/full/internal/serve"
 	"dongne/full/internal/sharedlog"
 	"dongne/full/internal/sharedlog/live"
 	"dongne/full/internal/sharedlog/store"
@@ -205,6 +206,9 @@ func exportShard(
 // openOffline opens the store, and returns it with the stored number of shards, which need not
 // equal config.Shards. It fails if the store has no ledger, or if one of its logs is damaged.
 func openOffline(ctx context.Context, config Config) (*store.Store, int, error) {
+	if err := serve.RejectSmallData("pay", config.Dir); err != nil {
+		return nil, 0, err
+	}
 	s, err := store.Open(config.Store, config.Dir, "pay")
 	if err != nil {
 		return nil, 0, fmt.Errorf("STORE: %w", err)
