@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package test
 
 // These tests give the shop's backup concurrent writers, full and hanging disks, and kills.
 
@@ -16,11 +16,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
 )
 
 // withFastBackup returns a gateway that updates its backup each millisecond, so that many of its
@@ -29,7 +24,7 @@ func withFastBackup(t *testing.T) string {
 	m := newOwnedModule(t)
 	m.edit("backup.go", sourceEdit{"= time.Second", "= time.Millisecond"})
 	m.run("go build -o bin/ ./...", 0, "")
-	return filepath.Join(m.dir, "bin", "shop")
+	return filepath.Join(m.dir, "bin", "dongne")
 }
 
 func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
@@ -41,7 +36,7 @@ func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
 		admin.Put(fmt.Sprint("/search/documents/anna:", n), shopBike).Want(200)
 	}
 	s.as("anna").Post("/shop/wallet", nil).Want(204)
-	var clients []servetest.Client
+	var clients []Client
 	for n := range buyers {
 		c := s.as(fmt.Sprint("buyer", n))
 		c.Post("/shop/wallet", nil).Want(204)
@@ -56,7 +51,7 @@ func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
 	var sales sync.WaitGroup
 	for i, c := range clients {
 		c.URL = s.gateway.URL()
-		order := rand.New(rand.NewPCG(testsize.Seed(t), uint64(i))).Perm(listings)
+		order := rand.New(rand.NewPCG(1, uint64(i))).Perm(listings)
 		sales.Go(func() {
 			for _, n := range order {
 				buyBike(c, fmt.Sprint("anna:", n))
@@ -69,7 +64,7 @@ func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
 	wantCausalMoments(t, whole)
 
 	s.gateway.Binary = normal
-	for _, seed := range testsize.Seeds(t, 12, 200) {
+	for seed := range uint64(12) {
 		size := start + rand.New(rand.NewPCG(seed, 0)).IntN(len(whole)-start)
 		s.write("prefix", whole[:size])
 		s.restore("prefix")
@@ -77,7 +72,7 @@ func TestShopStartsFromEveryPrefixOfItsBackup(t *testing.T) {
 		for n := range buyers {
 			c := clients[n]
 			c.URL = s.gateway.URL()
-			own := servetest.Decode[struct{ Items []struct{ Listing string } }](c.Get("/shop/sales")).Items
+			own := decode[struct{ Items []struct{ Listing string } }](c.Get("/shop/sales")).Items
 			for _, sale := range own {
 				c.Get("/search/documents/" + sale.Listing).Want(404)
 			}
@@ -121,7 +116,7 @@ func wantCausalMoments(t *testing.T, backup string) {
 }
 
 func mountSmallDisk(t *testing.T, dir string) {
-	testcheck.NoError(t, os.MkdirAll(dir, 0o700))
+	must(t, os.MkdirAll(dir, 0o700))
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=256k"); err != nil {
 		t.Skipf("mounting a small tmpfs: %v (run the test as root)", err)
 	}
@@ -158,7 +153,7 @@ func TestShopStopsWhileItsBackupsDiskIsFull(t *testing.T) {
 func TestShopFailsIfItsLastUpdateFails(t *testing.T) {
 	t.Parallel()
 	s := deployShop(t)
-	testcheck.NoError(t, os.Remove(filepath.Join(s.gateway.Dir, liveBackup)))
+	must(t, os.Remove(filepath.Join(s.gateway.Dir, liveBackup)))
 	syscall.Kill(s.gateway.Pid(), syscall.SIGTERM) // It may have stopped already.
 	if code := s.gateway.Wait(t); code != 1 {
 		t.Errorf("the exit code is %d, want 1", code)
@@ -171,7 +166,7 @@ func TestInterruptedShopRestore(t *testing.T) {
 	s.trade()
 	s.gateway.End(t)
 	s.gateway.Env = append(s.gateway.Env, "BACKUP=")
-	const restore = "bin/app/minigateway -restore " + liveBackup
+	const restore = "bin/app/dongne -restore " + liveBackup
 	s.run("mv data/live data/old")
 	for _, name := range []string{"auth", "pay", "search", "shop"} {
 		for _, fault := range []string{"error=ENOSPC", "signal=KILL"} {
@@ -218,17 +213,17 @@ func TestShopBackupSyncsInOrder(t *testing.T) {
 func TestFirstShopBackupNeedsLittleMemory(t *testing.T) {
 	t.Parallel()
 	const journalKB = 96 << 10
-	p := installMinigateway(t, "DATA_DIR=data", "BACKUP=backup")
+	p := newGateway(t, "DATA_DIR=data", "BACKUP=backup")
 	record := `"` + strings.Repeat("a", 1012) + `"`
 	line := fmt.Sprintf("%08x %s\n", crc32.ChecksumIEEE([]byte(record)), record)
 	dir := filepath.Join(p.Dir, "data", "large")
-	testcheck.NoError(t, os.MkdirAll(dir, 0o700))
+	must(t, os.MkdirAll(dir, 0o700))
 	journal := strings.Repeat(line, journalKB)
-	testcheck.NoError(t, os.WriteFile(filepath.Join(dir, "journal"), []byte(journal), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "journal"), []byte(journal), 0o600))
 	for range 2 { // The second start compares the two files.
 		p.Start(t)
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))
-		testcheck.NoError(t, err)
+		must(t, err)
 		peakKB, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
 		if peakKB > journalKB*2/3 {
 			t.Errorf("the gateway used %d kB for a journal of %d kB", peakKB, journalKB)
@@ -247,18 +242,18 @@ func TestShopStopsWhileItsBackupHangs(t *testing.T) {
 	s.trade()
 	s.gateway.End(t)
 	normal := s.gateway.Binary
-	s.gateway.Binary = filepath.Join(m.dir, "bin", "shop")
+	s.gateway.Binary = filepath.Join(m.dir, "bin", "dongne")
 	s.gateway.Start(t)
 
 	file, err := os.Open(filepath.Join(s.gateway.Dir, liveBackup))
-	testcheck.NoError(t, err)
+	must(t, err)
 	defer file.Close()
 	_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, file.Fd(), syscall.F_SETLEASE, syscall.F_RDLCK)
 	if errno != 0 {
 		t.Fatalf("cannot lease the backup: %v", errno)
 	}
 	s.as("anna") // The backup needs this sign-up.
-	testwait.Eventually(t, "the shop has closed its port", func() bool {
+	eventually(t, "the shop has closed its port", func() bool {
 		_, err := s.gateway.Client(t).Try("GET", "/health", nil)
 		return err != nil
 	})

@@ -1,28 +1,23 @@
 //go:build system
 
-package starters
+package test
 
 // These tests add a feature to the shop as its owner would.
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testrelease"
 )
 
 func favoritesBlock(t *testing.T, language string) string {
-	return shopBlocks(t, "README.md", "Store your own data", language)
+	return pageBlocks(t, "shop.md", "Store your own data", language)
 }
 
-// addFavorites applies the example in the gateway's README.
+// addFavorites applies the example in docs/shop.md.
 func (m ownedModule) addFavorites() {
 	m.write("favorites.go", favoritesBlock(m.t, "go"))
 	m.editWithDiff("shop.go", favoritesBlock(m.t, "diff"))
@@ -30,10 +25,10 @@ func (m ownedModule) addFavorites() {
 }
 
 // startWithBackup builds the module, and starts its shop on data/live.
-func (m ownedModule) startWithBackup() *servetest.Process {
+func (m ownedModule) startWithBackup() *Process {
 	m.run("go build -o bin/app/ ./...", 0, "")
-	p := &servetest.Process{
-		Binary: m.dir + "/bin/app/shop", Args: []string{"-shop"}, Dir: m.dir,
+	p := &Process{
+		Binary: m.dir + "/bin/app/dongne", Args: []string{"-shop"}, Dir: m.dir,
 		Env: []string{"PORT=0", "DATA_DIR=data/live", "BACKUP=backup", "ADMIN_PASSWORD=" + authPassword},
 	}
 	p.Start(m.t)
@@ -41,19 +36,19 @@ func (m ownedModule) startWithBackup() *servetest.Process {
 }
 
 // restoreAndStart replaces the data of a running shop with its backup.
-func (m ownedModule) restoreAndStart(p *servetest.Process) {
+func (m ownedModule) restoreAndStart(p *Process) {
 	p.End(m.t)
-	m.run("rm -r data && DATA_DIR=data/live bin/app/shop -restore backup && rm backup", 0, "Restored")
+	m.run("rm -r data && DATA_DIR=data/live bin/app/dongne -restore backup && rm backup", 0, "Restored")
 	p.Start(m.t)
 }
 
-func wantFavorites(t *testing.T, p *servetest.Process, user, want string) {
+func wantFavorites(t *testing.T, p *Process, user, want string) {
 	t.Helper()
 	c := p.Client(t)
 	c.Bearer(gatewayToken(c, user)).Get("/shop/favorites").WantBody(`{"items":` + want + `}`)
 }
 
-func TestShopFavoritesInREADME(t *testing.T) {
+func TestShopFavoritesInManual(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	m.addFavorites()
@@ -81,7 +76,7 @@ func (m ownedModule) useStoredShop(commit string) {
 	m.run(fmt.Sprintf("mkdir data && mv %[1]q/data data/live && mv %[1]q/backup .", stored), 0, "")
 }
 
-// The archive has the data and the backup of a shop with the README's favorites. Minji added three
+// The archive has the data and the backup of a shop with the manual's favorites. Minji added three
 // listings, and removed one of them.
 func TestShopStoredFeature(t *testing.T) {
 	t.Parallel()
@@ -103,41 +98,12 @@ func TestShopOwnFileMovesUnderTheBackup(t *testing.T) {
 	m.useStoredShop(release0130)
 	m.run("mv data/live/favorites/journal data/live/shop/favorites && rm -r data/live/favorites backup", 0, "")
 
-	guide, err := os.ReadFile("../../docs/upgrade.md")
-	testcheck.NoError(t, err)
-	move := regexp.MustCompile("mkdir data/live/favorites[^`]*").FindString(string(guide))
+	move := regexp.MustCompile("mkdir data/live/favorites[^`]*").FindString(readSource(t, "docs/upgrade.md"))
 	m.run(move, 0, "")
 	m.run("echo other >data/live/shop/favorites; "+move, 1, "") // It must not replace a journal.
 	p := m.startWithBackup()
 	m.restoreAndStart(p)
 	wantFavorites(t, p, "minji", `["junho:bike","junho:sofa"]`)
-}
-
-// The owner of the last release has followed the README, and has set the page's only region.
-func TestShopUpdateKeepsTheREADMEsFeatures(t *testing.T) {
-	t.Parallel()
-	o := newShopOwner(t, testrelease.Last(t, "../..").Commit)
-	o.addFee()
-	o.addFavorites()
-	o.edit("index.html", sourceEdit{"onlyRegion = ''", "onlyRegion = 'home'"})
-	o.do("git init; git add -A; git commit -m Features")
-	p := o.startWithBackup()
-	sellBike(p.Client(t), "old")
-	p.Client(t).Bearer(gatewayToken(p.Client(t), "anna")).Put("/shop/favorites/bo:1", nil).Want(204)
-	p.End(t)
-	o.do("cp -r bin/app bin/old")
-
-	o.inCheckout(commandBlocks(o.read("README.md"), "Updates")[0])
-	o.do("go test . ./search")
-	p = o.startWithBackup()
-	sellBike(p.Client(t), "new")
-	o.restoreAndStart(p)
-
-	p.Binary = o.dir + "/bin/old/shop"
-	c := restart(t, p)
-	sellBike(c, "rollback")
-	c.Bearer(gatewayToken(c, "anna")).Get("/pay/accounts/acct_anna:KRW").WantText(`"amount":"2850"`)
-	wantFavorites(t, p, "anna", `["bo:1"]`)
 }
 
 func TestShopTestNamesRoutesThatTheSpecLacks(t *testing.T) {

@@ -1,28 +1,24 @@
 //go:build system
 
-package starters
+package test
 
-// These tests change the files of a running service, in both sizes.
+// These tests change the files of a running service.
 
 import (
-	"maps"
 	"regexp"
 	"strings"
 	"testing"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testwait"
 )
 
 // A wordStore stores a word in a service, and looks for it.
 type wordStore struct {
 	write func(word string) (method, path string, body any)
-	has   func(c servetest.Client, word string) bool
+	has   func(c Client, word string) bool
 }
 
 // responseHas returns a function that looks for a word in the response to path, with WORD replaced.
-func responseHas(path string) func(servetest.Client, string) bool {
-	return func(c servetest.Client, word string) bool {
+func responseHas(path string) func(Client, string) bool {
+	return func(c Client, word string) bool {
 		reply := c.Get(strings.ReplaceAll(path, "WORD", word))
 		return reply.Status == 200 && strings.Contains(reply.Body, word)
 	}
@@ -33,7 +29,7 @@ var wordStores = map[string]wordStore{
 		func(word string) (string, string, any) {
 			return "POST", "/signup", authCredentials(word, authPassword)
 		},
-		func(c servetest.Client, word string) bool {
+		func(c Client, word string) bool {
 			return c.Post("/login", authCredentials(word, authPassword)).Status == 200
 		},
 	},
@@ -71,7 +67,7 @@ var wordStores = map[string]wordStore{
 }
 
 // store reports whether the service has acknowledged the word.
-func (s wordStore) store(t *testing.T, p *servetest.Process, word string) bool {
+func (s wordStore) store(t *testing.T, p *Process, word string) bool {
 	c := p.Client(t).As("admin").With("Content-Type", "application/json")
 	method, path, body := s.write(word)
 	if path == "/accounts" {
@@ -81,9 +77,9 @@ func (s wordStore) store(t *testing.T, p *servetest.Process, word string) bool {
 	return err == nil && reply.Status < 300
 }
 
-func (s wordStore) await(t *testing.T, p *servetest.Process, word string) {
+func (s wordStore) await(t *testing.T, p *Process, word string) {
 	t.Helper()
-	testwait.Eventually(t, "the service has "+word, func() bool {
+	eventually(t, "the service has "+word, func() bool {
 		return s.has(p.Client(t).As("admin"), word)
 	})
 }
@@ -91,36 +87,31 @@ func (s wordStore) await(t *testing.T, p *servetest.Process, word string) {
 // A fileChange is a shell command, and the command that repairs the data afterwards.
 type fileChange struct{ command, repair string }
 
-// saveAgain replaces the logs and journals, but no temporary file, which could vanish meanwhile.
-const saveAgain = `sed -i 's/no such text/x/' $(find data -name '*journal' -type f -o -name '*.log')`
+// saveAgain replaces each journal with a copy.
+const saveAgain = `sed -i 's/no such text/x/' $(find data -name '*journal')`
 
-var (
-	replacingChanges = map[string]fileChange{
-		"sed":   {saveAgain, ""},
-		"rsync": {"cp -a data copy; rsync -aI copy/ data/", ""},
-		"swap":  {"cp -a data copy; mv data old && mv copy data", ""},
-		"move":  {"mv data old", "rm -rf data && mv old data"},
-	}
-	starterChanges = map[string]fileChange{
-		"delete":  {"mkdir copy && cp data/*journal copy && rm data/*journal", "cp copy/* data"},
-		"shorten": {"mkdir copy && cp data/*journal copy && truncate -s -1 data/*journal", "cp copy/* data"},
-	}
-)
+var journalChanges = map[string]fileChange{
+	"sed":   {saveAgain, ""},
+	"rsync": {"cp -a data copy; rsync -aI copy/ data/", ""},
+	"swap":  {"cp -a data copy; mv data old && mv copy data", ""},
+	"move":  {"mv data old", "rm -rf data && mv old data"},
 
-func runIn(t *testing.T, p *servetest.Process, command string) {
-	t.Helper()
-	(&servetest.Process{Binary: "sh", Dir: p.Dir}).MustRun(t, "-c", command)
+	"delete":  {"mkdir copy && cp data/*journal copy && rm data/*journal", "cp copy/* data"},
+	"shorten": {"mkdir copy && cp data/*journal copy && truncate -s -1 data/*journal", "cp copy/* data"},
 }
 
-func TestStarterExitsAfterItsJournalChanges(t *testing.T) {
-	changes := maps.Clone(replacingChanges)
-	maps.Copy(changes, starterChanges)
+func runIn(t *testing.T, p *Process, command string) {
+	t.Helper()
+	(&Process{Binary: "sh", Dir: p.Dir}).MustRun(t, "-c", command)
+}
+
+func TestServiceExitsAfterItsJournalChanges(t *testing.T) {
 	message := regexp.MustCompile(`changed while in use: (stat )?data/\S*journal`)
 	for service, words := range wordStores {
-		for name, change := range changes {
+		for name, change := range journalChanges {
 			t.Run(service+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				p := startStarter(t, service)
+				p := startService(t, service)
 				words.store(t, p, "apricot") // The size must count what the start has read too.
 				restart(t, p)
 				words.store(t, p, "apple")
@@ -140,64 +131,14 @@ func TestStarterExitsAfterItsJournalChanges(t *testing.T) {
 }
 
 func TestLogsChecksAFullFileBeforeItStartsTheNext(t *testing.T) {
-	p := startStarter(t, "logs")
+	p := startService(t, "logs")
 	lines := strings.Repeat(`{"msg":"`+strings.Repeat("x", 60_000)+`"}`+"\n", 10)
 	for range 2 {
 		p.Client(t).As("admin").Post("/ingest", lines).Want(200)
 	}
-	runIn(t, p, starterChanges["shorten"].command)
+	runIn(t, p, journalChanges["shorten"].command)
 	if wordStores["logs"].store(t, p, "banana") || p.Wait(t) != 1 {
 		t.Error("the write was acknowledged, or the exit code is not 1")
-	}
-}
-
-func TestFullServiceStopsWritesAfterItsLogChanges(t *testing.T) {
-	for service, words := range wordStores {
-		if service == "geo" { // It opens a new file for each dataset.
-			continue
-		}
-		for name, change := range replacingChanges {
-			t.Run(service+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				p := startFull(t, service)
-				words.store(t, p, "apple")
-				words.await(t, p, "apple")
-				runIn(t, p, change.command)
-				if words.store(t, p, "banana") || words.store(t, p, "cherry") {
-					t.Fatal("a write was acknowledged")
-				}
-				p.AwaitLine(t, `the log has stopped.*changed while in use: .*data/\S*\.log`)
-				p.Kill()
-				runIn(t, p, change.repair)
-				p.Start(t)
-				p.Client(t).AwaitReady()
-				words.await(t, p, "apple")
-			})
-		}
-	}
-}
-
-func TestReadingFilesStopsNoService(t *testing.T) {
-	// A command may fail because a temporary file has vanished.
-	const commands = "cp -a data copy; cp -al data links; tar -cf data.tar data; rsync -a data/ mirror/; " +
-		"chmod -R g+r data; find data -type f -exec touch -c {} +; rm -r links mirror copy data.tar"
-	for service, words := range wordStores {
-		for _, size := range []string{"starters/mini", ""} {
-			t.Run(size+service, func(t *testing.T) {
-				t.Parallel()
-				p := startProgram(t, "dongne/"+size+service, nil)
-				testwait.Eventually(t, "the first write", func() bool { return words.store(t, p, "apple") })
-				words.await(t, p, "apple")
-				runIn(t, p, commands)
-				if !words.store(t, p, "banana") {
-					t.Fatal("the write was rejected")
-				}
-				words.await(t, p, "banana")
-				p.Kill()
-				p.Start(t)
-				words.await(t, p, "banana")
-			})
-		}
 	}
 }
 
@@ -250,6 +191,27 @@ func TestShopStopsAfterItsSalesAreLost(t *testing.T) {
 			p.Start(t) // Without BACKUP, the start accepts the journal, as the manual says.
 			c = p.Client(t)
 			c.Bearer(gatewayToken(c, "anna")).Get("/pay/accounts/acct_anna:KRW").WantText(`"2000"`)
+		})
+	}
+}
+
+func TestReadingFilesStopsNoService(t *testing.T) {
+	const commands = "cp -a data copy; cp -al data links; tar -cf data.tar data; rsync -a data/ mirror/; " +
+		"chmod -R g+r data; find data -type f -exec touch -c {} +; rm -r links mirror copy data.tar"
+	for service, words := range wordStores {
+		t.Run(service, func(t *testing.T) {
+			t.Parallel()
+			p := startService(t, service)
+			eventually(t, "the first write", func() bool { return words.store(t, p, "apple") })
+			words.await(t, p, "apple")
+			runIn(t, p, commands)
+			if !words.store(t, p, "banana") {
+				t.Fatal("the write was rejected")
+			}
+			words.await(t, p, "banana")
+			p.Kill()
+			p.Start(t)
+			words.await(t, p, "banana")
 		})
 	}
 }

@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package test
 
 // These tests build the example in docs/paid-feature.md.
 
@@ -11,13 +11,10 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
 )
 
 func pinsBlock(t *testing.T, heading, language string) string {
-	return shopBlocks(t, "../../docs/paid-feature.md", heading, language)
+	return pageBlocks(t, "paid-feature.md", heading, language)
 }
 
 const pinsHeading = "Add a paid feature to the shop"
@@ -31,11 +28,11 @@ func (m ownedModule) addPins() {
 // A pinUser has the listings LOGIN:1 and LOGIN:2. Their token survives a restart.
 type pinUser struct {
 	t            *testing.T
-	shop         *servetest.Process
+	shop         *Process
 	login, token string
 }
 
-func newPinUser(t *testing.T, shop *servetest.Process, login string) pinUser {
+func newPinUser(t *testing.T, shop *Process, login string) pinUser {
 	u := pinUser{t, shop, login, gatewayToken(shop.Client(t), login)}
 	u.client().Post("/shop/wallet", nil).Want(204)
 	u.client().Put("/shop/listings/1", shopBike).Want(204)
@@ -43,7 +40,7 @@ func newPinUser(t *testing.T, shop *servetest.Process, login string) pinUser {
 	return u
 }
 
-func (u pinUser) client() servetest.Client { return u.shop.Client(u.t).Bearer(u.token) }
+func (u pinUser) client() Client { return u.shop.Client(u.t).Bearer(u.token) }
 
 func (u pinUser) deposit(amount int) {
 	c := u.shop.Client(u.t)
@@ -51,7 +48,7 @@ func (u pinUser) deposit(amount int) {
 	transferKRW(admin, fmt.Sprint(u.login, amount), "shop-cash", "acct_"+u.login+":KRW", amount).Want(201)
 }
 
-func (u pinUser) pin(key, listing string, days int) *servetest.Reply {
+func (u pinUser) pin(key, listing string, days int) *Reply {
 	order := map[string]any{"listing": listing, "days": days}
 	return u.client().Post("/shop/pins", order, "Idempotency-Key", key)
 }
@@ -64,7 +61,7 @@ func (u pinUser) wantBalance(amount int) {
 func (u pinUser) daysLeft(listing string) float64 {
 	var pins struct{ Items map[string]time.Time }
 	body := u.client().Get("/shop/pins").Want(200).Body
-	testcheck.NoError(u.t, json.Unmarshal([]byte(body), &pins))
+	must(u.t, json.Unmarshal([]byte(body), &pins))
 	return max(time.Until(pins.Items[listing]).Hours(), 0) / 24
 }
 

@@ -1,18 +1,18 @@
 //go:build system
 
-package starters
+package test
 
 import (
 	"strings"
 	"testing"
 )
 
-// A plantedBug is a change to a starter's main.go that the starter's own tests must catch.
+// A plantedBug is a change to a service's main.go that the service's own tests must catch.
 type plantedBug struct {
-	name     string
-	old, new string
-	test     string // the test in main_test.go that fails
-	check    int    // if not 0, that check of the README must fail too
+	name      string
+	old, new  string
+	test      string // the test in main_test.go that fails
+	isChecked bool   // if so, the harness must catch it too
 }
 
 var chatBugs = []plantedBug{{
@@ -26,11 +26,11 @@ var chatBugs = []plantedBug{{
 	new:  "n.mu.Lock()\nif err == nil {",
 	test: "TestFollow",
 }, {
-	name:  "no duplicate filter",
-	old:   "return e.Number <= n.have[e.Origin]",
-	new:   "return false",
-	test:  "TestGossip",
-	check: 1,
+	name:      "no duplicate filter",
+	old:       "return e.Number <= n.have[e.Origin]",
+	new:       "return false",
+	test:      "TestGossip",
+	isChecked: true,
 }, {
 	name: "position off by one",
 	old:  "max(peerHas[origin], 0)",
@@ -47,21 +47,21 @@ var chatBugs = []plantedBug{{
 	new:  "rand.Text()[:0]",
 	test: "TestRestart",
 }, {
-	name:  "no causal order",
-	old:   "slices.Sort(found)",
-	test:  "TestGossip",
-	check: 1,
+	name:      "no causal order",
+	old:       "slices.Sort(found)",
+	test:      "TestGossip",
+	isChecked: true,
 }, {
 	name: "only own events served",
 	old:  "for origin := range n.positions {",
 	new:  "for _, origin := range []string{n.origin} {",
 	test: "TestGossip",
 }, {
-	name:  "journal not written",
-	old:   "n.journal.append(events)",
-	new:   "error(nil)",
-	test:  "TestRestart",
-	check: 2,
+	name:      "journal not written",
+	old:       "n.journal.append(events)",
+	new:       "error(nil)",
+	test:      "TestRestart",
+	isChecked: true,
 }, {
 	name: "remote events wake no stream",
 	old:  "close(n.changed)",
@@ -78,11 +78,11 @@ var chatBugs = []plantedBug{{
 	new:  "time.Now().UnixMicro()",
 	test: "TestClockExceedsStoredEvents",
 }, {
-	name:  "stream drops remote messages",
-	old:   "if e.Message != nil && a.checkMember",
-	new:   "if e.Message != nil && e.Origin == a.origin && a.checkMember",
-	test:  "TestFollow",
-	check: 1,
+	name:      "stream drops remote messages",
+	old:       "if e.Message != nil && a.checkMember",
+	new:       "if e.Message != nil && e.Origin == a.origin && a.checkMember",
+	test:      "TestFollow",
+	isChecked: true,
 }}
 
 var payBugs = []plantedBug{{
@@ -96,39 +96,39 @@ var payBugs = []plantedBug{{
 	new:  "l.log.create(rec.Slot, rec)\nif err != nil { return rec, false, nil }",
 	test: "TestTwoLedgersActLikeOneMap",
 }, {
-	name:  "retry with another key",
-	old:   "l.log.create(rec.Slot, rec)",
-	new:   "l.log.create(rec.Slot, rec)\nif err != nil { id.Key += `-retry`; continue }",
-	test:  "TestTwoLedgersActLikeOneMap",
-	check: 3,
+	name:      "retry with another key",
+	old:       "l.log.create(rec.Slot, rec)",
+	new:       "l.log.create(rec.Slot, rec)\nif err != nil { id.Key += `-retry`; continue }",
+	test:      "TestTwoLedgersActLikeOneMap",
+	isChecked: true,
 }, {
 	name: "record applied after a store error",
 	old:  "l.log.create(rec.Slot, rec)",
 	new:  "l.log.create(rec.Slot, rec)\nif err != nil { l.apply(rec) }",
 	test: "TestTwoLedgersActLikeOneMap",
 }, {
-	name:  "keys of other writers forgotten",
-	old:   "l.apply(rec)\n\t}",
-	new:   "l.apply(rec)\ndelete(l.outcomes, rec.ID)\n}",
-	test:  "TestTwoLedgersActLikeOneMap",
-	check: 2,
+	name:      "keys of other writers forgotten",
+	old:       "l.apply(rec)\n\t}",
+	new:       "l.apply(rec)\ndelete(l.outcomes, rec.ID)\n}",
+	test:      "TestTwoLedgersActLikeOneMap",
+	isChecked: true,
 }, {
 	name: "key not checked again after catchUp",
 	old:  "for {\n\t\tearlier := l.outcomes[id]",
 	new:  "earlier := l.outcomes[id]\nfor {",
 	test: "TestTwoLedgersActLikeOneMap",
 }, {
-	name:  "overdraft allowed",
-	old:   "case balance < 0:",
-	new:   "case false:",
-	test:  "TestAPI",
-	check: 2,
+	name:      "overdraft allowed",
+	old:       "case balance < 0:",
+	new:       "case false:",
+	test:      "TestAPI",
+	isChecked: true,
 }, {
-	name:  "payer's leg dropped",
-	old:   "range t.Legs {",
-	new:   "range t.Legs[1:] {",
-	test:  "TestAPI",
-	check: 2,
+	name:      "payer's leg dropped",
+	old:       "range t.Legs {",
+	new:       "range t.Legs[1:] {",
+	test:      "TestAPI",
+	isChecked: true,
 }, {
 	name: "slot skipped after a read error",
 	old:  "l.log.read(l.nextSlot)",
@@ -162,24 +162,19 @@ var payBugs = []plantedBug{{
 
 func TestPlantedBugsAreCaught(t *testing.T) {
 	for service, bugs := range map[string][]plantedBug{"chat": chatBugs, "pay": payBugs} {
-		copyWithEdits(t, service).MustRun(t, "test", "-trimpath") // A copy without a bug passes.
+		newOwnedModule(t).run("go test ./"+service, 0, "ok") // A copy without a bug passes.
 		for _, bug := range bugs {
 			t.Run(service+"/"+bug.name, func(t *testing.T) {
 				t.Parallel()
-				edit := sourceEdit{bug.old, bug.new}
-				goTool := copyWithEdits(t, service, edit)
-				got := goTool.Run(t, "test", "-trimpath", "-vet=off", "-timeout=1m", "-v", "-run", bug.test)
-				ran := strings.Contains(got.Stdout, "=== RUN")
-				if got.Code == 0 || !ran || strings.Contains(got.Stdout, "test timed out") {
-					t.Errorf("got %+v, want %s to run and fail", got, bug.test)
+				m := newOwnedModule(t)
+				m.edit(service+"/main.go", sourceEdit{bug.old, bug.new})
+				m.run("go test -vet=off -timeout=1m -v -run "+bug.test+" ./"+service+" >output", 1, "")
+				got := m.read("output")
+				if !strings.Contains(got, "=== RUN") || strings.Contains(got, "test timed out") {
+					t.Errorf("got %s, want %s to run and fail", got, bug.test)
 				}
-				if bug.check == 0 {
-					return
-				}
-				options := documentedChecks(t, service)[bug.check-1]
-				got = runHarness(t, buildNode(t, service, edit), options)
-				if got.Code != 1 {
-					t.Errorf("got %+v, want check %d to be INVALID", got, bug.check)
+				if bug.isChecked {
+					m.run("go run ./maelstrom check "+service, 1, "INVALID")
 				}
 			})
 		}

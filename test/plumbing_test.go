@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package test
 
 import (
 	"bufio"
@@ -15,36 +15,22 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
 )
 
-// buildProbe builds minipay with the routes of testdata/probe.go. One starter is enough, because
-// test/tidy checks that all have the same plumbing.
+// buildProbe builds pay with the routes of testdata/probe.go. One service is enough, because all
+// have the same plumbing.
 func buildProbe(t *testing.T) (binary string) {
-	source, err := os.ReadFile("../../starters/minipay/main.go")
-	testcheck.NoError(t, err)
-	probe, err := os.ReadFile("testdata/probe.go")
-	testcheck.NoError(t, err)
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"go.mod":       "module probe\n\ngo 1.26\n",
-		"main.go":      strings.Replace(string(source), "\nfunc run(", "\nfunc _(", 1),
-		"probe.go":     string(probe),
-		"openapi.yaml": "",
-	} {
-		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-	}
-	(&servetest.Process{Binary: "go", Dir: dir}).MustRun(t, "build")
-	return filepath.Join(dir, "probe")
+	m := newOwnedModule(t)
+	m.edit("pay/main.go", sourceEdit{"\nfunc run(", "\nfunc _("})
+	m.write("pay/probe.go", readSource(t, "test/testdata/probe.go"))
+	m.run("go build -o probe ./pay", 0, "")
+	return filepath.Join(m.dir, "probe")
 }
 
 func TestPlumbing(t *testing.T) {
 	binary := buildProbe(t)
-	start := func(t *testing.T, env ...string) (*servetest.Process, servetest.Client) {
-		p := &servetest.Process{Binary: binary, Env: env}
+	start := func(t *testing.T, env ...string) (*Process, Client) {
+		p := &Process{Binary: binary, Env: env}
 		p.Start(t)
 		return p, p.Client(t)
 	}
@@ -76,8 +62,8 @@ func TestPlumbing(t *testing.T) {
 
 	t.Run("rejected upload", func(t *testing.T) {
 		p, _ := start(t)
-		conn, err := net.Dial("tcp", p.Addr)
-		testcheck.NoError(t, err)
+		conn, err := net.Dial("tcp", p.Addr())
+		must(t, err)
 		defer conn.Close()
 		// The body is never sent. The deadline is just below the minute after which a server that
 		// waits for the body would give up.
@@ -95,7 +81,7 @@ func TestPlumbing(t *testing.T) {
 		long := strings.Repeat("A", 10_000)
 		for _, request := range [][2]string{{long, "/list"}, {"GET", "/" + long}, {"GET", "/list?" + long}} {
 			reply, err := c.Try(request[0], request[1], nil)
-			testcheck.NoError(t, err)
+			must(t, err)
 			line := p.AwaitLine(t, fmt.Sprintf(`.*"status":%d.*`, reply.Status))[0]
 			if len(line) > 1000 {
 				t.Errorf("a %d printed %d bytes, want at most 1000", reply.Status, len(line))
@@ -121,8 +107,8 @@ func TestPlumbing(t *testing.T) {
 
 	t.Run("identity", func(t *testing.T) {
 		p, c := start(t)
-		if !strings.HasPrefix(p.Addr, "127.0.0.1:") {
-			t.Errorf("the default address is %s, want loopback", p.Addr)
+		if !strings.HasPrefix(p.Addr(), "127.0.0.1:") {
+			t.Errorf("the default address is %s, want loopback", p.Addr())
 		}
 		c.Get("/user").WantProblem(401, "unauthenticated")
 		c.As("a,b").Get("/user").WantProblem(400, "user-invalid")
@@ -152,10 +138,10 @@ func TestPlumbing(t *testing.T) {
 		defer sender.Close()
 		go c.Try("POST", "/json", body)
 		io.WriteString(sender, "{")
-		p.AwaitLog(t, "reading")
+		p.AwaitLine(t, "reading")
 		p.Signal(t, syscall.SIGTERM)
 		p.AwaitLine(t, "stopping")
-		testwait.Eventually(t, "the process has ended", func() bool {
+		eventually(t, "the process has ended", func() bool {
 			return syscall.Kill(p.Pid(), syscall.SIGTERM) != nil
 		})
 		if code := p.Wait(t); code != -1 {
@@ -166,16 +152,16 @@ func TestPlumbing(t *testing.T) {
 	t.Run("shutdown", func(t *testing.T) {
 		p, c := start(t)
 		body, sender := io.Pipe()
-		replies := make(chan *servetest.Reply, 1)
+		replies := make(chan *Reply, 1)
 		go func() {
 			reply, _ := c.Try("POST", "/json", body) // after an error, the status is 0
 			replies <- reply
 		}()
 		io.WriteString(sender, "{")
-		p.AwaitLog(t, "reading")
+		p.AwaitLine(t, "reading")
 		p.Signal(t, syscall.SIGTERM)
-		testwait.Eventually(t, "the listener is closed", func() bool {
-			conn, err := net.Dial("tcp", p.Addr)
+		eventually(t, "the listener is closed", func() bool {
+			conn, err := net.Dial("tcp", p.Addr())
 			if err == nil {
 				conn.Close()
 			}
@@ -183,7 +169,7 @@ func TestPlumbing(t *testing.T) {
 		})
 		io.WriteString(sender, "}")
 		sender.Close()
-		testwait.Receive(t, "the open request's response", replies).Want(200)
+		receive(t, "the open request's response", replies).Want(200)
 		if code := p.Wait(t); code != 0 {
 			t.Errorf("the exit code is %d, want 0", code)
 		}
@@ -192,13 +178,13 @@ func TestPlumbing(t *testing.T) {
 
 // The path is too long for a socket, and the lock must not depend on how it is written.
 func TestLockWithLongPath(t *testing.T) {
-	binary := servetest.Program(t, "dongne/starters/minipay")
+	binary := program(t, "pay")
 	dir := filepath.Join(t.TempDir(), strings.Repeat("d", 120))
-	first := &servetest.Process{Binary: binary, Env: []string{"DATA_DIR=" + dir}}
+	first := &Process{Binary: binary, Env: []string{"DATA_DIR=" + dir}}
 	first.Start(t)
 	defer first.End(t)
 	for _, path := range []string{dir, "../" + filepath.Base(dir), "."} {
-		second := &servetest.Process{Binary: binary, Dir: dir, Env: []string{"DATA_DIR=" + path}}
+		second := &Process{Binary: binary, Dir: dir, Env: []string{"DATA_DIR=" + path}}
 		second.Launch(t)
 		if line := second.AwaitLine(t, "listening|another process")[0]; line == "listening" {
 			t.Errorf("a second process runs with DATA_DIR=%s", path)
@@ -208,14 +194,14 @@ func TestLockWithLongPath(t *testing.T) {
 
 // Each round after the first also finds the socket of a killed process.
 func TestOneOfSimultaneousStartsWins(t *testing.T) {
-	binary, dir := servetest.Program(t, "dongne/starters/minipay"), t.TempDir()
+	binary, dir := program(t, "pay"), t.TempDir()
 	for round := range 50 {
-		var rivals [4]*servetest.Process
+		var rivals [4]*Process
 		for i := range rivals {
-			rivals[i] = &servetest.Process{Binary: binary, Dir: dir}
+			rivals[i] = &Process{Binary: binary, Dir: dir}
 			rivals[i].Launch(t)
 		}
-		var winners []*servetest.Process
+		var winners []*Process
 		for _, p := range rivals {
 			if p.AwaitLine(t, "listening|another process")[0] == "listening" {
 				winners = append(winners, p)
@@ -228,20 +214,20 @@ func TestOneOfSimultaneousStartsWins(t *testing.T) {
 	}
 
 	// The race is rare, so this stands for a rival that is about to replace the socket.
-	testcheck.NoError(t, os.Mkdir(filepath.Join(dir, "data/minipay/locking"), 0o700))
-	late := &servetest.Process{Binary: binary, Dir: dir}
+	must(t, os.Mkdir(filepath.Join(dir, "data/pay/locking"), 0o700))
+	late := &Process{Binary: binary, Dir: dir}
 	late.Launch(t)
-	late.AwaitLine(t, "another process is starting; if none is, remove data/minipay/locking")
+	late.AwaitLine(t, "another process is starting; if none is, remove data/pay/locking")
 }
 
 // The limit on a file's size makes a write fail in the middle of a record, as a full disk does.
 func TestFailedWriteEndsTheProcess(t *testing.T) {
-	binary := servetest.Program(t, "dongne/starters/minipay")
-	p := &servetest.Process{
+	binary := program(t, "pay")
+	p := &Process{
 		Binary: "sh", Args: []string{"-c", `ulimit -f 4; exec "$0"`, binary}, Dir: t.TempDir(),
 	}
 	p.Start(t)
-	open := func(n int) (*servetest.Reply, error) {
+	open := func(n int) (*Reply, error) {
 		id := fmt.Sprint("a", n)
 		c := p.Client(t).As("admin").With("Idempotency-Key", id)
 		return c.Try("POST", "/accounts", map[string]string{"id": id, "currency": "KRW"})
@@ -263,36 +249,35 @@ func TestFailedWriteEndsTheProcess(t *testing.T) {
 	p.Start(t)
 	p.Client(t).As("admin").Get(fmt.Sprint("/accounts/a", stored-1)).Want(200)
 	reply, err := open(stored)
-	testcheck.NoError(t, err)
+	must(t, err)
 	reply.Want(201)
 }
 
 func TestArgumentsAndHomePage(t *testing.T) {
-	for service := range strings.FieldsSeq("auth chat geo logs pay search") {
-		p := &servetest.Process{
-			Binary: servetest.Program(t, "dongne/starters/mini"+service),
+	for _, service := range services {
+		p := &Process{
+			Binary: program(t, service),
 			Args:   []string{"-port", "1"},
 			Dir:    t.TempDir(),
 		}
-		source, err := os.ReadFile("../../starters/mini" + service + "/main.go")
-		testcheck.NoError(t, err)
+		source := readSource(t, service+"/main.go")
 		help := p.MustRun(t, "-h")
-		for _, name := range regexp.MustCompile(`getenv\("(\w+)"`).FindAllSubmatch(source, -1) {
-			if strings.HasPrefix(string(name[1]), "DONGNE_") {
+		for _, name := range regexp.MustCompile(`getenv\("(\w+)"`).FindAllStringSubmatch(source, -1) {
+			if strings.HasPrefix(name[1], "DONGNE_") {
 				continue // Only the gateway sets these.
 			}
-			if !regexp.MustCompile(` ` + string(name[1]) + `[ ,]`).MatchString(help) {
-				t.Errorf("mini%s -h lacks %s:\n%s", service, name[1], help)
+			if !regexp.MustCompile(` ` + name[1] + `[ ,]`).MatchString(help) {
+				t.Errorf("%s -h lacks %s:\n%s", service, name[1], help)
 			}
 		}
 
 		p.Start(t)
 		p.AwaitLine(t, `ignoring \["-port" "1"\]`)
 		response, err := http.Get(p.URL())
-		testcheck.NoError(t, err)
+		must(t, err)
 		response.Body.Close()
 		if got := response.Request.URL.Path; got != "/openapi.yaml" {
-			t.Errorf("mini%s: / leads to %s, want /openapi.yaml", service, got)
+			t.Errorf("%s: / leads to %s, want /openapi.yaml", service, got)
 		}
 	}
 }

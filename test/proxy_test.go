@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package test
 
 import (
 	"fmt"
@@ -10,13 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
 )
 
-// This file runs nginx and Caddy with the blocks in miniauth's README.
+// This file runs nginx and Caddy with the blocks in auth's README.
 
 const (
 	proxyUserHeader = "USER_HEADER=X-Auth-Request-User"
@@ -26,8 +22,8 @@ const (
 
 func TestProxyIdentifiesTheCaller(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		chat, pay := startStarter(t, "chat", proxyUserHeader), startStarter(t, "pay", proxyUserHeader)
-		c := startProxy(t, proxy, startStarter(t, "auth"), chat, pay)
+		chat, pay := startService(t, "chat", proxyUserHeader), startService(t, "pay", proxyUserHeader)
+		c := startProxy(t, proxy, startService(t, "auth"), chat, pay)
 		token := logInAtProxy(c)
 		c = c.With("X-User", "admin", "X-Auth-Request-User", "admin")
 		c.Get("/rooms").Want(401)
@@ -45,8 +41,8 @@ func TestProxyIdentifiesTheCaller(t *testing.T) {
 
 func TestProxyAcceptsTheCookieOnlyForTheStream(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		chat := startStarter(t, "chat", proxyUserHeader)
-		c := startProxy(t, proxy, startStarter(t, "auth"), chat, chat)
+		chat := startService(t, "chat", proxyUserHeader)
+		c := startProxy(t, proxy, startService(t, "auth"), chat, chat)
 		token := logInAtProxy(c)
 		c.Get("/stream").Want(401)
 		c.Bearer(token).Stream("/stream", "Cookie", "token=expired").Next()
@@ -61,40 +57,22 @@ func TestProxyAcceptsTheCookieOnlyForTheStream(t *testing.T) {
 	})
 }
 
-// Without USER_HEADER or AUTH_URL, a service trusts X-User.
+// Without USER_HEADER, a service trusts X-User.
 func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		auths := []*servetest.Process{startStarter(t, "auth"), startFull(t, "auth")}
-		pays := []*servetest.Process{startStarter(t, "pay"), startFull(t, "pay", proxyUserHeader)}
-		for _, auth := range auths {
-			for _, pay := range pays {
-				c := startProxy(t, proxy, auth, pay, pay)
-				c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
-				c.Get("/health").Want(200) // The proxy accepts the token.
-				c.Post("/accounts", proxyAsset).Want(401)
-				c.Post("/pay/accounts", proxyAsset).Want(401)
-			}
-		}
-	})
-}
-
-func TestProxyServesTheFullServices(t *testing.T) {
-	forEachProxy(t, func(t *testing.T, proxy string) {
-		auth := startFull(t, "auth")
-		authURL := "AUTH_URL=" + auth.URL()
-		c := startProxy(t, proxy, auth, startFull(t, "chat", authURL), startFull(t, "pay", authURL))
-		token := logInAtProxy(c)
-		c.Stream("/stream?last_event_id=", "Cookie", "token="+token).Next()
-		anna := c.Bearer(token).As("admin")
-		anna.Post("/pay/accounts", proxyWallet, "Idempotency-Key", "1").Want(201)
-		anna.Post("/pay/accounts", proxyAsset, "Idempotency-Key", "2").Want(403)
+		pay := startService(t, "pay")
+		c := startProxy(t, proxy, startService(t, "auth"), pay, pay)
+		c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
+		c.Get("/health").Want(200) // The proxy accepts the token.
+		c.Post("/accounts", proxyAsset).Want(401)
+		c.Post("/pay/accounts", proxyAsset).Want(401)
 	})
 }
 
 func TestProxyPassesTheLargestUpload(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		geo := startStarter(t, "geo", proxyUserHeader, "ADMIN=anna")
-		c := startProxy(t, proxy, startStarter(t, "auth"), geo, geo)
+		geo := startService(t, "geo", proxyUserHeader, "ADMIN=anna")
+		c := startProxy(t, proxy, startService(t, "auth"), geo, geo)
 		c = c.Bearer(logInAtProxy(c)).With("Content-Type", "application/geo+json")
 		const regions = `{"type":"FeatureCollection","features":[{"type":"Feature",
 			"properties":{"id":"1","name":"one"},
@@ -106,10 +84,10 @@ func TestProxyPassesTheLargestUpload(t *testing.T) {
 }
 
 func TestProxyThrottlesWith429(t *testing.T) {
-	auth := startStarter(t, "auth")
+	auth := startService(t, "auth")
 	c := startProxy(t, "nginx", auth, auth, auth)
-	var reply *servetest.Reply
-	testwait.Eventually(t, "nginx rejects a request", func() bool {
+	var reply *Reply
+	eventually(t, "nginx rejects a request", func() bool {
 		reply = c.Get("/auth/health")
 		return reply.Status != 200
 	})
@@ -123,28 +101,26 @@ func forEachProxy(t *testing.T, test func(t *testing.T, proxy string)) {
 }
 
 // logInAtProxy signs anna up, and returns her access token.
-func logInAtProxy(c servetest.Client) string {
+func logInAtProxy(c Client) string {
 	const credentials = `{"login":"anna","password":"sunny day in seoul"}`
 	c.Post("/auth/signup", credentials).Want(202)
-	tokens := servetest.Decode[map[string]any](c.Post("/auth/login", credentials).Want(200))
+	tokens := decode[map[string]any](c.Post("/auth/login", credentials).Want(200))
 	return tokens["access_token"].(string)
 }
 
 // startProxy runs nginx or caddy with first at / and second at /pay/, and checks the public page.
-func startProxy(t *testing.T, proxy string, auth, first, second *servetest.Process) servetest.Client {
+func startProxy(t *testing.T, proxy string, auth, first, second *Process) Client {
 	t.Helper()
 	if _, err := exec.LookPath(proxy); err != nil {
 		t.Skipf("install the package %s: %v", proxy, err)
 	}
 	dir, port := t.TempDir(), reserveProxyPort(t)
-	readme, err := os.ReadFile("../../starters/miniauth/README.md")
-	testcheck.NoError(t, err)
-	_, block, _ := strings.Cut(string(readme), "```"+proxy+"\n")
+	_, block, _ := strings.Cut(readSource(t, "auth/README.md"), "```"+proxy+"\n")
 	block, _, _ = strings.Cut(block, "```")
-	block = strings.NewReplacer(":8080", port, "/var/www", dir, "127.0.0.1:8081", auth.Addr,
-		"127.0.0.1:8082", first.Addr, "127.0.0.1:8085", second.Addr).Replace(block)
+	block = strings.NewReplacer(":8080", port, "/var/www", dir, "127.0.0.1:8081", auth.Addr(),
+		"127.0.0.1:8082", first.Addr(), "127.0.0.1:8085", second.Addr()).Replace(block)
 
-	p := &servetest.Process{Binary: proxy, Dir: dir}
+	p := &Process{Binary: proxy, Dir: dir}
 	p.Args = []string{"-p", dir, "-e", "stderr", "-c", "config"}
 	config := `daemon off; master_process off; pid pid; events {} http {
 		access_log off; client_body_temp_path tmp; proxy_temp_path tmp;
@@ -154,13 +130,13 @@ func startProxy(t *testing.T, proxy string, auth, first, second *servetest.Proce
 		p.Env = []string{"XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}
 		config = "{\nadmin off\n}\n" + block
 	}
-	testcheck.NoError(t, os.WriteFile(filepath.Join(dir, "config"), []byte(config), 0o600))
-	testcheck.NoError(t, os.Mkdir(filepath.Join(dir, "app"), 0o700))
-	testcheck.NoError(t, os.WriteFile(filepath.Join(dir, "app/index.html"), []byte("hello"), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "config"), []byte(config), 0o600))
+	must(t, os.Mkdir(filepath.Join(dir, "app"), 0o700))
+	must(t, os.WriteFile(filepath.Join(dir, "app/index.html"), []byte("hello"), 0o600))
 	p.Launch(t)
 
-	c := servetest.NewClient(t, "http://127.0.0.1"+port)
-	testwait.Eventually(t, proxy+" listens", func() bool {
+	c := newClient(t, "http://127.0.0.1"+port)
+	eventually(t, proxy+" listens", func() bool {
 		_, err := c.Try("GET", "/app/", nil)
 		return err == nil
 	})
@@ -173,11 +149,11 @@ func startProxy(t *testing.T, proxy string, auth, first, second *servetest.Proce
 func reserveProxyPort(t *testing.T) string {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
-	testcheck.NoError(t, err)
+	must(t, err)
 	t.Cleanup(func() { syscall.Close(fd) })
-	testcheck.NoError(t, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1))
-	testcheck.NoError(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
+	must(t, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1))
+	must(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
 	bound, err := syscall.Getsockname(fd)
-	testcheck.NoError(t, err)
+	must(t, err)
 	return fmt.Sprintf(":%d", bound.(*syscall.SockaddrInet4).Port)
 }

@@ -1,8 +1,8 @@
 //go:build system
 
-package starters
+package test
 
-// This file runs the commands of "Deploy", "Back up" and "Recover" in the shop's DEPLOY.md.
+// This file runs the commands of "Deploy", "Back up" and "Recover" in docs/deploy.md.
 
 import (
 	"fmt"
@@ -13,9 +13,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
 )
 
 const (
@@ -27,7 +24,7 @@ const (
 // trade has its own users, such as seller1, so that a test can recover the same shop twice.
 type deployedShop struct {
 	t        *testing.T
-	gateway  *servetest.Process
+	gateway  *Process
 	shell    string
 	round    int
 	commands int // It stands for the time in new names, so that no test waits for the next second.
@@ -35,10 +32,10 @@ type deployedShop struct {
 
 // deployShop starts a shop with the settings of the page's command.
 func deployShop(t *testing.T) *deployedShop {
-	p := installMinigateway(t, "ADMIN_PASSWORD="+authPassword)
+	p := newGateway(t, "ADMIN_PASSWORD="+authPassword)
 	s := &deployedShop{t: t, gateway: p, shell: "bash"}
 	s.run("mkdir -p bin disk remote && ln -s " + filepath.Dir(p.Binary) + " bin/app")
-	settings, args, _ := strings.Cut(s.block("minigateway -shop"), "bin/app/minigateway")
+	settings, args, _ := strings.Cut(s.block("dongne -shop"), "bin/app/dongne")
 	p.Env = append(p.Env, strings.Fields(settings)...)
 	p.Args = strings.Fields(args)
 	p.Start(t)
@@ -49,7 +46,7 @@ func deployShop(t *testing.T) *deployedShop {
 func (s *deployedShop) block(text string) string {
 	s.t.Helper()
 	var found []string
-	page := readStarterFile(s.t, "gateway", "DEPLOY.md")
+	page := readSource(s.t, "docs/deploy.md")
 	blocks := regexp.MustCompile("(?s)```(?:sh|crontab)\n(?:\\* \\* \\* \\* \\* )?(.*?)```")
 	for _, match := range blocks.FindAllStringSubmatch(page, -1) {
 		if strings.Contains(match[1], text) {
@@ -57,16 +54,16 @@ func (s *deployedShop) block(text string) string {
 		}
 	}
 	if len(found) != 1 {
-		s.t.Fatalf("DEPLOY.md has %d code blocks with %q, want 1", len(found), text)
+		s.t.Fatalf("deploy.md has %d code blocks with %q, want 1", len(found), text)
 	}
 	return strings.NewReplacer("/mnt/backup/", "disk/", "other-machine:", "remote/").Replace(found[0])
 }
 
-func (s *deployedShop) try(script string) servetest.Result {
+func (s *deployedShop) try(script string) Result {
 	s.t.Helper()
 	s.commands++
 	const date = "date() { if [ $1 = -I ]; then echo today; else echo %d; fi; }\n"
-	shell := servetest.Process{Binary: s.shell, Dir: s.gateway.Dir}
+	shell := Process{Binary: s.shell, Dir: s.gateway.Dir}
 	return shell.Run(s.t, "-c", fmt.Sprintf(date, s.commands)+script)
 }
 
@@ -83,13 +80,13 @@ func (s *deployedShop) run(script string) string {
 func (s *deployedShop) read(name string) string {
 	s.t.Helper()
 	data, err := os.ReadFile(filepath.Join(s.gateway.Dir, name))
-	testcheck.NoError(s.t, err)
+	must(s.t, err)
 	return string(data)
 }
 
 func (s *deployedShop) write(name, text string) {
 	s.t.Helper()
-	testcheck.NoError(s.t, os.WriteFile(filepath.Join(s.gateway.Dir, name), []byte(text), 0o600))
+	must(s.t, os.WriteFile(filepath.Join(s.gateway.Dir, name), []byte(text), 0o600))
 }
 
 // zeroSector overwrites the 512 bytes of a file that start at offset.
@@ -137,17 +134,17 @@ func (s *deployedShop) login(role string) string { return fmt.Sprint(role, s.rou
 
 func (s *deployedShop) wallet(role string) string { return "acct_" + s.login(role) + ":KRW" }
 
-func (s *deployedShop) as(login string) servetest.Client {
+func (s *deployedShop) as(login string) Client {
 	c := s.gateway.Client(s.t)
 	return c.Bearer(gatewayToken(c, login))
 }
 
-func transferKRW(c servetest.Client, key, from, to string, amount int) *servetest.Reply {
+func transferKRW(c Client, key, from, to string, amount int) *Reply {
 	const body = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}}`
 	return c.Post("/pay/transfers", fmt.Sprintf(body, from, to, amount), "Idempotency-Key", key)
 }
 
-func buyBike(c servetest.Client, id string) *servetest.Reply {
+func buyBike(c Client, id string) *Reply {
 	return c.Post("/shop/purchases", map[string]any{"listing": id, "price": 1000})
 }
 

@@ -1,13 +1,10 @@
 //go:build system
 
-package starters
+package test
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"dongne/internal/testutil/testwait"
 )
 
 const adviceToRestore = ".*so restore it.*last intact moment: 2"
@@ -152,7 +149,7 @@ func TestShopGapInTheMiddleIsNotPutBack(t *testing.T) {
 	dir, _ := s.drill()
 	repaired := s.read(dir+"/auth/journal") + string(damaged[gapEnd:])
 	const rule = "**After you put back lines, the file must be exactly\nas long as the damaged one.**"
-	if len(repaired) == len(damaged) || !strings.Contains(readStarterFile(t, "gateway", "DEPLOY.md"), rule) {
+	if len(repaired) == len(damaged) || !strings.Contains(readSource(t, "docs/deploy.md"), rule) {
 		t.Fatal("the page would keep a journal that lacks a user")
 	}
 	s.restore(liveBackup)
@@ -237,7 +234,7 @@ func TestShopDrill(t *testing.T) {
 	t.Parallel()
 	s := deployShop(t)
 	s.trade()
-	testwait.Eventually(t, "the copy of the running shop has the payout", func() bool {
+	eventually(t, "the copy of the running shop has the payout", func() bool {
 		s.sendCopy()
 		dir, _ := s.drill()
 		return s.read(dir+"/pay/journal") == s.read(liveLedger)
@@ -266,25 +263,5 @@ func TestShopDrill(t *testing.T) {
 	}
 	if got := s.gateway.Run(t, "-restore", ""); got.Code != 1 {
 		t.Errorf("-restore without a file = %+v, want a failure", got)
-	}
-}
-
-// The archive has a shop's directory and its backup. The shop had the data of TestShopStoredTitles.
-// Minji then lowered the sofa's price to 9,000, and junho bought it after a restart.
-func TestShopStoredBackup(t *testing.T) {
-	dir := unpackStored(t, "gateway", release0110)
-	backup, restored := filepath.Join(dir, "backup"), "DATA_DIR="+filepath.Join(dir, "restored")
-	got := installMinigateway(t, restored).MustRun(t, "-restore", backup)
-	if !strings.Contains(got, "moment 2027-01-03T") {
-		t.Errorf("-restore printed %q, want the moment", got)
-	}
-	for _, env := range [][]string{
-		{restored},
-		{"DATA_DIR=" + filepath.Join(dir, "data"), "BACKUP=" + backup},
-	} {
-		c := startShop(t, env...).Client(t)
-		junho := c.Bearer(gatewayToken(c, "junho"))
-		junho.Get("/shop/sales").WantText("minji:sofa", "minji:lamp", "minji:bike")
-		junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"6000"`)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package test
 
 import (
 	"fmt"
@@ -14,30 +14,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
-	"dongne/internal/testutil/testwait"
 )
 
-const shopBike = `{"title":"bike","region":"r","price":1000}`
-
-func startShop(t *testing.T, env ...string) *servetest.Process {
-	p := installMinigateway(t, append(env, "ADMIN_PASSWORD="+authPassword)...)
-	p.Args = []string{"-shop"}
-	p.Start(t)
-	return p
-}
-
-// shopBlocks returns the code blocks in one language under a heading of one of minigateway's pages.
-func shopBlocks(t *testing.T, page, heading, language string) (code string) {
-	text, err := os.ReadFile("../../starters/minigateway/" + page)
-	testcheck.NoError(t, err)
-	return sectionBlocks(string(text), heading, language)
-}
-
-func sectionBlocks(page, heading, language string) (code string) {
-	_, section, _ := strings.Cut(page, "# "+heading+"\n")
+// pageBlocks returns the code blocks in one language under a heading of a page in docs.
+func pageBlocks(t *testing.T, page, heading, language string) (code string) {
+	_, section, _ := strings.Cut(readSource(t, "docs/"+page), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		code += match[1]
@@ -59,7 +40,7 @@ func TestShopSurvivesKill(t *testing.T) {
 		"amount":{"amount":"1000000","currency":"KRW"}}`
 	admin.Post("/pay/transfers", deposit, "Idempotency-Key", "1").Want(201)
 
-	buy := func(c servetest.Client, n int) (*servetest.Reply, error) {
+	buy := func(c Client, n int) (*Reply, error) {
 		order := fmt.Sprintf(`{"listing":"anna:%d","price":1000}`, n%listings)
 		reply, err := c.Bearer(token).Try("POST", "/shop/purchases", order)
 		if reply.Status == 502 { // A service was killed just before the gateway.
@@ -85,23 +66,23 @@ func TestShopSurvivesKill(t *testing.T) {
 func TestShopWorksWhileLogsHangs(t *testing.T) {
 	p := startShop(t)
 	logs := childPids(t, p)["logs"]
-	testcheck.NoError(t, syscall.Kill(logs, syscall.SIGSTOP))
+	must(t, syscall.Kill(logs, syscall.SIGSTOP))
 	defer syscall.Kill(logs, syscall.SIGCONT)
 	p.Client(t).Bearer(gatewayToken(p.Client(t), "anna")).Put("/shop/listings/1", shopBike).Want(204)
-	p.AwaitLog(t, "logs did not confirm a line")
+	p.AwaitLine(t, "logs did not confirm a line")
 }
 
 func TestShutdownReportsARequestThatItCutsOff(t *testing.T) {
 	t.Parallel()
 	p := startShop(t)
 	token := gatewayToken(p.Client(t), "anna")
-	conn, err := net.Dial("tcp", p.Addr)
-	testcheck.NoError(t, err)
+	conn, err := net.Dial("tcp", p.Addr())
+	must(t, err)
 	defer conn.Close()
 	fmt.Fprint(conn, "POST /shop/purchases HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n",
 		"Expect: 100-continue\r\nAuthorization: Bearer ", token, "\r\n\r\n")
 	_, err = conn.Read(make([]byte, 1)) // The handler now waits for the body.
-	testcheck.NoError(t, err)
+	must(t, err)
 	p.Signal(t, syscall.SIGTERM)
 	p.AwaitLine(t, `"WARN".*cutting off`)
 	if code := p.Wait(t); code != 0 {
@@ -114,7 +95,7 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	p := startShop(t, "DATA_DIR="+dataDir)
 	p.Client(t).Bearer(gatewayToken(p.Client(t), "anna")).Put("/shop/listings/old", shopBike).Want(204)
 	p.End(t)
-	testcheck.NoError(t, os.RemoveAll(filepath.Join(dataDir, "logs"))) // A ban must not need old logs.
+	must(t, os.RemoveAll(filepath.Join(dataDir, "logs"))) // A ban must not need old logs.
 	p.Start(t)
 	c := p.Client(t)
 	admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
@@ -127,11 +108,11 @@ func TestDocumentedShopAdministration(t *testing.T) {
 	const borders = `{"type":"FeatureCollection","features":[{"type":"Feature",
 		"properties":{"name":"West, upper"},
 		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}}]}`
-	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "named.geojson"), []byte(borders), 0o600))
+	must(t, os.WriteFile(filepath.Join(p.Dir, "named.geojson"), []byte(borders), 0o600))
 
-	shell := &servetest.Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
-	script := shopBlocks(t, "DEPLOY.md", "Administer", "sh")
-	script = strings.ReplaceAll(script, "localhost:8080", p.Addr)
+	shell := &Process{Binary: "bash", Dir: p.Dir, Env: []string{"ADMIN_PASSWORD=" + authPassword}}
+	script := pageBlocks(t, "deploy.md", "Administer", "sh")
+	script = strings.ReplaceAll(script, "localhost:8080", p.Addr())
 	script = strings.NewReplacer("data/live", dataDir, "receipt-1", "receipt-2").Replace(script)
 	got := shell.MustRun(t, "-ec", script)
 	for text, want := range map[string]int{
@@ -141,7 +122,7 @@ func TestDocumentedShopAdministration(t *testing.T) {
 			t.Errorf("the commands printed %s, want %s %d times", got, text, want)
 		}
 	}
-	stream.Rest()
+	stream.AwaitEnd()
 	anna.Get("/chat/rooms").Want(401)
 	admin.Get("/geo/lookup?lon=3&lat=1").WantText(`"id":"r1","name":"West, upper"`)
 	admin.Get("/pay/accounts/acct_anna:KRW").WantText(`"50000"`)
@@ -156,11 +137,11 @@ func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
 	}
 	p := startShop(t, "TRUSTED_PROXIES=127.0.0.1")
 	site := "http://127.0.0.1" + reserveProxyPort(t)
-	edits := strings.NewReplacer("shop.example.com", site, "127.0.0.1:8080", p.Addr)
-	config := "{\nadmin off\n}\n" + edits.Replace(shopBlocks(t, "DEPLOY.md", "Deploy", "caddyfile"))
-	testcheck.NoError(t, os.WriteFile(filepath.Join(p.Dir, "Caddyfile"), []byte(config), 0o600))
+	edits := strings.NewReplacer("shop.example.com", site, "127.0.0.1:8080", p.Addr())
+	config := "{\nadmin off\n}\n" + edits.Replace(pageBlocks(t, "deploy.md", "Deploy", "caddyfile"))
+	must(t, os.WriteFile(filepath.Join(p.Dir, "Caddyfile"), []byte(config), 0o600))
 	env := []string{"XDG_DATA_HOME=" + p.Dir, "XDG_CONFIG_HOME=" + p.Dir}
-	caddy := &servetest.Process{Binary: "caddy", Args: []string{"run"}, Dir: p.Dir, Env: env}
+	caddy := &Process{Binary: "caddy", Args: []string{"run"}, Dir: p.Dir, Env: env}
 	caddy.Launch(t)
 
 	logInFrom := func(address string) (status int) {
@@ -173,7 +154,7 @@ func TestShopThrottlesEachClientOfCaddy(t *testing.T) {
 		response.Body.Close()
 		return response.StatusCode
 	}
-	testwait.Eventually(t, "one client is throttled", func() bool { return logInFrom("127.0.0.2") == 429 })
+	eventually(t, "one client is throttled", func() bool { return logInFrom("127.0.0.2") == 429 })
 	if got := logInFrom("127.0.0.3"); got != 401 {
 		t.Errorf("another client's empty login = %d, want 401", got)
 	}
@@ -188,18 +169,25 @@ func (m ownedModule) editWithDiff(name, diff string) {
 	}
 }
 
-// addFee makes the edit that the gateway's README shows.
+// addFee makes the edit that docs/shop.md shows.
 func (m ownedModule) addFee() {
-	diffs := shopBlocks(m.t, "README.md", "Change the shop", "diff")
+	diffs := pageBlocks(m.t, "shop.md", "Change the shop", "diff")
 	m.editWithDiff("shop.go", strings.TrimSuffix(diffs, favoritesBlock(m.t, "diff")))
 	m.edit("shop_test.go", sourceEdit{"sellerGets = 1000", "sellerGets = 950"})
 }
 
-// The shop's own tests, which interrupt sales at each step, must pass with the README's fee.
-func TestShopFeeInREADME(t *testing.T) {
-	dongne := &servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: t.TempDir()}
-	dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop/v2", "-from", "all")
-	ownedModule{t, dongne.Dir}.addFee()
-	tester := &servetest.Process{Binary: "go", Dir: dongne.Dir, Env: []string{"GOWORK=off"}}
-	tester.MustRun(t, "test", "-run=TestSystem/(sales|failures|recovery|demo$)", ".")
+// The shop's own tests, which interrupt sales at each step, must pass with the manual's fee.
+func TestShopFeeInManual(t *testing.T) {
+	m := newOwnedModule(t)
+	m.addFee()
+	m.run("go test -run='TestSystem/(sales|failures|recovery|demo$)' .", 0, "ok")
+}
+
+// sellBike lets the administrator buy a new listing of anna for 1,000, with a new deposit.
+func sellBike(c Client, key string) {
+	admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
+	admin.Post("/shop/wallet", nil).Want(204)
+	transferKRW(admin, key, "shop-cash", "acct_admin:KRW", 1000).Want(201)
+	anna.Put("/shop/listings/"+key, shopBike).Want(204)
+	buyBike(admin, "anna:"+key).Want(204)
 }

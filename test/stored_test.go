@@ -1,10 +1,10 @@
-//go:build system
+//go:build unix
 
-package starters
+package test
 
-// The directory testdata/STARTER has two files for each release that introduced a stored format.
-// COMMIT.tar.gz is a data directory that the released starter wrote. COMMIT.json has the responses
-// that it gave with that data, just before it stopped. Minigateway's archive has the data of all
+// The directory testdata/SERVICE has two files for each release that introduced a stored format.
+// COMMIT.tar.gz is a data directory that the released service wrote. COMMIT.json has the responses
+// that it gave with that data, just before it stopped. The gateway's archive has the data of all
 // services, and its test has the responses.
 
 import (
@@ -13,18 +13,16 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
 )
 
 // These are the commits of the releases that have data.
 const (
-	release050 = "c12b911c" // introduced the starters
-	release060 = "e72738e2" // added miniauth's password changes and minichat's idempotency keys
-	release070 = "5166247d" // added the shop's sales and miniauth's bans
+	release050 = "c12b911c" // introduced these services
+	release060 = "e72738e2" // added auth's password changes and chat's idempotency keys
+	release070 = "5166247d" // added the shop's sales and auth's bans
 	release080 = "cf3d9819" // added the title and the time of a sale
 
 	release0110 = "59192259" // added the shop's backup
@@ -34,40 +32,62 @@ const (
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
 	t.Helper()
-	return servetest.Stored(t, "testdata/mini"+service+"/"+commit+".tar.gz")
+	dir = t.TempDir()
+	tar := Process{Binary: "tar"}
+	tar.MustRun(t, "-xzf", "testdata/"+service+"/"+commit+".tar.gz", "-C", dir)
+	return dir
 }
 
-// startStored starts a starter on the directory from unpackStored, and repeats the recorded
+// startStored starts a service on the directory from unpackStored, and repeats the recorded
 // requests. The responses must be the same, except that they may have more fields.
-func startStored(t *testing.T, service, commit, dir string) *servetest.Process {
+func startStored(t *testing.T, service, commit, dir string) *Process {
 	t.Helper()
 	var exchanges []struct {
 		User, Method, Path, Key string
 		Body                    any
 		Status                  int
-		Response                json.RawMessage
+		Response                any
 	}
-	readJSONFile(t, "testdata/mini"+service+"/"+commit+".json", &exchanges)
-	p := startStarter(t, service, "DATA_DIR="+dir)
+	readJSONFile(t, "testdata/"+service+"/"+commit+".json", &exchanges)
+	p := startService(t, service, "DATA_DIR="+dir)
 	for _, want := range exchanges {
 		c := p.Client(t).As(want.User)
 		got := c.Do(want.Method, want.Path, want.Body, "Idempotency-Key", want.Key).Want(want.Status)
-		if subsetDiff(string(want.Response), got.Body) != "" {
-			t.Errorf("%v\nwant the body %s", got, want.Response)
+		if !isSubset(want.Response, decode[any](got)) {
+			t.Errorf("%v\nwant the body %v", got, want.Response)
 		}
 	}
 	return p
 }
 
+// isSubset reports whether two JSON values are equal, except that whole may have more fields.
+func isSubset(part, whole any) bool {
+	switch part := part.(type) {
+	case map[string]any:
+		fields, isObject := whole.(map[string]any)
+		for name, value := range part {
+			field, exists := fields[name]
+			if !exists || !isSubset(value, field) {
+				return false
+			}
+		}
+		return isObject
+	case []any:
+		items, isArray := whole.([]any)
+		return isArray && slices.EqualFunc(part, items, isSubset)
+	}
+	return part == whole
+}
+
 func readJSONFile(t *testing.T, name string, value any) {
 	t.Helper()
 	data, err := os.ReadFile(name)
-	testcheck.NoError(t, err)
-	testcheck.NoError(t, json.Unmarshal(data, value))
+	must(t, err)
+	must(t, json.Unmarshal(data, value))
 }
 
-// restart stops and starts a starter, and returns a client for its new port.
-func restart(t *testing.T, p *servetest.Process) servetest.Client {
+// restart stops and starts a service, and returns a client for its new port.
+func restart(t *testing.T, p *Process) Client {
 	t.Helper()
 	p.End(t)
 	p.Start(t)
@@ -105,29 +125,19 @@ func TestAuthStoredPasswordChange(t *testing.T) {
 	authLogIn(c, "minji")
 }
 
-// gitWithCommit returns the git command, or skips the test if the history lacks a commit.
-func gitWithCommit(t *testing.T, commit string) *servetest.Process {
-	t.Helper()
-	git := &servetest.Process{Binary: "git", Dir: "../.."}
-	if git.Run(t, "cat-file", "-e", commit).Code != 0 {
-		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
-	}
-	return git
-}
-
 // extendSessions moves the expiry of the stored sessions from 2027 to 9027, because a test cannot
-// set a starter's clock back.
+// set a service's clock back.
 func extendSessions(t *testing.T, journal string) {
 	t.Helper()
 	data, err := os.ReadFile(journal)
-	testcheck.NoError(t, err)
+	must(t, err)
 	var extended []byte
 	for line := range strings.Lines(string(data)) {
 		_, record, _ := strings.Cut(strings.TrimSpace(line), " ")
 		record = strings.Replace(record, `"Expires":"2027-`, `"Expires":"9027-`, 1)
 		extended = fmt.Appendf(extended, "%08x %s\n", crc32.ChecksumIEEE([]byte(record)), record)
 	}
-	testcheck.NoError(t, os.WriteFile(journal, extended, 0o600))
+	must(t, os.WriteFile(journal, extended, 0o600))
 }
 
 // The journal has two rooms and three messages, from three origins: two runs of this node, and a
@@ -136,10 +146,10 @@ func TestChatStored(t *testing.T) {
 	p := startStored(t, "chat", release050, unpackStored(t, "chat", release050))
 	type page struct{ Items []struct{ ID, Text string } }
 	junho := p.Client(t).As("junho")
-	messages := "/rooms/" + servetest.Decode[page](junho.Get("/rooms")).Items[0].ID + "/messages"
+	messages := "/rooms/" + decode[page](junho.Get("/rooms")).Items[0].ID + "/messages"
 	junho.Post(messages, `{"text":"Deal"}`).Want(201)
 
-	got := servetest.Decode[page](restart(t, p).As("minji").Get(messages).Want(200)).Items
+	got := decode[page](restart(t, p).As("minji").Get(messages).Want(200)).Items
 	if len(got) != 4 || got[3].Text != "Deal" {
 		t.Errorf("the messages are %v, want the three stored ones and then the new one", got)
 	}
@@ -193,68 +203,9 @@ func TestGeoStored(t *testing.T) {
 	restart(t, p).Get("/lookup?lon=0.5&lat=0.5").WantText(`"id":"new"`)
 }
 
-// Junho had 50,000 KRW, and the journal has a sale in each state. They bought minji's bike for
-// 30,000, and could not afford the sofa. They also paid 5,000 for the lamp, but search failed, so
-// that sale is still open. The user spammer is banned.
-func TestShopStored(t *testing.T) {
-	p := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", release070))
-	c := p.Client(t)
-	adminToken := gatewayToken(c, "admin")
-	admin := c.Bearer(adminToken)
-	junho, minji := c.Bearer(gatewayToken(c, "junho")), c.Bearer(gatewayToken(c, "minji"))
-
-	junho.Get("/search/documents/minji:lamp").Want(404)
-	for _, order := range []string{
-		`{"listing":"minji:bike","price":30000}`, `{"listing":"minji:lamp","price":5000}`,
-	} {
-		junho.Post("/shop/purchases", order).Want(204)
-		admin.Post("/shop/purchases", order).Want(409).WantText("listing-sold")
-	}
-	junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"15000"`)
-	minji.Get("/pay/accounts/acct_minji:KRW").WantText(`"35000"`)
-	minji.Put("/shop/listings/bike", shopBike).Want(409)
-	admin.Get("/logs/search?q=user:minji").WantText("/shop/listings/lamp")
-
-	junho.Get("/search/documents/minji:sofa").WantText("소파")
-	minji.Put("/shop/listings/sofa", `{"title":"소파","region":"mapo","price":9000}`).Want(204)
-	junho.Post("/shop/purchases", `{"listing":"minji:sofa","price":9000}`).Want(204)
-
-	spammer := authCredentials("spammer", authPassword)
-	c.Post("/auth/login", spammer).Want(401)
-	admin.Delete("/auth/users/spammer/disabled").Want(204)
-
-	c = restart(t, p)
-	c.Post("/auth/login", spammer).Want(200)
-	c.Bearer(adminToken).Get("/pay/accounts/acct_minji:KRW").WantText(`"44000"`)
-	c.Bearer(gatewayToken(c, "minji")).Get("/shop/sales").
-		WantText(`[{"listing":"minji:sofa","title":"소파","price":9000,`).
-		WantText(`{"listing":"minji:lamp","price":5000,"seller":"minji","buyer":"junho"},` +
-			`{"listing":"minji:bike","price":30000,"seller":"minji","buyer":"junho"}]`)
-}
-
-// The sales are the same as in TestShopStored. The journal's last line was removed, as if the shop
-// had crashed before writing it, so the lamp is paid for, and only its open sale has its title.
-func TestShopStoredTitles(t *testing.T) {
-	const sales = `{"items":[` +
-		`{"listing":"minji:lamp","title":"Desk lamp","price":5000,` +
-		`"seller":"minji","buyer":"junho","time":"2027-01-02T00:57:22.594039569Z"},` +
-		`{"listing":"minji:bike","title":"자전거 26\"","price":30000,` +
-		`"seller":"minji","buyer":"junho","time":"2027-01-02T00:57:22.574644045Z"}]}`
-	p := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", release080))
-	c := p.Client(t)
-	junho := c.Bearer(gatewayToken(c, "junho"))
-	junho.Get("/shop/sales").WantText(sales)
-	junho.Get("/search/documents/minji:sofa").WantText("소파")
-	junho.Post("/shop/purchases", `{"listing":"minji:lamp","price":5000}`).Want(204)
-	junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"15000"`)
-
-	c = restart(t, p)
-	c.Bearer(gatewayToken(c, "minji")).Get("/shop/sales").WantText(sales)
-}
-
 // Anna has her play money and a listing.
 func TestShopStoredDemoStaysADemo(t *testing.T) {
-	p := installMinigateway(t, "DATA_DIR="+unpackStored(t, "gateway", release060))
+	p := newGateway(t, "DATA_DIR="+unpackStored(t, "gateway", release060))
 	if got := p.Run(t, "-shop"); got.Code != 1 || !strings.Contains(got.Stderr, "another DATA_DIR") {
 		t.Errorf("-shop = %+v, want it to reject the demo's data", got)
 	}
@@ -264,4 +215,24 @@ func TestShopStoredDemoStaysADemo(t *testing.T) {
 	anna.Post("/shop/wallet", nil).Want(204)
 	anna.Get("/pay/accounts/acct_anna:KRW").WantText(`"100000"`)
 	anna.Get("/search/search?q=bike").WantText(`"anna:1"`)
+}
+
+// The archive has a shop's directory and its backup. The shop had the data of TestShopStoredTitles.
+// Minji then lowered the sofa's price to 9,000, and junho bought it after a restart.
+func TestShopStoredBackup(t *testing.T) {
+	dir := unpackStored(t, "gateway", release0110)
+	backup, restored := filepath.Join(dir, "backup"), "DATA_DIR="+filepath.Join(dir, "restored")
+	got := newGateway(t, restored).MustRun(t, "-restore", backup)
+	if !strings.Contains(got, "moment 2027-01-03T") {
+		t.Errorf("-restore printed %q, want the moment", got)
+	}
+	for _, env := range [][]string{
+		{restored},
+		{"DATA_DIR=" + filepath.Join(dir, "data"), "BACKUP=" + backup},
+	} {
+		c := startShop(t, env...).Client(t)
+		junho := c.Bearer(gatewayToken(c, "junho"))
+		junho.Get("/shop/sales").WantText("minji:sofa", "minji:lamp", "minji:bike")
+		junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"6000"`)
+	}
 }

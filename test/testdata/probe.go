@@ -7,7 +7,7 @@ import (
 	"net/http"
 )
 
-// run replaces a starter's run in TestPlumbing.
+// run replaces a service's run in TestPlumbing.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
 	return serve(ctx, getenv, log, []route{
 		{"GET /panic", func(http.ResponseWriter, *http.Request) error { panic("secret") }, ""},

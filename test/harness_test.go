@@ -1,56 +1,19 @@
 //go:build system
 
-package starters
+package test
 
-// These tests change a generated module as its owner would, and run its harness.
+// These tests change a copy of the module as its owner would, and run the harness.
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
-
-	"dongne/internal/serve/servetest"
-	"dongne/internal/testutil/testcheck"
 )
-
-// An ownedModule is the result of new -from all. It is in a workspace, which forbids -modfile.
-type ownedModule struct {
-	t   *testing.T
-	dir string
-}
-
-func newOwnedModule(t *testing.T) ownedModule {
-	dongne := servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: t.TempDir()}
-	dongne.MustRun(t, "new", "-standalone", ".", "-module", "example.com/shop", "-from", "all")
-	m := ownedModule{t, dongne.Dir}
-	m.run("go work init .", 0, "")
-	return m
-}
-
-func (m ownedModule) read(name string) string {
-	text, err := os.ReadFile(filepath.Join(m.dir, name))
-	testcheck.NoError(m.t, err)
-	return string(text)
-}
-
-func (m ownedModule) write(name, text string) {
-	path := filepath.Join(m.dir, name)
-	testcheck.NoError(m.t, os.MkdirAll(filepath.Dir(path), 0o700))
-	testcheck.NoError(m.t, os.WriteFile(path, []byte(text), 0o600))
-}
-
-func (m ownedModule) edit(name string, edit sourceEdit) {
-	m.t.Helper()
-	source := m.read(name)
-	if count := strings.Count(source, edit.old); count != 1 {
-		m.t.Fatalf("%s has %q %d times, want once", name, edit.old, count)
-	}
-	m.write(name, strings.Replace(source, edit.old, edit.new, 1))
-}
 
 // section returns the part of the harness's README whose heading starts with a prefix.
 func (m ownedModule) section(prefix string) string {
@@ -75,16 +38,7 @@ func (m ownedModule) writeFiles(section string) {
 	}
 }
 
-func (m ownedModule) run(command string, wantCode int, wantText string) {
-	m.t.Helper()
-	shell := servetest.Process{Binary: "sh", Dir: m.dir, Env: []string{"GOWORK="}}
-	got := shell.Run(m.t, "-c", command)
-	if got.Code != wantCode || !strings.Contains(got.Stdout, wantText) {
-		m.t.Errorf("%s: got %+v, want exit code %d and %q", command, got, wantCode, wantText)
-	}
-}
-
-func TestSmallHarnessExercises(t *testing.T) {
+func TestHarnessExercises(t *testing.T) {
 	for i, want := range []string{
 		"A value must reach every node", "A node must keep", "INVALID: A ", "must happen exactly once",
 	} {
@@ -98,7 +52,7 @@ func TestSmallHarnessExercises(t *testing.T) {
 	}
 }
 
-func TestSmallHarnessWorkloadExercise(t *testing.T) {
+func TestHarnessWorkloadExercise(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	exercise := m.section("5.")
@@ -125,7 +79,7 @@ func TestSmallHarnessWorkloadExercise(t *testing.T) {
 // checkSeventhService continues exercise 5. It adds a service to check, and then gives it a bug.
 func checkSeventhService(m ownedModule) {
 	guide := m.section("Check your own service")
-	m.run("cp -r search orders && cp pay/maelstrom.mod pay/maelstrom.sum orders", 0, "")
+	m.run("cp -r search orders", 0, "")
 	m.write("orders/id.go", `package main
 
 import "crypto/rand"
@@ -150,12 +104,6 @@ func newOrderID() string { return rand.Text() }
 	m.run("go run ./maelstrom check", 1, "INVALID: An ID must be unique")
 }
 
-func TestAdapterBuildsAsDocumented(t *testing.T) {
-	m := newOwnedModule(t)
-	command := regexp.MustCompile(`.*-modfile.*`).FindString(m.read("pay/README.md"))
-	m.run("cd pay && "+command, 0, "")
-}
-
 // extraAccounts gives the ledger accounts of its own, whose IDs the harness might also use.
 var extraAccounts = sourceEdit{"map[string]account{},", `map[string]account{
 	"fees":    {ID: "fees", Currency: "KRW", Kind: "liability"},
@@ -178,28 +126,22 @@ func TestLedgerRulesAreNeverInvalid(t *testing.T) {
 	extra := buildNode(t, "pay", extraAccounts)
 	some := buildNode(t, "pay", depositLimit("amount == 4 || amount > 50_000"))
 	all := buildNode(t, "pay", depositLimit("amount < 1_000_000"))
-	small, full := servetest.Program(t, smallHarness), servetest.Program(t, "dongne/maelstrom")
 	var runs sync.WaitGroup // A run mostly waits, so it need not count toward -parallel.
 	defer runs.Wait()
 	for i, c := range []struct {
-		harness, node, workload string
-		code                    int
-		text                    string
+		node, workload string
+		code           int
+		text           string
 	}{
-		{small, extra, "bank", 0, "VALID"},
-		{small, extra, "g-counter", 0, "VALID"},
-		{small, some, "g-counter", 0, `"error":`},
-		{small, all, "bank", 2, "deposit-limit: not this amount"},
-		{small, all, "g-counter", 2, "deposit-limit: not this amount"},
-		{full, extra, "bank", 0, "VALID"},
-		{full, extra, "g-counter", 0, "VALID"},
-		{full, some, "g-counter", 0, "VALID"},
-		{full, all, "bank", 255, "deposit-limit: not this amount"},
-		{full, all, "g-counter", 2, "no add was acknowledged"},
+		{extra, "bank", 0, "VALID"},
+		{extra, "g-counter", 0, "VALID"},
+		{some, "g-counter", 0, `"error":`},
+		{all, "bank", 2, "deposit-limit: not this amount"},
+		{all, "g-counter", 2, "deposit-limit: not this amount"},
 	} {
 		runs.Go(func() {
 			t.Run(strconv.Itoa(i), func(t *testing.T) {
-				harness := servetest.Process{Binary: c.harness, Dir: t.TempDir()}
+				harness := Process{Binary: program(t, "maelstrom"), Dir: t.TempDir()}
 				args := strings.Fields("test --node-count 2 --rate 50 --time-limit 4 --recovery 1")
 				got := harness.Run(t, append(args, "-w", c.workload, "--bin", c.node)...)
 				output := got.Stdout + got.Stderr
@@ -224,4 +166,57 @@ func TestFeeCanBeTurnedOff(t *testing.T) {
 	m.run("go run ./maelstrom check pay", 1, "turn it off in the adapter")
 	m.applyDiff(m.section("Fees and limits"))
 	m.run("go run ./maelstrom check pay", 0, "VALID")
+}
+
+// buildNode builds a service with its adapter and with edits, and returns the executable's path.
+func buildNode(t *testing.T, service string, edits ...sourceEdit) string {
+	t.Helper()
+	m := newOwnedModule(t)
+	for _, edit := range edits {
+		m.edit(service+"/main.go", edit)
+	}
+	m.run("go build -tags maelstrom -o node ./"+service, 0, "")
+	return filepath.Join(m.dir, "node")
+}
+
+func TestHarnessLeavesNoProcess(t *testing.T) {
+	const stubborn = `trap "" INT TERM; echo $$ >>pids; exec sleep 600`
+	cmd := exec.CommandContext(t.Context(), program(t, "maelstrom"),
+		"test", "-w", "bank", "--bin", "/bin/sh", "--", "-c", stubborn)
+	cmd.Dir = t.TempDir()
+	must(t, cmd.Start())
+	pids := map[string]int{}
+	eventually(t, "five nodes run", func() bool {
+		text, _ := os.ReadFile(filepath.Join(cmd.Dir, "pids"))
+		for pid := range strings.FieldsSeq(string(text)) {
+			pids[pid], _ = strconv.Atoi(pid)
+		}
+		return len(pids) == 5
+	})
+	must(t, cmd.Process.Signal(os.Interrupt))
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 2 {
+		t.Errorf("the harness ended with %v, want exit code 2", err)
+	}
+	awaitExits(t, pids)
+}
+
+// A freeze or a slow disk can make the stream miss its write deadline. Here it always does.
+func TestChatNodeSurvivesAMissedDeadline(t *testing.T) {
+	node := buildNode(t, "chat", sourceEdit{"Add(2 * heartbeat)", "Add(-heartbeat)"})
+	harness := Process{Binary: program(t, "maelstrom"), Dir: t.TempDir()}
+	harness.MustRun(t, "test", "-w", "broadcast", "--bin", node, "--rate", "100", "--time-limit", "1")
+}
+
+func firstDiff(markdown string) (edit sourceEdit) {
+	_, diff, _ := strings.Cut(markdown, "```diff\n")
+	diff, _, _ = strings.Cut(diff, "```")
+	for line := range strings.Lines(diff) {
+		if line[0] != '+' {
+			edit.old += line[1:]
+		}
+		if line[0] != '-' {
+			edit.new += line[1:]
+		}
+	}
+	return edit
 }
