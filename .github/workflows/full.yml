@@ -1,4 +1,4 @@
-name: CI
+name: full
 
 on:
   push:
@@ -9,6 +9,10 @@ on:
 
 permissions:
   contents: read
+
+defaults:
+  run:
+    working-directory: full
 
 jobs:
   required:
@@ -35,9 +39,8 @@ jobs:
         with:
           go-version: '1.26'
           check-latest: true
+          cache-dependency-path: full/go.sum
       - run: go test ./...
-      - run: go run ./starters/minimaelstrom check
-        if: ${{ !cancelled() }} # A failed test must not hide this result for a week.
 
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

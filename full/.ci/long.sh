@@ -3,7 +3,7 @@
 step_crossvet() {
 	local errors
 	GOOS=darwin GOARCH=arm64 go vet "-gcflags=all=$unoptimized" ./...
-	GOOS=windows go vet "-gcflags=all=$unoptimized" ./maelstrom/... ./starters/...
+	GOOS=windows go vet "-gcflags=all=$unoptimized" ./maelstrom/...
 	errors=$(GOOS=windows go build "-gcflags=all=$unoptimized" . ./{auth,chat,geo,logs,pay,search} \
 		./examples/... 2>&1 | grep -v '^#' || true)
 	if [[ $errors != *'use WSL'* || $errors == *$'\n'* ]]; then
@@ -21,6 +21,8 @@ step_othergo() {
 	go version
 	check_format
 	go_test -vet= ./... # with the default checks, which lint runs only with one version
+	cd ..
+	go_test -vet= ./...
 }
 
 # The tag system adds tests, and gives some tests of the step test a real engine instead of a fake.
@@ -72,6 +74,7 @@ step_later() {
 	GOFLAGS+=" -overlay=$(later_overlay)" # also for the programs that tests build
 	local -x TZ=America/St_Johns DONGNE_SECONDS_AHEAD=$((3653 * 24 * 3600))
 	go_test ./...
+	(cd .. && go_test ./...)
 	step_released
 }
 
@@ -102,7 +105,7 @@ step_seeds-services() {
 step_seeds-other() {
 	local packages
 	packages=$(go list -tags=system ./...)
-	test_seeds $(grep -vE '^dongne/(maelstrom|auth|chat|geo|logs|pay|search)(/|$)' <<<"$packages")
+	test_seeds $(grep -vE '^dongne/full/(maelstrom|auth|chat|geo|logs|pay|search)(/|$)' <<<"$packages")
 }
 
 step_opensearch() {
