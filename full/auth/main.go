@@ -2,7 +2,7 @@
 // refresh tokens, and access tokens that every service verifies locally. It streams revocations to
 // those services, and provides forward auth for proxies.
 //
-// If you are new to the code, first read starters/miniauth, which has the main idea in one file.
+// If you are new to the code, first read the small auth, which has the main idea in one file.
 //
 // Run it with -h for its settings.
 package main

@@ -7,7 +7,7 @@
 // logs that all nodes share. All nodes then see a room's messages in the same order, and a node
 // that cannot reach the store rejects writes.
 //
-// If you are new to the code, first read starters/minichat, which has the main idea in one file.
+// If you are new to the code, first read the small chat, which has the main idea in one file.
 //
 // Run chat -h for the settings. In the full code, start with the function run below, and then see
 // these packages:

@@ -1,5 +1,6 @@
 # One image contains all binaries, and the command selects one. See docs/operate-containers.md.
-# Build it in the repository root: docker build -f deploy/Dockerfile -t dongne .
+# The version comes from git, so the context is the entire repository. In the directory full, run:
+# docker build -f deploy/Dockerfile -t dongne ..
 # Only BuildKit sets BUILDPLATFORM and TARGETARCH. The classic builder builds for its own machine.
 FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 ARG TARGETARCH
@@ -7,6 +8,7 @@ ARG TARGETARCH
 ARG FLAGS=
 WORKDIR /src
 COPY . .
+WORKDIR /src/full
 RUN go run ./deploy $FLAGS -for linux/${TARGETARCH:-$(go env GOARCH)} -o /dist
 RUN mkdir /programs /data && tar -xzf /dist/*.tar.gz -C /programs --strip-components=1
 # COPY preserves the mode of a subdirectory, but not of the directory that it is given.

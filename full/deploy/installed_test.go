@@ -42,8 +42,8 @@ func runCommand(t *testing.T, name string, args ...string) string {
 func buildFromClone(t *testing.T, clone string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	runCommand(t, "git", "clone", "-q", "--no-tags", "..", clone)
-	runCommand(t, "go", "-C", clone, "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", dir)
+	runCommand(t, "git", "clone", "-q", "--no-tags", "../..", clone)
+	runCommand(t, "go", "-C", clone+"/full", "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", dir)
 	return dir
 }
 

@@ -2,7 +2,7 @@
 // platform, and a Debian package with systemd units for each Linux architecture. The binaries are
 // static, and the build is reproducible: the same commit and Go version produce identical files.
 //
-// Run "go run ./deploy" in the repository root. It writes to dist/.
+// Run "go run ./deploy" in the module's directory. It writes to dist/.
 //
 // Start reading at buildRelease. The file formats are in archive.go and debian.go.
 package main
@@ -111,7 +111,8 @@ func commandOutput(ctx context.Context, env []string, name string, args ...strin
 	return strings.TrimRight(stdout.String(), "\n"), nil
 }
 
-// readDocs reads the files that match the patterns, in the order of the patterns.
+// readDocs reads the files that match the patterns, in the order of the patterns. A file
+// from the repository's top directory is named as if it were in this module's.
 func readDocs(patterns ...string) (docs []file, err error) {
 	for _, pattern := range patterns {
 		names, err := filepath.Glob(pattern)
@@ -123,7 +124,7 @@ func readDocs(patterns ...string) (docs []file, err error) {
 			if err != nil {
 				return nil, err
 			}
-			docs = append(docs, file{name: name, mode: 0o644, body: body})
+			docs = append(docs, file{name: strings.TrimPrefix(name, "../"), mode: 0o644, body: body})
 		}
 	}
 	return docs, nil
@@ -139,8 +140,7 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	if err != nil {
 		return err
 	}
-	// The patterns cover the docs and every file that they link to.
-	docs, err := readDocs("LICENSE", "*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
+	docs, err := readDocs("../LICENSE", "../CHANGELOG.md", "*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
 	if err != nil {
 		return err
 	}
@@ -174,20 +174,15 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	return nil
 }
 
-// mainPackages returns the main packages other than the gateway: the services, and the test harness
-// if it exists. The harness is missing in a copy of the project that the "take" command has
-// created.
+// mainPackages returns the main packages other than the gateway: the services and the test harness.
 func mainPackages() ([]string, error) {
 	specs, err := filepath.Glob("*/openapi.yaml")
 	if err != nil || len(specs) == 0 {
-		return nil, cmp.Or(err, errors.New("found no services; run this command in the repository root"))
+		return nil, cmp.Or(err, errors.New("found no services; run this command in the directory full"))
 	}
-	var packages []string
+	packages := []string{"./maelstrom"}
 	for _, spec := range specs {
 		packages = append(packages, "./"+filepath.Dir(spec))
-	}
-	if _, err := os.Stat("maelstrom"); err == nil {
-		packages = append(packages, "./maelstrom")
 	}
 	return packages, nil
 }

@@ -5,7 +5,7 @@
 // and replaces the previous dataset atomically. Anyone can read, but changing datasets requires the
 // scope geo:write.
 //
-// If you are new to the code, first read starters/minigeo, which has the main idea in one file.
+// If you are new to the code, first read the small geo, which has the main idea in one file.
 //
 // Run geo -h for the settings and commands. In the full code, start with the function run in this
 // file. The main packages are:

@@ -3,7 +3,7 @@
 // stored only once. The service needs no database: it writes lines to immutable, indexed files in
 // a directory or an S3 bucket, and any number of processes can share a bucket.
 //
-// If you are new to the code, first read starters/minilogs, which has the main idea in one file.
+// If you are new to the code, first read the small logs, which has the main idea in one file.
 //
 // Run logs -h for the settings and commands. In the full code, start with run below. Package ship
 // ingests lines, store holds them, and api has the search routes.

@@ -29,7 +29,7 @@ func newHarness(t *testing.T) *servetest.Process {
 			t.Errorf("the program left the temporary files %v, want none", left)
 		}
 	})
-	binary := servetest.Program(t, "dongne/maelstrom")
+	binary := servetest.Program(t, "dongne/full/maelstrom")
 	return &servetest.Process{Binary: binary, Dir: t.TempDir(), Env: []string{"TMPDIR=" + temporary}}
 }
 
@@ -193,7 +193,7 @@ func TestRunsWithRealProcesses(t *testing.T) {
 // A counter that trusts a single read of seq-kv is caught, and the correct designs pass.
 func TestStaleFinalReads(t *testing.T) {
 	t.Parallel()
-	node := servetest.Program(t, "dongne/maelstrom/cluster/testdata/counters")
+	node := servetest.Program(t, "dongne/full/maelstrom/cluster/testdata/counters")
 	const command = "test -w g-counter --node-count 3 --rate 20 --time-limit 2 --recovery 3 --seed 1"
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -244,7 +244,7 @@ func replayRecordings(t *testing.T, p *servetest.Process) {
 
 func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 	t.Parallel()
-	p, chat := newHarness(t), "services --bin "+servetest.Program(t, "dongne/chat")
+	p, chat := newHarness(t), "services --bin "+servetest.Program(t, "dongne/full/chat")
 	run(t, p, valid, chat+" --node-count 2 --time-limit 1 --nemesis partition --nemesis-interval 0.2 --seed 4",
 		"Partitioned the network: n", "acknowledged", "\n  VALID (chat with the file store)\n")
 	text, err := os.ReadFile(p.Dir + "/store/chat/latest/index.html")
@@ -283,7 +283,7 @@ func TestInterruptStopsRun(t *testing.T) {
 func TestHarnessDoesNotImportServerPackages(t *testing.T) {
 	t.Parallel()
 	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")
-	serverPackage := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`)
+	serverPackage := regexp.MustCompile(`dongne/full/internal/(gateway|serve|edge|verify).*`)
 	if found := serverPackage.FindAllString(all, -1); found != nil {
 		t.Errorf("the harness imports %q, want none of these packages", found)
 	}

@@ -11,7 +11,7 @@
 // An account's daily limit resets at midnight in the account's time zone, which is a fixed UTC
 // offset. The offset defaults to the time zone (TZ) of the process that opened the account.
 //
-// If you are new to the code, first read starters/minipay, which has the main idea in one file.
+// If you are new to the code, first read the small pay, which has the main idea in one file.
 //
 // Run "go run ./pay -h" to list the settings and commands. In the full code, start with the package
 // comment of pay/api.

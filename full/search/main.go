@@ -8,7 +8,7 @@
 // Any authenticated caller can search. Changing listings, regions, synonyms or shard plans requires
 // a token with the scope search:write.
 //
-// If you are new to the code, first read starters/minisearch, which has the main idea in one file.
+// If you are new to the code, first read the small search, which has the main idea in one file.
 //
 // Run "go run ./search -h" to list the settings and commands. In the full code, start with the
 // package comments of search/api and search/node.

@@ -16,6 +16,8 @@ import (
 	"dongne/full/auth/realm"
 )
 
+// Miniauth is the small auth in the root module. The variable MINIAUTH_JOURNAL names its journal.
+
 // miniauthBanMark starts the salt of a user whom miniauth has banned.
 const miniauthBanMark = "banned:"
 
@@ -39,7 +41,7 @@ func ReadMiniauth(path string) (map[string]string, error) {
 		}
 	}
 	if lines.Err() == nil && len(hashes) == 0 {
-		return nil, errors.New("has no users; use the file journal in miniauth's DATA_DIR")
+		return nil, errors.New("has no users; use the file journal in the small auth's DATA_DIR")
 	}
 	return hashes, lines.Err()
 }
@@ -52,7 +54,7 @@ func readMiniauthLine(line string, hashes map[string]string) error {
 	checksum, data, _ := strings.Cut(line, " ")
 	if checksum != fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(data))) {
 		return errors.New("wrong checksum; remove only entire lines, " +
-			"and if miniauth crashed, start and stop it first")
+			"and if the small auth crashed, start and stop it first")
 	}
 	var record struct {
 		User *struct {
@@ -135,6 +137,6 @@ func (n *Node) importMiniauth(ctx context.Context) error {
 			return err
 		}
 	}
-	n.config.Logger.Info("imported users from miniauth", "users", len(users))
+	n.config.Logger.Info("imported users from the small auth", "users", len(users))
 	return n.store.Record(ctx, setting, "complete")
 }

@@ -44,7 +44,7 @@ var Vars = slices.Concat(serve.Common("auth", 8081), store.Vars, node.Vars, []se
 		Help: `users to create at startup, as JSON: [{"login","password","name","email","groups"}]; ` +
 			`the group admin makes a user an administrator, and "id" sets the user's ID`},
 	{Name: "MINIAUTH_JOURNAL",
-		Help: "miniauth's journal file, whose users are imported at startup; needs STORE=file"},
+		Help: "the small auth's journal file, whose users are imported at startup; needs STORE=file"},
 	{Name: "LEGACY_COOKIE", Default: "session",
 		Help: "name of the cookie that holds the legacy system's token during a migration"},
 	{Name: "NAME_KEPT", Default: "720h",

@@ -58,11 +58,11 @@ type bench struct {
 func (o options) run(ctx context.Context, r *report.Report) (err error) {
 	b := &bench{Report: r, options: o}
 	r.Step("building auth and chat")
-	b.authProgram, err = proc.Build(ctx, r.Dir, "dongne/auth")
+	b.authProgram, err = proc.Build(ctx, r.Dir, "dongne/full/auth")
 	if err != nil {
 		return err
 	}
-	b.chatProgram, err = proc.Build(ctx, r.Dir, "dongne/chat")
+	b.chatProgram, err = proc.Build(ctx, r.Dir, "dongne/full/chat")
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func TestRunPrintsEveryGoal(t *testing.T) {
 // The benchmark's response checks must fail when auth returns an unexpected response.
 func TestChecksDetectWrongResponses(t *testing.T) {
 	dir := t.TempDir()
-	program := must(proc.Build(t.Context(), dir, "dongne/auth"))
+	program := must(proc.Build(t.Context(), dir, "dongne/full/auth"))
 	auth := must(authserver.Start(t.Context(), program, dir+"/data", 1))
 	defer auth.Stop()
 	sessions := must(auth.CreateSessions(t.Context(), 2))

@@ -62,7 +62,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	var err error
 	if o.Only == "history" { // the history part does not need NATS
 		r.Step("building chat")
-		b.program, err = proc.Build(ctx, r.Dir, "dongne/chat")
+		b.program, err = proc.Build(ctx, r.Dir, "dongne/full/chat")
 	} else {
 		r.Step("building chat and nats-server")
 		b.systems, err = findSystems(ctx, r.Dir)

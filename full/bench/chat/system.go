@@ -77,7 +77,7 @@ type systems struct {
 // findSystems builds chat and the version of nats-server that go.mod pins. It also looks for an
 // installed nats-server. It fails only if chat cannot be built.
 func findSystems(ctx context.Context, dir string) (s systems, err error) {
-	s.program, err = proc.Build(ctx, dir, "dongne/chat")
+	s.program, err = proc.Build(ctx, dir, "dongne/full/chat")
 	if err != nil {
 		return s, err
 	}

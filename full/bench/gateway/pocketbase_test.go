@@ -15,7 +15,7 @@ import (
 // This is the program in PocketBase's releases. It needs Go 1.27.
 const pocketBase = "github.com/pocketbase/pocketbase/examples/base@v0.40.4"
 
-// pocketBaseCollection needs a login, but unlike minichat, it checks no membership.
+// pocketBaseCollection needs a login, but unlike the small chat, it checks no membership.
 const pocketBaseCollection = `{"name":%[1]q,"fields":[%[2]s],
 	"indexes":["CREATE INDEX %[1]s_index ON %[1]s (%[3]s)"],
 	"listRule":"@request.auth.id != ''","createRule":"@request.auth.id != ''"}`

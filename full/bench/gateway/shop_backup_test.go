@@ -19,7 +19,7 @@ const backupTransfers = 100_000
 // time of a post. Both have the same transfers.
 // Run it with: go test -run none -bench ShopBackup -benchtime 1x -timeout 30m ./gateway
 func BenchmarkShopBackup(b *testing.B) {
-	programs := buildStarters(b)
+	programs := buildSmall(b)
 	users := signUpUsers(b, programs)
 	addTransfers(b, programs, &users)
 	file := filepath.Join(b.TempDir(), "backup")
@@ -27,7 +27,7 @@ func BenchmarkShopBackup(b *testing.B) {
 	rounds := map[string][]float64{}
 	timeStart := func(name string, settings ...string) {
 		began := time.Now()
-		server := serveStarters(b, programs, users.dir, append(settings, "-shop")...)
+		server := serveSmall(b, programs, users.dir, append(settings, "-shop")...)
 		must(must(load.DialHTTP(b.Context(), server.Addr)).Expect(200, "GET", "/health", "", nil))
 		rounds[name] = append(rounds[name], time.Since(began).Seconds())
 		server.Stop()
@@ -38,7 +38,7 @@ func BenchmarkShopBackup(b *testing.B) {
 		timeStart("s/start-first-backup", "BACKUP="+file)
 		timeStart("s/start-with-backup", "BACKUP="+file)
 
-		restore := exec.Command(filepath.Join(programs, "minigateway"), "-restore", file)
+		restore := exec.Command(filepath.Join(programs, "dongne"), "-restore", file)
 		restore.Env = []string{"DATA_DIR=" + b.TempDir()}
 		began := time.Now()
 		must(restore.Output())
@@ -47,8 +47,8 @@ func BenchmarkShopBackup(b *testing.B) {
 	b.ReportMetric(float64(must(os.Stat(file)).Size())/1e6, "MB")
 
 	shops := map[string]backend{
-		"µs/post":             startStarters(b, programs, users, "-shop").backend(),
-		"µs/post-with-backup": startStarters(b, programs, users, "-shop", "BACKUP="+file).backend(),
+		"µs/post":             startSmall(b, programs, users, "-shop").backend(),
+		"µs/post-with-backup": startSmall(b, programs, users, "-shop", "BACKUP="+file).backend(),
 	}
 	for round := range 7 { // More would exceed the shop's limit on writes.
 		for name, s := range shops {
@@ -67,13 +67,13 @@ func BenchmarkShopBackup(b *testing.B) {
 
 // addTransfers deposits varied amounts into all users' wallets.
 func addTransfers(b *testing.B, programs string, users *userData) {
-	s := &starterSystem{Server: serveStarters(b, programs, users.dir, "-shop"), userData: *users}
+	s := &smallSystem{Server: serveSmall(b, programs, users.dir, "-shop"), userData: *users}
 	conn := must(load.DialHTTP(b.Context(), s.Addr))
 	for user := range shopUsers {
 		must(conn.Expect(204, "POST", "/shop/wallet", s.token(conn, user), nil))
 	}
 	s.Stop()
-	s.Server = serveStarters(b, programs, users.dir) // The shop's logs would dominate each start.
+	s.Server = serveSmall(b, programs, users.dir) // The shop's logs would dominate each start.
 	defer s.Stop()
 	conn = must(load.DialHTTP(b.Context(), s.Addr))
 	const deposit = `{"from":"shop-cash","to":"acct_user%d:KRW","amount":{"amount":"%d","currency":"KRW"}}`

@@ -19,11 +19,11 @@ import (
 // rooms each, and all further rooms belong to others.
 // Run it with: go test -run none -bench IdlePages -benchtime 1x -timeout 30m ./gateway
 func BenchmarkIdlePages(b *testing.B) {
-	programs := buildStarters(b)
+	programs := buildSmall(b)
 	users := signUpUsers(b, programs)
-	shops := map[int]*starterSystem{}
+	shops := map[int]*smallSystem{}
 	for _, rooms := range []int{2000, 20_000} {
-		s := startStarters(b, programs, users, "-shop")
+		s := startSmall(b, programs, users, "-shop")
 		conn := must(load.DialHTTP(b.Context(), s.Addr))
 		for n := range rooms - shopUsers {
 			const room = `{"kind":"group","name":%q,"members":["user%d"]}`
@@ -51,7 +51,7 @@ func BenchmarkIdlePages(b *testing.B) {
 	}
 }
 
-func measureIdlePages(ctx context.Context, s *starterSystem) (cores float64) {
+func measureIdlePages(ctx context.Context, s *smallSystem) (cores float64) {
 	var pages sync.WaitGroup
 	defer pages.Wait()
 	open, closePages := context.WithCancel(ctx)
@@ -68,7 +68,7 @@ func measureIdlePages(ctx context.Context, s *starterSystem) (cores float64) {
 }
 
 // showPage sends the request that index.html sends after each heartbeat, until ctx is canceled.
-func showPage(ctx context.Context, s *starterSystem, conn *load.HTTP, user int) {
+func showPage(ctx context.Context, s *smallSystem, conn *load.HTTP, user int) {
 	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.Addr+"/chat/stream", nil))
 	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")
 	request.Header.Set(name, value)

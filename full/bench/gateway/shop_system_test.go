@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,18 +14,15 @@ import (
 	"dongne/full/bench/proc"
 )
 
-// buildStarters returns the directory of the starters' programs.
-func buildStarters(b *testing.B) string {
+// buildSmall returns the directory of the root module's programs.
+func buildSmall(b *testing.B) string {
 	dir := b.TempDir()
-	for name := range strings.FieldsSeq("auth chat geo logs pay search gateway") {
-		program := must(proc.Build(b.Context(), dir, "dongne/starters/mini"+name))
-		must(0, os.Symlink(program, filepath.Join(dir, "mini"+name))) // The gateway needs these names.
-	}
+	must(exec.Command("go", "-C", "../../..", "build", "-o", dir+"/", "./...").Output())
 	return dir
 }
 
-// serveStarters starts the gateway. Each option is a flag, or a setting as NAME=value.
-func serveStarters(b *testing.B, programs, dataDir string, options ...string) *proc.Server {
+// serveSmall starts the gateway. Each option is a flag, or a setting as NAME=value.
+func serveSmall(b *testing.B, programs, dataDir string, options ...string) *proc.Server {
 	addr := must(proc.FreeAddr())
 	host, port, _ := strings.Cut(addr, ":")
 	env := []string{"HOST=" + host, "PORT=" + port, "DATA_DIR=" + dataDir, "TRUSTED_PROXIES=" + host,
@@ -37,7 +35,7 @@ func serveStarters(b *testing.B, programs, dataDir string, options ...string) *p
 			env = append(env, option)
 		}
 	}
-	gateway := filepath.Join(programs, "minigateway")
+	gateway := filepath.Join(programs, "dongne")
 	return must(proc.Serve(b.Context(), addr, env, "sh", "-c", script, gateway))
 }
 
@@ -51,7 +49,7 @@ type userData struct {
 
 func signUpUsers(b *testing.B, programs string) userData {
 	data := userData{dir: b.TempDir()}
-	server := serveStarters(b, programs, data.dir)
+	server := serveSmall(b, programs, data.dir)
 	defer server.Stop()
 	conn := must(load.DialHTTP(b.Context(), server.Addr))
 	for user := range shopUsers {
@@ -70,8 +68,8 @@ func bearerHeader(session []byte) string {
 	return "Authorization: Bearer " + stringField(session, "access_token") + "\r\n"
 }
 
-// A starterSystem is a running gateway with its services.
-type starterSystem struct {
+// A smallSystem is a running gateway with its services.
+type smallSystem struct {
 	*proc.Server
 	userData
 
@@ -80,16 +78,16 @@ type starterSystem struct {
 	refreshed [shopUsers]time.Time
 }
 
-func startStarters(b *testing.B, programs string, users userData, options ...string) *starterSystem {
+func startSmall(b *testing.B, programs string, users userData, options ...string) *smallSystem {
 	dir := b.TempDir()
 	must(0, os.CopyFS(dir, os.DirFS(users.dir)))
-	s := &starterSystem{Server: serveStarters(b, programs, dir, options...), userData: users}
+	s := &smallSystem{Server: serveSmall(b, programs, dir, options...), userData: users}
 	b.Cleanup(s.Stop)
 	return s
 }
 
 // token returns a user's Authorization header, which is valid for at least two more minutes.
-func (s *starterSystem) token(conn *load.HTTP, user int) string {
+func (s *smallSystem) token(conn *load.HTTP, user int) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.refreshed[user]) > 3*time.Minute {
@@ -103,11 +101,11 @@ func (s *starterSystem) token(conn *load.HTTP, user int) string {
 	return s.headers[user]
 }
 
-func (s *starterSystem) get(conn *load.HTTP, user int, path string) []byte {
+func (s *smallSystem) get(conn *load.HTTP, user int, path string) []byte {
 	return must(conn.Expect(200, "GET", path, s.token(conn, user), nil))
 }
 
-func (s *starterSystem) backend() backend {
+func (s *smallSystem) backend() backend {
 	return backend{
 		Server: s.Server,
 		read: func(conn *load.HTTP, user int) []byte {

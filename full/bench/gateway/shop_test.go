@@ -36,22 +36,22 @@ type backend struct {
 	list   func(conn *load.HTTP, id int, title, region string)
 }
 
-// BenchmarkPocketBase compares the CPU time per request of the starter system, with and without
+// BenchmarkPocketBase compares the CPU time per request of the small system, with and without
 // -shop, and of PocketBase. If DONGNE_OLD_STARTERS names a directory with the programs of another
 // release, it measures those too.
 // Run it with: go test -run none -bench PocketBase -benchtime 1x -timeout 30m ./gateway
 func BenchmarkPocketBase(b *testing.B) {
 	peer := fill(b, startPocketBase(b))
-	programs := buildStarters(b)
+	programs := buildSmall(b)
 	users := signUpUsers(b, programs)
 	backends := map[string]backend{
 		"PocketBase": peer,
-		"starters":   fill(b, startStarters(b, programs, users).backend()),
+		"small":      fill(b, startSmall(b, programs, users).backend()),
 	}
 	if old := os.Getenv("DONGNE_OLD_STARTERS"); old != "" {
-		backends["old"] = fill(b, startStarters(b, old, users).backend())
+		backends["old"] = fill(b, startSmall(b, old, users).backend())
 	}
-	backends["shop"] = fill(b, startStarters(b, programs, users, "-shop").backend())
+	backends["shop"] = fill(b, startSmall(b, programs, users, "-shop").backend())
 	for name, s := range backends {
 		if got, want := countResults(b, s), countResults(b, peer); !slices.Equal(got, want) {
 			b.Fatalf("%s returns %v results, and PocketBase %v", name, got, want)

@@ -19,17 +19,17 @@ import (
 	"dongne/full/bench/report"
 )
 
-// BenchmarkSizes measures the starter system and the full system, each in a new clone of the last
+// BenchmarkSizes measures the small system and the full system, each in a new clone of the last
 // commit. Run it with: go test -run none -bench Sizes -benchtime 1x -timeout 30m ./gateway
 func BenchmarkSizes(b *testing.B) {
-	b.Run("starters", func(b *testing.B) { measureSize(b, "./starters/minigateway") })
-	b.Run("full", func(b *testing.B) { measureSize(b, ".") })
+	b.Run("small", func(b *testing.B) { measureSize(b, ".") })
+	b.Run("full", func(b *testing.B) { measureSize(b, "full") })
 }
 
-func measureSize(b *testing.B, pkg string) {
+func measureSize(b *testing.B, moduleDir string) {
 	dir := b.TempDir()
 	clone, routes := filepath.Join(dir, "clone"), filepath.Join(dir, "routes.json")
-	must(exec.Command("git", "clone", "../..", clone).Output())
+	must(exec.Command("git", "clone", "../../..", clone).Output())
 	must(0, os.WriteFile(routes, []byte(`{"defaults":{"rates":[]}}`), 0o600))
 	addrs, ports, err := proc.FreeAddrs(1)
 	must(0, err)
@@ -41,7 +41,7 @@ func measureSize(b *testing.B, pkg string) {
 		begin := time.Now()
 		pidFile := filepath.Join(dir, "pid")
 		launcher := fmt.Sprintf(`sh -c 'echo $$ >%s; exec "$0"'`, pidFile)
-		p := must(proc.Start(env, "go", "-C", clone, "run", "-exec", launcher, pkg))
+		p := must(proc.Start(env, "go", "-C", filepath.Join(clone, moduleDir), "run", "-exec", launcher, "."))
 		b.Cleanup(p.Kill)
 		must(0, p.WaitUntil(b.Context(), func() error {
 			_, err := load.Get(b.Context(), addrs[0], "/auth/.well-known/jwks.json")

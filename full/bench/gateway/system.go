@@ -40,11 +40,11 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 	if _, err := exec.LookPath("wrk"); err != nil {
 		return nil, "", fmt.Errorf("wrk is required (run apt-get install wrk): %w", err)
 	}
-	gateway, err := proc.Build(ctx, dir, "dongne")
+	gateway, err := proc.Build(ctx, dir, "dongne/full")
 	if err != nil {
 		return nil, "", err
 	}
-	auth, err = proc.Build(ctx, dir, "dongne/auth")
+	auth, err = proc.Build(ctx, dir, "dongne/full/auth")
 	if err != nil {
 		return nil, "", err
 	}

@@ -10,7 +10,7 @@ import (
 // The logs service's results for the dashboard panels must pass the check, and an empty result must
 // fail it.
 func TestPanelsAreVerified(t *testing.T) {
-	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/logs")
+	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/full/logs")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,7 @@ func main() {
 // run measures and prints the results. A system's failure appears in its row and in the error.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	r.Step("building logs")
-	program, err := proc.Build(ctx, r.Dir, "dongne/logs")
+	program, err := proc.Build(ctx, r.Dir, "dongne/full/logs")
 	if err != nil {
 		return err
 	}

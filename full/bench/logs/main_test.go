@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 var tinyOptions = options{Options: report.Options{Seconds: 1, Rounds: 1}, lines: 10_000, maxRuns: 1, seed: 1}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
-	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/logs")
+	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/full/logs")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -116,7 +116,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 	r.Step("building pay")
-	program, err := proc.Build(ctx, r.Dir, "dongne/pay")
+	program, err := proc.Build(ctx, r.Dir, "dongne/full/pay")
 	if err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func memoryServer(t *testing.T, m *memoryEngine) *server {
 // forEachSystem runs f as a subtest for each system, newly started with a few accounts. A peer that
 // is not installed is skipped, or fails the test if CI is set.
 func forEachSystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
-	for _, sys := range findSystems(must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))) {
+	for _, sys := range findSystems(must(proc.Build(t.Context(), t.TempDir(), "dongne/full/pay"))) {
 		t.Run(sys.name, func(t *testing.T) {
 			if sys.skipReason != "" {
 				if os.Getenv("CI") != "" {

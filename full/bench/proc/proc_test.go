@@ -123,7 +123,7 @@ func TestDiskRateIsPositive(t *testing.T) {
 
 func TestBuildUsesProgramsFromDirectory(t *testing.T) {
 	t.Setenv(programsVariable, "/released")
-	for path, want := range map[string]string{"dongne": "/released/dongne", "dongne/pay": "/released/pay"} {
+	for path, want := range map[string]string{"dongne/full": "/released/dongne", "dongne/full/pay": "/released/pay"} {
 		if got, err := Build(t.Context(), t.TempDir(), path); got != want || err != nil {
 			t.Errorf("Build(%s) = %q, %v; want %q", path, got, err, want)
 		}

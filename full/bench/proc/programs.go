@@ -23,9 +23,8 @@ const programsVariable = "DONGNE_BENCH_PROGRAMS"
 // the path of the prebuilt executable instead.
 func Build(ctx context.Context, dir, path string) (string, error) {
 	prebuiltDir := os.Getenv(programsVariable)
-	module, _, _ := strings.Cut(path, "/")
-	if prebuiltDir != "" && module == "dongne" {
-		return filepath.Abs(filepath.Join(prebuiltDir, filepath.Base(path)))
+	if name, isOurs := strings.CutPrefix(path, "dongne/full"); isOurs && prebuiltDir != "" {
+		return filepath.Abs(filepath.Join(prebuiltDir, cmp.Or(name, "dongne")))
 	}
 	program := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", program, path)

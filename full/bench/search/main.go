@@ -75,7 +75,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 
 	r.Step("building search")
-	program, err := proc.Build(ctx, r.Dir, "dongne/search")
+	program, err := proc.Build(ctx, r.Dir, "dongne/full/search")
 	if err != nil {
 		return err
 	}

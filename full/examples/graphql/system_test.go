@@ -59,10 +59,10 @@ func startSystem(t *testing.T) *testSystem {
 	for i := range sellerCount {
 		seed += fmt.Sprintf(`,{"login":"seller%d","password":%q,"name":"Seller %[1]d"}`, i, password)
 	}
-	programs := servetest.Programs(t, "dongne", "dongne/auth", "dongne/chat", "dongne/geo",
-		"dongne/pay", "dongne/search", "dongne/examples/market", "dongne/examples/photos")
+	programs := servetest.Programs(t, "dongne/full", "dongne/full/auth", "dongne/full/chat", "dongne/full/geo",
+		"dongne/full/pay", "dongne/full/search", "dongne/full/examples/market", "dongne/full/examples/photos")
 	gateway := &servetest.Process{
-		Binary: filepath.Join(programs, "dongne"), Args: []string{"market", "photos"}, Dir: "../..",
+		Binary: filepath.Join(programs, "full"), Args: []string{"market", "photos"}, Dir: "../..",
 		Env: []string{"PATH=", "HOST=127.0.0.1", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir(),
 			"ROUTES=" + routesFile, "SEED=" + seed + "]", "SENDS_PER_SECOND=1000", "PLAY_MONEY=true"},
 	}

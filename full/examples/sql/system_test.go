@@ -268,9 +268,9 @@ func TestBehindGateway(t *testing.T) {
 	routesFile := filepath.Join(t.TempDir(), "routes.json")
 	testcheck.NoError(t, os.WriteFile(routesFile, []byte(routes), 0o644))
 	const login = `{"login":"minji","password":"a yellow bicycle by the river"}`
-	programs := servetest.Programs(t, "dongne", "dongne/auth")
+	programs := servetest.Programs(t, "dongne/full", "dongne/full/auth")
 	gateway := &servetest.Process{
-		Binary: filepath.Join(programs, "dongne"), Args: []string{"auth"}, Dir: "../..",
+		Binary: filepath.Join(programs, "full"), Args: []string{"auth"}, Dir: "../..",
 		Env: []string{"PATH=", "HOST=127.0.0.1", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir(),
 			"ROUTES=" + routesFile, "SEED=[" + login + "]"},
 	}

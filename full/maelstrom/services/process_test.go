@@ -112,7 +112,7 @@ func mustPass(t *testing.T, o Options) *run {
 // would notice a single lost message.
 func TestChatUnderFaults(t *testing.T) {
 	t.Parallel() // these tests mostly wait
-	binary := servetest.Program(t, "dongne/chat")
+	binary := servetest.Program(t, "dongne/full/chat")
 	r := mustPass(t, Options{TimeLimit: 4 * time.Second, Nemesis: basicFaults, Interval: time.Second, Seed: 4,
 		Binary: binary})
 	run := r.history()

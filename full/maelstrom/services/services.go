@@ -183,7 +183,7 @@ func execute(ctx context.Context, o Options) (*run, error) {
 		}
 		defer os.RemoveAll(dir)
 		o.Binary = filepath.Join(dir, o.Workload)
-		packages := []string{"dongne/" + o.Workload}
+		packages := []string{"dongne/full/" + o.Workload}
 		if programs := serviceSpecs()[o.Workload].programs; programs != nil {
 			o.Binary = dir + string(filepath.Separator)
 			packages = packagesOf(programs)
@@ -223,7 +223,7 @@ func packagesOf(programs []string) (packages []string) {
 		if name == "market" {
 			name = "examples/market"
 		}
-		packages = append(packages, "dongne/"+name)
+		packages = append(packages, "dongne/full/"+name)
 	}
 	return packages
 }

@@ -40,7 +40,7 @@ func TestOnEtcd(t *testing.T) {
 			r := mustPass(t, Options{
 				Workload: workload, Store: etcdStore, Shards: test.shards, Concurrency: 8,
 				TimeLimit: 6 * time.Second, Nemesis: basicFaults, Interval: 1500 * time.Millisecond, Seed: 3,
-				Binary: servetest.Program(t, "dongne/"+workload),
+				Binary: servetest.Program(t, "dongne/full/"+workload),
 			})
 			if p, ok := r.workload.(*payWorkload); ok && test.shards > 1 {
 				if started, _ := paycheck.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
@@ -64,7 +64,7 @@ func TestOnEtcd(t *testing.T) {
 // writes.
 func TestPaySurvivesWrongClocksAndRestoredData(t *testing.T) {
 	t.Parallel()
-	servetest.DependOn(t, "dongne/pay") // the run builds it with a clock that can be set
+	servetest.DependOn(t, "dongne/full/pay") // the run builds it with a clock that can be set
 	mustPass(t, Options{Workload: "pay", TimeLimit: 6 * time.Second, Nemesis: []string{clock, restore},
 		Interval: 1500 * time.Millisecond, Seed: 3})
 }
@@ -181,7 +181,7 @@ func TestOnDynamoDB(t *testing.T) {
 			t.Parallel()
 			mustPass(t, Options{Workload: workload, Store: dynamoStore, TimeLimit: 8 * time.Second,
 				Nemesis: []string{partition, kill, pause, delay}, Interval: 2 * time.Second, Seed: 3,
-				Binary: servetest.Program(t, "dongne/"+workload)})
+				Binary: servetest.Program(t, "dongne/full/"+workload)})
 		})
 	}
 }

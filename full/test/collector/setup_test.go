@@ -86,7 +86,7 @@ func startLogs(t *testing.T, env ...string) *logsService {
 	t.Helper()
 	s := &logsService{auth: servetest.NewAuth(t)}
 	s.Process = &servetest.Process{
-		Binary: servetest.Program(t, "dongne/logs"),
+		Binary: servetest.Program(t, "dongne/full/logs"),
 		Env: append(env, "HOST=127.0.0.1", "DATA_DIR="+t.TempDir(),
 			"AUTH_URL="+s.auth.URL, "INGEST_KEYS="+ingestKey),
 	}

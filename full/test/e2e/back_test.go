@@ -142,9 +142,9 @@ func TestBackInDevelopmentMode(t *testing.T) {
 	p.waitFor("the same page", isKeptJS)
 }
 
-func TestBackInStarterShop(t *testing.T) {
+func TestBackInSmallShop(t *testing.T) {
 	t.Parallel()
-	shop := startStarterShop(t)
+	shop := startSmallShop(t)
 	for _, login := range []string{"anna", "bo"} {
 		shop.Client(t).Post("/auth/signup", shopCredentials(login)).Want(202)
 	}

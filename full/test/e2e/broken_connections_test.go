@@ -212,7 +212,7 @@ func TestBrokenConnectionListsOnceInMarket(t *testing.T) {
 
 func TestBrokenConnectionWarnsSellerInMinigateway(t *testing.T) {
 	t.Parallel()
-	shop := startStarterShop(t)
+	shop := startSmallShop(t)
 	proxy := startBreakingProxy(t, shop.serveEditedPage("onlyRegion = ''", "onlyRegion = 'w'"))
 	anna := demoTab{newTab(t, newBrowser(t), "anna", proxy.url)}
 	anna.submit("#login", "login", "anna", "password", shopPassword)

@@ -47,7 +47,7 @@ func readClientDocs(t *testing.T) (generators []clientGenerator, configs map[str
 // that page. A program in testdata/payment then uses the generated client to pay 700 won from minji
 // to a new user, through the gateway.
 func TestDocumentedClientsPay(t *testing.T) {
-	binary := filepath.Join(servetest.Programs(t, "dongne", "dongne/auth", "dongne/pay"), "dongne")
+	binary := filepath.Join(servetest.Programs(t, "dongne/full", "dongne/full/auth", "dongne/full/pay"), "full")
 	generators, configs := readClientDocs(t)
 	users := []map[string]string{{"login": "minji", "password": testPassword}}
 	for _, generator := range generators {

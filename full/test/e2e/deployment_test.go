@@ -78,7 +78,7 @@ func startDeployment(t *testing.T) *deployment {
 // startGatewayWithAuth runs the gateway with no service but auth, and returns both addresses.
 func startGatewayWithAuth(t *testing.T, env ...string) (gateway, auth string) {
 	t.Helper()
-	binary := filepath.Join(servetest.Programs(t, "dongne", "dongne/auth"), "dongne")
+	binary := filepath.Join(servetest.Programs(t, "dongne/full", "dongne/full/auth"), "full")
 	process := startIn(t, t.TempDir(), binary, append(env, "PATH=", "auth")...)
 	auth = process.AwaitLog(t, "listening", "service", "auth").Addr
 	servetest.AwaitReady(t, process.URL())

@@ -98,13 +98,18 @@ func TestNodeEventSource(t *testing.T) {
 	dir := installNode(t, "eventsource")
 	node := cmp.Or(os.Getenv("DONGNE_NODE_CURRENT"), "node")
 	for _, c := range []struct{ service, stream, path, body, want string }{
-		{"starters/minichat", "/stream", "/rooms", `{"kind":"group"}`, "^reset "},
+		{"small chat", "/stream", "/rooms", `{"kind":"group"}`, "^reset "},
 		{"chat", "/stream", "/rooms", `{"kind":"group","name":"missed"}`, "^room .*missed"},
 		{"pay", "/events", "/accounts", `{"id":"missed","currency":"KRW"}`, "^message .*missed"},
 		{"logs", "/tail", "/ingest", `{"msg":"missed"}`, "^message .*missed"},
 	} {
 		t.Run(c.service, func(t *testing.T) {
-			service, front := start(t, c.service), newRelay(t)
+			startService := start
+			name, isSmall := strings.CutPrefix(c.service, "small ")
+			if isSmall {
+				startService = startSmall
+			}
+			service, front := startService(t, name), newRelay(t)
 			admin := service.Client(t).As("admin")
 			front.forwardTo(service.Addr)
 			var followers []*servetest.Process

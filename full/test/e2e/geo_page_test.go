@@ -21,7 +21,7 @@ func startGeo(t *testing.T) (base string) {
 // generateSmallCountry returns GeoJSON for a synthetic country with 80 neighborhoods.
 func generateSmallCountry(t *testing.T) string {
 	t.Helper()
-	return runIn(t, root, nil, servetest.Program(t, "dongne/geo"), "generate", "-regions", "80",
+	return runIn(t, root, nil, servetest.Program(t, "dongne/full/geo"), "generate", "-regions", "80",
 		"-buildings", "2000")
 }
 

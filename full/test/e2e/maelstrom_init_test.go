@@ -23,5 +23,5 @@ func TestStoreBeforeInit(t *testing.T) {
 			wantOutput: []string{"VALID"},
 		})
 	}
-	runAll(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), runs...)
+	runAll(t, servetest.Program(t, "dongne/full/maelstrom"), t.TempDir(), runs...)
 }

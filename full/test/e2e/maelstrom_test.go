@@ -85,7 +85,7 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
 	requireProgram(t, "node", "nodejs")
-	harness := servetest.Program(t, "dongne/maelstrom")
+	harness := servetest.Program(t, "dongne/full/maelstrom")
 	var runs []harnessRun
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
 		bin := func(name string) string { return filepath.Join(examples, fmt.Sprintf(language, name)) }
@@ -158,7 +158,7 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 // TestManyNodes runs 200 nodes as processes, and 5,000 in the simulator.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
-	harness := servetest.Program(t, "dongne/maelstrom")
+	harness := servetest.Program(t, "dongne/full/maelstrom")
 	for _, args := range [][]string{
 		{"test", "-w", "echo", "--node-count", "200", "--time-limit", "2", "--rate", "400"},
 		{"sim", "-w", "echo", "--node-count", "5000", "--time-limit", "2", "--rate", "2500"},
@@ -193,7 +193,7 @@ func TestHarnessExplainsNodeMistakes(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
 	requireProgram(t, "node", "nodejs")
-	harness := servetest.Program(t, "dongne/maelstrom")
+	harness := servetest.Program(t, "dongne/full/maelstrom")
 	echo := []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}
 	broadcast := []string{
 		"-w", "broadcast", "--node-count", "3", "--time-limit", "3", "--rate", "40", "--recovery", "3",
@@ -420,7 +420,7 @@ func TestMaelstromReports(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
 	browser := newBrowser(t)
-	harness := servetest.Program(t, "dongne/maelstrom")
+	harness := servetest.Program(t, "dongne/full/maelstrom")
 	markup := modifiedExample(t, "python/broadcast.py", `    kind = body["type"]`,
 		"    kind = body[\"type\"]\n    print('heard <b>', kind, file=sys.stderr)\n"+
 			"    if kind == \"read\":\n        print('<script>document.title = \"taken\"</script>', flush=True)")

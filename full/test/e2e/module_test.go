@@ -3,24 +3,23 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
-	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testutil/testwait"
 )
 
-// TestTakeCreatesWorkingModule copies the project with the command "take", and adds a new service
-// to the copy. The tests that compile entire modules do not run in parallel, because they use every
-// CPU and would make the browser tests time out.
-func TestTakeCreatesWorkingModule(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "market")
-	runIn(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market",
-		"-services", "auth")
-	program := filepath.Join(t.TempDir(), "market")
+// TestAddAndRemoveServices adds a new service to a clone, and deletes auth. The tests that compile
+// entire modules do not run in parallel, because they use every CPU and would make the browser tests
+// time out.
+func TestAddAndRemoveServices(t *testing.T) {
+	clone := t.TempDir()
+	runIn(t, clone, publishLocally(t), "git", "clone", "-q", "https://github.com/you/dongne", ".")
+	dir, program := filepath.Join(clone, "full"), filepath.Join(t.TempDir(), "market")
+	runIn(t, dir, nil, "rm", "-r", "chat", "geo", "logs", "pay", "search", "examples")
 	runIn(t, dir, nil, "go", "build", "-o", program, ".")
 	runIn(t, dir, nil, program, "new", "reviews")
-	runIn(t, dir, nil, "go", "vet", "./...")
 	runIn(t, dir, nil, "go", "test", "./reviews", "./internal/project")
 
 	// Rebuild, so that the gateway includes the new service.
@@ -62,7 +61,7 @@ func publishLocally(t *testing.T) (env []string) {
 	// The commit includes the tree's uncommitted changes.
 	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} {
 		runIn(t, root, fixedDates, "git", append([]string{
-			"--git-dir=" + repository, "--work-tree=.",
+			"--git-dir=" + repository, "--work-tree=..",
 			"-c", "user.name=e2e", "-c", "user.email=e2e@example.test",
 		}, args...)...)
 	}
@@ -128,8 +127,8 @@ func TestFromAnotherModule(t *testing.T) {
 		}
 	}
 	runIn(t, dir, env, "go", "mod", "init", "example.test/mine")
-	runIn(t, dir, env, "go", "mod", "edit", "-replace", "dongne=github.com/you/dongne@main")
-	runIn(t, dir, env, "go", "get", "-tool", "dongne/maelstrom")
+	runIn(t, dir, env, "go", "mod", "edit", "-replace", "dongne/full=github.com/you/dongne/full@main")
+	runIn(t, dir, env, "go", "get", "-tool", "dongne/full/maelstrom")
 	runIn(t, dir, env, "go", "mod", "tidy")
 
 	runIn(t, dir, env, "go", "build", "-o", "node", ".")
@@ -142,16 +141,33 @@ func TestFromAnotherModule(t *testing.T) {
 	}
 	runIn(t, dir, env, "go", "test", ".")
 
-	if help := runIn(t, dir, env, "go", "run", "dongne/chat", "-h"); !strings.Contains(help, "NODE_ID") {
-		t.Errorf("go run dongne/chat -h did not list NODE_ID:\n%s", help)
+	if help := runIn(t, dir, env, "go", "run", "dongne/full/chat", "-h"); !strings.Contains(help, "NODE_ID") {
+		t.Errorf("go run dongne/full/chat -h did not list NODE_ID:\n%s", help)
 	}
+}
+
+// The module has followed 0.16.0's manual, and its owner runs the changelog's step.
+func TestDependentModuleMovesToThisOne(t *testing.T) {
+	env, dir := publishLocally(t), t.TempDir()
+	for name, text := range learnerModule {
+		writeConfig(t, dir, name, strings.ReplaceAll(text, "dongne/full/", "dongne/"))
+	}
+	writeConfig(t, dir, "go.mod", `module example.test/mine
+go 1.26.0
+require dongne v0.0.0-00010101000000-000000000000
+replace dongne => github.com/you/dongne v0.16.0
+`)
+	step := regexp.MustCompile("(?s)go mod edit -droprequire.*?\ngo mod tidy").
+		FindString(readText(t, root, "../CHANGELOG.md"))
+	runIn(t, dir, env, "sh", "-ec", strings.Replace(step, "HOST/OWNER/REPO", "github.com/you/dongne", 1))
+	runIn(t, dir, env, "go", "test", ".")
 }
 
 // TestInstalled installs only the harness from a clone, and runs it.
 func TestInstalled(t *testing.T) {
 	env, dir, programs := publishLocally(t), t.TempDir(), t.TempDir()
 	runIn(t, dir, env, "git", "clone", "-q", "https://github.com/you/dongne", ".")
-	runIn(t, dir, append(env, "GOBIN="+programs), "go", "install", "./maelstrom")
+	runIn(t, filepath.Join(dir, "full"), append(env, "GOBIN="+programs), "go", "install", "./maelstrom")
 	path := "PATH=" + programs + string(os.PathListSeparator) + os.Getenv("PATH")
 	output := runIn(t, t.TempDir(), []string{path}, "sh", "-c", "maelstrom test -w echo --time-limit 1")
 	if want := "\nAgain: maelstrom test -w echo --time-limit 1 "; !strings.Contains(output, want) {

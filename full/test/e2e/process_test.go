@@ -85,21 +85,21 @@ func requireProgram(t *testing.T, program, pkg string) {
 // argument. The service gets a new data directory unless a word sets DATA_DIR.
 func start(t *testing.T, service string, words ...string) *servetest.Process {
 	t.Helper()
-	return startIn(t, root, servetest.Program(t, "dongne/"+service), words...)
+	return startIn(t, root, servetest.Program(t, "dongne/full/"+service), words...)
 }
 
 // startGateway runs the gateway. It clears PATH, so that the gateway cannot find Go and uses the
 // services that are already built.
 func startGateway(t *testing.T, words ...string) *servetest.Process {
 	t.Helper()
-	packages := []string{"dongne"}
+	packages := []string{"dongne/full"}
 	for _, pattern := range []string{"*/openapi.yaml", "examples/*/openapi.yaml"} {
 		specs, _ := fs.Glob(os.DirFS(root), pattern) // the pattern is valid
 		for _, spec := range specs {
-			packages = append(packages, "dongne/"+filepath.Dir(spec))
+			packages = append(packages, "dongne/full/"+filepath.Dir(spec))
 		}
 	}
-	binary := filepath.Join(servetest.Programs(t, packages...), "dongne")
+	binary := filepath.Join(servetest.Programs(t, packages...), "full")
 	// With its default timeouts, search returns 503 on a busy machine. PATIENCE multiplies those
 	// timeouts.
 	return startIn(t, root, binary, append(words, "PATH=", "PATIENCE=10")...)

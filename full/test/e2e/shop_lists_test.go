@@ -9,7 +9,7 @@ import (
 )
 
 // listMany creates listings whose titles are the word and a number from 0.
-func (s starterShop) listMany(word string, count int) {
+func (s smallShop) listMany(word string, count int) {
 	for i := range count {
 		s.list(fmt.Sprint("admin:", word, i), fmt.Sprint(word, " ", i), 1)
 	}
@@ -58,7 +58,7 @@ func (p demoTab) pressWithKeyboard(id string) {
 // searchCountJS counts the searches since its last use.
 const searchCountJS = `sent.splice(0).filter((route) => route.includes('/search/')).length`
 
-func TestMinigatewayShowsMoreListings(t *testing.T) {
+func TestSmallGatewayShowsMoreListings(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 350)
 	anna.showsListings(100, "Cup 250")
@@ -98,7 +98,7 @@ func TestMinigatewayShowsMoreListings(t *testing.T) {
 	anna.wantJS("listingBox.scrollTop", "0")
 }
 
-func TestMinigatewayOnePageOfListings(t *testing.T) {
+func TestSmallGatewayOnePageOfListings(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 100)
 	anna.showsListings(100, "Cup 0")
@@ -120,7 +120,7 @@ const forgetCursorsJS = `(() => {
 	};
 })()`
 
-func TestMinigatewayForgottenCursor(t *testing.T) {
+func TestSmallGatewayForgottenCursor(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 350)
 	anna.runJS(forgetCursorsJS)
@@ -141,7 +141,7 @@ func TestMinigatewayForgottenCursor(t *testing.T) {
 	anna.showsListings(301, "Cup 50")
 }
 
-func TestMinigatewaySearchWhilePagesLoad(t *testing.T) {
+func TestSmallGatewaySearchWhilePagesLoad(t *testing.T) {
 	t.Parallel()
 	_, anna := openSellersPhone(t, 350)
 	anna.pressWithKeyboard("more")
@@ -179,7 +179,7 @@ func TestMinigatewaySearchWhilePagesLoad(t *testing.T) {
 	anna.wantJS("document.activeElement.id", "listings")
 }
 
-func TestMinigatewayEarlierMessages(t *testing.T) {
+func TestSmallGatewayEarlierMessages(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	long, short := shop.createRoom("Bike"), shop.createRoom("Lamp")
@@ -220,7 +220,7 @@ func TestMinigatewayEarlierMessages(t *testing.T) {
 	anna.wantJS("earlier.checkVisibility()", "false")
 }
 
-func TestMinigatewayLimitsOfRoomsAndSales(t *testing.T) {
+func TestSmallGatewayLimitsOfRoomsAndSales(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	for range 200 {
@@ -251,7 +251,7 @@ func TestMinigatewayLimitsOfRoomsAndSales(t *testing.T) {
 	anna.shows("#history", "limited to the latest 200")
 }
 
-func TestMinigatewaySearchForShapes(t *testing.T) {
+func TestSmallGatewaySearchForShapes(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	for i, title := range []string{"ㄱ자 책상", "ㄷ자 책상", "ㄱ형 선반", "자전거"} {

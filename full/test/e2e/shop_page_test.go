@@ -21,15 +21,11 @@ import (
 	"dongne/full/internal/testutil/testcheck"
 )
 
-func startMinigateway(t *testing.T, words ...string) *servetest.Process {
-	var paths []string
-	for name := range strings.FieldsSeq("gateway auth chat geo logs pay search") {
-		paths = append(paths, "dongne/starters/mini"+name)
-	}
-	return startIn(t, t.TempDir(), filepath.Join(servetest.Programs(t, paths...), "minigateway"), words...)
+func startSmallGateway(t *testing.T, words ...string) *servetest.Process {
+	return startIn(t, t.TempDir(), filepath.Join(servetest.SmallPrograms(t), "dongne"), words...)
 }
 
-// A demoTab shows the starter gateway's page.
+// A demoTab shows the small gateway's page.
 type demoTab struct{ *tab }
 
 // submit types the values into a form's inputs, and clicks its last button.
@@ -91,10 +87,10 @@ const loseResponsesJS = `(() => {
 const expireTokenJS = `sessionStorage.tokens =
 	JSON.stringify({ ...JSON.parse(sessionStorage.tokens), access_token: 'expired' })`
 
-func TestMinigatewayPage(t *testing.T) {
+func TestSmallGatewayPage(t *testing.T) {
 	t.Parallel()
 	chromium, axe := newBrowser(t), loadAxe(t)
-	gateway := startMinigateway(t, "-demo")
+	gateway := startSmallGateway(t, "-demo")
 	seller := demoTab{newTab(t, chromium, "anna", gateway.URL())}
 	buyer := demoTab{newTab(t, chromium, "bo", gateway.URL())}
 	seller.submit("#login", "login", "anna", "password", "short")
@@ -190,15 +186,15 @@ func (p demoTab) setPositionPermission(setting browser.PermissionSetting) {
 
 const shopPassword = "sunny day in seoul"
 
-// A starterShop is a gateway that runs with -shop.
-type starterShop struct {
+// A smallShop is a gateway that runs with -shop.
+type smallShop struct {
 	*servetest.Process
 	t     *testing.T
 	admin servetest.Client
 }
 
-func startStarterShop(t *testing.T) starterShop {
-	s := starterShop{Process: startMinigateway(t, "-shop", "ADMIN_PASSWORD="+shopPassword), t: t}
+func startSmallShop(t *testing.T) smallShop {
+	s := smallShop{Process: startSmallGateway(t, "-shop", "ADMIN_PASSWORD="+shopPassword), t: t}
 	s.admin = s.logIn("admin")
 	return s
 }
@@ -207,13 +203,13 @@ func shopCredentials(login string) string {
 	return fmt.Sprintf(`{"login":%q,"password":%q}`, login, shopPassword)
 }
 
-func (s starterShop) logIn(login string) servetest.Client {
+func (s smallShop) logIn(login string) servetest.Client {
 	session := s.Client(s.t).Post("/auth/login", shopCredentials(login)).Want(200)
 	return s.Client(s.t).Bearer(servetest.Decode[map[string]any](session)["access_token"].(string))
 }
 
 // signUp opens the page as a new user, who gets ₩900.
-func (s starterShop) signUp(name string, position browser.PermissionSetting) demoTab {
+func (s smallShop) signUp(name string, position browser.PermissionSetting) demoTab {
 	p := demoTab{newTab(s.t, newBrowser(s.t), name, s.URL())}
 	p.setPositionPermission(position)
 	p.submit("#login", "login", name, "password", shopPassword)
@@ -225,7 +221,7 @@ func (s starterShop) signUp(name string, position browser.PermissionSetting) dem
 }
 
 // uploadBorders creates the given region around 3° east, and the region East around 13° east.
-func (s starterShop) uploadBorders(id, name string) {
+func (s smallShop) uploadBorders(id, name string) {
 	s.admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true", `{"type":"FeatureCollection",
 		"features":[{"type":"Feature","properties":{"id":"`+id+`","name":"`+name+`"},
 		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}},
@@ -233,9 +229,9 @@ func (s starterShop) uploadBorders(id, name string) {
 		"geometry":{"type":"Polygon","coordinates":[[[10,0],[14,0],[14,4],[10,0]]]}}]}`).Want(202)
 }
 
-func TestMinigatewayShopPage(t *testing.T) {
+func TestSmallGatewayShopPage(t *testing.T) {
 	t.Parallel()
-	axe, shop := loadAxe(t), startStarterShop(t)
+	axe, shop := loadAxe(t), startSmallShop(t)
 	admin, signUp := shop.admin, shop.signUp
 
 	anna := signUp("anna", browser.PermissionSettingDenied)
@@ -311,7 +307,7 @@ func TestMinigatewayShopPage(t *testing.T) {
 }
 
 // list creates or changes a listing in the region w.
-func (s starterShop) list(id, title string, price int) {
+func (s smallShop) list(id, title string, price int) {
 	reply := s.admin.Put("/search/documents/"+id, map[string]any{"title": title, "price": price, "region": "w"})
 	if reply.Status >= 300 {
 		s.t.Fatalf("listing %q: status %d, want a success", title, reply.Status)
@@ -333,9 +329,9 @@ func (p demoTab) logIn(login string) {
 	p.shows("#balance", login)
 }
 
-func TestMinigatewayConversations(t *testing.T) {
+func TestSmallGatewayConversations(t *testing.T) {
 	t.Parallel()
-	shop := startStarterShop(t)
+	shop := startSmallShop(t)
 	shop.uploadBorders("w", "West")
 	for i := range 20 { // These push the chat off a phone's screen.
 		shop.list(fmt.Sprint("anna:", i), "Cup", 1)
@@ -422,8 +418,8 @@ func TestMinigatewayConversations(t *testing.T) {
 }
 
 // serveEditedPage returns the URL of a proxy for the shop that replaces a string in the page.
-func (s starterShop) serveEditedPage(old, replacement string) string {
-	page, err := os.ReadFile(filepath.Join(root, "starters/minigateway/index.html"))
+func (s smallShop) serveEditedPage(old, replacement string) string {
+	page, err := os.ReadFile(filepath.Join(root, "../index.html"))
 	testcheck.NoError(s.t, err)
 	edited := mustReplace(s.t, string(page), old, replacement)
 	mux := http.NewServeMux()
@@ -434,9 +430,9 @@ func (s starterShop) serveEditedPage(old, replacement string) string {
 	return server.URL
 }
 
-func TestMinigatewayListings(t *testing.T) {
+func TestSmallGatewayListings(t *testing.T) {
 	t.Parallel()
-	chromium, shop := newBrowser(t), startStarterShop(t)
+	chromium, shop := newBrowser(t), startSmallShop(t)
 	for _, api := range []string{"AbortSignal.timeout", "Navigator.prototype.locks"} {
 		address := shop.serveEditedPage("<header>", "<script>delete "+api+"</script><header>")
 		demoTab{newTab(t, chromium, api, address)}.shows("#status", "Lockdown Mode")
@@ -493,11 +489,11 @@ func TestMinigatewayListings(t *testing.T) {
 	bo.shows("#region", "District")
 }
 
-// TestMinigatewayInvitation runs the documented Caddyfile that lets only invited users sign up.
-func TestMinigatewayInvitation(t *testing.T) {
+// TestSmallGatewayInvitation runs the documented Caddyfile that lets only invited users sign up.
+func TestSmallGatewayInvitation(t *testing.T) {
 	t.Parallel()
-	chromium, shop := newBrowser(t), startStarterShop(t)
-	guide, err := os.ReadFile(filepath.Join(root, "starters/minigateway/DEPLOY.md"))
+	chromium, shop := newBrowser(t), startSmallShop(t)
+	guide, err := os.ReadFile(filepath.Join(root, "../docs/deploy.md"))
 	testcheck.NoError(t, err)
 	blocks := regexp.MustCompile("(?s)```caddyfile\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 	if len(blocks) < 2 {

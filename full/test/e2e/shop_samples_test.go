@@ -7,9 +7,9 @@ import (
 )
 
 // One sign-up is enough to search, chat and buy in a new demo.
-func TestMinigatewaySamples(t *testing.T) {
+func TestSmallGatewaySamples(t *testing.T) {
 	t.Parallel()
-	axe, gateway := loadAxe(t), startMinigateway(t, "-demo")
+	axe, gateway := loadAxe(t), startSmallGateway(t, "-demo")
 	p := demoTab{newTab(t, newBrowser(t), "bo", gateway.URL())}
 	p.submit("#login", "login", "bo", "password", shopPassword)
 	p.shows("#balance", "₩100,000")
@@ -49,9 +49,9 @@ func TestMinigatewaySamples(t *testing.T) {
 	p.shows("#listings li", "City bike")
 }
 
-func TestMinigatewayShopHasNoSamples(t *testing.T) {
+func TestSmallGatewayShopHasNoSamples(t *testing.T) {
 	t.Parallel()
-	shop := startStarterShop(t)
+	shop := startSmallShop(t)
 	shop.uploadBorders("w", "West")
 	p := shop.signUp("bo", browser.PermissionSettingGranted)
 	p.waitFor("an empty list without the button", `listings.className === 'loaded' && !samples.checkVisibility()`)

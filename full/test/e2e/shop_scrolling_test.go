@@ -38,7 +38,7 @@ func (p demoTab) pressInPlace(id, row string, useKeyboard bool) {
 	p.wantJS(`hasMoved()`, "false")
 }
 
-func TestMinigatewayRowsStayStill(t *testing.T) {
+func TestSmallGatewayRowsStayStill(t *testing.T) {
 	t.Parallel()
 	axe := loadAxe(t)
 	shop, anna := openSellersPhone(t, 250)
@@ -87,7 +87,7 @@ func TestMinigatewayRowsStayStill(t *testing.T) {
 	anna.checkAccessibility(axe, "buttons")
 }
 
-func TestMinigatewayTabThroughMessages(t *testing.T) {
+func TestSmallGatewayTabThroughMessages(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	room := shop.createRoom("Bike")
@@ -111,7 +111,7 @@ func TestMinigatewayTabThroughMessages(t *testing.T) {
 	anna.showsNumbers(1, 60)
 }
 
-func TestMinigatewayUpdateHidesTheFocusedButton(t *testing.T) {
+func TestSmallGatewayUpdateHidesTheFocusedButton(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 101)
 	anna.runJS(geometryJS)

@@ -1,6 +1,6 @@
 package e2e
 
-// These tests use the starters through the tools of a front-end developer.
+// These tests use the small services through the tools of a front-end developer.
 
 import (
 	"cmp"
@@ -26,7 +26,7 @@ func startDevServer(t *testing.T, dir string, args ...string) string {
 }
 
 // openWithToken opens an empty page at base, whose global variable headers has a new user's token.
-func (s starterShop) openWithToken(base, login string) *tab {
+func (s smallShop) openWithToken(base, login string) *tab {
 	s.Client(s.t).Post("/auth/signup", shopCredentials(login)).Want(202)
 	reply := s.Client(s.t).Post("/auth/login", shopCredentials(login)).Want(200)
 	token := servetest.Decode[map[string]any](reply)["access_token"]
@@ -43,7 +43,7 @@ const readStreamJS = `(async () => {
 })().then(() => window.end = 'normal', (error) => window.end = String(error))`
 
 // testStreamsThrough checks that a proxy for the shop delivers a stream's events and its end.
-func testStreamsThrough(t *testing.T, shop starterShop, proxy string) {
+func testStreamsThrough(t *testing.T, shop smallShop, proxy string) {
 	open := func(login string) *tab {
 		p := shop.openWithToken(proxy, login)
 		p.runJS(readStreamJS)
@@ -63,10 +63,10 @@ func testStreamsThrough(t *testing.T, shop starterShop, proxy string) {
 	cy.waitFor("the end after a shutdown", `end === 'normal'`)
 }
 
-func TestMinigatewayBehindVite(t *testing.T) {
+func TestSmallGatewayBehindVite(t *testing.T) {
 	t.Parallel()
-	dir, shop := installNode(t, "frontend"), startStarterShop(t)
-	readme, err := os.ReadFile(filepath.Join(root, "starters/minigateway/README.md"))
+	dir, shop := installNode(t, "frontend"), startSmallShop(t)
+	readme, err := os.ReadFile(filepath.Join(root, "../docs/shop.md"))
 	testcheck.NoError(t, err)
 	setting := regexp.MustCompile("In Vite, set\\s+`([^`]+)`").FindSubmatch(readme)
 	if setting == nil {
@@ -77,15 +77,15 @@ func TestMinigatewayBehindVite(t *testing.T) {
 	testStreamsThrough(t, shop, startDevServer(t, dir, "vite.mjs"))
 }
 
-func TestMinigatewayBehindWebpack(t *testing.T) {
+func TestSmallGatewayBehindWebpack(t *testing.T) {
 	t.Parallel()
-	dir, shop := installNode(t, "frontend"), startStarterShop(t)
+	dir, shop := installNode(t, "frontend"), startSmallShop(t)
 	testStreamsThrough(t, shop, startDevServer(t, dir, "webpack.mjs", shop.URL()))
 }
 
-func TestMinigatewayWithEventSourcePolyfill(t *testing.T) {
+func TestSmallGatewayWithEventSourcePolyfill(t *testing.T) {
 	t.Parallel()
-	dir, shop, front := installNode(t, "frontend"), startStarterShop(t), newRelay(t)
+	dir, shop, front := installNode(t, "frontend"), startSmallShop(t), newRelay(t)
 	polyfill, err := os.ReadFile(filepath.Join(dir, "node_modules/event-source-polyfill/src/eventsource.js"))
 	testcheck.NoError(t, err)
 	front.forwardTo(shop.Addr)
@@ -104,9 +104,9 @@ func TestMinigatewayWithEventSourcePolyfill(t *testing.T) {
 	anna.waitFor("the message", `received.at(-1) === 'Hello'`)
 }
 
-func TestMinigatewayLeavesNothingInTheBrowserCache(t *testing.T) {
+func TestSmallGatewayLeavesNothingInTheBrowserCache(t *testing.T) {
 	t.Parallel()
-	shop := startStarterShop(t)
+	shop := startSmallShop(t)
 	anna := shop.signUp("anna", browser.PermissionSettingDenied)
 	room := shop.createRoom("Bike")
 	room.say("My address")

@@ -33,8 +33,8 @@ const interceptJS = `(() => {
 })()`
 
 // openSellersPhone starts a shop with the given number of the administrator's cups.
-func openSellersPhone(t *testing.T, cups int) (starterShop, demoTab) {
-	shop := startStarterShop(t)
+func openSellersPhone(t *testing.T, cups int) (smallShop, demoTab) {
+	shop := startSmallShop(t)
 	shop.uploadBorders("w", "West")
 	for i := range cups {
 		shop.list(fmt.Sprint("admin:", i), fmt.Sprint("Cup ", i), 1)
@@ -53,7 +53,7 @@ type shopRoom struct {
 	admin servetest.Client
 }
 
-func (s starterShop) createRoom(name string) shopRoom {
+func (s smallShop) createRoom(name string) shopRoom {
 	body := map[string]any{"kind": "group", "name": name, "members": []string{"anna"}}
 	room := servetest.Decode[shopRoom](s.admin.Post("/chat/rooms", body).Want(201))
 	room.admin = s.admin
@@ -82,7 +82,7 @@ func (p demoTab) choose(room shopRoom) {
 	p.runJS(`rooms.value = ` + quoted(room.ID) + `, rooms.dispatchEvent(new Event('change'))`)
 }
 
-func TestMinigatewayPrices(t *testing.T) {
+func TestSmallGatewayPrices(t *testing.T) {
 	t.Parallel()
 	_, anna := openSellersPhone(t, 0)
 	for _, price := range []string{
@@ -103,7 +103,7 @@ func TestMinigatewayPrices(t *testing.T) {
 	}
 }
 
-func TestMinigatewaySlowResponsesKeepLaterText(t *testing.T) {
+func TestSmallGatewaySlowResponsesKeepLaterText(t *testing.T) {
 	t.Parallel()
 	_, anna := openSellersPhone(t, 1)
 	anna.runJS(`held = /geo/`)
@@ -145,7 +145,7 @@ const loseListingsJS = `(() => {
 	};
 })()`
 
-func TestMinigatewayCorrectionListsNothingTwice(t *testing.T) {
+func TestSmallGatewayCorrectionListsNothingTwice(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	wantKeys := func(want string) {
@@ -209,7 +209,7 @@ func TestMinigatewayCorrectionListsNothingTwice(t *testing.T) {
 	}
 }
 
-func TestMinigatewayDraftsAndSending(t *testing.T) {
+func TestSmallGatewayDraftsAndSending(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	bike, phone := shop.createRoom("Bike"), shop.createRoom("Phone")
@@ -267,7 +267,7 @@ func TestMinigatewayDraftsAndSending(t *testing.T) {
 	phone.wantTexts(t, "Hello", "Sold")
 }
 
-func TestMinigatewayReadingOnAPhone(t *testing.T) {
+func TestSmallGatewayReadingOnAPhone(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 100)
 	room := shop.createRoom("Bike")
@@ -296,7 +296,7 @@ func TestMinigatewayReadingOnAPhone(t *testing.T) {
 	anna.waitFor("all messages", `messages.children.length === 111`)
 }
 
-func TestMinigatewaySaleNoticeAndFocus(t *testing.T) {
+func TestSmallGatewaySaleNoticeAndFocus(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 30)
 	shop.list("anna:bike", "<b>Bike</b>", 1)
@@ -315,7 +315,7 @@ func TestMinigatewaySaleNoticeAndFocus(t *testing.T) {
 	anna.waitFor("no old news", `!document.querySelector('#status').checkVisibility()`)
 }
 
-func TestMinigatewayIdlePage(t *testing.T) {
+func TestSmallGatewayIdlePage(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	room := shop.createRoom("Bike")

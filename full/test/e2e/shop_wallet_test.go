@@ -9,9 +9,9 @@ import (
 // walletRequestsJS counts the requests to open the wallet since the page was loaded.
 const walletRequestsJS = `performance.getEntriesByName(origin + '/shop/wallet').length`
 
-func TestMinigatewayOpensOnlyAMissingWallet(t *testing.T) {
+func TestSmallGatewayOpensOnlyAMissingWallet(t *testing.T) {
 	t.Parallel()
-	shop := startStarterShop(t)
+	shop := startSmallShop(t)
 	anna := shop.signUp("anna", browser.PermissionSettingDenied)
 	anna.wantJS(walletRequestsJS, "1")
 	anna.reload()
@@ -21,9 +21,9 @@ func TestMinigatewayOpensOnlyAMissingWallet(t *testing.T) {
 
 // A wallet exists without play money after a crash between the demo's two steps, or after a sale
 // that a user has made through the API.
-func TestMinigatewayDemoFillsAnExistingWallet(t *testing.T) {
+func TestSmallGatewayDemoFillsAnExistingWallet(t *testing.T) {
 	t.Parallel()
-	demo := starterShop{Process: startMinigateway(t, "-demo"), t: t}
+	demo := smallShop{Process: startSmallGateway(t, "-demo"), t: t}
 	for _, login := range []string{"anna", "bo"} {
 		demo.Client(t).Post("/auth/signup", shopCredentials(login)).Want(202)
 	}

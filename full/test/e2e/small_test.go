@@ -14,38 +14,44 @@ import (
 	"dongne/full/internal/testutil/testcheck"
 )
 
-const starterPassword = "sunny day in seoul"
+const smallPassword = "sunny day in seoul"
 
-func TestStarterSpecsLint(t *testing.T) {
+// startSmall is like start, for a service of the root module.
+func startSmall(t *testing.T, service string, words ...string) *servetest.Process {
+	t.Helper()
+	return startIn(t, root, servetest.SmallProgram(t, service), words...)
+}
+
+func TestSmallSpecsLint(t *testing.T) {
 	redocly := filepath.Join(installNode(t, "contracts"), "node_modules/.bin/redocly")
-	arguments := append([]string{"lint", "--format=summary"}, starterSpecs()...)
+	arguments := append([]string{"lint", "--format=summary"}, smallSpecs()...)
 	runIn(t, root, redoclyOffline, redocly, arguments...)
 }
 
-// starterSpecs omits the gateway's spec, whose references resolve only at its URL or in a copy.
-func starterSpecs() (files []string) {
+// smallSpecs returns the six services' specs. The gateway's has a test of its own.
+func smallSpecs() (files []string) {
 	for name := range strings.FieldsSeq("auth chat geo logs pay search") {
-		files = append(files, "starters/mini"+name+"/openapi.yaml")
+		files = append(files, "../"+name+"/openapi.yaml")
 	}
 	return files
 }
 
-func TestMinigatewaySpecGivesAWorkingClient(t *testing.T) {
-	tools, url := installNode(t, "contracts"), startMinigateway(t).URL()
+func TestSmallGatewaySpecGivesAWorkingClient(t *testing.T) {
+	tools, url := installNode(t, "contracts"), startSmallGateway(t).URL()
 	run := func(tool string, args ...string) {
 		runIn(t, tools, redoclyOffline, filepath.Join(tools, "node_modules/.bin", tool), args...)
 	}
 	run("redocly", "lint", "--format=summary", url+"/openapi.yaml")
-	run("openapi-typescript", url+"/openapi.yaml", "-o", "starters/api.d.ts")
-	run("tsc", "--strict", "--module", "nodenext", "--skipLibCheck", "starters/client.mts")
-	got := runIn(t, tools, nil, "node", "starters/client.mjs", url)
+	run("openapi-typescript", url+"/openapi.yaml", "-o", "small/api.d.ts")
+	run("tsc", "--strict", "--module", "nodenext", "--skipLibCheck", "small/client.mts")
+	got := runIn(t, tools, nil, "node", "small/client.mjs", url)
 	if want := "hello 0 0 no-dataset scope-missing\n"; got != want {
 		t.Errorf("the client printed %q, want %q", got, want)
 	}
 }
 
-// starterPage is a small app. Its placeholder is for the README's lines that open a stream.
-const starterPage = `<!doctype html><body><script>
+// smallPage is a small app. Its placeholder is for the README's lines that open a stream.
+const smallPage = `<!doctype html><body><script>
 let tokens = {};
 const received = [];
 
@@ -81,21 +87,21 @@ const pay = (from, to, amount) =>
   call('POST', '/pay/transfers', { from, to, amount: { amount, currency: 'KRW' } }, amount);
 </script>`
 
-func TestStartersInBrowser(t *testing.T) {
+func TestSmallServicesInBrowser(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	const userHeader = "USER_HEADER=X-Auth-Request-User"
-	chat, pay := start(t, "starters/minichat", userHeader), start(t, "starters/minipay", userHeader)
+	chat, pay := startSmall(t, "chat", userHeader), startSmall(t, "pay", userHeader)
 	front := newRelay(t)
 	front.forwardTo(chat.Addr)
-	base := startStarterSite(t, front.url(), pay.URL())
+	base := startSmallSite(t, front.url(), pay.URL())
 	run := func(p *tab, format string, args ...any) string {
 		t.Helper()
 		return eval[string](p, fmt.Sprintf(format, args...)+".then(String)")
 	}
 	logIn := func(user string) *tab {
 		p := newTab(t, browser, user, base+"/app/")
-		run(p, "logIn(%q, %q)", user, starterPassword)
+		run(p, "logIn(%q, %q)", user, smallPassword)
 		return p
 	}
 	admin, anna, bo := logIn("admin"), logIn("anna"), logIn("bo")
@@ -135,7 +141,7 @@ func TestStartersInBrowser(t *testing.T) {
 	}
 }
 
-func TestStarterWithGoOAuth2(t *testing.T) {
+func TestSmallAuthWithGoOAuth2(t *testing.T) {
 	t.Parallel()
 	for name, style := range map[string]oauth2.AuthStyle{
 		"detected":   oauth2.AuthStyleAutoDetect,
@@ -143,7 +149,7 @@ func TestStarterWithGoOAuth2(t *testing.T) {
 		"header":     oauth2.AuthStyleInHeader,
 	} {
 		t.Run(name, func(t *testing.T) {
-			auth, first := openStarterSession(t)
+			auth, first := openSmallSession(t)
 			refresh := func(token string) (*oauth2.Token, error) {
 				endpoint := oauth2.Endpoint{TokenURL: auth.URL + "/oauth2/token", AuthStyle: style}
 				config := oauth2.Config{ClientID: "app", Endpoint: endpoint}
@@ -161,39 +167,39 @@ func TestStarterWithGoOAuth2(t *testing.T) {
 	}
 }
 
-func TestStarterWithOpenIDClient(t *testing.T) {
+func TestSmallAuthWithOpenIDClient(t *testing.T) {
 	t.Parallel()
 	dir := installNode(t, "oidc")
-	auth, session := openStarterSession(t)
+	auth, session := openSmallSession(t)
 	got := runIn(t, dir, nil, "node", "refresh.mjs", auth.URL, session.Refresh)
 	if want := "admin\ninvalid_token\ninvalid_grant\n"; !strings.HasPrefix(got, want) {
 		t.Errorf("refresh.mjs printed %q, want %q", got, want)
 	}
 }
 
-// openStarterSession returns a client for a new miniauth behind nginx, and the admin's tokens.
-func openStarterSession(t *testing.T) (servetest.Client, tokens) {
+// openSmallSession returns a client for a new small auth behind nginx, and the admin's tokens.
+func openSmallSession(t *testing.T) (servetest.Client, tokens) {
 	t.Helper()
 	unused := "http://" + servetest.Nobody(t)
-	auth := servetest.NewClient(t, startStarterSite(t, unused, unused)+"/auth")
-	reply := auth.Post("/login", map[string]string{"login": "admin", "password": starterPassword})
+	auth := servetest.NewClient(t, startSmallSite(t, unused, unused)+"/auth")
+	reply := auth.Post("/login", map[string]string{"login": "admin", "password": smallPassword})
 	return auth, servetest.Decode[tokens](reply.Want(200))
 }
 
-// startStarterSite runs miniauth, and nginx with the block in its README. It returns nginx's URL.
-func startStarterSite(t *testing.T, chatURL, payURL string) string {
+// startSmallSite runs the small auth, and nginx with the block in its README. It returns nginx's URL.
+func startSmallSite(t *testing.T, chatURL, payURL string) string {
 	t.Helper()
-	readme, err := os.ReadFile(root + "/starters/miniauth/README.md")
+	readme, err := os.ReadFile(root + "/../auth/README.md")
 	testcheck.NoError(t, err)
 	block := func(language string) string {
 		_, text, _ := strings.Cut(string(readme), "```"+language+"\n")
 		text, _, _ = strings.Cut(text, "```")
 		return text
 	}
-	auth := start(t, "starters/miniauth", "ADMIN_PASSWORD="+starterPassword)
+	auth := startSmall(t, "auth", "ADMIN_PASSWORD="+smallPassword)
 	dir, address := t.TempDir(), reserveAddress(t)
 	testcheck.NoError(t, os.Mkdir(filepath.Join(dir, "app"), 0o700))
-	writeConfig(t, dir, "app/index.html", fmt.Sprintf(starterPage, block("js")))
+	writeConfig(t, dir, "app/index.html", fmt.Sprintf(smallPage, block("js")))
 	launchNginx(t, mustReplace(t, block("nginx"), "127.0.0.1:8080", address+" reuseport",
 		"/var/www", dir, "http://127.0.0.1:8081", auth.URL(),
 		"http://127.0.0.1:8082", chatURL, "http://127.0.0.1:8085", payURL))

@@ -156,7 +156,7 @@ func TestTutorial(t *testing.T) {
 	t.Parallel()
 	modules := strings.TrimSpace(runIn(t, root, nil, "go", "env", "GOMODCACHE"))
 	s := student{dir: t.TempDir(), runs: new(sync.WaitGroup), env: []string{
-		"PATH=" + servetest.Programs(t, "dongne/maelstrom") + ":" + os.Getenv("PATH"),
+		"PATH=" + servetest.Programs(t, "dongne/full/maelstrom") + ":" + os.Getenv("PATH"),
 		"GOPROXY=file://" + modules + "/cache/download", "GOSUMDB=off", "GOWORK=off", // no network
 	}}
 	defer s.runs.Wait()

@@ -192,7 +192,7 @@ func (c *cluster) apply(kustomization string, flags ...string) {
 	c.Helper()
 	dir, err := os.MkdirTemp(stateDir, "kustomization")
 	testcheck.NoError(c, err)
-	target, err := filepath.Abs(repository)
+	target, err := filepath.Abs(moduleDir + "/..")
 	testcheck.NoError(c, err)
 	testcheck.NoError(c, os.Symlink(target, dir+"/dongne"))
 	testcheck.NoError(c, os.WriteFile(dir+"/kustomization.yaml", []byte(kustomization), 0o644))

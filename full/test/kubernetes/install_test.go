@@ -18,7 +18,7 @@ import (
 // returns the block's code.
 func (c *cluster) example(page, text string) string {
 	c.Helper()
-	content, err := os.ReadFile(repository + "/docs/" + page)
+	content, err := os.ReadFile(moduleDir + "/docs/" + page)
 	testcheck.NoError(c, err)
 	for i, block := range strings.Split(string(content), "```") {
 		// Splitting at the fences puts the code blocks at the odd indexes.

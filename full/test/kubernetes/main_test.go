@@ -23,7 +23,7 @@ import (
 const imagesVariable = "DONGNE_TEST_IMAGES"
 
 const (
-	repository = "../.."
+	moduleDir  = "../.."
 	programDir = "/usr/lib/dongne" // as in deploy/Dockerfile
 
 	oldImage    = "registry.example/dongne:1.2.3"
@@ -71,9 +71,9 @@ func buildImages() error {
 		dir, output string
 		packages    []string
 	}{
-		{repository, "dongne" + programDir + "/", services},
-		{repository, "dongne" + programDir + "/dongne", []string{"."}},
-		{repository + "/deploy/operator", "operator/operator", []string{"./cmd"}},
+		{moduleDir, "dongne" + programDir + "/", services},
+		{moduleDir, "dongne" + programDir + "/dongne", []string{"."}},
+		{moduleDir + "/deploy/operator", "operator/operator", []string{"./cmd"}},
 		{".", "broken" + programDir + "/chat", []string{"./testdata/broken"}},
 	} {
 		cmd := exec.Command("go", "-C", build.dir, "build", "-tags=cheaphash", "-ldflags=-s -w",

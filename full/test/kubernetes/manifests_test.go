@@ -66,9 +66,11 @@ func TestEtcd(t *testing.T) {
 		c.Cleanup(func() { store.Close() })
 		c.expose("etcd", 2379, store.Endpoints()[0])
 
-		shell(c.T, fmt.Sprintf("git -C %s archive %s deploy/kubernetes | tar -xC %s",
-			repository, testrelease.Last(c, repository).Commit, stateDir))
-		released := strings.Replace(c.kustomization("etcd"), "dongne/deploy", "../deploy", 1)
+		// Up to 0.16.0, this module was the repository's top directory.
+		const extract = "cd %s/.. && (git archive %s:full deploy/kubernetes || " +
+			"git archive %[2]s deploy/kubernetes) | tar -xC %s"
+		shell(c.T, fmt.Sprintf(extract, moduleDir, testrelease.Last(c, moduleDir).Commit, stateDir))
+		released := strings.Replace(c.kustomization("etcd"), "dongne/full/deploy", "../deploy", 1)
 		c.apply(released)
 		c.awaitRollout()
 		c.apply(c.kustomization("etcd"))
@@ -80,7 +82,7 @@ func TestEtcd(t *testing.T) {
 			shell(c.T, c.example("operate-releases.md", "OPERATOR_SECRET"))
 			kustomization := c.example("operate-releases.md", "resources:")
 			kustomization = strings.Replace(kustomization, "kubernetes/operator", "kubernetes/etcd", 1)
-			c.apply(kustomization + "components: [dongne/deploy/operator/config]")
+			c.apply(kustomization + "components: [dongne/full/deploy/operator/config]")
 			c.awaitRollout()
 			c.create(newRelease("geo", "geo", newImage)) // this overlay gives STORE to geo too
 			c.wantResult("geo", "LocalData", "local files")

@@ -10,7 +10,7 @@ import (
 	"dongne/full/deploy/operator/api/v1alpha1"
 )
 
-const sample = repository + "/deploy/operator/config/samples/release.yaml"
+const sample = moduleDir + "/deploy/operator/config/samples/release.yaml"
 
 // TestOperator runs the operator as it is shipped, with its own service account.
 func TestOperator(t *testing.T) {

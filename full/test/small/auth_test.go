@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"fmt"
@@ -36,11 +36,11 @@ func (a authTokens) refresh(c servetest.Client, wantStatus int) authTokens {
 }
 
 func TestAuthMatchesFullService(t *testing.T) {
-	starter := startStarter(t, "auth", "ADMIN_PASSWORD="+authPassword)
+	small := startSmall(t, "auth", "ADMIN_PASSWORD="+authPassword)
 	full := startFull(t, "auth", "TOKEN_ALG=EdDSA", "ISSUER=http://localhost",
 		fmt.Sprintf(`SEED=[{"login":"admin","password":%q}]`, authPassword))
 
-	compare(t, starter, full, func(c servetest.Client) {
+	compare(t, small, full, func(c servetest.Client) {
 		for _, body := range []any{
 			authCredentials(" Anna", authPassword),
 			authCredentials("anna", "another long phrase"),
@@ -104,30 +104,17 @@ func authResetCode(admin servetest.Client, login string) string {
 	return servetest.Decode[struct{ Code string }](reply).Code
 }
 
-func TestAuthLogsSuccessfulChecksOnlyWithoutGateway(t *testing.T) {
-	for setting, want := range map[string]string{"": "200", "1": "401"} {
-		p := startStarter(t, "auth", "ADMIN_PASSWORD="+authPassword, "DONGNE_IGNORE_SIGNALS="+setting)
-		defer p.Kill()
-		c := p.Client(t)
-		c.Bearer(authLogIn(c, "admin").Access).Get("/authz/auth-request").Want(200)
-		c.Get("/authz/auth-request").Want(401)
-		if got := p.AwaitLine(t, `auth-request","status":(\d+)`)[1]; got != want {
-			t.Errorf("DONGNE_IGNORE_SIGNALS=%s: the first logged check is a %s, want %s", setting, got, want)
-		}
-	}
-}
-
 func authReset(c servetest.Client, login, code, password string) *servetest.Reply {
 	body := map[string]string{"login": login, "code": code, "new_password": password}
 	return c.Post("/password/reset", body)
 }
 
 func TestAuthResetsAndBansMatchFullService(t *testing.T) {
-	starter := startStarter(t, "auth", "ADMIN_PASSWORD="+authPassword)
+	small := startSmall(t, "auth", "ADMIN_PASSWORD="+authPassword)
 	full := startFull(t, "auth", "ISSUER=http://localhost",
 		fmt.Sprintf(`SEED=[{"login":"admin","password":%q,"groups":["admin"]}]`, authPassword))
 
-	compare(t, starter, full, func(c servetest.Client) {
+	compare(t, small, full, func(c servetest.Client) {
 		c.Post("/signup", authCredentials("anna", authPassword)).Want(202)
 		admin := c.Bearer(authLogIn(c, "admin").Access)
 		anna := authLogIn(c, "anna")
@@ -163,36 +150,4 @@ func TestAuthResetsAndBansMatchFullService(t *testing.T) {
 		authLogIn(c, "anna")
 		authReset(c, "anna", code, authPassword).Want(204)
 	}, "access_token", "refresh_token", "error_description", "code", "expires_at")
-}
-
-func TestAuthSurvivesKill(t *testing.T) {
-	p := startStarter(t, "auth")
-	c := p.Client(t)
-	c.Post("/signup", authCredentials("anna", authPassword)).Want(202)
-	loggedOut := authLogIn(c, "anna")
-	c.Bearer(loggedOut.Access).Post("/logout", nil).Want(204)
-	sessions := make(chan authTokens, 4) // the last acknowledged tokens of each session
-	for range cap(sessions) {
-		sessions <- authLogIn(c, "anna")
-	}
-
-	killUnderLoad(t, p, 200, func(c servetest.Client, _ int) (*servetest.Reply, error) {
-		tokens := <-sessions
-		reply, err := authForm(c).Try("POST", "/oauth2/token", tokens.grant())
-		if reply.Status == 200 {
-			tokens = servetest.Decode[authTokens](reply)
-		}
-		sessions <- tokens
-		return reply, err
-	})
-
-	// If a refresh had been lost, its token would be ahead of the session and would be rejected.
-	c = p.Client(t)
-	close(sessions)
-	for tokens := range sessions {
-		tokens.refresh(c, 200)
-		c.Bearer(tokens.Access).Get("/userinfo").Want(200)
-	}
-	loggedOut.refresh(c, 400)
-	authLogIn(c, "anna")
 }

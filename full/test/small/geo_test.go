@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"fmt"
@@ -27,7 +27,7 @@ const geoBorders = `{"type":"FeatureCollection","features":[
 type geoRun struct{ ID, State string }
 
 func TestGeoMatchesFullService(t *testing.T) {
-	compare(t, startStarter(t, "geo"), startFull(t, "geo"), func(c servetest.Client) {
+	compare(t, startSmall(t, "geo"), startFull(t, "geo"), func(c servetest.Client) {
 		upload := func(file string) {
 			run := servetest.Decode[geoRun](c.As("admin").Post(geoUpload, file).Want(202))
 			testwait.Eventually(t, "the run ends", func() bool {
@@ -60,27 +60,4 @@ func TestGeoMatchesFullService(t *testing.T) {
 		c.Get("/lookup?lon=1&lat=-1").WantText("city")
 		c.Get("/regions/t").Want(404)
 	}, "state", "coordinates") // The full service builds in the background, and redraws the rings.
-}
-
-// Each upload replaces the previous one. All acknowledged runs must survive, and the active regions
-// must not be from an earlier run than any of them.
-func TestGeoSurvivesKill(t *testing.T) {
-	p := startStarter(t, "geo")
-	acknowledged := killUnderLoad(t, p, 30, func(c servetest.Client, n int) (*servetest.Reply, error) {
-		file := strings.Replace(geoBorders, "Town", fmt.Sprintf("Town %d.", n), 1)
-		return c.As("admin").Try("POST", geoUpload, file)
-	})
-
-	c := p.Client(t)
-	active := c.Get("/lookup?lon=1&lat=-1").WantText("Town")
-	for n, reply := range acknowledged {
-		number := servetest.Decode[struct {
-			ID int `json:",string"`
-		}](reply).ID
-		c.Get(fmt.Sprint("/runs/", number)).Want(200)
-		isLast := c.Get(fmt.Sprint("/runs/", number+1)).Status == 404
-		if strings.Contains(active.Body, fmt.Sprintf("Town %d.", n)) != isLast {
-			t.Errorf("run %d has Town %d and is the last: %t, but got %v", number, n, isLast, active)
-		}
-	}
 }

@@ -1,12 +1,12 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -15,64 +15,56 @@ import (
 	"dongne/full/internal/testutil/testcheck"
 )
 
-// A sourceEdit replaces text that occurs once in a starter's main.go.
+// A sourceEdit replaces text that occurs once in a small service's main.go.
 type sourceEdit struct{ old, new string }
 
-// copyWithEdits copies a starter and the module's requirements, and returns the go command in the copy.
-func copyWithEdits(t *testing.T, service string, edits ...sourceEdit) *servetest.Process {
+// buildNode builds a small service with its adapter and with edits, and returns the executable's path.
+func buildNode(t *testing.T, service string, edits ...sourceEdit) string {
 	t.Helper()
 	dir := t.TempDir()
-	write := func(name, text string) {
-		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	for _, name := range []string{"../go.mod", "../go.sum", "maelstrom.go", "main.go", "openapi.yaml"} {
+		text := readFile(t, filepath.Join(repository, service, name))
+		if name == "main.go" {
+			text = applyEdits(t, text, edits)
+		}
+		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, filepath.Base(name)), []byte(text), 0o600))
 	}
-	paths := []string{"../../go.mod", "../../go.sum", "maelstrom.go", "main_test.go", "openapi.yaml"}
-	for _, path := range paths {
-		write(filepath.Base(path), readStarterFile(t, service, path))
-	}
-	source := readStarterFile(t, service, "main.go")
+	goTool := servetest.Process{Binary: "go", Dir: dir}
+	goTool.MustRun(t, "build", "-trimpath", "-tags=maelstrom", "-o", "node", ".")
+	return filepath.Join(dir, "node")
+}
+
+func applyEdits(t *testing.T, source string, edits []sourceEdit) string {
+	t.Helper()
 	for _, edit := range edits {
 		if count := strings.Count(source, edit.old); count != 1 {
 			t.Fatalf("main.go has %q %d times, want once", edit.old, count)
 		}
 		source = strings.Replace(source, edit.old, edit.new, 1)
 	}
-	write("main.go", source)
-	return &servetest.Process{Binary: "go", Dir: dir}
+	return source
 }
 
-func readStarterFile(t *testing.T, service, name string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("../../starters", "mini"+service, name))
-	testcheck.NoError(t, err)
-	return string(text)
+// tutorialCheck returns the options of the tutorial's command for a service, and its deliberate bug.
+func tutorialCheck(t *testing.T, service string) (options string, bug sourceEdit) {
+	tutorial := strings.ReplaceAll(readFile(t, "../../maelstrom/README.md"), "\\\n", "")
+	_, rest, _ := strings.Cut(tutorial, "maelstrom test --bin ../bin/"+service+"node ")
+	options, _, _ = strings.Cut(rest, "\n")
+	return options, firstDiff(rest)
 }
 
-// buildNode builds a starter with its adapter, and returns the path of the executable.
-func buildNode(t *testing.T, service string, edits ...sourceEdit) string {
-	t.Helper()
-	goTool := copyWithEdits(t, service, edits...)
-	goTool.MustRun(t, "build", "-trimpath", "-tags=maelstrom", "-o", "node", ".")
-	return filepath.Join(goTool.Dir, "node")
-}
-
-// documentedChecks returns the options of the harness commands in a starter's README.
-func documentedChecks(t *testing.T, service string) (checks []string) {
-	t.Helper()
-	readme := strings.ReplaceAll(readStarterFile(t, service, "README.md"), "\\\n", "")
-	command := regexp.MustCompile(`maelstrom test --bin bin/node (.*)`)
-	for _, match := range command.FindAllStringSubmatch(readme, -1) {
-		checks = append(checks, match[1])
-	}
-	if len(checks) < 2 {
-		t.Fatalf("the README has the checks %q, want at least two", checks)
-	}
-	return checks
-}
-
-// documentedExercise returns the diff in a starter's README.
-func documentedExercise(t *testing.T, service string) sourceEdit {
-	t.Helper()
-	return firstDiff(readStarterFile(t, service, "README.md"))
+// moreChecks kill chat's nodes, and make transfers. The last one loses only replies to successful
+// writes, which catches a retry that pays again.
+var moreChecks = map[string][]string{
+	"chat": {
+		"-w broadcast --causal --node-count 3 --latency 20 --rate 100 --time-limit 10 " +
+			"--nemesis partition,kill --nemesis-interval 2 --nemesis-seed 13",
+	},
+	"pay": {
+		"-w bank --node-count 3 --concurrency 2n --rate 200 --time-limit 10 " +
+			"--nemesis store-partition --nemesis-interval 0.5",
+		"-w bank --rate 200 --time-limit 15 --recovery 1 --nemesis lost-reply --nemesis-interval 0.5",
+	},
 }
 
 func firstDiff(markdown string) (edit sourceEdit) {
@@ -92,21 +84,21 @@ func firstDiff(markdown string) (edit sourceEdit) {
 // runHarness checks a node with a fixed seed.
 func runHarness(t *testing.T, node, options string) servetest.Result {
 	t.Helper()
-	harness := servetest.Process{Binary: servetest.Program(t, "dongne/maelstrom"), Dir: t.TempDir()}
+	harness := servetest.Process{Binary: servetest.Program(t, "dongne/full/maelstrom"), Dir: t.TempDir()}
 	args := []string{"test", "--bin", node, "--seed", "1"}
 	return harness.Run(t, append(args, strings.Fields(options)...)...)
 }
 
-// TestHarnessChecks follows each README's section "Check it under partitions". test/tidy checks that
-// the tutorial has the same first command and the same diff.
+// TestHarnessChecks follows the tutorial's section "A working chat and ledger".
 func TestHarnessChecks(t *testing.T) {
 	for service, violation := range map[string]string{"chat": "it is missing", "pay": "is stale"} {
 		t.Run(service, func(t *testing.T) {
 			t.Parallel()
-			checks := documentedChecks(t, service)
+			first, bug := tutorialCheck(t, service)
+			checks := append([]string{first}, moreChecks[service]...)
 			healthy, _, _ := strings.Cut(checks[0], "--nemesis")
 			correct := buildNode(t, service)
-			exercise := buildNode(t, service, documentedExercise(t, service))
+			exercise := buildNode(t, service, bug)
 
 			var runs sync.WaitGroup // A run mostly waits, so it need not count toward -parallel.
 			defer runs.Wait()
@@ -127,6 +119,55 @@ func TestHarnessChecks(t *testing.T) {
 			}
 			runs.Go(func() { check("exercise without faults", exercise, healthy, 0, " VALID") })
 			runs.Go(func() { check("exercise with faults", exercise, checks[0], 1, violation) })
+		})
+	}
+}
+
+// extraAccounts gives the ledger accounts of its own, whose IDs the harness might also use.
+var extraAccounts = sourceEdit{"map[string]account{},", `map[string]account{
+	"fees":    {ID: "fees", Currency: "KRW", Kind: "liability"},
+	"cash":    {ID: "cash", Currency: "KRW", Kind: "asset"},
+	"counter": {ID: "counter", Currency: "KRW", Kind: "liability", Posted: money{5, "KRW"}},
+	"1":       {ID: "1", Currency: "USD", Kind: "asset"},
+	"4000":    {ID: "4000", Currency: "KRW", Kind: "liability"},
+},`}
+
+// depositLimit rejects the deposits whose amount meets a condition.
+func depositLimit(condition string) sourceEdit {
+	const start = "func (c *moveMoney) decide(l *ledger, user string) *record {"
+	return sourceEdit{start, start + `
+		if amount := c.Amount.Amount; c.From == "cash" && (` + condition + `) {
+			return reject(409, "deposit-limit", "not this amount")
+		}`}
+}
+
+func TestLedgerRulesAreNeverInvalid(t *testing.T) {
+	extra := buildNode(t, "pay", extraAccounts)
+	some := buildNode(t, "pay", depositLimit("amount == 4 || amount > 50_000"))
+	all := buildNode(t, "pay", depositLimit("amount < 1_000_000"))
+	var runs sync.WaitGroup // A run mostly waits, so it need not count toward -parallel.
+	defer runs.Wait()
+	for i, c := range []struct {
+		node, workload string
+		code           int
+		text           string
+	}{
+		{extra, "bank", 0, "VALID"},
+		{extra, "g-counter", 0, "VALID"},
+		{some, "g-counter", 0, "VALID"},
+		{all, "bank", 255, "deposit-limit: not this amount"},
+		{all, "g-counter", 2, "no add was acknowledged"},
+	} {
+		runs.Go(func() {
+			t.Run(strconv.Itoa(i), func(t *testing.T) {
+				harness := servetest.Process{Binary: servetest.Program(t, "dongne/full/maelstrom"), Dir: t.TempDir()}
+				args := strings.Fields("test --node-count 2 --rate 50 --time-limit 4 --recovery 1")
+				got := harness.Run(t, append(args, "-w", c.workload, "--bin", c.node)...)
+				output := got.Stdout + got.Stderr
+				if got.Code != c.code || !strings.Contains(output, c.text) || strings.Contains(output, "INVALID") {
+					t.Errorf("got %+v, want exit code %d and %q", got, c.code, c.text)
+				}
+			})
 		})
 	}
 }

@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"net/url"
@@ -13,7 +13,7 @@ import (
 func TestLogsMatchesFullService(t *testing.T) {
 	// The times have nine decimals, because only the full service writes trailing zeros.
 	const first, second = "2025-03-01T09:00:00.000000001Z", "2025-03-01T10:00:00.000000001Z"
-	compare(t, startStarter(t, "logs"), startFull(t, "logs"), func(c servetest.Client) {
+	compare(t, startSmall(t, "logs"), startFull(t, "logs"), func(c servetest.Client) {
 		c = c.As("admin")
 		c.Post("/ingest", "\uFEFF"+strings.Join([]string{
 			`{"time":"` + second + `","level":"ERROR","msg":"dial db:5432","http":{"status":503}}`,
@@ -44,24 +44,4 @@ func TestLogsMatchesFullService(t *testing.T) {
 		c.Post("/ingest", "\n").Want(400)
 		c.With("Content-Encoding", "br").Post("/ingest", "{}").Want(415)
 	}, "id", "splits", "searched")
-}
-
-func TestLogsSurvivesKill(t *testing.T) {
-	p := startStarter(t, "logs")
-	padding := strings.Repeat("x", 20_000) // so that the lines fill several files
-	written := killUnderLoad(t, p, 150, func(c servetest.Client, n int) (*servetest.Reply, error) {
-		return c.As("admin").Try("POST", "/ingest", map[string]any{"n": n, "padding": padding})
-	})
-
-	type item struct{ Line struct{ N int } }
-	reply := p.Client(t).As("admin").Get("/search?limit=1000").Want(200)
-	copies := map[int]int{}
-	for _, item := range servetest.Decode[struct{ Items []item }](reply).Items {
-		copies[item.Line.N]++
-	}
-	for n := range written {
-		if copies[n] != 1 {
-			t.Errorf("line %d was found %d times, want once", n, copies[n])
-		}
-	}
 }

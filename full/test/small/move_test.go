@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"encoding/json"
@@ -32,25 +32,26 @@ type movedSystem struct {
 	users map[string]servetest.Client // logged in
 }
 
-// TestMove runs the commands of docs/starters-move.md. Each fill function writes to a starter, and
+// TestMove runs the commands of the root's docs/move-to-full.md. Each fill function writes to a small service, and
 // returns the check of the full service.
 func TestMove(t *testing.T) {
 	dir := t.TempDir()
-	programs := []string{"dongne"}
+	testcheck.NoError(t, os.Mkdir(filepath.Join(dir, "full"), 0o700))
+	programs := []string{"dongne/full"}
 	var checks []func(movedSystem)
 	for service, fill := range map[string]func(servetest.Client) func(movedSystem){
 		"auth": fillAuth, "pay": fillPay, "chat": fillChat,
 		"search": fillSearch, "logs": fillLogs, "geo": fillGeo,
 	} {
-		p := startStarter(t, service, "DATA_DIR="+dir+"/data/mini"+service, "ADMIN_PASSWORD="+movedPassword)
+		p := startSmall(t, service, "DATA_DIR="+dir+"/data/"+service, "ADMIN_PASSWORD="+movedPassword)
 		checks = append(checks, fill(p.Client(t)))
 		p.End(t)
-		programs = append(programs, "dongne/"+service)
+		programs = append(programs, "dongne/full/"+service)
 	}
 	script, startCommand := readMovePage(t, servetest.Programs(t, programs...))
 
 	for _, name := range []string{"zsh", "bash"} {
-		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "data/full")))
+		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
 		shell := &servetest.Process{Binary: name, Dir: dir}
 		shell.MustRun(t, "-c", script)
 		if shell.Run(t, "-c", script).Code == 0 {
@@ -66,7 +67,7 @@ func TestMove(t *testing.T) {
 		gateway.Start(t)
 		full := movedSystem{gateway.Client(t), dir, map[string]servetest.Client{}}
 		for _, program := range programs {
-			servetest.AwaitReady(t, gateway.URL()+strings.TrimPrefix(program, "dongne"))
+			servetest.AwaitReady(t, gateway.URL()+strings.TrimPrefix(program, "dongne/full"))
 		}
 		for _, user := range []string{"admin", "minji", "j"} {
 			reply := full.Post("/auth/login", map[string]string{"login": user, "password": movedPassword})
@@ -80,7 +81,7 @@ func TestMove(t *testing.T) {
 
 	// Zsh's set -e overlooks a failure in a pipeline that ends with a loop.
 	for _, service := range []string{"chat", "pay"} {
-		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "data/full")))
+		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
 		withoutJournal := strings.Replace(script, service+"/journal", "missing", 1)
 		shell := &servetest.Process{Binary: "zsh", Dir: dir}
 		if shell.Run(t, "-c", withoutJournal).Code == 0 {
@@ -89,28 +90,28 @@ func TestMove(t *testing.T) {
 	}
 
 	wantFailure := func(reason string) {
-		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "data/full")))
+		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
 		got := (&servetest.Process{Binary: "bash", Dir: dir}).Run(t, "-c", script)
 		if got.Code == 0 || !strings.Contains(got.Stderr, reason) {
 			t.Errorf("the script = %+v, want a failure with %q", got, reason)
 		}
 	}
-	journal := filepath.Join(dir, "data/minipay/journal")
+	journal := filepath.Join(dir, "data/pay/journal")
 	data, err := os.ReadFile(journal)
 	testcheck.NoError(t, err)
 	damaged := strings.ReplaceAll(string(data), `"amount":"2"`, `"amount":"3"`)
 	testcheck.NoError(t, os.WriteFile(journal, []byte(damaged), 0o600))
 	wantFailure("wrong checksum in record 8")
-	running := &servetest.Process{Binary: servetest.Program(t, "dongne/starters/miniauth"), Dir: dir}
+	running := &servetest.Process{Binary: servetest.SmallProgram(t, "auth"), Dir: dir}
 	running.Start(t)
-	wantFailure("Stop the auth starter")
+	wantFailure("Stop the small auth")
 }
 
 // readMovePage returns the page's last code block as startCommand, and the others as script.
 func readMovePage(t *testing.T, binDir string) (script, startCommand string) {
-	page, err := os.ReadFile("../../docs/starters-move.md")
+	page, err := os.ReadFile("../../../docs/move-to-full.md")
 	testcheck.NoError(t, err)
-	text := strings.ReplaceAll(string(page), "dist/bin", binDir)
+	text := strings.ReplaceAll(string(page), "full/dist/bin", binDir)
 	for _, block := range regexp.MustCompile("(?s)```\n(.*?)```\n").FindAllStringSubmatch(text, -1) {
 		script += startCommand
 		startCommand = block[1]
@@ -127,7 +128,7 @@ func wantMoved[T any](t testing.TB, before, after *servetest.Reply) {
 	t.Helper()
 	diff := cmp.Diff(servetest.Decode[T](before.Want(200)), servetest.Decode[T](after.Want(200)))
 	if diff != "" {
-		t.Errorf("-starter +full:\n%s", diff)
+		t.Errorf("-small +full:\n%s", diff)
 	}
 }
 
@@ -206,7 +207,7 @@ func fillChat(c servetest.Client) func(movedSystem) {
 	messages := c.As("j").Get(path + "?limit=200")
 
 	return func(full movedSystem) {
-		ids, err := os.ReadFile(filepath.Join(full.dir, "data/full/rooms.txt"))
+		ids, err := os.ReadFile(filepath.Join(full.dir, "full/data/rooms.txt"))
 		testcheck.NoError(c.T, err)
 		_, newID, _ := strings.Cut(strings.TrimSpace(string(ids)), oldID+" ")
 		path := "/chat/rooms/" + newID + "/messages"

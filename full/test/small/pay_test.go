@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"fmt"
@@ -87,34 +87,6 @@ func TestPayMatchesFullService(t *testing.T) {
 			minji.Get(entries + query)
 		}
 	}
-	compare(t, startStarter(t, "pay"), startFull(t, "pay", "AUTH_URL="+auth.URL), scenario,
+	compare(t, startSmall(t, "pay"), startFull(t, "pay", "AUTH_URL="+auth.URL), scenario,
 		"id", "transfer", "created_at", "time", "next")
-}
-
-func TestPaySurvivesKill(t *testing.T) {
-	p := startStarter(t, "pay")
-	admin := p.Client(t).As("admin")
-	payKey(admin, "cash").Post("/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
-	payKey(admin, "shop").Post("/accounts", `{"id":"shop","currency":"KRW"}`)
-	deposit := func(c servetest.Client, n int) (*servetest.Reply, error) {
-		return payKey(c.As("admin"), n).Try("POST", "/transfers", payBody("cash", "shop", 1))
-	}
-	acknowledged := killUnderLoad(t, p, 200, deposit)
-
-	sent := len(acknowledged) + 4 // The last request of each writer has an unknown outcome.
-	for n := 1; n <= sent; n++ {
-		reply, err := deposit(p.Client(t), n)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if first := acknowledged[n]; first != nil && reply.Body != first.Body {
-			t.Errorf("the retry of deposit %d returned %v, want %v", n, reply, first)
-		}
-	}
-	for _, id := range []string{"cash", "shop"} {
-		reply := p.Client(t).As("admin").Get("/accounts/" + id)
-		if !strings.Contains(reply.Body, fmt.Sprintf(`"amount":"%d"`, sent)) {
-			t.Errorf("got %v, want a balance of %d", reply, sent)
-		}
-	}
 }

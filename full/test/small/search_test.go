@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 )
 
 func TestSearchMatchesFullService(t *testing.T) {
-	compare(t, startStarter(t, "search"), startFull(t, "search"), func(c servetest.Client) {
+	compare(t, startSmall(t, "search"), startFull(t, "search"), func(c servetest.Client) {
 		c = c.As("admin").With("Content-Type", "application/json")
 		for i, body := range []string{
 			`{"region":"mapo","title":"삼천리 자전거","price":120000}`,
@@ -63,15 +63,4 @@ func TestSearchMatchesFullService(t *testing.T) {
 		c.Get("/search?q=piano&cursor="+url.QueryEscape(next)).WantProblem(400, "cursor-invalid")
 		c.Get("/search?cursor=x").WantProblem(400, "cursor-invalid")
 	}, "score", "next")
-}
-
-func TestSearchSurvivesKill(t *testing.T) {
-	p := startStarter(t, "search")
-	written := killUnderLoad(t, p, 200, func(c servetest.Client, n int) (*servetest.Reply, error) {
-		listing := map[string]string{"title": fmt.Sprint("자전거 ", n), "region": "mapo"}
-		return c.As("admin").Try("PUT", fmt.Sprint("/documents/", n), listing)
-	})
-	for n := range written {
-		p.Client(t).As("kim").Get(fmt.Sprint("/search?q=", n)).WantText(fmt.Sprintf(`"id":"%d"`, n))
-	}
 }

@@ -1,42 +1,52 @@
 //go:build system
 
-// Package starters tests the built starters: against their full services, with SIGKILL, and in the
-// harness. This file has the helpers. Their argument service is a name such as "chat".
-package starters
+// Package small tests the root module's programs together with this module's: it compares their
+// responses, moves their data, and runs each module's nodes in the other one's harness. This file has
+// the helpers. Their argument service is a name such as "chat".
+package small
 
 import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
-	"dongne/full/internal/testutil/testwait"
 )
 
-// startStarter starts a service's starter with an empty DATA_DIR and the given NAME=value settings.
-func startStarter(t *testing.T, service string, env ...string) *servetest.Process {
+// repository is the directory of the root module.
+const repository = "../../.."
+
+func readFile(t *testing.T, name string) string {
 	t.Helper()
-	return startProgram(t, "dongne/starters/mini"+service, env)
+	text, err := os.ReadFile(name)
+	testcheck.NoError(t, err)
+	return string(text)
 }
 
-// startFull is like startStarter, for the full service.
+// startSmall starts a small service with an empty DATA_DIR and the given NAME=value settings.
+func startSmall(t *testing.T, service string, env ...string) *servetest.Process {
+	t.Helper()
+	return startProgram(t, servetest.SmallProgram(t, service), env)
+}
+
+// startFull is like startSmall, for the full service.
 func startFull(t *testing.T, service string, env ...string) *servetest.Process {
 	t.Helper()
-	p := startProgram(t, "dongne/"+service, env)
+	p := startProgram(t, servetest.Program(t, "dongne/full/"+service), env)
 	p.Client(t).AwaitReady()
 	return p
 }
 
-func startProgram(t *testing.T, path string, env []string) *servetest.Process {
+func startProgram(t *testing.T, binary string, env []string) *servetest.Process {
 	t.Helper()
 	p := &servetest.Process{
-		Binary: servetest.Program(t, path),
+		Binary: binary,
 		Dir:    t.TempDir(),
 		Env:    append([]string{"DATA_DIR=data"}, env...), // relative, because a socket's path is short
 	}
@@ -45,12 +55,12 @@ func startProgram(t *testing.T, path string, env []string) *servetest.Process {
 }
 
 // compare runs scenario against both programs, and compares their responses in order. The statuses
-// and problem codes must be equal, and the starter's JSON must be a subset of the full service's.
+// and problem codes must be equal, and the small service's JSON must be a subset of the full service's.
 // Fields that are named in byType, such as IDs and times, only need the same type, at any depth.
 //
 // Streams are not recorded. To leave out other requests, send them with unrecorded(c).
 func compare(
-	t *testing.T, starter, full *servetest.Process, scenario func(c servetest.Client), byType ...string,
+	t *testing.T, small, full *servetest.Process, scenario func(c servetest.Client), byType ...string,
 ) {
 	t.Helper()
 	record := func(name string, p *servetest.Process) (replies []*servetest.Reply) {
@@ -60,13 +70,13 @@ func compare(
 		scenario(c)
 		return replies
 	}
-	got, want := record("starter", starter), record("full service", full)
+	got, want := record("small service", small), record("full service", full)
 	if len(got) != len(want) || len(got) == 0 {
-		t.Errorf("the starter received %d requests, and the full service %d", len(got), len(want))
+		t.Errorf("the small service received %d requests, and the full service %d", len(got), len(want))
 	}
 	for i := range min(len(got), len(want)) {
 		if diff := replyDiff(got[i], want[i], byType); diff != "" {
-			t.Errorf("request %d: %s\nstarter: %v\nfull:    %v", i+1, diff, got[i], want[i])
+			t.Errorf("request %d: %s\nsmall: %v\nfull:  %v", i+1, diff, got[i], want[i])
 		}
 	}
 }
@@ -77,20 +87,20 @@ func unrecorded(c servetest.Client) servetest.Client {
 	return c
 }
 
-func replyDiff(starter, full *servetest.Reply, byType []string) string {
-	if starter.Status != full.Status || starter.Code() != full.Code() {
+func replyDiff(small, full *servetest.Reply, byType []string) string {
+	if small.Status != full.Status || small.Code() != full.Code() {
 		return "the status or the problem code differs"
 	}
-	if starter.Code() != "" || starter.Body == "" || starter.Body == full.Body {
+	if small.Code() != "" || small.Body == "" || small.Body == full.Body {
 		return ""
 	}
-	return subsetDiff(starter.Body, full.Body, byType...)
+	return subsetDiff(small.Body, full.Body, byType...)
 }
 
 // subsetDiff compares two JSON texts as compare does. It returns the first difference, or "".
-func subsetDiff(starter, full string, byType ...string) string {
+func subsetDiff(small, full string, byType ...string) string {
 	var got, want any
-	if json.Unmarshal([]byte(starter), &got) != nil || json.Unmarshal([]byte(full), &want) != nil {
+	if json.Unmarshal([]byte(small), &got) != nil || json.Unmarshal([]byte(full), &want) != nil {
 		return "a body is not JSON"
 	}
 	return valueDiff("body", got, want, byType)
@@ -130,47 +140,4 @@ func valueDiff(path string, got, want any, byType []string) string {
 		}
 	}
 	return ""
-}
-
-// killUnderLoad calls write from four goroutines, each time with a new number. It kills p with
-// SIGKILL after at least minWrites successes, and starts it again on a new port. It returns the
-// acknowledged responses by number. write must use c.Try, and any status from 300 fails the test.
-func killUnderLoad(
-	t *testing.T, p *servetest.Process, minWrites int,
-	write func(c servetest.Client, n int) (*servetest.Reply, error),
-) map[int]*servetest.Reply {
-	t.Helper()
-	var (
-		writers      sync.WaitGroup
-		last         atomic.Int64
-		mu           sync.Mutex
-		acknowledged = map[int]*servetest.Reply{}
-	)
-	for range 4 {
-		writers.Go(func() {
-			for {
-				n := int(last.Add(1))
-				reply, err := write(p.Client(t), n)
-				if err != nil {
-					return
-				}
-				if reply.Status >= 300 {
-					t.Errorf("write %d: %v", n, reply)
-					return
-				}
-				mu.Lock()
-				acknowledged[n] = reply
-				mu.Unlock()
-			}
-		})
-	}
-	testwait.Eventually(t, "enough writes are acknowledged", func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return len(acknowledged) >= minWrites || t.Failed()
-	})
-	p.Kill()
-	writers.Wait()
-	p.Start(t)
-	return acknowledged
 }

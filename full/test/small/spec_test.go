@@ -1,6 +1,6 @@
 //go:build system
 
-package starters
+package small
 
 import (
 	"cmp"
@@ -16,12 +16,12 @@ func TestOperationIDsMatchFullServices(t *testing.T) {
 	exceptions := map[string]string{
 		"pay POST /transfers":                 "createTransfer", // as released
 		"pay GET /accounts/{account}/entries": "listEntries",    // as released
-		"logs GET /search":                    "searchLogs",     // minisearch has "search"
+		"logs GET /search":                    "searchLogs",     // the small search has "search"
 	}
 	usedBy := map[string]string{}
 	for _, service := range []string{"auth", "chat", "geo", "logs", "pay", "search"} {
 		full := readOperationIDs(t, service)
-		for route, id := range readOperationIDs(t, "starters/mini"+service) {
+		for route, id := range readOperationIDs(t, "../"+service) {
 			name := service + " " + route
 			if id == "" {
 				t.Errorf("%s has no ID", name)

@@ -21,7 +21,7 @@ import (
 
 // TestBackupOfReleasedData backs up every data directory that a release has written.
 func TestBackupOfReleasedData(t *testing.T) {
-	binary := servetest.Program(t, "dongne")
+	binary := servetest.Program(t, "dongne/full")
 	for _, pattern := range []string{"*/testdata/*.tar.gz", "examples/*/testdata/*.tar.gz"} {
 		archives, err := filepath.Glob(pattern)
 		if len(archives) == 0 {
@@ -59,7 +59,7 @@ func TestBackupWithMissingFiles(t *testing.T) {
 	} {
 		t.Run(path.Base(path.Join("dongne", test.program)), func(t *testing.T) {
 			t.Parallel()
-			p := newProcess(t, servetest.Program(t, path.Join("dongne", test.program)), test.words...)
+			p := newProcess(t, servetest.Program(t, path.Join("dongne/full", test.program)), test.words...)
 			p.Env = append(p.Env, "GATEWAY_URL="+peer.URL)
 			intact := t.TempDir()
 			if test.release != "" {
@@ -107,7 +107,7 @@ func TestBackupWithDamagedFiles(t *testing.T) {
 			testcheck.NoError(t, err)
 			file.Close()
 		}
-		p := newProcess(t, servetest.Program(t, "dongne/"+test.service), "DATA_DIR="+dir)
+		p := newProcess(t, servetest.Program(t, "dongne/full/"+test.service), "DATA_DIR="+dir)
 		p.MustRun(t, "backup", filepath.Join(t.TempDir(), "backup"))
 		content, err := os.ReadFile(name)
 		testcheck.NoError(t, err)

@@ -155,14 +155,14 @@ func (s benchSetup) start(b *testing.B, load benchLoad, database *postgres.Serve
 	}
 	for i, roundTrip := range s.roundTrips {
 		storeURL := database.URLAt(startDelayRelay(b, database.Addr(), roundTrip)) + "?prefix=" + prefix
-		t.urls = append(t.urls, startProgram("dongne/"+service, nil, "STORE="+storeURL,
+		t.urls = append(t.urls, startProgram("dongne/full/"+service, nil, "STORE="+storeURL,
 			fmt.Sprint("SHARDS=", load.shards), fmt.Sprint("NODE_ID=n", i),
 			"SENDS_PER_SECOND=100000", "WRITES_PER_HOUR=100000"))
 	}
 	if load.entry == "gateway" {
 		routes := filepath.Join(b.TempDir(), "routes.json")
 		testcheck.NoError(b, os.WriteFile(routes, []byte(`{"defaults":{"rates":[]}}`), 0o600))
-		url := startProgram("dongne", []string{service}, "ADMIN_ADDR=off", "ROUTES="+routes,
+		url := startProgram("dongne/full", []string{service}, "ADMIN_ADDR=off", "ROUTES="+routes,
 			strings.ToUpper(service)+"_URL="+strings.Join(t.urls, ","))
 		t.urls = []string{url + "/" + service}
 	}

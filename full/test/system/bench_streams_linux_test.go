@@ -30,8 +30,8 @@ func BenchmarkIdleStreams(b *testing.B) {
 	}
 	routes := filepath.Join(b.TempDir(), "routes.json")
 	testcheck.NoError(b, os.WriteFile(routes, []byte(`{"defaults":{"rates":[]}}`), 0o600))
-	chat := start("dongne/chat", nil)
-	gateway := start("dongne", []string{"chat"},
+	chat := start("dongne/full/chat", nil)
+	gateway := start("dongne/full", []string{"chat"},
 		"ADMIN_ADDR=off", "ROUTES="+routes, "CHAT_URL="+chat.URL())
 
 	client := gateway.Client(b)

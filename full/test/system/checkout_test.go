@@ -39,6 +39,10 @@ func requireCommit(t *testing.T, commit string) {
 	t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
 }
 
+// hasFullModule reports whether a commit has this module in full/. Up to 0.16.0, it was the root
+// module, and was named dongne.
+func hasFullModule(commit string) bool { return queryGit("cat-file", "-t", commit+":full") == "tree" }
+
 // checkOutRelease extracts go.mod, go.sum, the directory internal and the given directories from a
 // commit. It returns the directory that contains them.
 func checkOutRelease(t *testing.T, commit string, dirs ...string) string {
@@ -46,7 +50,11 @@ func checkOutRelease(t *testing.T, commit string, dirs ...string) string {
 	source := t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
 	args := []string{"archive", "--output", archive, commit, "go.mod", "go.sum", "internal"}
-	(&servetest.Process{Binary: "git"}).MustRun(t, append(args, dirs...)...)
+	git := &servetest.Process{Binary: "git"}
+	if !hasFullModule(commit) {
+		git.Dir = ".." // git archive has only the files under its working directory
+	}
+	git.MustRun(t, append(args, dirs...)...)
 	(&servetest.Process{Binary: "tar"}).MustRun(t, "-xf", archive, "-C", source)
 	return source
 }

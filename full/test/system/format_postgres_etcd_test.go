@@ -48,7 +48,7 @@ func checkFormatIsRaised(t *testing.T, stored storedServices, dir, storeURL stri
 		}
 	}
 
-	p := newSampleProcess(t, servetest.Program(t, "dongne/"+dir), stored.data, authSettings...)
+	p := newSampleProcess(t, servetest.Program(t, "dongne/full/"+dir), stored.data, authSettings...)
 	p.MustRun(t, "move", storeURL)
 	wantRecorded(2, false)
 

@@ -41,18 +41,18 @@ func serviceDirs() (dirs []string) {
 			dirs = append(dirs, filepath.Dir(spec))
 		}
 	}
-	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "examples/minimal" })
+	return dirs
 }
 
 // install builds the gateway and all services into one directory, as "go install ./..." does, and
 // returns the path of the gateway's executable.
 func install(t *testing.T) string {
 	t.Helper()
-	packages := []string{"dongne"}
+	packages := []string{"dongne/full"}
 	for _, dir := range serviceDirs() {
-		packages = append(packages, "dongne/"+dir)
+		packages = append(packages, "dongne/full/"+dir)
 	}
-	return filepath.Join(servetest.Programs(t, packages...), "dongne")
+	return filepath.Join(servetest.Programs(t, packages...), "full")
 }
 
 // A gateway is a running gateway process.

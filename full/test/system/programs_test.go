@@ -127,7 +127,7 @@ func TestRemoteServices(t *testing.T) {
 		env = append(env, variable+"="+remote.URL)
 	}
 	env = append(env, "AUTH_URL="+servetest.NewAuth(t).URL)
-	g := launch(t, servetest.Program(t, "dongne"), env...)
+	g := launch(t, servetest.Program(t, "dongne/full"), env...)
 	g.awaitUp().Get("/chat/health").WantBody("remote /health")
 	g.stop()
 	for _, unwanted := range []string{`"service":"chat"`, "building", "service started"} {
@@ -153,17 +153,17 @@ func urlVariables() (names []string) {
 }
 
 func TestStartErrors(t *testing.T) {
-	gatewayOnly := servetest.Program(t, "dongne")
+	gatewayOnly := servetest.Program(t, "dongne/full")
 	launch(t, gatewayOnly).wantFailure(strings.Join(urlVariables(), ", ") + ": not set")
 	launch(t, gatewayOnly, "CHAT_URL=localhost:8082").wantFailure("CHAT_URL=")
 
-	dir := servetest.Programs(t, "dongne", "dongne/auth")
+	dir := servetest.Programs(t, "dongne/full", "dongne/full/auth")
 	chat := filepath.Join(dir, "chat")
 	if err := os.Rename(filepath.Join(dir, "auth"), chat); err != nil {
 		t.Fatal(err)
 	}
-	g := launch(t, filepath.Join(dir, "dongne"), "chat", "AUTH_URL="+servetest.NewAuth(t).URL)
-	g.wantFailure(chat + " was built from package dongne/auth")
+	g := launch(t, filepath.Join(dir, "full"), "chat", "AUTH_URL="+servetest.NewAuth(t).URL)
+	g.wantFailure(chat + " was built from package dongne/full/auth")
 }
 
 // TestInstalled checks that the installed programs run outside a checkout and without Go.
@@ -239,7 +239,7 @@ func TestSecondSignal(t *testing.T) {
 }
 
 func TestSignalWhileBuilding(t *testing.T) {
-	g := launch(t, servetest.Program(t, "dongne"), withGo, "auth")
+	g := launch(t, servetest.Program(t, "dongne/full"), withGo, "auth")
 	g.AwaitLog(t, "building")
 	g.stop()
 }

@@ -148,7 +148,7 @@ func TestSettingsPage(t *testing.T) {
 			}
 		}
 		name := programName(dir)
-		sections += fmt.Sprintf("\n## %s\n\n<!-- needs: %[1]s -->\n\n%s", name, settingsTable(own))
+		sections += fmt.Sprintf("\n## %s\n\n%s", name, settingsTable(own))
 		if len(storageNames) > 0 {
 			sections += fmt.Sprintf("\nIt also has the [storage settings](#storage-settings) %s.\n",
 				strings.Join(storageNames, ", "))

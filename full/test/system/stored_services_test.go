@@ -185,7 +185,7 @@ func TestStoredServices(t *testing.T) {
 			}
 			stored := unpackServices(t, release.Commit)
 			for _, dir := range releasedServices(release) {
-				p := newSampleProcess(t, servetest.Program(t, "dongne/"+dir), stored.data)
+				p := newSampleProcess(t, servetest.Program(t, "dongne/full/"+dir), stored.data)
 				p.Start(t)
 				stored.check(t, dir, p)
 				p.End(t)

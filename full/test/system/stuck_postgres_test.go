@@ -28,7 +28,7 @@ func TestReadsWithoutSynchronousStandby(t *testing.T) {
 	}
 	var pays []*servetest.Process
 	for range 2 {
-		p := newProcess(t, servetest.Program(t, "dongne/pay"), "STORE="+database.URL(), "SHARDS=6")
+		p := newProcess(t, servetest.Program(t, "dongne/full/pay"), "STORE="+database.URL(), "SHARDS=6")
 		p.Start(t)
 		p.Client(t).AwaitReady()
 		pays = append(pays, p)

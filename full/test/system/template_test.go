@@ -18,9 +18,19 @@ import (
 )
 
 // writeReleasedService replaces root/reviews with the service that a release's command
-// "new reviews" generated.
+// "new reviews" generated, after the changelog's step for its imports.
 func writeReleasedService(t *testing.T, release testrelease.Release, root string) {
-	template := filepath.Join(checkOutRelease(t, release.Commit), "internal/project/testdata/example")
+	writeReleasedTemplate(t, release.Commit, root)
+	if !hasFullModule(release.Commit) {
+		_, rewriteImports, _ := strings.Cut(changelogStep(t, "mv reviews"), "\n")
+		shell := servetest.Process{Binary: "sh", Dir: root}
+		shell.MustRun(t, "-c", strings.Replace(rewriteImports, "full/reviews", "reviews", 1))
+	}
+}
+
+// writeReleasedTemplate is like writeReleasedService, but keeps the release's import paths.
+func writeReleasedTemplate(t *testing.T, commit, root string) {
+	template := filepath.Join(checkOutRelease(t, commit), "internal/project/testdata/example")
 	source := filepath.Join(root, "reviews")
 	testcheck.NoError(t, os.RemoveAll(source))
 	testcheck.NoError(t, os.CopyFS(source, os.DirFS(template)))
@@ -115,7 +125,7 @@ func TestYourServiceGuide(t *testing.T) {
 }
 
 // newWorkspace generates the service "reviews" in a new directory, and returns the directory and a
-// go command that runs there. The module's path is under dongne, so it is allowed to import
+// go command that runs there. The module's path is under dongne/full, so it is allowed to import
 // internal packages.
 func newWorkspace(t *testing.T) (root string, tool *servetest.Process) {
 	servetest.DependOn(t, "./internal/project/testdata/example", "./internal/serve/servetest")
@@ -123,14 +133,14 @@ func newWorkspace(t *testing.T) (root string, tool *servetest.Process) {
 	testcheck.NoError(t, err)
 	root = t.TempDir()
 	goMod := filepath.Join(root, "go.mod")
-	saveSource(t, goMod, "module dongne\n")
-	(&servetest.Process{Binary: servetest.Program(t, "dongne"), Dir: root}).MustRun(t, "new", "reviews")
+	saveSource(t, goMod, "module dongne/full\n")
+	(&servetest.Process{Binary: servetest.Program(t, "dongne/full"), Dir: root}).MustRun(t, "new", "reviews")
 
 	testcheck.NoError(t, os.Remove(goMod))
 	// An empty DONGNE_EXCHANGES keeps the tests from recording their HTTP requests and responses.
 	// This service is not part of the tree, so no spec in the tree describes them.
 	tool = &servetest.Process{Binary: "go", Dir: root, Env: []string{"DONGNE_EXCHANGES="}}
-	tool.MustRun(t, "mod", "init", "dongne/guide")
+	tool.MustRun(t, "mod", "init", "dongne/full/guide")
 	tool.MustRun(t, "work", "init", ".", checkout)
 	return root, tool
 }

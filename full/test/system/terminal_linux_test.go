@@ -44,9 +44,9 @@ func openTerminal(t *testing.T) (primary, secondary *os.File) {
 // TestTerminalOutputIsHumanReadable runs the gateway on a pseudo-terminal. It must print its
 // progress and the next steps as text, not as JSON.
 func TestTerminalOutputIsHumanReadable(t *testing.T) {
-	servetest.DependOn(t, "dongne/auth")
+	servetest.DependOn(t, "dongne/full/auth")
 	data := t.TempDir()
-	cmd := exec.Command(servetest.Program(t, "dongne"), "auth")
+	cmd := exec.Command(servetest.Program(t, "dongne/full"), "auth")
 	primary, secondary := openTerminal(t)
 	cmd.Stdout, cmd.Stderr = secondary, secondary
 	cmd.Env = append(os.Environ(), "PORT=0", "ADMIN_ADDR=off", "DATA_DIR="+data)

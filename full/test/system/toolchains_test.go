@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,9 +48,12 @@ func TestDataAcrossGoVersions(t *testing.T) {
 // buildWith builds the gateway and other packages, and returns the path of the gateway.
 func buildWith(t *testing.T, source string, packages []string, env ...string) string {
 	dir := t.TempDir()
-	args := append([]string{"build", "-trimpath", "-tags=cheaphash", "-o", dir + "/"}, packages...)
-	(&servetest.Process{Binary: "go", Dir: source, Env: env}).MustRun(t, args...)
-	return filepath.Join(dir, "dongne")
+	goTool := servetest.Process{Binary: "go", Dir: source, Env: env}
+	build := []string{"build", "-trimpath", "-tags=cheaphash", "-o"}
+	goTool.MustRun(t, slices.Concat(build, []string{dir + "/"}, packages)...)
+	gateway := filepath.Join(dir, "dongne") // Its default name depends on the release.
+	goTool.MustRun(t, append(build, gateway, ".")...)
+	return gateway
 }
 
 func checkDataAcrossBuilds(t *testing.T, writer, reader string) {

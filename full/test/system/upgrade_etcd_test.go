@@ -57,7 +57,7 @@ func TestRollingUpgrade(t *testing.T) {
 			if service == "reviews" {
 				r.newBinary, _ = buildReleasedService(t, release)
 			} else {
-				r.newBinary = servetest.Program(t, "dongne/"+dir)
+				r.newBinary = servetest.Program(t, "dongne/full/"+dir)
 			}
 			test(r)
 		})

@@ -16,7 +16,7 @@ import (
 // then rolls both back.
 func upgradePayOnPostgres(t *testing.T, oldBinary string) {
 	const clients, transfersEach = 8, 10
-	newBinary := servetest.Program(t, "dongne/pay")
+	newBinary := servetest.Program(t, "dongne/full/pay")
 	database := postgrestest.Start(t)
 	var pays []*servetest.Process
 	for range 2 {

@@ -29,7 +29,7 @@ type replica struct {
 // startReplicas starts three processes of a service, and returns them sorted by URL.
 func startReplicas(t *testing.T, service string, env ...string) (replicas []replica, urls []string) {
 	for i := range 3 {
-		p := newProcess(t, servetest.Program(t, "dongne/"+service), env...)
+		p := newProcess(t, servetest.Program(t, "dongne/full/"+service), env...)
 		p.Env = append(p.Env, fmt.Sprint("NODE_ID=n", i))
 		p.Start(t)
 		p.Client(t).AwaitReady()
@@ -60,7 +60,7 @@ func TestPreferredWriters(t *testing.T) {
 	pays, payURLs := startReplicas(t, "pay", env...)
 	chats, chatURLs := startReplicas(t, "chat",
 		append(env, fmt.Sprint("SHARDS=", shards), "SENDS_PER_SECOND=1000")...)
-	g := launch(t, servetest.Program(t, "dongne"), "pay", "chat", "AUTH_URL="+auth.URL,
+	g := launch(t, servetest.Program(t, "dongne/full"), "pay", "chat", "AUTH_URL="+auth.URL,
 		"PAY_URL="+strings.Join(payURLs, ","), "CHAT_URL="+strings.Join(chatURLs, ","))
 	admin := g.awaitUp().Bearer(auth.Token("ana", "admin", "pay:write"))
 

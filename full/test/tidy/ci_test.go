@@ -17,7 +17,7 @@ func TestWorkflowHasEveryLongStep(t *testing.T) {
 		return regexp.MustCompile(`[\w-]+`).FindAllString(match[1], -1)
 	}
 	want := listSteps(".ci/run", `long_steps=\(([^)]+)`)
-	got := listSteps(".github/workflows/ci.yml", `step: \[([^]]+)`)
+	got := listSteps("../.github/workflows/full.yml", `step: \[([^]]+)`)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the long steps differ (-.ci/run +workflow):\n%s", diff)
 	}

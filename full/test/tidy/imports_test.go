@@ -51,7 +51,7 @@ func pure(allowed ...string) rule {
 		paths := map[string]string{}
 		for importPath, name := range f.imports() {
 			paths[name] = importPath
-			inModule := strings.HasPrefix(importPath, "dongne/")
+			inModule := strings.HasPrefix(importPath, "dongne/full/")
 			if !inModule && !slices.Contains(pureImports, importPath) && !slices.Contains(allowed, importPath) {
 				problems = append(problems, "imports "+importPath)
 			}
@@ -116,7 +116,7 @@ func TestServicesUseOnlyTheStandardLibrary(t *testing.T) {
 	needed := withDependencies([]file{
 		{"unused/u.go", `package u`},
 		{"below/b.go", `package b; import ("net/http"; "example.com/lib")`},
-		{"service/main.go", `package main; import "dongne/below"`},
+		{"service/main.go", `package main; import "dongne/full/below"`},
 	}, "service")
 	standard.wantProblems(t, needed[len(needed)-1], "example.com/lib")
 }

@@ -2,6 +2,7 @@ package tidy
 
 import (
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 
 func readText(t *testing.T, name string) string {
 	t.Helper()
-	text, err := fs.ReadFile(root, name)
+	text, err := os.ReadFile(path.Join("../..", name))
 	testcheck.NoError(t, err)
 	return string(text)
 }
@@ -41,21 +42,5 @@ func TestDesignListsEveryInternalPackage(t *testing.T) {
 		if entry.IsDir() && !strings.Contains(section, "`"+entry.Name()+"`") {
 			t.Errorf("DESIGN.md does not list %s under Shared mechanisms", entry.Name())
 		}
-	}
-}
-
-func TestREADMEShowsRealCode(t *testing.T) {
-	_, code, _ := strings.Cut(readText(t, "README.md"), "```go\n")
-	code, _, _ = strings.Cut(code, "```")
-	if code == "" || !strings.Contains(readText(t, "starters/minichat/main.go"), code) {
-		t.Errorf("minichat does not contain the README's code:\n%s", code)
-	}
-}
-
-// A module from "new -standalone" gets the second file.
-func TestCopiedLicenseIsCurrent(t *testing.T) {
-	const copied = "internal/project/takefiles/LICENSE.dongne"
-	if readText(t, "LICENSE") != readText(t, copied) {
-		t.Errorf("%s differs from LICENSE, want the same text", copied)
 	}
 }

@@ -42,7 +42,13 @@ func linkTargets(files []file) map[string]bool {
 // it returns the pages that the file mentions.
 func links(f file) (targets []string) {
 	if path.Ext(f.name) != ".md" {
-		return pageMention.FindAllString(f.text, -1)
+		for _, page := range pageMention.FindAllString(f.text, -1) {
+			if strings.HasPrefix(f.name, "../") {
+				page = "../" + page
+			}
+			targets = append(targets, page)
+		}
+		return targets
 	}
 	text := fencedCode.ReplaceAllString(f.text, "")
 	for _, match := range codeOrLink.FindAllStringSubmatch(text, -1) {
@@ -52,10 +58,19 @@ func links(f file) (targets []string) {
 		case target[0] == '#':
 			targets = append(targets, f.name+target)
 		default:
-			targets = append(targets, path.Join(f.dir(), target))
+			targets = append(targets, cleanLink(f.dir(), target))
 		}
 	}
 	return targets
+}
+
+// cleanLink returns the target of a link in dir, relative to this module.
+func cleanLink(dir, link string) string {
+	target := path.Join(dir, link)
+	if rest, isOurs := strings.CutPrefix(target+"/", "../full/"); isOurs {
+		return path.Clean(rest)
+	}
+	return target
 }
 
 func deadLinks(files []file) (problems []string) {
@@ -74,7 +89,7 @@ func deadLinks(files []file) (problems []string) {
 }
 
 func TestLinksAndAnchorsExist(t *testing.T) {
-	for _, problem := range deadLinks(allFiles()) {
+	for _, problem := range deadLinks(repositoryFiles()) {
 		t.Error(problem)
 	}
 	// In the sample, links 1 and 3 are valid. Link 2 refers to a heading inside a code block, link

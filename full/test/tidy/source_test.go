@@ -47,16 +47,15 @@ func TestOneImplementation(t *testing.T) {
 
 var (
 	systemTag     = regexp.MustCompile(`(?m)^//go:build (.* )?(system|installed)\b`)
-	startsProcess = regexp.MustCompile(`"os/exec"|servetest\.(Process|Programs?|Build)\b`)
+	startsProcess = regexp.MustCompile(`"os/exec"|servetest\.(Process|(Small)?Programs?|Build)\b`)
 )
 
 // A plain "go test ./..." must not start other programs. A test that starts one must have the build
-// tag "system". The starters are exempt, because a copy of one has only this tier.
+// tag "system".
 func TestFirstTierStartsNoProcess(t *testing.T) {
 	inProcess := rule(func(f file) []string {
 		mayStart := strings.Contains(f.text, "os/exec") || strings.Contains(f.text, "servetest.")
-		isExempt := f.dir() == "test/tidy" || strings.HasPrefix(f.name, "starters/")
-		if !mayStart || isExempt || systemTag.MatchString(f.text) {
+		if !mayStart || f.dir() == "test/tidy" || systemTag.MatchString(f.text) {
 			return nil
 		}
 		if use := startsProcess.FindString(f.text); use != "" {
@@ -73,7 +72,7 @@ func TestPropertyTestsAreSeeded(t *testing.T) {
 	seeded := map[string]bool{"internal/testsize": true}
 	for _, f := range goFiles(true) {
 		imports := f.imports()
-		fixesSeed := imports["dongne/internal/testsize"] != "" || imports["dongne/internal/serve/servetest"] != ""
+		fixesSeed := imports["dongne/full/internal/testsize"] != "" || imports["dongne/full/internal/serve/servetest"] != ""
 		if fixesSeed && !systemTag.MatchString(f.text) {
 			seeded[f.dir()] = true
 		}
@@ -112,7 +111,7 @@ func TestNoLocalPathsOrRegistries(t *testing.T) {
 		}
 		return problems
 	})
-	portable.check(t, allFiles())
+	portable.check(t, repositoryFiles())
 	// The sample uses placeholders for slashes and dots, so that this file passes the check.
 	bad := "see @home@me@notes\nTMP=@tmp@x\nfrom proxy$golang$org\nfine: data@tmp@x https:@@a.example@work@"
 	bad = strings.NewReplacer("@", "/", "$", ".").Replace(bad)

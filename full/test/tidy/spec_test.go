@@ -103,9 +103,7 @@ func TestSpecsAndChangelogHaveTheReleaseNumber(t *testing.T) {
 			t.Errorf("%s has version %q, want %q", f.name, got, version.Number)
 		}
 	}
-	for _, f := range allFiles() {
-		if f.name == "CHANGELOG.md" && !strings.Contains(f.text, "\n## "+version.Number) {
-			t.Errorf("CHANGELOG.md has no section for %s", version.Number)
-		}
+	if !strings.Contains(readText(t, "../CHANGELOG.md"), "\n## "+version.Number) {
+		t.Errorf("CHANGELOG.md has no section for %s", version.Number)
 	}
 }

@@ -46,32 +46,41 @@ func (f file) imports() map[string]string {
 	return names
 }
 
-// outputDir matches the directories in which the documented commands leave programs and reports.
-var outputDir = regexp.MustCompile(`^(starters/\w+/)?(bin|store)$`)
+// skippedDir matches the directories in which the documented commands leave programs and reports. It
+// also matches this module's directory, which is not a part of the root module.
+var skippedDir = regexp.MustCompile(`^(bin|store|dist|full)$`)
 
-// allFiles returns every file in the tree, except those in .git, node_modules and the directories
-// that the services and the harnesses create.
-var allFiles = sync.OnceValue(func() (files []file) {
+// allFiles returns the files of this module, and of the modules that are nested in it.
+var allFiles = sync.OnceValue(func() []file { return readTree(root, "") })
+
+// smallFiles returns the files of the repository's root module. Their names start with "../".
+var smallFiles = sync.OnceValue(func() []file { return readTree(os.DirFS("../../.."), "../") })
+
+func repositoryFiles() []file { return slices.Concat(allFiles(), smallFiles()) }
+
+// readTree returns every file in a tree, except those in .git, node_modules and the directories that
+// the services and the harnesses create. It puts a prefix before each name.
+func readTree(root fs.FS, prefix string) (files []file) {
 	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		ignored := slices.Contains([]string{".git", "data", "node_modules"}, entry.Name())
-		if (ignored || outputDir.MatchString(name)) && entry.IsDir() {
+		if (ignored || skippedDir.MatchString(name)) && entry.IsDir() {
 			return fs.SkipDir
 		}
 		if ignored || !entry.Type().IsRegular() {
 			return nil
 		}
 		text, err := fs.ReadFile(root, name)
-		files = append(files, file{name, string(text)})
+		files = append(files, file{prefix + name, string(text)})
 		return err
 	})
 	if err != nil {
 		panic(err)
 	}
 	return files
-})
+}
 
 // nestedModules are the directories that have their own go.mod.
 var nestedModules = []string{
@@ -94,8 +103,7 @@ func goFiles(tests bool) (files []file) {
 // serviceDirs returns the directories of the gateway, the services and the examples.
 func serviceDirs() (dirs []string) {
 	for _, f := range allFiles() {
-		isOther := strings.Contains(f.name, "testdata/") || strings.HasPrefix(f.name, "starters/")
-		if path.Base(f.name) == "openapi.yaml" && !isOther {
+		if path.Base(f.name) == "openapi.yaml" && !strings.Contains(f.name, "testdata/") {
 			dirs = append(dirs, f.dir())
 		}
 	}
@@ -113,7 +121,7 @@ func withDependencies(files []file, dirs ...string) (needed []file) {
 			}
 			needed = append(needed, f)
 			for importPath := range f.imports() {
-				dir, inModule := strings.CutPrefix(importPath, "dongne/")
+				dir, inModule := strings.CutPrefix(importPath, "dongne/full/")
 				if inModule && !slices.Contains(dirs, dir) {
 					dirs = append(dirs, dir)
 				}

@@ -55,7 +55,7 @@ func Build(t testing.TB) (binary string) {
 // is a func() (string, error) that builds the package once and returns the executable's path.
 var programs sync.Map
 
-// Program builds a main package, such as "dongne/auth" or ".", and returns the path of the
+// Program builds a main package, such as "dongne/full/auth" or ".", and returns the path of the
 // executable. The file is in Go's build cache, so all test packages share one build. Do not modify
 // the file. As with DependOn, go test reruns the test when the package's sources change.
 func Program(t testing.TB, path string) (binary string) {
@@ -86,12 +86,9 @@ func Programs(t testing.TB, paths ...string) (dir string) {
 	return dir
 }
 
-// buildProgram builds a main package and returns the path of the executable in Go's build cache. It
-// uses go run, which caches executables, unlike go build. With "-exec echo", go run prints the
-// executable's path instead of running it. If go run has to link, it prints a temporary path that
-// is deleted afterward, so a second run is needed to get the path in the cache.
+// buildProgram does the work of Program.
 func buildProgram(path string) (string, error) {
-	if err := statSources(path); err != nil {
+	if err := statSources(".", path); err != nil {
 		return "", err
 	}
 	// A nested module gives the enclosing one a version, which is part of the build cache's key with
@@ -101,7 +98,14 @@ func buildProgram(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir := cmp.Or(strings.TrimSpace(string(moduleDir)), ".")
+	return buildInCache(cmp.Or(strings.TrimSpace(string(moduleDir)), "."), path)
+}
+
+// buildInCache builds a main package in dir, and returns the path of the executable in Go's build
+// cache. It uses go run, which caches executables, unlike go build. With "-exec echo", go run prints
+// the executable's path instead of running it. If go run has to link, it prints a temporary path
+// that is deleted afterward, so a second run is needed to get the path in the cache.
+func buildInCache(dir, path string) (string, error) {
 	for range 2 {
 		out, err := runGo("-C", dir, "run", buildTags, "-exec", "echo", path)
 		if err != nil {
@@ -120,7 +124,7 @@ func buildProgram(path string) (string, error) {
 // the gateway, builds those packages.
 func DependOn(t testing.TB, paths ...string) {
 	t.Helper()
-	if err := statSources(paths...); err != nil {
+	if err := statSources(".", paths...); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -128,9 +132,9 @@ func DependOn(t testing.TB, paths ...string) {
 // statSources calls os.Stat on the source files of the given packages and their dependencies, so
 // that go test reruns the test when one of them changes. The test cache tracks the files that the
 // test process accesses, but not those that its children read.
-func statSources(paths ...string) error {
+func statSources(dir string, paths ...string) error {
 	const fields = "-json=Dir,Module,GoFiles,SFiles,IgnoredGoFiles,EmbedFiles"
-	out, err := runGo(append([]string{"list", buildTags, "-deps", fields}, paths...)...)
+	out, err := runGo(append([]string{"-C", dir, "list", buildTags, "-deps", fields}, paths...)...)
 	if err != nil {
 		return err
 	}

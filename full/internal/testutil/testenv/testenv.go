@@ -21,7 +21,7 @@ const clearedVariable = "DONGNE_TEST_ENV_CLEARED"
 var settingFamily = regexp.MustCompile(
 	`^(AWS_|PG|NEW_)|^(AUTH|CHAT|DESK|GEO|LOGS|MARKET|PAY|PHOTOS|SEARCH)_(URL|TOKEN)$`)
 
-// settings lists the other settings of the services and the starters.
+// settings lists the other settings of the services, including the root module's.
 var settings = strings.Fields(`
 	ADMIN ADMIN_ADDR ADMIN_PASSWORD AUDIENCE AUTH_KEY AUTH_PORT BACKUP CACHE_MB CHANGE_MAX CHAT_SHARDS
 	CLIENTS CLIENT_ID CLIENT_SECRET COOKIE_DOMAIN CURRENCY DATA_DIR DEBUG_ADDR DECODE_MB DEMO

@@ -17,11 +17,11 @@ type Release struct{ Number, Commit string }
 
 var tableRow = regexp.MustCompile("(?m)^\\| ([0-9.]+) \\| `([0-9a-f]+)` \\|")
 
-// All returns the releases of the checkout in root, oldest first. It omits a release that is still
-// being prepared, which has no commit yet.
-func All(t testing.TB, root string) []Release {
+// All returns the releases, oldest first. The argument moduleDir is the path of the directory full.
+// All omits a release that is still being prepared, which has no commit yet.
+func All(t testing.TB, moduleDir string) []Release {
 	t.Helper()
-	changelog, err := os.ReadFile(filepath.Join(root, "CHANGELOG.md"))
+	changelog, err := os.ReadFile(filepath.Join(moduleDir, "../CHANGELOG.md"))
 	testcheck.NoError(t, err)
 	var releases []Release
 	for _, row := range slices.Backward(tableRow.FindAllStringSubmatch(string(changelog), -1)) {
@@ -34,8 +34,8 @@ func All(t testing.TB, root string) []Release {
 }
 
 // Last returns the newest release that has a commit.
-func Last(t testing.TB, root string) Release {
+func Last(t testing.TB, moduleDir string) Release {
 	t.Helper()
-	releases := All(t, root)
+	releases := All(t, moduleDir)
 	return releases[len(releases)-1]
 }

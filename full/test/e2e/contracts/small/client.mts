@@ -1,5 +1,5 @@
 // Usage: node client.mjs URL
-// Calls each starter through their gateway, with the types that were generated from its spec.
+// Calls each small service through their gateway, with the types that were generated from its spec.
 import createClient from 'openapi-fetch';
 import type { paths } from './api.js';
 

@@ -4,24 +4,13 @@ import (
 	"fmt"
 	"go/ast"
 	"go/types"
-	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// smallHarness is the starter that is not a part of the running system.
-const smallHarness = "starters/minimaelstrom"
-
-// starterFiles returns the starters' files whose names match a pattern.
-func starterFiles(pattern string) []file {
-	return slices.DeleteFunc(slices.Clone(allFiles()), func(f file) bool {
-		matches, _ := path.Match("starters/*/"+pattern, f.name)
-		return !matches
-	})
-}
+// These rules are for the root module.
 
 // plumbing returns the declarations after the line "// Plumbing:" by name, with their comments.
 func plumbing(f file) map[string]string {
@@ -59,19 +48,20 @@ func declarationName(decl ast.Decl) string {
 	return strings.Join(names, ", ")
 }
 
-// A starter may omit a declaration of the plumbing, but must not change one or have its own.
-func TestStartersHaveTheSamePlumbing(t *testing.T) {
-	starters := slices.DeleteFunc(starterFiles("main.go"), func(f file) bool {
-		// The gateway has no journal, and its server is a proxy.
-		return f.dir() == "starters/minigateway" || f.dir() == smallHarness
-	})
+// A service may omit a declaration of the plumbing, but must not change one or have its own.
+func TestSmallServicesHaveTheSamePlumbing(t *testing.T) {
+	var services []file
+	for name := range strings.FieldsSeq("auth chat geo logs pay search") {
+		source := "../" + name + "/main.go"
+		services = append(services, file{source, readText(t, source)})
+	}
 	identical := rule(func(f file) (problems []string) {
 		own := plumbing(f)
 		if own["serve"] == "" {
 			problems = append(problems, "has no serve after the line // Plumbing:")
 		}
 		others := map[string]map[string]string{}
-		for _, other := range starters {
+		for _, other := range services {
 			others[other.name] = plumbing(other)
 		}
 		delete(others, f.name)
@@ -86,7 +76,7 @@ func TestStartersHaveTheSamePlumbing(t *testing.T) {
 				}
 			}
 			if !shared {
-				problems = append(problems, name+" is in no other starter; move it above the plumbing")
+				problems = append(problems, name+" is in no other service; move it above the plumbing")
 			}
 			if len(different) > 0 {
 				problems = append(problems, fmt.Sprintf("%s differs from its copy in %v", name, different))
@@ -94,24 +84,17 @@ func TestStartersHaveTheSamePlumbing(t *testing.T) {
 		}
 		return problems
 	})
-	identical.check(t, starters)
+	identical.check(t, services)
 	identical.wantProblems(t, file{"main.go", "\n// Plumbing:\nfunc main() {}\nvar extra int"},
 		"has no serve", "main differs", "extra is in no other")
 }
 
-func TestStartersAreSelfContained(t *testing.T) {
+// Only the adapters and the directory test may use a library, so a service is easy to copy.
+func TestSmallProgramsAreSelfContained(t *testing.T) {
 	standalone := rule(func(f file) (problems []string) {
-		if strings.Contains(f.text, "//go:build maelstrom\n") {
+		isExempt := path.Base(f.name) == "maelstrom.go" || strings.HasPrefix(f.name, "../test/")
+		if path.Ext(f.name) != ".go" || isExempt {
 			return nil
-		}
-		name := path.Base(f.name)
-		copied := []string{"main.go", "main_test.go"}
-		if f.dir() == "starters/minigateway" {
-			copied = append(copied, "backup.go", "backup_test.go", "demo.go", "journal.go",
-				"journal_test.go", "shop.go", "shop_test.go")
-		}
-		if !slices.Contains(copied, name) {
-			problems = append(problems, "is not copied by new -standalone")
 		}
 		for importPath := range f.imports() {
 			first, _, _ := strings.Cut(importPath, "/")
@@ -121,31 +104,27 @@ func TestStartersAreSelfContained(t *testing.T) {
 		}
 		return problems
 	})
-	standalone.check(t, starterFiles("*.go"))
+	standalone.check(t, smallFiles())
 	standalone.wantProblems(t, file{"a.go", `package a; import ("os"; "dongne/b"; "example.com/c")`},
-		"not copied", "dongne/b", "example.com/c")
+		"dongne/b", "example.com/c")
 }
 
-// test/starters runs the checks in the starters' READMEs, so the tutorial must show the same ones.
-func TestTutorialHasTheStartersChecks(t *testing.T) {
-	read := func(name string) string {
-		text, err := fs.ReadFile(root, name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return regexp.MustCompile(` \\\n *`).ReplaceAllString(string(text), " ") // joins continued lines
-	}
-	pattern := regexp.MustCompile(`\./(starters/\w+)\n.* (-w .*\n)(?s:.*?)(diff\n(?:[-+ ].*\n)+)`)
-	checks := pattern.FindAllStringSubmatch(read("maelstrom/README.md"), -1)
-	if len(checks) != 2 {
-		t.Fatalf("the tutorial checks %d starters, want 2", len(checks))
-	}
-	for _, check := range checks {
-		readme := check[1] + "/README.md"
-		for _, want := range check[2:] { // the options and the diff
-			if !strings.Contains(read(readme), want) {
-				t.Errorf("%s lacks the tutorial's %q", readme, want)
-			}
-		}
+// An owner removes this module, so no other page of the root may depend on it.
+func TestOnlyThreePagesLinkToThisModule(t *testing.T) {
+	allowed := []string{"../README.md", "../CHANGELOG.md", "../docs/move-to-full.md"}
+	independent := rule(func(f file) []string {
+		return slices.DeleteFunc(links(f), func(target string) bool {
+			return strings.HasPrefix(target, "..") || slices.Contains(allowed, f.name)
+		})
+	})
+	independent.check(t, smallFiles())
+	independent.wantProblems(t, file{"../chat/README.md", "[a](../full/chat) [b](../pay)"}, "chat")
+}
+
+func TestREADMEShowsRealCode(t *testing.T) {
+	_, code, _ := strings.Cut(readText(t, "../README.md"), "```go\n")
+	code, _, _ = strings.Cut(code, "```")
+	if code == "" || !strings.Contains(readText(t, "../chat/main.go"), code) {
+		t.Errorf("the small chat does not contain the README's code:\n%s", code)
 	}
 }
