@@ -4,7 +4,7 @@
 // gateway starts the other services as child processes, each with its own directory under DATA_DIR.
 // It restarts a child that exits, and stops all children when it shuts down. In a source checkout,
 // it builds the services first. Otherwise it runs the executables in the same directory as its own,
-// which is where "go install ./..." puts them.
+// which is where "go install ./..." puts them. Go names this one full, after the module.
 //
 //	go run .             run all services
 //	go run . chat pay    run these services and the ones that they need

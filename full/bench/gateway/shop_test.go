@@ -37,7 +37,7 @@ type backend struct {
 }
 
 // BenchmarkPocketBase compares the CPU time per request of the small system, with and without
-// -shop, and of PocketBase. If DONGNE_OLD_STARTERS names a directory with the programs of another
+// -shop, and of PocketBase. If DONGNE_OLD_SMALL names a directory with the programs of another
 // release, it measures those too.
 // Run it with: go test -run none -bench PocketBase -benchtime 1x -timeout 30m ./gateway
 func BenchmarkPocketBase(b *testing.B) {
@@ -48,7 +48,7 @@ func BenchmarkPocketBase(b *testing.B) {
 		"PocketBase": peer,
 		"small":      fill(b, startSmall(b, programs, users).backend()),
 	}
-	if old := os.Getenv("DONGNE_OLD_STARTERS"); old != "" {
+	if old := os.Getenv("DONGNE_OLD_SMALL"); old != "" {
 		backends["old"] = fill(b, startSmall(b, old, users).backend())
 	}
 	backends["shop"] = fill(b, startSmall(b, programs, users, "-shop").backend())

@@ -78,7 +78,7 @@ func TestDataInUse(t *testing.T) {
 		{lock: "chat/log/LOCK", heldFor: time.Second},
 		{lock: "chat/log/LOCK", heldFor: time.Hour, environ: "CHAT_URL=http://chat.test"},
 		{lock: "chat/history/shard-0/LOCK", heldFor: time.Hour},
-		{lock: "minichat/LOCK", heldFor: time.Hour},
+		{lock: "other/LOCK", heldFor: time.Hour},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			catalog := Catalog{Backends: []*Backend{newTestBackend("chat", "")}}
