@@ -671,11 +671,15 @@ func rejectFullData(dataDir string) error {
 		dir := filepath.Join(dataDir, name)
 		for _, pattern := range []string{"store.json", "timeline.json", "*/0000000000*.log"} {
 			if files, _ := fs.Glob(os.DirFS(dir), pattern); len(files) > 0 {
-				return fmt.Errorf("DATA_DIR: %s is from the larger services; use that data with "+
-					"\"go run .\" in full/ (see CHANGELOG.md), or set another DATA_DIR",
-					filepath.Join(dir, files[0]))
+				path, _ := filepath.Abs(dataDir)
+				return fmt.Errorf(`DATA_DIR: %s is from the larger services; to use that data, run `+
+					`"go run ." in full/ with DATA_DIR=%s, or move it as CHANGELOG.md shows`,
+					filepath.Join(dir, files[0]), path)
 			}
 		}
+	}
+	if dataDir == defaultDir { // Its parent is the larger gateway's default.
+		return rejectFullData(filepath.Dir(dataDir))
 	}
 	return nil
 }

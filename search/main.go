@@ -583,12 +583,20 @@ func main() {
 }
 
 // rejectFullData fails if dir has files of the larger services, which this program would ignore.
-func rejectFullData(dir, program string) error {
-	for _, pattern := range []string{"store.json", "timeline.json", "*/0000000000*.log"} {
-		if files, _ := fs.Glob(os.DirFS(dir), pattern); len(files) > 0 {
-			return fmt.Errorf("DATA_DIR: %s is from the larger services; use that data with "+
-				"\"go run %s\" in full/ (see CHANGELOG.md), or set another DATA_DIR",
-				filepath.Join(dir, files[0]), program)
+func rejectFullData(dir string) error {
+	service := "./" + filepath.Base(defaultDir)
+	for _, mark := range []struct{ pattern, program string }{
+		{"auth/store.json", "."},
+		{"gateway/0000000000*.log", "."},
+		{"store.json", service},
+		{"timeline.json", service},
+		{"*/0000000000*.log", service},
+	} {
+		if files, _ := fs.Glob(os.DirFS(dir), mark.pattern); len(files) > 0 {
+			path, _ := filepath.Abs(dir)
+			return fmt.Errorf(`DATA_DIR: %s is from the larger services; to use that data, run `+
+				`"go run %s" in full/ with DATA_DIR=%s, or move it as CHANGELOG.md shows`,
+				filepath.Join(dir, files[0]), mark.program, path)
 		}
 	}
 	return nil
@@ -597,7 +605,7 @@ func rejectFullData(dir, program string) error {
 // lockDir creates dir, and fails if it belongs to another process or program. Go has no portable
 // file lock, so the owner listens on a socket in dir.
 func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
-	if err := rejectFullData(dir, "./"+filepath.Base(defaultDir)); err != nil {
+	if err := rejectFullData(dir); err != nil {
 		return nil, err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {

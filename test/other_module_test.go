@@ -25,6 +25,8 @@ func TestDataOfTheLargerServicesIsRejected(t *testing.T) {
 			gateway.Dir = m.dir
 			wantExit(t, gateway.Run(t, "-shop"), `"go run ." in full/`)
 			wantExit(t, gateway.Run(t, "-restore", "backup"), `"go run ." in full/`)
+			gateway.Env = append(gateway.Env, "DATA_DIR=") // The default is inside that directory.
+			wantExit(t, gateway.Run(t, "-demo"), "in full/ with DATA_DIR=/")
 
 			if after := shell.MustRun(t, "-c", list); after != before {
 				t.Errorf("the directory has changed from\n%s\nto\n%s", before, after)

@@ -63,6 +63,20 @@ func TestSmallProgramsRejectNewFullData(t *testing.T) {
 	}
 }
 
+// A service that wrote into the other gateway's directory would lock that gateway out.
+func TestServicesRejectTheOtherGatewaysData(t *testing.T) {
+	small, full := installSmallGateway(t, "DATA_DIR=data"), installFullGateway(t, "ADMIN_ADDR=off")
+	small.Start(t)
+	small.End(t)
+	full.Start(t)
+	full.AwaitLine(t, "^dongne is up")
+	full.End(t)
+	for _, service := range gatewayServices {
+		wantRejection(t, servetest.SmallProgram(t, service), full.Dir+"/data", "go run .")
+		wantRejection(t, servetest.Program(t, "dongne/full/"+service), small.Dir+"/data", "go run .")
+	}
+}
+
 func TestFullProgramsRejectStoredSmallData(t *testing.T) {
 	dir := filepath.Join(servetest.Stored(t, repository+"/test/testdata/gateway/3eb9b19d.tar.gz"), "data")
 	file := filepath.Join(t.TempDir(), "backup")
