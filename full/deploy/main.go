@@ -124,6 +124,7 @@ func readDocs(patterns ...string) (docs []file, err error) {
 			if err != nil {
 				return nil, err
 			}
+			body = bytes.ReplaceAll(body, []byte("../CHANGELOG.md"), []byte("CHANGELOG.md")) // in links
 			docs = append(docs, file{name: strings.TrimPrefix(name, "../"), mode: 0o644, body: body})
 		}
 	}
@@ -140,7 +141,8 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	if err != nil {
 		return err
 	}
-	docs, err := readDocs("../LICENSE", "../CHANGELOG.md", "*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
+	docs, err := readDocs("../LICENSE", "../CHANGELOG.md",
+		"*.md", "docs/*", "maelstrom/*.md", "maelstrom/doc/*")
 	if err != nil {
 		return err
 	}

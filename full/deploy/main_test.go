@@ -183,3 +183,16 @@ func TestDebianPackageContents(t *testing.T) {
 		t.Errorf("usr/lib/dongne/dongne contains %q, want \"program\"", data["usr/lib/dongne/dongne"])
 	}
 }
+
+func TestPackagedDocsLinkToTheChangelog(t *testing.T) {
+	t.Chdir("..")
+	docs, err := readDocs("../CHANGELOG.md", "README.md", "docs/upgrade.md")
+	if err != nil || len(docs) != 3 || docs[0].name != "CHANGELOG.md" {
+		t.Fatalf("readDocs returned %d files and %v, want three, from CHANGELOG.md on", len(docs), err)
+	}
+	for i, link := range []string{"](docs/upgrade.md)", "](CHANGELOG.md)", "](../CHANGELOG.md)"} {
+		if !strings.Contains(string(docs[i].body), link) {
+			t.Errorf("%s lacks the link %s", docs[i].name, link)
+		}
+	}
+}
