@@ -23,12 +23,12 @@ func TestReleasedCommits(t *testing.T) {
 	commits := releasedCommits(t)
 	last := testrelease.Last(t, ".")
 	requireCommit(t, last.Commit)
-	source := queryGit("show", last.Commit+":internal/version/version.go")
+	source := queryGit("grep", "const Number", last.Commit, "--", ":/*internal/version/version.go")
 	if !strings.Contains(source, `Number = "`+last.Number+`"`) {
 		t.Errorf("CHANGELOG.md has the commit %s for %s, but that commit has another version.Number",
 			last.Commit, last.Number)
 	}
-	changelog := readFile(t, "CHANGELOG.md")
+	changelog := readFile(t, "../CHANGELOG.md")
 	for number, commit := range commits {
 		date := queryGit("show", "--no-patch", "--format=%cs", commit)
 		if row := "| " + number + " | `" + commit + "` | " + date + " |"; !strings.Contains(changelog, row) {

@@ -58,19 +58,10 @@ func links(f file) (targets []string) {
 		case target[0] == '#':
 			targets = append(targets, f.name+target)
 		default:
-			targets = append(targets, cleanLink(f.dir(), target))
+			targets = append(targets, path.Join(f.dir(), target))
 		}
 	}
 	return targets
-}
-
-// cleanLink returns the target of a link in dir, relative to this module.
-func cleanLink(dir, link string) string {
-	target := path.Join(dir, link)
-	if rest, isOurs := strings.CutPrefix(target+"/", "../full/"); isOurs {
-		return path.Clean(rest)
-	}
-	return target
 }
 
 func deadLinks(files []file) (problems []string) {

@@ -5,7 +5,7 @@ import (
 	"go/ast"
 	"go/types"
 	"path"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -109,16 +109,24 @@ func TestSmallProgramsAreSelfContained(t *testing.T) {
 		"dongne/b", "example.com/c")
 }
 
-// An owner removes this module, so no other page of the root may depend on it.
-func TestOnlyThreePagesLinkToThisModule(t *testing.T) {
-	allowed := []string{"../README.md", "../CHANGELOG.md", "../docs/move-to-full.md"}
-	independent := rule(func(f file) []string {
-		return slices.DeleteFunc(links(f), func(target string) bool {
-			return strings.HasPrefix(target, "..") || slices.Contains(allowed, f.name)
-		})
+// An owner removes this module, so a page of the root may only name its pages, and not link to them.
+func TestRootHasNoLinkToThisModule(t *testing.T) {
+	exists, mention := linkTargets(allFiles()), regexp.MustCompile("`full/(\\S+\\.md[^`]*)`")
+	independent := rule(func(f file) (problems []string) {
+		for _, target := range links(f) {
+			if strings.HasPrefix(target, "../full") {
+				problems = append(problems, "links to "+target)
+			}
+		}
+		for _, match := range mention.FindAllStringSubmatch(f.text, -1) {
+			if !exists[match[1]] {
+				problems = append(problems, "names the missing page "+match[0])
+			}
+		}
+		return problems
 	})
 	independent.check(t, smallFiles())
-	independent.wantProblems(t, file{"../chat/README.md", "[a](../full/chat) [b](../pay)"}, "chat")
+	independent.wantProblems(t, file{"../README.md", "[a](full/chat) [b](pay) `full/docs/gone.md`"}, "chat", "gone")
 }
 
 func TestREADMEShowsRealCode(t *testing.T) {
