@@ -316,6 +316,7 @@ func (s smallShop) list(id, title string, price int) {
 
 func (p demoTab) search(text string) {
 	p.t.Helper()
+	p.waitFor("the end of the previous search", `!search.ariaBusy`) // The form ignores a press until then.
 	p.runJS(`search.q.value = ` + quoted(text))
 	p.press("#search button")
 }

@@ -245,7 +245,7 @@ func TestGoTestPage(t *testing.T) {
 	save("main.go", node)
 	save("main_test.go", test)
 	runIn(t, dir, env, "go", "mod", "init", "mine")
-	runIn(t, dir, env, "go", "mod", "edit", "-replace", "dongne="+tree)
+	runIn(t, dir, env, "go", "mod", "edit", "-replace", "dongne/full="+tree)
 	runIn(t, dir, env, "go", "get", "-t", ".")
 	out := runIn(t, dir, env, "sh", "-c", "! go test")
 	onlyPartition := strings.Count(out, "--- FAIL: ") == 1 && strings.Contains(out, "--- FAIL: TestPartition")
