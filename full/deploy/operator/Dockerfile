@@ -1,4 +1,4 @@
-# Build it in the repository root: docker build -t dongne-operator deploy/operator
+# Build it in the directory full: docker build -t dongne-operator deploy/operator
 # Only BuildKit sets BUILDPLATFORM and TARGETARCH. The classic builder builds for its own machine.
 FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 ARG TARGETARCH

@@ -191,7 +191,7 @@ func execute(ctx context.Context, o Options) (*run, error) {
 		o.Log("Building %s.", o.Workload)
 		args := append([]string{"build", "-tags=wrongclock,cheaphash", "-o", o.Binary}, packages...)
 		if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("cannot build %s; run this command in a clone of the repository, "+
+			return nil, fmt.Errorf("cannot build %s; run this command in the directory full of a clone, "+
 				"or pass a built service with --bin: %w\n%s", strings.Join(packages, " "), err, out)
 		}
 	}
