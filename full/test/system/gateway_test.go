@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
@@ -44,15 +45,18 @@ func serviceDirs() (dirs []string) {
 	return dirs
 }
 
-// install builds the gateway and all services into one directory, as "go install ./..." does, and
-// returns the path of the gateway's executable.
+// install builds the gateway and all services into one directory, and returns the path of the
+// gateway's executable. That is named dongne, as in a release.
 func install(t *testing.T) string {
 	t.Helper()
 	packages := []string{"dongne/full"}
 	for _, dir := range serviceDirs() {
 		packages = append(packages, "dongne/full/"+dir)
 	}
-	return filepath.Join(servetest.Programs(t, packages...), "full")
+	dir := servetest.Programs(t, packages...)
+	binary := filepath.Join(dir, "dongne")
+	testcheck.NoError(t, os.Rename(filepath.Join(dir, "full"), binary))
+	return binary
 }
 
 // A gateway is a running gateway process.

@@ -110,7 +110,7 @@ func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]stri
 	goTool := &servetest.Process{Binary: "go"}
 	for line := range strings.Lines(goTool.MustRun(t, "list", "-deps", "-f", format, "./"+dir)) {
 		importPath, names, _ := strings.Cut(line, " ")
-		_, packageDir, _ := strings.Cut(importPath, "/")
+		packageDir := strings.TrimPrefix(strings.TrimPrefix(importPath, "dongne/full"), "/")
 		if packageDir == "logs/elastic" { // its errors imitate Elasticsearch's
 			continue
 		}

@@ -38,7 +38,7 @@ func TestRollingUpgrade(t *testing.T) {
 		"./examples/market", "./examples/desk", "./examples/photos",
 	}
 	source := checkOutRelease(t, release.Commit, dirs...)
-	writeReleasedService(t, release, source)
+	writeReleasedTemplate(t, release.Commit, source)
 	oldBinaries := buildRelease(t, source, append(dirs, "./reviews")...)
 	storeURL := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	for dir, test := range map[string]func(*rollout){
