@@ -157,7 +157,8 @@ func (m ownedModule) edit(name string, edit sourceEdit) {
 func (m ownedModule) run(command string, wantCode int, wantText string) {
 	m.t.Helper()
 	// With -trimpath, Go's build cache serves a copy in any directory.
-	shell := Process{Binary: "sh", Dir: m.dir, Env: []string{"GOFLAGS=-trimpath", "GOWORK=off"}}
+	flags := "GOFLAGS=-trimpath " + os.Getenv("GOFLAGS")
+	shell := Process{Binary: "sh", Dir: m.dir, Env: []string{flags, "GOWORK=off"}}
 	got := shell.Run(m.t, "-c", command)
 	if got.Code != wantCode || !strings.Contains(got.Stdout, wantText) {
 		m.t.Fatalf("%s: got %+v, want exit code %d and %q", command, got, wantCode, wantText)

@@ -26,12 +26,12 @@ func TestDataAcrossGoVersions(t *testing.T) {
 	if other == "" {
 		t.Fatal("set DONGNE_OTHER_GO to a value for GOTOOLCHAIN, such as go1.27.3")
 	}
-	packages := []string{"."}
+	var packages []string
 	for _, dir := range serviceDirs() {
 		packages = append(packages, "./"+dir)
 	}
 	release := testrelease.Last(t, ".")
-	builds := map[string]string{
+	builds := map[string]builtGateway{
 		"current":      buildWith(t, ".", packages),
 		other:          buildWith(t, ".", packages, "GOTOOLCHAIN="+other),
 		release.Number: buildWith(t, checkOutRelease(t, release.Commit, "."), packages),
@@ -45,20 +45,30 @@ func TestDataAcrossGoVersions(t *testing.T) {
 	}
 }
 
-// buildWith builds the gateway and other packages, and returns the path of the gateway.
-func buildWith(t *testing.T, source string, packages []string, env ...string) string {
+type builtGateway struct{ binary, source string }
+
+// launch starts the gateway in its own source, where it finds the examples.
+func (b builtGateway) launch(t *testing.T, dataDir string) *gateway {
+	g := &gateway{Process: newProcess(t, b.binary, dataDir), t: t, tempDir: t.TempDir()}
+	g.Dir = b.source
+	g.Launch(t)
+	return g
+}
+
+// buildWith builds the gateway and other packages.
+func buildWith(t *testing.T, source string, packages []string, env ...string) builtGateway {
 	dir := t.TempDir()
 	goTool := servetest.Process{Binary: "go", Dir: source, Env: env}
 	build := []string{"build", "-trimpath", "-tags=cheaphash", "-o"}
 	goTool.MustRun(t, slices.Concat(build, []string{dir + "/"}, packages)...)
-	gateway := filepath.Join(dir, "dongne") // Its default name depends on the release.
-	goTool.MustRun(t, append(build, gateway, ".")...)
-	return gateway
+	binary := filepath.Join(dir, "dongne") // Its default name depends on the release.
+	goTool.MustRun(t, append(build, binary, ".")...)
+	return builtGateway{binary, source}
 }
 
-func checkDataAcrossBuilds(t *testing.T, writer, reader string) {
+func checkDataAcrossBuilds(t *testing.T, writer, reader builtGateway) {
 	dataDir := "DATA_DIR=" + t.TempDir()
-	g := launch(t, writer, dataDir)
+	g := writer.launch(t, dataDir)
 	c := g.awaitUp()
 	c.AwaitReady()
 	admin := g.logIn(c, "admin")
@@ -71,7 +81,7 @@ func checkDataAcrossBuilds(t *testing.T, writer, reader string) {
 	listings := admin.Get("/market/listings?limit=5").Want(200).Body
 	g.stop()
 
-	g = launch(t, reader, dataDir)
+	g = reader.launch(t, dataDir)
 	c = g.awaitUp()
 	c.AwaitReady()
 	admin = g.logIn(c, "admin")
