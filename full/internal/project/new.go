@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"dongne/full/internal/terminal"
 )
 
 // example is the template for the "new" command. It is an ordinary service, which the system tests
@@ -47,11 +49,17 @@ const newSummary = `Created %[1]s/ with main.go, handlers.go, openapi.yaml, a pa
 Next, read docs/your-service.md.
 `
 
-// runNew runs the "new" command.
+// runNew runs the "new" command. For -h, it prints the usage and returns flag.ErrHelp.
 func runNew(args []string, stdout io.Writer) error {
-	names, err := parseArgs(flag.NewFlagSet("new", flag.ContinueOnError), newUsage, args, stdout)
-	if err != nil {
+	var help strings.Builder
+	command := terminal.Command{Usage: newUsage, Stderr: &help}
+	names, err := command.Parse(flag.NewFlagSet("new", flag.ContinueOnError), args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprint(stdout, help.String())
 		return err
+	}
+	if err != nil {
+		return fmt.Errorf("%w (see new -h)", err)
 	}
 	if len(names) != 1 {
 		return errors.New("want one NAME (see new -h)")

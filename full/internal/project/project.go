@@ -6,14 +6,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"reflect"
 	"regexp"
 	"strings"
 
 	"dongne/full/internal/gateway"
-	"dongne/full/internal/terminal"
 )
 
 // Help is the help text for [Command].
@@ -35,22 +33,6 @@ func Command(args []string) (exitCode int, handled bool) {
 		return 1, true
 	}
 	return 0, true
-}
-
-// parseArgs parses the flags, which can be anywhere in args, and returns the other arguments. For
-// -h it prints the usage and returns flag.ErrHelp.
-func parseArgs(flags *flag.FlagSet, usage string, args []string, stdout io.Writer) ([]string, error) {
-	var help strings.Builder
-	command := terminal.Command{Usage: usage, Stderr: &help}
-	positional, err := command.Parse(flags, args)
-	if errors.Is(err, flag.ErrHelp) {
-		fmt.Fprint(stdout, help.String())
-		return nil, err
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w (see %s -h)", err, flags.Name())
-	}
-	return positional, nil
 }
 
 // requireCheckout returns an error unless the current directory is the root of this module's

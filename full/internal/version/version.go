@@ -42,11 +42,6 @@ func Resolve(stamped string) string {
 	return "v" + Number + "+" + commit
 }
 
-// IsBefore reports whether one release number, such as "0.12.0", is lower than another.
-func IsBefore(release, other string) bool {
-	return slices.Compare(parse("v"+release), parse("v"+other)) < 0
-}
-
 // parse returns the three numbers at the start of a version, or nil if it has none.
 func parse(version string) []int {
 	n := make([]int, 3)
