@@ -1,0 +1,114 @@
+// This file injects the faults. Jepsen calls this part the nemesis.
+
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+var allFaults = []string{"partition", "kill", "store-partition", "lost-reply"}
+
+// injectFaults returns when the time limit has passed and all faults have happened. The options
+// determine their number, so a slow machine takes longer, but tests no less.
+func (h *harness) injectFaults() {
+	end := h.now + h.limitSeconds
+	interval := min(h.intervalSeconds, h.limitSeconds/2)
+	intervals := int(h.limitSeconds / interval)
+	// A round has a calm interval, and one with faults.
+	for round := 0; round < intervals/2 && h.ctx.Err() == nil; round++ {
+		h.letClientsWork(interval) // A bug that needs no fault is easier to understand without one.
+		h.maxLosses = intervals    // This turns on the faults in callStore.
+
+		order := rand.Perm(len(h.nodes))
+		if slices.Contains(h.faults, "partition") {
+			half := (len(order) + 1) / 2
+			size := 1 + rand.N(half)
+			for _, i := range order[:size] {
+				h.cutOff = append(h.cutOff, h.nodes[i])
+			}
+			h.logFault("partition", "FAULT: %v cannot reach the other nodes", h.cutOff)
+			h.letClientsWork(interval)
+		}
+		// The victim is first in order, so it is still cut off when it restarts. Otherwise its
+		// peers would refill it, and hide what its disk has lost.
+		if slices.Contains(h.faults, "kill") {
+			victim := h.processes[h.nodes[order[0]]]
+			victim.kill()
+			h.wait(func() bool { return victim.exited })
+			// The fault lasts until now, because a peer may have forwarded a request in the meantime.
+			h.logFault("kill", "FAULT: %s is killed and restarted", victim.node)
+			h.start(victim.node)
+			h.letClientsWork(0)
+		}
+		if h.cutOff != nil {
+			h.logFault("heal", "FAULT: the partition has ended")
+			h.cutOff = nil
+		}
+	}
+
+	h.sleep(end - h.now)
+	// This needs a limit, or nodes that use no store would run forever.
+	for range 20 * intervals {
+		if !h.mustLose("store-partition") && !h.mustLose("lost-reply") {
+			break
+		}
+		h.letClientsWork(0)
+	}
+	h.faultsOver = true
+}
+
+// letClientsWork waits until some time has passed, and each client has finished four requests. A
+// client can have two in progress, which leaves at least a new read and a new write.
+func (h *harness) letClientsWork(seconds float64) {
+	before := h.finished
+	h.sleep(seconds)
+	for client := range h.clients {
+		h.wait(func() bool { return h.finished[client] >= before[client]+4 })
+	}
+}
+
+func (h *harness) logFault(fault, format string, args ...any) {
+	h.logf(format, args...)
+	h.counts[fault]++
+	h.calmSince = h.now + tick.Seconds()
+}
+
+func (h *harness) mustLose(fault string) bool {
+	active := slices.Contains(h.faults, fault) && !h.faultsOver && h.ctx.Err() == nil
+	return active && h.counts[fault] < h.maxLosses
+}
+
+// callStore handles a node's request to a store, and may lose the request or the reply. Both look
+// like a timeout to the node, but only in the second case has the write happened. Faults at random
+// times would rarely hit that reply, so these are chosen by message.
+func (h *harness) callStore(from *process, m message) {
+	request := m.Body
+	key := canonical(request["key"])
+	title := fmt.Sprintf("%s -> %s %s %s:", from.node, m.Dest, request.kind(), key)
+	if request.kind() == "error" || strings.HasSuffix(request.kind(), "_ok") {
+		h.logf("%s ignored %s", title, encode(request)) // Replies to replies might never end.
+		return
+	}
+	odds := 8
+	if request.kind() == "read" {
+		odds = 16 // A node that catches up or starts reads a lot, which would use up the losses.
+	}
+	if from.ready && h.mustLose("store-partition") && rand.N(odds) == 0 {
+		h.logFault("store-partition", "%s FAULT, request lost %s", title, encode(request))
+		return
+	}
+	reply, changed := h.stores[m.Dest].execute(m.Src, request)
+	if changed && h.mustLose("lost-reply") && rand.N(odds) == 0 {
+		h.logFault("lost-reply", "%s FAULT, written but reply lost %s", title, encode(request))
+		return
+	}
+	if _, isStale := h.stores[m.Dest].stale[access{m.Src, key}]; isStale {
+		title += " STALE"
+	}
+	h.logf("%s %s %s", title, encode(reply), encode(request))
+	reply["in_reply_to"] = request["msg_id"]
+	h.transmit(message{Src: m.Dest, Dest: m.Src, Body: reply.toBody()})
+}
