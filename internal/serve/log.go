@@ -1,0 +1,109 @@
+package serve
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+)
+
+// A logLine is the writer that WithLog passes on. It collects what to log about the request.
+type logLine struct {
+	Recorder
+	level slog.Level // if err is nil
+	err   error
+}
+
+// WithLog returns a handler that logs one line for each request, and treats a panic in next as a
+// [HandlerFunc] does. A request without an error has the given level.
+func WithLog(log *slog.Logger, level slog.Level, next http.Handler) http.Handler {
+	recovering := HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
+		next.ServeHTTP(w, r)
+		return nil
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		line := &logLine{Recorder: Recorder{ResponseWriter: w}, level: level}
+		defer line.write(log, r, time.Now()) // deferred, because a broken connection is a panic
+		recovering.ServeHTTP(line, r)
+	})
+}
+
+// SetLogLevel changes the level that a request has without an error, so that a route can omit it.
+func SetLogLevel(w http.ResponseWriter, level slog.Level) { logLineOf(w).level = level }
+
+// logLineOf returns the line under w's wrappers. Without one, it returns a line that no one reads.
+func logLineOf(w http.ResponseWriter) *logLine {
+	switch w := w.(type) {
+	case *logLine:
+		return w
+	case interface{ Unwrap() http.ResponseWriter }:
+		return logLineOf(w.Unwrap())
+	}
+	return &logLine{}
+}
+
+// write shortens the parts that can contain the client's text, so that no one can fill the disk.
+func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
+	level, status := l.level, cmp.Or(l.Status, 200)
+	var cause any
+	if l.err != nil {
+		level, status = slog.LevelInfo, problemOf(l.err).Status
+		cause = fmt.Sprintf("%.4000v", l.err)
+		if status >= 500 && !errors.Is(l.err, context.Canceled) { // A client that leaves is no fault.
+			level = slog.LevelError
+		}
+	}
+	log.Log(r.Context(), level, "request",
+		"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
+		"status", status, "seconds", time.Since(start).Seconds(), "error", cause)
+}
+
+// A Recorder notices when a response starts, which any of its first four methods can cause. It
+// calls WriteHeader itself if the handler does not, so a writer under it need only watch that.
+type Recorder struct {
+	http.ResponseWriter
+	Status int // 0 until the response has started
+}
+
+// WriteHeader records the first status, except for an interim one such as 103 Early Hints.
+func (r *Recorder) WriteHeader(status int) {
+	if r.Status == 0 && status >= 200 {
+		r.Status = status
+	}
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *Recorder) Write(data []byte) (int, error) {
+	r.Start()
+	return r.ResponseWriter.Write(data)
+}
+
+// FlushError is called by http.ResponseController.
+func (r *Recorder) FlushError() error {
+	r.Start()
+	return http.NewResponseController(r.ResponseWriter).Flush()
+}
+
+// Hijack records the status 101, because the handler takes over the connection.
+func (r *Recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	conn, buffers, err := http.NewResponseController(r.ResponseWriter).Hijack()
+	if err == nil {
+		r.Status = http.StatusSwitchingProtocols
+	}
+	return conn, buffers, err
+}
+
+// Start starts the response with the status 200, unless it has started.
+func (r *Recorder) Start() {
+	if r.Status == 0 {
+		r.WriteHeader(200)
+	}
+}
+
+// Unwrap lets http.ResponseController set deadlines.
+func (r *Recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }

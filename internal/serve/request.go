@@ -1,0 +1,143 @@
+package serve
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// UserPattern matches the names that [Access.WithUser] accepts.
+var UserPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+var localHost = regexp.MustCompile(`^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$`)
+
+// Access has the settings that decide who may use a route.
+type Access struct {
+	UserHeader string // in which a proxy names the user; empty if there is no proxy
+	Admin      string
+}
+
+// UserHeaderUsage is the line of USER_HEADER for [Usage].
+const UserHeaderUsage = `
+  USER_HEADER      the header in which your proxy names the user (X-User, only on localhost)`
+
+// ReadAccess returns the settings USER_HEADER and ADMIN.
+func ReadAccess(getenv func(string) string) Access {
+	return Access{getenv("USER_HEADER"), cmp.Or(getenv("ADMIN"), "admin")}
+}
+
+// A UserHandler is like a [HandlerFunc], but also gets the user who has sent the request.
+type UserHandler func(w http.ResponseWriter, r *http.Request, user string) error
+
+// WithUser returns a handler that calls handle only if a proxy has named the request's user.
+// Without a proxy, it trusts X-User, but only under a local name, so that a website cannot send it
+// by DNS rebinding.
+func (a Access) WithUser(handle UserHandler) HandlerFunc {
+	header := cmp.Or(a.UserHeader, "X-User")
+	return func(w http.ResponseWriter, r *http.Request) error {
+		user := strings.Join(r.Header.Values(header), ",")
+		switch {
+		case a.UserHeader == "" && !localHost.MatchString(r.Host):
+			return Errorf(421, "host-not-loopback", "use localhost, or a proxy with USER_HEADER")
+		case user == "":
+			return Errorf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
+		case !UserPattern.MatchString(user):
+			return Errorf(400, "user-invalid", "%s must match %s", header, UserPattern)
+		}
+		return handle(w, r, user)
+	}
+}
+
+// WithAdmin returns a handler that calls handle only for the administrator.
+func (a Access) WithAdmin(handle HandlerFunc) HandlerFunc {
+	return a.WithUser(func(w http.ResponseWriter, r *http.Request, user string) error {
+		if user != a.Admin {
+			return Errorf(403, "scope-missing", "only the user in ADMIN can use this route")
+		}
+		return handle(w, r)
+	})
+}
+
+// ReadLimit returns the query parameter limit, or a Problem unless that is from 1 to maxLimit.
+func ReadLimit(r *http.Request, defaultLimit, maxLimit int) (int, error) {
+	limit, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("limit"), strconv.Itoa(defaultLimit)))
+	if err != nil || limit < 1 || limit > maxLimit {
+		return 0, Errorf(400, "query-invalid", "limit must be a number from 1 to %d", maxLimit)
+	}
+	return limit, nil
+}
+
+// ReadBody returns the request's body, or a Problem if it is too large or incomplete.
+func ReadBody(r *http.Request) ([]byte, error) {
+	body, err := io.ReadAll(r.Body)
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, Errorf(413, "body-too-large", "the body exceeds %d bytes", tooLarge.Limit)
+	}
+	if err != nil {
+		return nil, Errorf(400, "body-unreadable", "cannot read the body: %v", err)
+	}
+	return body, nil
+}
+
+// ReadJSON decodes the request's body into value, or returns a Problem that names the cause.
+func ReadJSON(r *http.Request, value any) error {
+	body, err := ReadBody(r)
+	switch {
+	case err != nil:
+		return err
+	case !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json"):
+		return Errorf(415, "content-type", "Content-Type must be application/json")
+	case !utf8.Valid(body):
+		return Errorf(400, "json-encoding", "the body is not UTF-8")
+	}
+	strictErr := DecodeStrictly(body, value)
+	if strictErr == nil {
+		return nil
+	}
+	if !json.Valid(body) {
+		return Errorf(400, "json-syntax", "the body is not valid JSON")
+	}
+	// An unknown field has no error type. If a lenient decoder accepts the body, that was the cause.
+	if err := json.Unmarshal(body, value); err != nil {
+		return Errorf(400, "json-type", "%v", err)
+	}
+	return Errorf(400, "json-unknown-field", "%v", strictErr)
+}
+
+// DecodeStrictly is like json.Unmarshal, but rejects unknown fields, so that none is ignored.
+func DecodeStrictly(data []byte, value any) error {
+	if err := json.Unmarshal(data, new(json.RawMessage)); err != nil {
+		return fmt.Errorf("not one JSON value: %w", err)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(value)
+}
+
+// ComposeHangul joins Hangul letters into syllables, so that equal texts from clients compare as
+// equal. A macOS file name can have 책 as the three letters ㅊ, ㅐ and ㄱ. The arithmetic is from the
+// Unicode Standard, section 3.12.
+func ComposeHangul(text string) string {
+	out := make([]rune, 0, len(text))
+	var last rune
+	for _, r := range text {
+		switch {
+		case 0x1100 <= last && last <= 0x1112 && 0x1161 <= r && r <= 0x1175: // consonant and vowel
+			out[len(out)-1] = '가' + ((last-0x1100)*21+r-0x1161)*28
+		case '가' <= last && last <= '힣' && (last-'가')%28 == 0 && 0x11A8 <= r && r <= 0x11C2:
+			out[len(out)-1] += r - 0x11A7 // The syllable gets its final consonant.
+		default:
+			out = append(out, r)
+		}
+		last = out[len(out)-1]
+	}
+	return string(out)
+}

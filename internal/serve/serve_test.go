@@ -1,0 +1,225 @@
+package serve
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var discard = slog.New(slog.DiscardHandler)
+
+func TestAddr(t *testing.T) {
+	for want, env := range map[string]map[string]string{
+		"127.0.0.1:80": nil,
+		"[::1]:0":      {"HOST": "::1", "PORT": "0"},
+	} {
+		if got := Addr(func(name string) string { return env[name] }, "80"); got != want {
+			t.Errorf("Addr(%v) = %s, want %s", env, got, want)
+		}
+	}
+}
+
+func TestFailureEndsTheWait(t *testing.T) {
+	used, err := Listen("127.0.0.1:0")
+	must(t, err)
+	err = ListenUntil(t.Context(), discard, &http.Server{Addr: used.Addr().String()})
+	if err == nil || !strings.Contains(err.Error(), "set PORT") {
+		t.Errorf("ListenUntil(a used port) = %v, want an error about PORT", err)
+	}
+	used.Close()
+	if err := Until(t.Context(), discard, &http.Server{}, used); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("Until(a closed listener) = %v, want that error", err)
+	}
+}
+
+// A pipeListener accepts connections in memory, which lets a test use synctest's clock.
+type pipeListener chan net.Conn
+
+func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+func (l pipeListener) Close() error   { close(l); return nil }
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	conn, isOpen := <-l
+	if !isOpen {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+// connect runs a server until ctx is canceled, and sends text to it. Its handler takes some time.
+func connect(ctx context.Context, text string, work time.Duration) (net.Conn, chan error) {
+	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		time.Sleep(work)
+	})}
+	listener, stopped := make(pipeListener), make(chan error, 1)
+	go func() { stopped <- errors.Join(Until(ctx, discard, server, listener), Shutdown(server)) }()
+	client, conn := net.Pipe()
+	listener <- conn
+	fmt.Fprint(client, text)
+	synctest.Wait()
+	return client, stopped
+}
+
+const request = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
+
+func TestDefaultTimeouts(t *testing.T) {
+	for name, test := range map[string]struct {
+		text       string
+		work, want time.Duration // until the connection is closed
+	}{
+		"slow request":  {"GET /", 0, time.Minute},
+		"slow response": {request, 61 * time.Second, 61 * time.Second},
+		"idle":          {request, 0, 3 * time.Minute}, // longer than Caddy's two minutes
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			client, _ := connect(t.Context(), test.text, test.work)
+			io.Copy(io.Discard, client)
+			if got := time.Since(start); got != test.want {
+				t.Errorf("%s: the connection was closed after %v, want %v", name, got, test.want)
+			}
+		})
+	}
+}
+
+func TestShutdownWaitsForOpenRequests(t *testing.T) {
+	for work, wantErr := range map[time.Duration]error{
+		14 * time.Second: nil,
+		16 * time.Second: context.DeadlineExceeded,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, stop := context.WithCancel(t.Context())
+			client, stopped := connect(ctx, request, work)
+			stop()
+			response, _ := io.ReadAll(client)
+			hasResponse := strings.Contains(string(response), "200 OK")
+			if err := <-stopped; !errors.Is(err, wantErr) || hasResponse != (wantErr == nil) {
+				t.Errorf("a request of %v got %q, and the server %v, want %v", work, response, err, wantErr)
+			}
+			time.Sleep(work)
+		})
+	}
+}
+
+// TestMain turns the test's executable into a service, for the tests of the process. The service
+// repeats each line that it receives on descriptor 3, and exits when that is closed.
+func TestMain(m *testing.M) {
+	if os.Getenv("IS_SERVICE") == "" {
+		m.Run()
+		return
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	SetUpProcess(ctx, stop, Usage("80", "data/own"))
+	context.AfterFunc(ctx, func() { fmt.Println("stopping") })
+	ExitOnError(nil)
+	fmt.Println("running")
+	io.Copy(os.Stdout, os.NewFile(3, "control"))
+	ExitOnError(fmt.Errorf("context: %v", ctx.Err()))
+	os.Exit(3)
+}
+
+type service struct {
+	*exec.Cmd
+	t              *testing.T
+	stdin, control io.WriteCloser
+	output         *bufio.Scanner
+}
+
+func startService(t *testing.T, setting string, args ...string) service {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, os.Args[0], args...)
+	cmd.Env = []string{"IS_SERVICE=1", setting}
+	stdin, stdinErr := cmd.StdinPipe()
+	stdout, stdoutErr := cmd.StdoutPipe()
+	reader, control, controlErr := os.Pipe()
+	cmd.Stderr, cmd.ExtraFiles = cmd.Stdout, []*os.File{reader}
+	must(t, errors.Join(stdinErr, stdoutErr, controlErr, cmd.Start(), reader.Close()))
+	return service{cmd, t, stdin, control, bufio.NewScanner(stdout)}
+}
+
+// wantLines checks the start of each of the next lines.
+func (s service) wantLines(lines ...string) {
+	s.t.Helper()
+	for _, want := range lines {
+		s.output.Scan()
+		if got := s.output.Text(); !strings.HasPrefix(got, want) {
+			s.t.Fatalf("the service printed %q, want %q", got, want)
+		}
+	}
+}
+
+// wantRunning keeps sending the signals. Its round trips give the service time to stop by mistake.
+func (s service) wantRunning(signals ...os.Signal) {
+	s.t.Helper()
+	for range 100 {
+		for _, signal := range signals {
+			s.Process.Signal(signal)
+		}
+		fmt.Fprintln(s.control, "still running")
+		s.wantLines("still running")
+	}
+}
+
+func (s service) wantExit(want string) {
+	s.t.Helper()
+	s.Wait()
+	if got := s.ProcessState.String(); got != want {
+		s.t.Errorf("the service ended with %q, want %q", got, want)
+	}
+}
+
+func TestArguments(t *testing.T) {
+	s := startService(t, "", "--help")
+	s.wantLines("The settings", "  HOST, PORT", "  DATA_DIR         the data directory (data/own)")
+	s.wantExit("exit status 0")
+
+	s = startService(t, "", "-port", "1")
+	s.wantLines(`ignoring ["-port" "1"]`, "running")
+	s.control.Close()
+	s.wantLines("context: <nil>")
+	s.wantExit("exit status 1")
+}
+
+func TestSecondSignalEndsTheProcess(t *testing.T) {
+	s := startService(t, "")
+	s.wantLines("running")
+	s.Process.Signal(syscall.SIGTERM)
+	s.wantLines("stopping")
+	go func() {
+		for s.Process.Signal(syscall.SIGTERM) == nil { // The first of these can be too early.
+			time.Sleep(time.Millisecond)
+		}
+	}()
+	s.wantExit("signal: terminated")
+}
+
+func TestGatewayTakesThePlaceOfSignals(t *testing.T) {
+	s := startService(t, "DONGNE_IGNORE_SIGNALS=1")
+	s.wantLines("running")
+	s.stdin.Close()
+	s.wantRunning(syscall.SIGTERM, os.Interrupt)
+	s.control.Close()
+	s.wantExit("exit status 1")
+
+	s = startService(t, "DONGNE_WATCH_STDIN=1")
+	s.wantLines("running")
+	s.wantRunning()
+	s.stdin.Close()
+	s.wantLines("stopping")
+	s.control.Close()
+	s.wantExit("exit status 1")
+}
