@@ -9,9 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +17,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
 const (
@@ -28,8 +29,6 @@ const (
 	ban         = "PUT /users/anna/disabled"
 	unban       = "DELETE /users/anna/disabled"
 )
-
-var discard = slog.New(slog.DiscardHandler)
 
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
 func TestAPI(t *testing.T) {
@@ -167,7 +166,7 @@ func TestRotation(t *testing.T) {
 				t.Fatalf("refresh = %q, want %q", got.Refresh, successor[token])
 			}
 			if random.IntN(2) == 0 {
-				s.journal.file.Close()
+				s.journal.Close()
 				s = open(t, dir)
 			}
 		}
@@ -266,7 +265,7 @@ func TestManyUsers(t *testing.T) {
 	write := func(change record) {
 		data, err := json.Marshal(change)
 		must(t, err)
-		lines = append(lines, journalLine(data)...)
+		lines = append(lines, journal.Line(data)...)
 	}
 	account, err := s.newUser("template", password)
 	must(t, err)
@@ -282,8 +281,7 @@ func TestManyUsers(t *testing.T) {
 			sample = append(sample, response{User: login, Refresh: token})
 		}
 	}
-	_, err = s.journal.file.Write(lines)
-	must(t, err)
+	must(t, journal.AppendFile(filepath.Join(dir, "journal"), lines))
 
 	s = open(t, dir)
 	for i, old := range sample {
@@ -618,9 +616,7 @@ func TestCrashDuringReset(t *testing.T) {
 	s := open(t, dir)
 	thief, code := logIn(t, s), issueCode(t, s)
 	reset(s, "anna", code, newPassword).want(t, 204)
-	info, err := s.journal.file.Stat()
-	must(t, err)
-	must(t, os.Truncate(s.journal.file.Name(), info.Size()-1))
+	must(t, os.Truncate(filepath.Join(dir, "journal"), s.journal.Size()-1))
 
 	s = open(t, dir)
 	send(s, "GET /userinfo", thief.Access, "").want(t, 401)
@@ -761,31 +757,15 @@ func TestHashingIsLimited(t *testing.T) {
 func TestFailedWriteIsNotAcknowledged(t *testing.T) {
 	s := open(t, t.TempDir())
 	admin, anna, code := logInAdmin(t, s), logIn(t, s), issueCode(t, s)
-	s.journal.file.Close()
+	s.journal.Close()
 	for range 2 { // A retry must not find the change in memory.
-		send(s, "POST /signup", "", credentials("bo", password)).want(t, 500)
-		send(s, "POST /login", "", credentials("anna", password)).want(t, 500)
-		refreshWith(s, anna).want(t, 500)
-		send(s, "POST /logout", anna.Access, "").want(t, 500)
-		send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 500)
-		reset(s, "anna", code, newPassword).want(t, 500)
-		send(s, ban, admin, "").want(t, 500)
-	}
-}
-
-func TestTornRecordAndDamage(t *testing.T) {
-	dir := t.TempDir()
-	s := open(t, dir)
-	s.journal.file.WriteString(`12345678 {"Sess`)
-	anna := logIn(t, open(t, dir))
-	send(open(t, dir), "GET /userinfo", anna.Access, "").want(t, 200)
-
-	path := filepath.Join(dir, "journal")
-	data, err := os.ReadFile(path)
-	must(t, err)
-	must(t, os.WriteFile(path, []byte(strings.Replace(string(data), "anna", "anne", 1)), 0o600))
-	if _, err := openService(dir, "admin", discard); err == nil {
-		t.Error("openService accepted a damaged journal")
+		send(s, "POST /signup", "", credentials("bo", password)).want(t, 503)
+		send(s, "POST /login", "", credentials("anna", password)).want(t, 503)
+		refreshWith(s, anna).want(t, 503)
+		send(s, "POST /logout", anna.Access, "").want(t, 503)
+		send(s, "POST /password", anna.Access, passwords(password, newPassword)).want(t, 503)
+		reset(s, "anna", code, newPassword).want(t, 503)
+		send(s, ban, admin, "").want(t, 503)
 	}
 }
 
@@ -795,71 +775,21 @@ func TestRun(t *testing.T) {
 	getenv := func(name string) string { return env[name] }
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	must(t, run(ctx, getenv, discard))
+	must(t, run(ctx, getenv, testLog(t)))
 	send(open(t, defaultDir), "POST /login", "", credentials("root", password)).want(t, 200)
 
 	env["ADMIN"] = "anna" // ADMIN_PASSWORD never changes an existing user.
 	env["ADMIN_PASSWORD"] = newPassword
-	must(t, run(ctx, getenv, discard))
+	must(t, run(ctx, getenv, testLog(t)))
 	logIn(t, open(t, defaultDir))
 
-	unlock, err := lockDir(defaultDir, discard)
-	must(t, err)
-	defer unlock()
-	if err := run(ctx, getenv, discard); !strings.Contains(fmt.Sprint(err), "another process") {
-		t.Errorf("run in a locked directory = %v, want an error about another process", err)
-	}
-}
-
-func TestRoutesMatchSpec(t *testing.T) {
-	served := []string{"GET /health", "GET /openapi.yaml"}
-	for _, route := range new(service).routes() {
-		served = append(served, route.pattern)
-	}
-	var documented []string
-	var path string
-	for line := range strings.Lines(string(openapi)) {
-		key := strings.TrimSuffix(strings.TrimSpace(line), ":")
-		if strings.HasPrefix(key, "/") {
-			path = key
-		} else if slices.Contains([]string{"get", "post", "put", "patch", "delete"}, key) {
-			documented = append(documented, strings.ToUpper(key)+" "+path)
-		}
-	}
-	slices.Sort(served)
-	slices.Sort(documented)
-	if !slices.Equal(served, documented) {
-		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
-	}
-}
-
-// No start would find a record in the old file. The process ends, so this test starts another.
-func TestReplacedJournalEndsTheService(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot replace an open file")
-	}
-	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
-		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
-		must(t, err)
-		must(t, os.WriteFile(path+".new", nil, 0o600))
-		must(t, os.Rename(path+".new", path))
-		must(t, j.append(1))
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
-	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "changed while in use") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
-	}
 }
 
 // open returns a service with cheap hashes and the user anna.
 func open(t *testing.T, dir string) *service {
 	t.Helper()
-	s, err := openService(dir, "admin", discard)
+	s, err := openService(openDir(t, dir), "admin")
 	must(t, err)
-	t.Cleanup(func() { s.journal.file.Close() })
 	s.rounds = 1000
 	must(t, s.addUser("anna", password))
 	return s
@@ -868,6 +798,7 @@ func open(t *testing.T, dir string) *service {
 type response struct {
 	status    int
 	text      string // the headers and the body
+	log       string // what the service printed
 	Access    string `json:"access_token"`
 	Refresh   string `json:"refresh_token"`
 	Code      string
@@ -889,8 +820,10 @@ func send(s *service, route, token, body string) response {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	w := httptest.NewRecorder()
-	newMux(discard, s.routes()).ServeHTTP(w, r)
-	got := response{status: w.Code, text: fmt.Sprint(w.Header(), w.Body)}
+	var out strings.Builder
+	log := slog.New(slog.NewJSONHandler(&out, nil))
+	serve.Handler(log, openapi, maxBodyBytes, s.routes()).ServeHTTP(w, r)
+	got := response{status: w.Code, text: fmt.Sprint(w.Header(), w.Body), log: out.String()}
 	json.Unmarshal(w.Body.Bytes(), &got)
 	return got
 }
@@ -898,7 +831,7 @@ func send(s *service, route, token, body string) response {
 func (r response) want(t *testing.T, status int) response {
 	t.Helper()
 	if r.status != status {
-		t.Fatalf("got %d %s, want %d", r.status, r.text, status)
+		t.Fatalf("got %d %s, want %d; the log is\n%s", r.status, r.text, status, r.log)
 	}
 	return r
 }
@@ -970,6 +903,15 @@ func credentials(login, password string) string {
 
 func passwords(old, changed string) string {
 	return fmt.Sprintf(`{"password":%q,"new_password":%q}`, old, changed)
+}
+
+func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
+
+// openDir takes no lock, so a test can open the directory again, as after a crash.
+func openDir(t *testing.T, path string) *journal.Dir {
+	dir := journal.NewDir(path, testLog(t))
+	t.Cleanup(dir.Close)
+	return dir
 }
 
 func must(t *testing.T, err error) {

@@ -22,6 +22,8 @@ import (
 	"time"
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
+
+	"dongne/internal/journal"
 )
 
 const (
@@ -59,18 +61,18 @@ func init() {
 	os.Exit(0)
 }
 
-// start loads the journal, creates a room and connects the user.
+// start creates a room and connects the user. It uses a journal only if the harness has named a
+// directory, which it does if it kills nodes.
 func (a *adapter) start(maelstrom.Message) error {
-	temp, err := os.MkdirTemp("", "node")
-	if err != nil {
-		return err
+	a.chat = newNode(a.harness.ID())
+	a.chat.commit = func(events []event) error {
+		a.chat.apply(events)
+		return nil
 	}
-	defer os.RemoveAll(temp) // An open journal stays usable.
-
-	dir := cmp.Or(os.Getenv("MAELSTROM_NODE_DIR"), temp) // The harness sets it if it kills nodes.
-	a.chat, err = openNode(a.harness.ID(), dir, slog.Default())
-	if err != nil {
-		return err
+	if path := os.Getenv("MAELSTROM_NODE_DIR"); path != "" {
+		if err := a.chat.open(journal.NewDir(path, slog.Default())); err != nil {
+			return err
+		}
 	}
 	restarted := len(a.chat.events) > 0
 	created, _, err := a.chat.publish(event{Room: &room{Members: []string{streamUser}}})
@@ -78,9 +80,7 @@ func (a *adapter) start(maelstrom.Message) error {
 		return err
 	}
 	a.roomID = created.Room.ID
-	if err := a.connectUser(); err != nil {
-		return err
-	}
+	a.connectUser()
 	close(a.started)
 	if restarted { // A restarted node gets no topology.
 		a.following.Do(a.followPeers)
@@ -89,39 +89,33 @@ func (a *adapter) start(maelstrom.Message) error {
 }
 
 // connectUser gives the user the stored messages, and opens a stream for all later ones.
-func (a *adapter) connectUser() error {
+func (a *adapter) connectUser() {
 	for _, history := range a.chat.messages {
 		for _, m := range history {
 			a.receive(m)
 		}
 	}
-	routes := api{node: a.chat, running: context.Background()}.routes()
-	mux := newMux(slog.Default(), routes)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mux.ServeHTTP(withoutDeadline{w}, r)
-	}))
-	request, err := http.NewRequest("GET", server.URL+"/stream", nil)
-	if err != nil {
-		return err
-	}
-	request.Header.Set("X-User", streamUser)
-	response, err := server.Client().Do(request)
-	if err != nil {
-		return err
-	}
-	go a.readStream(response.Body)
-	return nil
+	reader, writer := io.Pipe()
+	go func() {
+		chat := api{node: a.chat, running: context.Background()}
+		response := pipedResponse{httptest.NewRecorder(), writer}
+		request := httptest.NewRequest("GET", "/stream", nil)
+		writer.CloseWithError(chat.stream(response, request, streamUser))
+	}()
+	lines := bufio.NewScanner(reader)
+	lines.Scan() // The stream has its position once it has sent something.
+	go a.readStream(lines)
 }
 
-// withoutDeadline keeps the stream open if the machine stalls. A real client would reconnect, but
-// this node would exit, and the harness would blame chat.
-type withoutDeadline struct{ http.ResponseWriter }
+// A pipedResponse has no deadline, so the stream stays open if the machine stalls.
+type pipedResponse struct {
+	http.ResponseWriter
+	body io.Writer
+}
 
-func (w withoutDeadline) SetWriteDeadline(time.Time) error { return nil }
-func (w withoutDeadline) Unwrap() http.ResponseWriter      { return w.ResponseWriter }
+func (w pipedResponse) Write(data []byte) (int, error) { return w.body.Write(data) }
 
-func (a *adapter) readStream(stream io.Reader) {
-	lines := bufio.NewScanner(stream)
+func (a *adapter) readStream(lines *bufio.Scanner) {
 	for lines.Scan() {
 		data, isData := strings.CutPrefix(lines.Text(), "data: ")
 		if !isData {

@@ -5,18 +5,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -24,11 +22,20 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
 const secret = "0123456789abcdef"
 
-var discard = slog.New(slog.DiscardHandler)
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
+}
 
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
 func TestAPI(t *testing.T) {
@@ -84,7 +91,7 @@ func TestAPI(t *testing.T) {
 		{"POST /rooms", "b", `{"kind":"group","members":[` + members + `]}`, 400, "request-invalid"},
 	} {
 		got := httptest.NewRecorder()
-		send(a, got, test.route, test.user, test.body)
+		send(t, a, got, test.route, test.user, test.body)
 		matches := regexp.MustCompile(test.wantPattern).Match(got.Body.Bytes())
 		if got.Code != test.wantStatus || !matches {
 			t.Fatalf("%s %.80s as %q = %d %.500s, want %d with %s",
@@ -125,7 +132,7 @@ func TestIdempotencyKey(t *testing.T) {
 		{messages, "minji", strings.Repeat("k", 255), `{"text":"one"}`, 201, false},
 	} {
 		got := httptest.NewRecorder()
-		send(open(t, dir), got, "POST "+test.path, test.user, test.body, test.key)
+		send(t, open(t, dir), got, "POST "+test.path, test.user, test.body, test.key)
 		replayed := got.Header().Get("Idempotency-Replayed") == "true"
 		if got.Code != test.wantStatus || replayed != test.wantReplay {
 			t.Errorf("got %d %v %s, want %+v", got.Code, got.Header(), got.Body, test)
@@ -235,7 +242,7 @@ func TestStrangerLearnsNothing(t *testing.T) {
 		{"POST /rooms", `{"kind":"group"}`, "room"},
 	} {
 		got := httptest.NewRecorder()
-		send(a, got, request.route, "sujin", request.body, request.key)
+		send(t, a, got, request.route, "sujin", request.body, request.key)
 		text := fmt.Sprint(got.Header(), got.Body)
 		if strings.Contains(text, "secret") || strings.Contains(text, "minji") {
 			t.Errorf("%s = %s, want nothing about minji's room", request.route, text)
@@ -287,33 +294,11 @@ func TestRoomsArePagedByActivity(t *testing.T) {
 	var got page[room]
 	for _, want := range []string{older, newer} {
 		response := httptest.NewRecorder()
-		send(a, response, "GET /rooms?limit=1&cursor="+got.Next, "minji", "")
+		send(t, a, response, "GET /rooms?limit=1&cursor="+got.Next, "minji", "")
 		must(t, json.Unmarshal(response.Body.Bytes(), &got))
 		if len(got.Items) != 1 || got.Items[0].ID != want {
 			t.Fatalf("the page is %s, want the room %s", response.Body, want)
 		}
-	}
-}
-
-func TestRoutesMatchSpec(t *testing.T) {
-	served := []string{"GET /health", "GET /openapi.yaml"}
-	for _, route := range (api{}).routes() {
-		served = append(served, route.pattern)
-	}
-	var documented []string
-	path := ""
-	keys := regexp.MustCompile(`(?m)^ +(/\S*|get|post|put|patch|delete):`)
-	for _, key := range keys.FindAllStringSubmatch(string(openapi), -1) {
-		if strings.HasPrefix(key[1], "/") {
-			path = key[1]
-		} else {
-			documented = append(documented, strings.ToUpper(key[1])+" "+path)
-		}
-	}
-	slices.Sort(served)
-	slices.Sort(documented)
-	if !slices.Equal(served, documented) {
-		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
 	}
 }
 
@@ -361,7 +346,7 @@ func openStreamAt(t *testing.T, a api, path, user, lastEventID string) *streamRe
 	r.Header.Set("Last-Event-ID", lastEventID)
 	s := &streamResponse{ResponseRecorder: httptest.NewRecorder(), disconnect: cancel}
 	s.deadline = time.Now().Add(time.Minute) // the server's WriteTimeout
-	go newMux(discard, a.routes()).ServeHTTP(s, r)
+	go serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()).ServeHTTP(s, r)
 	synctest.Wait()
 	return s
 }
@@ -437,7 +422,7 @@ func TestSlowStreamBlocksNoOne(t *testing.T) {
 	shared, private := addRoom(t, a, "minji", "junho"), addRoom(t, a, "minji")
 	reader, writer := io.Pipe()
 	defer reader.Close()
-	go send(a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "junho", "")
+	go send(t, a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "junho", "")
 	lines := bufio.NewScanner(reader)
 	lines.Scan() // The stream is open.
 
@@ -459,7 +444,7 @@ func TestStreamMissesNoMessage(t *testing.T) {
 		roomID := addRoom(t, a, "minji")
 		reader, writer := io.Pipe()
 		defer reader.Close()
-		go send(a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
+		go send(t, a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
 		lines := bufio.NewScanner(reader)
 		lines.Scan()
 
@@ -479,42 +464,82 @@ func TestStreamMissesNoMessage(t *testing.T) {
 	})
 }
 
-// TestGossip compares missing with a scan of all events, while responses are late or repeated.
+// TestGossip lets nodes publish and pull while the network is split at random, and while responses
+// are late or repeated. It then heals the network, but only into a line.
 func TestGossip(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	nodes := []api{open(t, t.TempDir()), open(t, t.TempDir()), open(t, t.TempDir())}
-	nodes[0].clock = 1 << 54 // This clock is centuries ahead.
-	responses := map[api][][]event{}
-	const total = 100
-	for range total {
-		from, to := nodes[random.IntN(3)], nodes[random.IntN(3)]
-		posted := &message{Room: "r", At: time.Unix(random.Int64N(total), 0)} // Clocks disagree.
-		publish(t, from, event{Message: posted})
-		if all := from.messages["r"]; all[len(all)-1] != posted {
-			t.Fatalf("the new message %s sorts before an earlier one", posted.ID)
+	rapid.Check(t, func(t *rapid.T) {
+		var nodes []*node
+		for range 4 {
+			n := newNode("n")
+			n.commit = func(events []event) error {
+				n.apply(events)
+				return nil
+			}
+			nodes = append(nodes, n)
 		}
+		nodes[0].clock = 1 << 54 // This clock is centuries ahead.
+		anyNode, anyLimit := rapid.IntRange(0, len(nodes)-1), rapid.IntRange(1, 5)
+		isCutOff := make([]bool, len(nodes))
+		responses := make([][][]event, len(nodes))
+		causes := map[event][]event{}
 
-		want := slices.DeleteFunc(slices.Clone(from.events), func(e event) bool {
-			return slices.Contains(to.events, e)
+		t.Repeat(map[string]func(*rapid.T){
+			"partition": func(t *rapid.T) {
+				isCutOff = rapid.SliceOfN(rapid.Bool(), len(nodes), len(nodes)).Draw(t, "isCutOff")
+			},
+			"publish": func(t *rapid.T) {
+				n := nodes[anyNode.Draw(t, "node")]
+				seen := slices.Clone(n.events)
+				at := time.Unix(rapid.Int64Range(0, 9).Draw(t, "at"), 0) // Clocks disagree.
+				e, _, err := n.publish(event{Message: &message{Room: "r", At: at}})
+				must(t, err)
+				causes[e] = seen
+				if all := n.messages["r"]; all[len(all)-1] != e.Message {
+					t.Fatalf("the new message %s sorts before an earlier one", e.Message.ID)
+				}
+			},
+			"pull": func(t *rapid.T) {
+				from, to, limit := anyNode.Draw(t, "from"), anyNode.Draw(t, "to"), anyLimit.Draw(t, "limit")
+				if isCutOff[from] != isCutOff[to] {
+					return
+				}
+				got := nodes[from].missing(canceled(), nodes[to].have, limit)
+				want := without(nodes[from].events, nodes[to].events)
+				if want = want[:min(limit, len(want))]; !slices.Equal(got, want) {
+					t.Fatalf("missing(%v) = %v, want %v", nodes[to].have, got, want)
+				}
+				responses[to] = append(responses[to], got)
+				arriving := rapid.SampledFrom(responses[to]).Draw(t, "response")
+				must(t, nodes[to].store(slices.Clone(arriving)))
+			},
 		})
-		want = want[:min(5, len(want))]
-		got := from.missing(canceled(), to.have, 5)
-		if !slices.Equal(got, want) {
-			t.Fatalf("missing(%v) = %v, want %v", to.have, got, want)
-		}
-		responses[to] = append(responses[to], got)
-		recent := responses[to][max(len(responses[to])-3, 0):]
-		must(t, to.store(slices.Clone(recent[random.IntN(len(recent))])))
-	}
 
-	for i, to := range nodes {
-		for _, from := range nodes {
-			must(t, to.store(from.missing(canceled(), to.have, total)))
+		line := []int{0, 1, 2, 3, 2, 1, 0}
+		for i := 1; i < len(line); i++ {
+			from, to := nodes[line[i-1]], nodes[line[i]]
+			for range len(causes) {
+				must(t, to.store(from.missing(canceled(), to.have, 2)))
+			}
 		}
-		if got := to.messages["r"]; len(got) != total || !slices.Equal(got, nodes[0].messages["r"]) {
-			t.Errorf("node %d has %d messages, want %d in the order of node 0", i, len(got), total)
+		for i, n := range nodes {
+			if len(n.events) != len(causes) {
+				t.Fatalf("node %d has %d events, want each of the %d once", i, len(n.events), len(causes))
+			}
+			if diff := cmp.Diff(nodes[0].messages, n.messages); diff != "" {
+				t.Fatalf("the history of node %d differs (-node 0 +this one):\n%s", i, diff)
+			}
+			for position, e := range n.events {
+				if late := without(causes[e], n.events[:position]); len(late) > 0 {
+					t.Fatalf("node %d has stored %v before its causes %v", i, e, late)
+				}
+			}
 		}
-	}
+	})
+}
+
+func without(events, others []event) []event {
+	isOther := func(e event) bool { return slices.Contains(others, e) }
+	return slices.DeleteFunc(slices.Clone(events), isOther)
 }
 
 // TestFollow runs in virtual time. synctest.Wait returns when all other goroutines are blocked.
@@ -564,7 +589,7 @@ const (
 // startFollowing runs follow until the test ends. It then lets follow finish a pause, because
 // synctest panics if a goroutine is still asleep.
 func startFollowing(t *testing.T, a api, pull pullFunc) {
-	go a.follow(t.Context(), pull, discard)
+	go a.follow(t.Context(), pull, testLog(t))
 	t.Cleanup(func() { time.Sleep(time.Hour) })
 }
 
@@ -626,7 +651,7 @@ func testRecovery(t *testing.T, outage transportFunc) {
 			<-t.Context().Done()
 		}
 		response := httptest.NewRecorder()
-		newMux(discard, peer.routes()).ServeHTTP(response, r)
+		serve.Handler(testLog(t), openapi, maxBodyBytes, peer.routes()).ServeHTTP(response, r)
 		if r.Context().Err() != nil && t.Context().Err() == nil {
 			t.Error("the node timed out before a healthy peer responded")
 		}
@@ -664,7 +689,7 @@ func TestRunFollowsEveryPeer(t *testing.T) {
 	})
 	env := map[string]string{"PORT": "0", "DATA_DIR": t.TempDir(), "PEER_SECRET": secret,
 		"PEERS": "n2=http://localhost/a, n3=http://localhost/b"}
-	must(t, run(ctx, func(name string) string { return env[name] }, discard))
+	must(t, run(ctx, func(name string) string { return env[name] }, testLog(t)))
 	var got []string
 	for range len(asked) {
 		got = append(got, <-asked)
@@ -680,7 +705,7 @@ func TestGossipNeedsTheSecret(t *testing.T) {
 	a := open(t, t.TempDir())
 	a.peerSecret = secret
 	addRoom(t, a, "minji")
-	server := httptest.NewServer(newMux(discard, a.routes()))
+	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()))
 	defer server.Close()
 	for _, wrong := range []string{"", secret[:8], secret + "0", strings.ToUpper(secret)} {
 		pull := api{peerSecret: wrong}.pullFrom(server.URL + "/gossip")
@@ -700,8 +725,9 @@ func TestIdleGossipWritesNothing(t *testing.T) {
 }
 
 func TestFailedWriteIsInvisible(t *testing.T) {
-	a := open(t, t.TempDir())
-	a.journal.file.Close()
+	a, dir := newNode("n1"), openDir(t, t.TempDir())
+	must(t, a.open(dir))
+	dir.Close()
 	for range 2 {
 		_, _, err := a.publish(event{Key: "a", Room: &room{}})
 		if err == nil || len(a.events)+len(a.have) > 0 {
@@ -710,30 +736,11 @@ func TestFailedWriteIsInvisible(t *testing.T) {
 	}
 }
 
-// A pipe accepts a write but no sync, which ends the process. This test therefore starts another one.
-func TestWritesAreSynced(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("other systems can sync a pipe")
-	}
-	if os.Getenv("JOURNAL_IS_STDOUT") != "" {
-		a := open(t, t.TempDir())
-		a.journal.file = os.Stdout
-		addRoom(t, a, "minji")
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestWritesAreSynced$")
-	child.Env = append(os.Environ(), "JOURNAL_IS_STDOUT=1", "TMPDIR="+t.TempDir())
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "check the disk") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the sync", output, err)
-	}
-}
-
 func TestHeadOfStreamReturns(t *testing.T) {
 	a := open(t, t.TempDir())
 	got := httptest.NewRecorder()
 	a.running = canceled() // A stream would end after its first event.
-	send(a, got, "HEAD /stream", "minji", "")
+	send(t, a, got, "HEAD /stream", "minji", "")
 	if got.Code != 200 || got.Body.Len() > 0 {
 		t.Errorf("HEAD /stream = %d %q, want 200 and no stream", got.Code, got.Body)
 	}
@@ -745,7 +752,7 @@ func TestHeartbeatsAreSpread(t *testing.T) {
 		firstDelays := map[time.Duration]bool{}
 		for range 10 {
 			reader, writer := io.Pipe()
-			go send(a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
+			go send(t, a, pipeResponse{httptest.NewRecorder(), writer}, "GET /stream", "minji", "")
 			lines := bufio.NewScanner(reader)
 			time.AfterFunc(time.Minute, func() { reader.Close() }) // in case there is no heartbeat
 			awaitHeartbeat := func() time.Duration {
@@ -800,7 +807,7 @@ func TestPullsTheLargestBatch(t *testing.T) {
 	for i := range maxGossipEvents + 1 {
 		a.apply([]event{{Origin: "n2", Number: i + 1, Message: longest}})
 	}
-	server := httptest.NewServer(newMux(discard, a.routes()))
+	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()))
 	defer server.Close()
 	got, err := a.pullFrom(server.URL+"/gossip")(t.Context(), vector{})
 	if len(got) != maxGossipEvents {
@@ -830,8 +837,6 @@ func TestRestart(t *testing.T) {
 	must(t, before.store([]event{{Origin: "n2", Number: 1, Room: &room{ID: "remote"}}}))
 	for range 2 {
 		publish(t, before, event{Message: &message{Room: addRoom(t, before, "minji")}})
-		_, err := before.journal.file.WriteString(`12345678 [{"torn`)
-		must(t, err)
 		after := open(t, dir)
 		if !reflect.DeepEqual(after.events, before.events) || after.origin == before.origin {
 			t.Fatalf("%s has %v, want a new origin with %v", after.origin, after.events, before.events)
@@ -842,14 +847,10 @@ func TestRestart(t *testing.T) {
 
 func TestRunFails(t *testing.T) {
 	t.Chdir(t.TempDir())
-	unlock, err := lockDir("used", discard)
-	must(t, err)
-	defer unlock()
 	must(t, os.Mkdir("damaged", 0o700))
 	must(t, os.WriteFile(filepath.Join("damaged", "journal"), []byte("12345678 []\n"), 0o600))
 
 	for _, test := range []struct{ dir, nodeID, peers, secret, want string }{
-		{dir: "used", want: "another process"},
 		{dir: "damaged", want: "wrong checksum"},
 		{nodeID: "a/b", want: "NODE_ID"},
 		{secret: secret[:15], want: "PEER_SECRET"},
@@ -861,7 +862,7 @@ func TestRunFails(t *testing.T) {
 	} {
 		env := map[string]string{"PORT": "0", "DATA_DIR": test.dir, "NODE_ID": test.nodeID,
 			"PEERS": test.peers, "PEER_SECRET": test.secret}
-		err := run(canceled(), func(name string) string { return env[name] }, discard)
+		err := run(canceled(), func(name string) string { return env[name] }, testLog(t))
 		if err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("run(%v) = %v, want an error with %q", env, err, test.want)
 		}
@@ -885,7 +886,7 @@ func TestRunBehindProxy(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	listening := make(addrWriter, 1)
-	log := slog.New(slog.NewJSONHandler(listening, nil))
+	log := slog.New(slog.NewJSONHandler(io.MultiWriter(t.Output(), listening), nil))
 	done := make(chan error, 1)
 	go func() { done <- run(ctx, func(name string) string { return env[name] }, log) }()
 	var addr string
@@ -910,31 +911,9 @@ func TestRunBehindProxy(t *testing.T) {
 	must(t, <-done)
 }
 
-// No start would find a record in the old file. The process ends, so this test starts another.
-func TestReplacedJournalEndsTheService(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot replace an open file")
-	}
-	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
-		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
-		must(t, err)
-		must(t, os.WriteFile(path+".new", nil, 0o600))
-		must(t, os.Rename(path+".new", path))
-		must(t, j.append(1))
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
-	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "changed while in use") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
-	}
-}
-
 func open(t *testing.T, dir string) api {
-	n, err := openNode("n1", dir, discard)
-	must(t, err)
-	t.Cleanup(func() { n.journal.file.Close() })
+	n := newNode("n1")
+	must(t, n.open(openDir(t, dir)))
 	return api{node: n, running: t.Context()}
 }
 
@@ -949,20 +928,20 @@ func addRoom(t *testing.T, a api, members ...string) (id string) {
 	return publish(t, a, event{Room: &room{Kind: "group", Members: members}}).Room.ID
 }
 
-func send(a api, w http.ResponseWriter, route, user, body string, keys ...string) {
+func send(t *testing.T, a api, w http.ResponseWriter, route, user, body string, keys ...string) {
 	method, path, _ := strings.Cut(route, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", user)
 	r.Header["Idempotency-Key"] = keys
-	newMux(discard, a.routes()).ServeHTTP(w, r)
+	serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()).ServeHTTP(w, r)
 }
 
 // call sends a request as minji, and returns the decoded response, which must be a success.
 func call[T any](t *testing.T, a api, route, body string, keys ...string) (result T) {
 	t.Helper()
 	got := httptest.NewRecorder()
-	send(a, got, route, "minji", body, keys...)
+	send(t, a, got, route, "minji", body, keys...)
 	if got.Code >= 300 {
 		t.Fatalf("%s %s = %d %s, want a success", route, body, got.Code, got.Body)
 	}
@@ -999,7 +978,16 @@ func canceled() context.Context {
 	return ctx
 }
 
-func must(t *testing.T, err error) {
+func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
+
+// openDir takes no lock, so a test can open the directory again, as after a crash.
+func openDir(t *testing.T, path string) *journal.Dir {
+	dir := journal.NewDir(path, testLog(t))
+	t.Cleanup(dir.Close)
+	return dir
+}
+
+func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -3,19 +3,23 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"math/big"
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"pgregory.net/rapid"
+
+	"dongne/internal/journal"
 )
 
 const uploadRoute = "POST /datasets?id=id&name=name&activate=true&force=true"
@@ -28,6 +32,11 @@ const borders = `{"type":"FeatureCollection","features":[
  "coordinates":[[[[4,0],[8,0],[8,4],[4,4],[4,0]]], [[[-180,89],[-179,90],[-180,90],[-180,89]]]]}},
 {"type":"Feature","id":"t","properties":{"name":"Town"},"geometry":{"type":"Polygon",
  "coordinates":[[[5,1],[7,1],[7,3],[5,1]]]}}]}`
+
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
+}
 
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
 func TestAPI(t *testing.T) {
@@ -254,7 +263,7 @@ func TestLargeDataset(t *testing.T) {
 	data, err := json.Marshal(old)
 	must(t, err)
 	must(t, os.MkdirAll(defaultDir, 0o700))
-	must(t, os.WriteFile(defaultDir+"/journal", slices.Repeat(journalLine(data), uploads), 0o600))
+	must(t, os.WriteFile(defaultDir+"/journal", slices.Repeat(journal.Line(data), uploads), 0o600))
 
 	// A grid of squares is drawn on top of a large region, whose north coast is a zigzag.
 	var coast strings.Builder
@@ -335,6 +344,53 @@ func TestExactlyOneRegion(t *testing.T) {
 	}
 }
 
+// TestLookupMatchesScan draws triangles that overlap and share borders, on a coarse grid.
+func TestLookupMatchesScan(t *testing.T) {
+	anyPoint := rapid.Custom(func(t *rapid.T) point {
+		coordinate := rapid.Int64Range(-4, 4)
+		return point{coordinate.Draw(t, "x") * degree, coordinate.Draw(t, "y") * degree}
+	})
+	twiceArea := func(r ring) int64 { // It is positive for a counterclockwise triangle.
+		return (r[1].x-r[0].x)*(r[2].y-r[0].y) - (r[2].x-r[0].x)*(r[1].y-r[0].y)
+	}
+	anyTriangle := rapid.Map(rapid.SliceOfN(anyPoint, 3, 3), func(corners []point) ring {
+		if twiceArea(corners) < 0 {
+			slices.Reverse(corners)
+		}
+		return append(corners, corners[0])
+	}).Filter(func(r ring) bool { return twiceArea(r) > 0 })
+
+	rapid.Check(t, func(t *rapid.T) {
+		triangles := rapid.SliceOfN(anyTriangle, 1, 9).Draw(t, "triangles")
+		var features []string
+		for i, r := range triangles {
+			var positions []string
+			for _, p := range r {
+				positions = append(positions, fmt.Sprintf("[%d,%d]", p.x/degree, p.y/degree))
+			}
+			features = append(features, shape(fmt.Sprint(i), "["+strings.Join(positions, ",")+"]"))
+		}
+		d, err := upload{collection(features...), "id", "name"}.parse()
+		must(t, err)
+
+		for _, p := range rapid.SliceOfN(anyPoint, 20, 20).Draw(t, "points") {
+			var got, want string
+			smallest := int64(math.MaxInt64)
+			for i, r := range triangles {
+				if naiveContains(r, p) && twiceArea(r) < smallest {
+					want, smallest = fmt.Sprint(i), twiceArea(r)
+				}
+			}
+			if found := d.locate(p); found != nil {
+				got = found.ID
+			}
+			if got != want {
+				t.Fatalf("locate(%v) = %q, want %q", p, got, want)
+			}
+		}
+	})
+}
+
 // naiveContains moves p a little east, and far less north, so that it is on no border. It is then
 // in a counterclockwise triangle if it is left of all three edges.
 func naiveContains(triangle ring, p point) bool {
@@ -358,7 +414,6 @@ func TestRestart(t *testing.T) {
 	s := start(t)
 	s.check(uploadRoute, "admin", borders, 202, "done")
 	s.check(uploadRoute, "admin", strings.Replace(borders, "Town", "City", 1), 202, "done")
-	checkStartFails(t, "another process")
 	s.stop()
 
 	s = start(t)
@@ -377,54 +432,8 @@ func TestRestart(t *testing.T) {
 	s.check("GET /runs/2", "", "", 200, "done")
 	s.stop()
 
-	data[50]++ // damage
-	must(t, os.WriteFile(path, data, 0o600))
-	checkStartFails(t, "wrong checksum")
-}
-
-func TestRoutesMatchSpec(t *testing.T) {
-	served := []string{"GET /health", "GET /openapi.yaml"}
-	for _, route := range new(service).routes() {
-		served = append(served, route.pattern)
-	}
-	// The standard library has no YAML parser, but paths and methods are easy to find by line.
-	var documented []string
-	path := ""
-	for line := range strings.Lines(string(openapi)) {
-		key := strings.TrimSuffix(strings.TrimSpace(line), ":")
-		switch {
-		case strings.HasPrefix(key, "/"):
-			path = key
-		case slices.Contains([]string{"get", "post", "put", "patch", "delete"}, key):
-			documented = append(documented, strings.ToUpper(key)+" "+path)
-		}
-	}
-	slices.Sort(served)
-	slices.Sort(documented)
-	if !slices.Equal(served, documented) {
-		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
-	}
-}
-
-// No start would find a record in the old file. The process ends, so this test starts another.
-func TestReplacedJournalEndsTheService(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot replace an open file")
-	}
-	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
-		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
-		must(t, err)
-		must(t, os.WriteFile(path+".new", nil, 0o600))
-		must(t, os.Rename(path+".new", path))
-		must(t, j.append(1))
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
-	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "changed while in use") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
-	}
+	must(t, os.WriteFile(path, journal.Line([]byte(`{"File":"{}"}`)), 0o600))
+	checkStartFails(t, "cannot load the last upload")
 }
 
 func collection(features ...string) string {
@@ -469,7 +478,8 @@ func startWith(t *testing.T, getenv func(string) string) testServer {
 	reader, writer := io.Pipe()
 	var running sync.WaitGroup
 	running.Go(func() {
-		writer.CloseWithError(run(ctx, getenv, slog.New(slog.NewJSONHandler(writer, nil))))
+		log := slog.New(slog.NewJSONHandler(io.MultiWriter(t.Output(), writer), nil))
+		writer.CloseWithError(run(ctx, getenv, log))
 	})
 	stop := func() {
 		http.DefaultClient.CloseIdleConnections()
@@ -478,7 +488,7 @@ func startWith(t *testing.T, getenv func(string) string) testServer {
 	}
 	t.Cleanup(stop)
 
-	defer reader.Close() // This discards the rest of the log.
+	defer reader.Close() // The rest of the log goes only to the test's output.
 	var line struct{ Addr string }
 	for lines := json.NewDecoder(reader); line.Addr == ""; {
 		must(t, lines.Decode(&line))
@@ -490,7 +500,7 @@ func checkStartFails(t *testing.T, want string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, testEnv, slog.New(slog.DiscardHandler))
+	err := run(ctx, testEnv, testLog(t))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}
@@ -550,7 +560,9 @@ func (s testServer) check(route, user, body string, wantStatus int, wantParts ..
 	return string(text)
 }
 
-func must(t *testing.T, err error) {
+func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
+
+func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -3,26 +3,35 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
 const firstFile = "000000000000000.journal"
+
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
+}
 
 func TestSearch(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -176,7 +185,7 @@ func TestIndexHoldsManyWords(t *testing.T) {
 		}
 		body.WriteString("\"}\n")
 	}
-	callDirectly(s.routes(), "POST /ingest", body.String())
+	callDirectly(t, s.routes(), "POST /ingest", body.String())
 	for _, q := range []string{"w0", "w5500", "w11999"} {
 		if got := findLines(t, s, "q="+q); len(got) != 1 {
 			t.Errorf("%s matches %d lines, want 1", q, len(got))
@@ -186,15 +195,14 @@ func TestIndexHoldsManyWords(t *testing.T) {
 
 // openService returns a service without a server, whose files are full after a few lines.
 func openService(t *testing.T, dir string) *service {
-	s := &store{dir: dir, fileBytes: 500, log: slog.New(slog.DiscardHandler)}
-	t.Cleanup(s.close)
+	s := &store{dir: openDir(t, dir), fileBytes: 500}
 	must(t, s.load())
-	return &service{admin: "admin", store: s}
+	return &service{Access: serve.Access{Admin: "admin"}, store: s}
 }
 
 func findLines(t *testing.T, s *service, query string) []entry {
 	t.Helper()
-	got := callDirectly(s.routes(), "GET /search?"+query, "")
+	got := callDirectly(t, s.routes(), "GET /search?"+query, "")
 	var result struct{ Items []entry }
 	err := json.Unmarshal(got.Body.Bytes(), &result)
 	if got.Code != 200 || err != nil {
@@ -211,7 +219,7 @@ func TestConcurrentIngests(t *testing.T) {
 	for n := range 20 {
 		clients.Go(func() {
 			line := fmt.Sprintf(`{"ts":1740819600,"n":%d}`, n)
-			callDirectly(s.routes(), "POST /ingest", line+"\n"+line)
+			callDirectly(t, s.routes(), "POST /ingest", line+"\n"+line)
 			if got := findLines(t, s, fmt.Sprint("q=", n)); len(got) != 2 {
 				t.Errorf("client %d found %d of its lines, want 2", n, len(got))
 			}
@@ -231,9 +239,9 @@ func TestConcurrentIngests(t *testing.T) {
 
 func TestFullFileIsClosed(t *testing.T) {
 	s := openService(t, t.TempDir())
-	first := s.store.journal.file
+	first := s.store.journal
 	for range 2 {
-		callDirectly(s.routes(), "POST /ingest", strings.Repeat("{}\n", 20))
+		callDirectly(t, s.routes(), "POST /ingest", strings.Repeat("{}\n", 20))
 	}
 	if err := first.Close(); err == nil {
 		t.Error("the first file is still open, so many files would exhaust the descriptors")
@@ -242,10 +250,10 @@ func TestFullFileIsClosed(t *testing.T) {
 
 func TestFailedWriteIsInvisible(t *testing.T) {
 	s := openService(t, t.TempDir())
-	s.store.journal.file.Close()
-	got := callDirectly(s.routes(), "POST /ingest", "{}")
-	if lines := findLines(t, s, ""); got.Code != 500 || len(lines) > 0 {
-		t.Errorf("POST /ingest = %d, and stored %d lines, want 500 and none", got.Code, len(lines))
+	s.store.journal.Close()
+	got := callDirectly(t, s.routes(), "POST /ingest", "{}")
+	if lines := findLines(t, s, ""); got.Code != 503 || len(lines) > 0 {
+		t.Errorf("POST /ingest = %d, and stored %d lines, want 503 and none", got.Code, len(lines))
 	}
 }
 
@@ -260,7 +268,7 @@ func TestArrivalTime(t *testing.T) {
 			{`{"ts":"2000-01-01T00:30:00Z"}`, `"rejected_total":0`},
 			{`{"ts":"1970-01-01T00:00:00Z"}` + "\n\n" + line + "\n", `"without_time":1`},
 		} {
-			got := callDirectly(s.routes(), "POST /ingest", test.body).Body.String()
+			got := callDirectly(t, s.routes(), "POST /ingest", test.body).Body.String()
 			if !strings.Contains(got, test.want) {
 				t.Errorf("POST /ingest %s = %s, want %s", test.body, got, test.want)
 			}
@@ -280,10 +288,8 @@ func TestArrivalTime(t *testing.T) {
 // storeFiles writes 20 files of 10 lines. Line n has the time and message that create returns.
 func storeFiles(t *testing.T, create func(n int) (second int, msg string)) (*store, []entry) {
 	t.Chdir(t.TempDir())
-	must(t, os.MkdirAll(defaultDir, 0o700))
-	s := &store{dir: defaultDir, fileBytes: 1, log: slog.New(slog.DiscardHandler)}
+	s := &store{dir: openDir(t, defaultDir), fileBytes: 1}
 	must(t, s.load())
-	defer s.close()
 	all := make([]entry, 200)
 	for n := range all {
 		second, msg := create(n)
@@ -295,35 +301,48 @@ func storeFiles(t *testing.T, create func(n int) (second int, msg string)) (*sto
 	return s, all
 }
 
-func TestIndexHidesNoMatch(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	alphabet := []rune("aAİ1_결제\u1100\u1161\u11a8.:  ")
-	randomText := func(length int) (text string) {
-		for range length {
-			text += string(alphabet[random.IntN(len(alphabet))])
+// Each request fills one file. The lines arrive in any order, so the files' time ranges overlap.
+func TestSearchMatchesScan(t *testing.T) {
+	anyRune := rapid.RuneFrom([]rune("aAİ1_결제\u1100\u1161\u11a8.:  "))
+	anyTime := rapid.Map(rapid.Int64Range(0, 20), func(s int64) time.Time { return time.Unix(s, 0) })
+	anyEntry := rapid.Custom(func(t *rapid.T) entry {
+		line := fmt.Appendf(nil, `{"a":%q}`, rapid.StringOfN(anyRune, 4, 12, -1).Draw(t, "text"))
+		return entry{Time: anyTime.Draw(t, "time"), Line: line}
+	})
+	idsOf := func(entries []entry) (ids []int64) {
+		for _, e := range entries {
+			ids = append(ids, e.ID)
 		}
-		return text
+		return ids
 	}
-	s, all := storeFiles(t, func(n int) (int, string) { return n/4 + random.IntN(9), randomText(12) })
-	slices.SortFunc(all, newestFirst)
 
-	for range 500 {
-		q, err := parseQuery(randomText(random.IntN(5)), "", "")
-		if err != nil {
-			continue // The text ends with a colon.
+	rapid.Check(t, func(rt *rapid.T) {
+		s := &store{dir: openDir(t, t.TempDir()), fileBytes: 1}
+		must(rt, s.load())
+		var all []entry
+		for _, batch := range rapid.SliceOfN(rapid.SliceOfN(anyEntry, 1, 6), 1, 4).Draw(rt, "files") {
+			must(rt, s.append(batch))
+			all = append(all, batch...)
 		}
-		q.from = time.Unix(random.Int64N(30), 0)
-		q.to = time.Unix(30+random.Int64N(30), 0)
-		limit := 1 + random.IntN(20)
-		got, _, err := s.search(q, limit, maxSearchedBytes)
-		must(t, err)
+		slices.SortFunc(all, newestFirst)
 
-		want := slices.DeleteFunc(slices.Clone(all), func(e entry) bool { return !q.matches(e) })
-		want = want[:min(limit, len(want))]
-		if !slices.EqualFunc(got, want, func(a, b entry) bool { return a.ID == b.ID }) {
-			t.Fatalf("search(%v, %d) = %v, want %v", q, limit, got, want)
+		for range 20 {
+			q, err := parseQuery(rapid.StringOfN(anyRune, 0, 4, -1).Draw(rt, "query"), "", "")
+			if err != nil {
+				continue // The text ends with a colon.
+			}
+			q.from = anyTime.Draw(rt, "from")
+			q.to = q.from.Add(time.Duration(rapid.IntRange(1, 20).Draw(rt, "seconds")) * time.Second)
+			limit := rapid.IntRange(1, 10).Draw(rt, "limit")
+			got, _, err := s.search(q, limit, maxSearchedBytes)
+			must(rt, err)
+
+			want := slices.DeleteFunc(slices.Clone(all), func(e entry) bool { return !q.matches(e) })
+			if diff := cmp.Diff(idsOf(want[:min(limit, len(want))]), idsOf(got)); diff != "" {
+				rt.Fatalf("search(%v, %d) (-want +got):\n%s", q, limit, diff)
+			}
 		}
-	}
+	})
 }
 
 func TestIndexSkipsFiles(t *testing.T) {
@@ -432,28 +451,6 @@ func TestTimeFields(t *testing.T) {
 	}
 }
 
-func TestRoutesMatchSpec(t *testing.T) {
-	served := []string{"GET /health", "GET /openapi.yaml"}
-	for _, route := range new(service).routes() {
-		served = append(served, route.pattern)
-	}
-	var documented []string
-	path := ""
-	for line := range strings.Lines(string(openapi)) {
-		key := strings.TrimSuffix(strings.TrimSpace(line), ":")
-		if strings.HasPrefix(key, "/") {
-			path = key
-		} else if slices.Contains([]string{"get", "post", "put", "patch", "delete"}, key) {
-			documented = append(documented, strings.ToUpper(key)+" "+path)
-		}
-	}
-	slices.Sort(served)
-	slices.Sort(documented)
-	if !slices.Equal(served, documented) {
-		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
-	}
-}
-
 func TestSettings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, _ := start(t, "DATA_DIR=other", "ADMIN=kim", "USER_HEADER=X-Login")
@@ -468,33 +465,6 @@ func TestSettings(t *testing.T) {
 	c, _ = start(t)
 	c.wantIDs("", "")
 	c.with("Host", "shop.example").want("GET /search", "", 421, "host-not-loopback")
-}
-
-func TestSecondProcess(t *testing.T) {
-	t.Chdir(t.TempDir())
-	start(t)
-	wantFailedStart(t, "another process")
-}
-
-// No start would find a record in the old file. The process ends, so this test starts another.
-func TestReplacedJournalEndsTheService(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot replace an open file")
-	}
-	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
-		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
-		must(t, err)
-		must(t, os.WriteFile(path+".new", nil, 0o600))
-		must(t, os.Rename(path+".new", path))
-		must(t, j.append(1))
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
-	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "changed while in use") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
-	}
 }
 
 // testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.
@@ -531,7 +501,7 @@ func start(t *testing.T, settings ...string) (c client, stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	listening := make(addrWriter, 1)
 	done := make(chan error, 1)
-	log := slog.New(slog.NewJSONHandler(listening, nil))
+	log := slog.New(slog.NewJSONHandler(io.MultiWriter(t.Output(), listening), nil))
 	go func() { done <- run(ctx, testEnv(settings...), log) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
@@ -551,7 +521,7 @@ func wantFailedStart(t *testing.T, want string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, testEnv(), slog.New(slog.DiscardHandler))
+	err := run(ctx, testEnv(), testLog(t))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}
@@ -609,17 +579,28 @@ func editFile(t *testing.T, name string, edit func(string) string) {
 func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
 
 // callDirectly sends a request as admin to routes that have no server.
-func callDirectly(routes []route, request, body string) *httptest.ResponseRecorder {
+func callDirectly(
+	t *testing.T, routes []serve.Route, request, body string,
+) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(request, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", "admin")
 	response := httptest.NewRecorder()
-	newMux(slog.New(slog.DiscardHandler), routes).ServeHTTP(response, r)
+	serve.Handler(testLog(t), openapi, maxBodyBytes, routes).ServeHTTP(response, r)
 	return response
 }
 
-func must(t *testing.T, err error) {
+func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
+
+// openDir takes no lock, so a test can open the directory again, as after a crash.
+func openDir(t *testing.T, path string) *journal.Dir {
+	dir := journal.NewDir(path, testLog(t))
+	t.Cleanup(dir.Close)
+	return dir
+}
+
+func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

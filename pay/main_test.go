@@ -1,19 +1,17 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
-	"net"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"reflect"
 	"runtime"
 	"slices"
@@ -22,6 +20,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
 // A step is a request and the expected response. It is a POST if it has a body.
@@ -44,6 +48,11 @@ var setup = []step{
 func pay(from, to string, amount int64) string {
 	const format = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}}`
 	return fmt.Sprintf(format, from, to, amount)
+}
+
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
 }
 
 func TestAPI(t *testing.T) {
@@ -286,7 +295,7 @@ func TestLargeLedger(t *testing.T) {
 	const deposits = 12_000
 	log := &memoryLog{}
 	l := newLedger(log, "admin")
-	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{ledger: l}.routes()))
+	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, api{ledger: l}.routes()))
 	defer server.Close()
 	s := testServer{url: server.URL}
 	s.check(t, setup)
@@ -305,7 +314,7 @@ func TestLargeLedger(t *testing.T) {
 		rec, _ := log.read(slot)
 		data, err := json.Marshal(rec)
 		must(t, err)
-		lines = append(lines, journalLine(data)...)
+		lines = append(lines, journal.Line(data)...)
 	}
 	t.Chdir(t.TempDir())
 	must(t, os.Mkdir("data", 0o700))
@@ -379,7 +388,6 @@ func TestDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t, "admin")
 	s.check(t, setup)
-	checkStartFails(t, "another process")
 	s.stop()
 
 	data, err := os.ReadFile("data/journal")
@@ -387,12 +395,6 @@ func TestDataDirectory(t *testing.T) {
 	write := func(text string) {
 		must(t, os.WriteFile("data/journal", []byte(text), 0o600))
 	}
-	write(strings.Replace(string(data), `"100"`, `"900"`, 1))
-	checkStartFails(t, "wrong checksum")
-
-	write(string(data) + string(journalLine([]byte(`{"slot":5,"newer":true}`))))
-	checkStartFails(t, "newer")
-
 	_, withoutFirst, _ := strings.Cut(string(data), "\n")
 	write(withoutFirst)
 	checkStartFails(t, "slot 0 holds record 1")
@@ -408,7 +410,7 @@ func TestDataDirectory(t *testing.T) {
 	start(t, "admin").check(t, []step{{"admin", "", "/accounts/cash", "", 200, `"amount":"100"`}})
 }
 
-// The harness replaces the journal, so only these tests cover it. A copy of the file after a
+// The harness replaces the journal, so only these tests cover it. The file after a
 // response has what a crash at that moment would leave.
 func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -417,13 +419,11 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 		s.check(t, []step{request, request}) // The retry must store nothing.
 		data, err := os.ReadFile("data/journal")
 		must(t, err)
-		must(t, os.WriteFile("copy", data, 0o600))
 		var stored []record
-		j, err := openJournal("copy", slog.New(slog.DiscardHandler), func(rec record) {
+		_, err = journal.Read("data/journal", math.MaxInt64, func(rec record) {
 			stored = append(stored, rec)
 		})
 		must(t, err)
-		j.file.Close()
 		if len(stored) != i+1 || stored[i].ID != (requestID{request.user, request.key}) {
 			t.Fatalf("after %+v, the journal is\n%swant that request in line %d", request, data, i+1)
 		}
@@ -431,33 +431,15 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 }
 
 func TestFailedWriteIsInvisible(t *testing.T) {
-	file, err := os.CreateTemp(t.TempDir(), "")
+	slots, err := openFileLog(openDir(t, t.TempDir()))
 	must(t, err)
-	must(t, file.Close())
-	l := newLedger(&fileLog{journal: &journal{file: file}}, "admin")
-	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{ledger: l}.routes()))
+	must(t, slots.journal.Close())
+	routes := api{ledger: newLedger(slots, "admin")}.routes()
+	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, routes))
 	defer server.Close()
 	write := step{"admin", "a", "/accounts", setup[0].body, 503, "outcome-unknown"}
 	read := step{"admin", "", "/accounts/cash", "", 404, "account-unknown"}
 	testServer{url: server.URL}.check(t, []step{write, read, write})
-}
-
-// A pipe accepts a write but no sync, which ends the process. This test therefore starts another one.
-func TestWritesAreSynced(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("other systems can sync a pipe")
-	}
-	if os.Getenv("JOURNAL_IS_STDOUT") != "" {
-		l := newLedger(&fileLog{journal: &journal{file: os.Stdout}}, "admin")
-		l.commit(requestID{"admin", "a"}, &openAccount{ID: "cash"})
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestWritesAreSynced$")
-	child.Env = append(os.Environ(), "JOURNAL_IS_STDOUT=1", "TMPDIR="+t.TempDir())
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "check the disk") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the sync", output, err)
-	}
 }
 
 // memoryLog never fails. Like a disk, it lets other goroutines run during a write.
@@ -533,214 +515,98 @@ func TestStaleLedgerDoesNotReopenAnAccount(t *testing.T) {
 	}
 }
 
-// flakyLog has stale reads, and loses requests and their replies.
+// flakyLog has stale reads, and loses requests and their replies. Each call uses up one fault.
 type flakyLog struct {
-	random *rand.Rand
+	faults []string
 	slots  map[int]*record
 }
 
-func (f flakyLog) read(slot int) (*record, error) {
-	if f.random.IntN(4) == 0 {
-		return nil, errors.New("request lost")
+var anyFault = rapid.SampledFrom([]string{"none", "stale read", "request lost", "reply lost"})
+
+func (f *flakyLog) nextFault() (fault string) {
+	if len(f.faults) > 0 {
+		fault, f.faults = f.faults[0], f.faults[1:]
 	}
-	if f.random.IntN(3) == 0 {
+	return fault
+}
+
+func (f *flakyLog) read(slot int) (*record, error) {
+	switch fault := f.nextFault(); fault {
+	case "request lost", "reply lost":
+		return nil, errors.New(fault)
+	case "stale read":
 		return nil, nil
 	}
 	return f.slots[slot], nil
 }
 
-func (f flakyLog) create(slot int, rec *record) (bool, error) {
-	if f.random.IntN(4) == 0 {
-		return false, errors.New("request lost")
+func (f *flakyLog) create(slot int, rec *record) (bool, error) {
+	fault := f.nextFault()
+	isCreated := f.slots[slot] == nil && fault != "request lost"
+	if isCreated {
+		f.slots[slot] = rec
 	}
-	if f.slots[slot] != nil {
-		return false, nil
+	if strings.HasSuffix(fault, "lost") {
+		return false, errors.New(fault)
 	}
-	f.slots[slot] = rec
-	if f.random.IntN(4) == 0 {
-		return false, errors.New("reply lost")
-	}
-	return true, nil
+	return isCreated, nil
 }
 
-func TestTwoLedgersActLikeOneMap(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	log := flakyLog{random, map[int]*record{}}
-	ledgers := []*ledger{newLedger(log, "admin"), newLedger(log, "admin")}
-	commit := func(key string, cmd command) *ledger {
-		for {
-			l := ledgers[random.IntN(2)]
-			if _, _, err := l.commit(requestID{"admin", key}, cmd); err == nil {
-				return l
+// Two ledgers share a log. After any faults and retries, they must have the balances of a map that
+// applies each transfer once, so the wallets always hold exactly the cash.
+func TestMoneyIsConservedAndARetryPaysOnce(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		log := &flakyLog{slots: map[int]*record{}}
+		ledgers := []*ledger{newLedger(log, "admin"), newLedger(log, "admin")}
+		commit := func(t *rapid.T, key int, cmd command) (*ledger, *record) {
+			log.faults = rapid.SliceOfN(anyFault, 0, 6).Draw(t, "faults")
+			for {
+				l := ledgers[rapid.IntRange(0, 1).Draw(t, "ledger")]
+				if rec, _, err := l.commit(requestID{"admin", fmt.Sprint(key)}, cmd); err == nil {
+					return l, rec
+				}
 			}
 		}
-	}
-	ids := []string{"cash", "a", "b"}
-	for i, kind := range []string{"asset", "liability", "liability"} {
-		commit(ids[i], &openAccount{ID: ids[i], Currency: "KRW", Kind: kind})
-	}
+		ids := []string{"cash", "a", "b"}
+		for i, kind := range []string{"asset", "liability", "liability"} {
+			commit(t, -1-i, &openAccount{ID: ids[i], Currency: "KRW", Kind: kind})
+		}
 
-	want := map[string]int64{}
-	for i := range 2000 {
-		order := random.Perm(3)
-		from, to := ids[order[0]], ids[order[1]]
-		amount := 1 + random.Int64N(1000)
-		if from == "cash" || want[from] >= amount {
-			want[from] -= amount
-			want[to] += amount
-		}
-		want["cash"] = want["a"] + want["b"]
+		want := map[string]int64{"cash": 0, "a": 0, "b": 0}
+		var sent []*moveMoney
+		var outcomes []*record
+		t.Repeat(map[string]func(*rapid.T){
+			"transfer": func(t *rapid.T) {
+				order := rapid.Permutation(ids).Draw(t, "accounts")
+				from, to, amount := order[0], order[1], rapid.Int64Range(1, 9).Draw(t, "amount")
+				if from == "cash" || want[from] >= amount {
+					want[from] -= amount
+					want[to] += amount
+				}
+				want["cash"] = want["a"] + want["b"]
 
-		l := commit(fmt.Sprint(i), &moveMoney{From: from, To: to, Amount: money{amount, "KRW"}})
-		for _, id := range ids {
-			if got := l.accounts[id].Posted.Amount; got != want[id] {
-				t.Fatalf("after transfer %d, %s has %d, want %d", i, id, got, want[id])
-			}
-		}
-	}
-}
-
-// The following tests are for the plumbing, which is the same in all services.
-
-func TestLock(t *testing.T) {
-	log := slog.New(slog.DiscardHandler)
-	t.Chdir(t.TempDir())
-	for _, dir := range []string{"short", strings.Repeat("long", 30)} {
-		if dir != "short" && runtime.GOOS == "windows" {
-			continue // A long path needs a link, which needs a privilege.
-		}
-		must(t, os.MkdirAll(dir+"/locking", 0o700))
-		if _, err := lockDir(dir, log); err == nil {
-			t.Fatalf("lockDir(%s) succeeded while another process was starting", dir)
-		}
-		must(t, os.Remove(dir+"/locking"))
-		must(t, os.WriteFile(dir+"/lock", nil, 0o600)) // A killed process leaves this behind.
-		unlock, err := lockDir(dir, log)
-		must(t, err)
-		if _, err := lockDir(dir, log); err == nil {
-			t.Errorf("lockDir(%s) succeeded twice", dir)
-		}
-		must(t, unlock())
-	}
-}
-
-func TestResponsesAndTheirLogLines(t *testing.T) {
-	routes := []route{
-		{"GET /created", func(w http.ResponseWriter, _ *http.Request) error { return writeJSON(w, 201, 7) }, ""},
-		{"GET /error", func(http.ResponseWriter, *http.Request) error { return errors.New("secret") }, ""},
-		{"GET /panic", func(http.ResponseWriter, *http.Request) error { panic("secret") }, ""},
-	}
-	long := strings.Repeat("a", 100_000)
-	for _, c := range []struct {
-		path             string
-		status           int
-		response, logged string
-	}{
-		{"/", 302, "Location: openapi.yaml", "INFO"},
-		{"/health", 200, `"ok"`, "INFO"},
-		{"/openapi.yaml", 200, "openapi: 3", "INFO"},
-		{"/created", 201, "application/json", `"status":201`},
-		{"/error", 500, "application/problem+json", "ERROR"},
-		{"/panic", 500, `"internal"`, "secret"},
-		{"/" + long, 404, "", `"status":404`},
-		{"/created?" + long, 400, "query-invalid", `"status":400`},
-	} {
-		var logs, response strings.Builder
-		mux := newMux(slog.New(slog.NewJSONHandler(&logs, nil)), routes)
-		w := httptest.NewRecorder()
-		mux(w, httptest.NewRequest("GET", c.path, nil))
-		must(t, w.Result().Write(&response))
-		got := response.String()
-		if w.Code != c.status || !strings.Contains(got, c.response) || strings.Contains(got, "secret") {
-			t.Errorf("GET %.20s = %.300s, want %d with %s", c.path, got, c.status, c.response)
-		}
-		if !strings.Contains(logs.String(), c.logged) || logs.Len() > 10_000 {
-			t.Errorf("GET %.20s logged %.300s, want a short line with %s", c.path, &logs, c.logged)
-		}
-	}
-}
-
-func TestLateErrorDisconnects(t *testing.T) {
-	for name, start := range map[string]func(http.ResponseWriter){
-		"status": func(w http.ResponseWriter) { w.WriteHeader(200) },
-		"write":  func(w http.ResponseWriter) { fmt.Fprint(w, "first half") },
-		"flush":  func(w http.ResponseWriter) { http.NewResponseController(w).Flush() },
-	} {
-		export := func(w http.ResponseWriter, _ *http.Request) error {
-			start(w)
-			return errors.New("no second half")
-		}
-		mux := newMux(slog.New(slog.DiscardHandler), []route{{"GET /export", export, ""}})
-		server := httptest.NewServer(mux)
-		defer server.Close()
-		response, err := server.Client().Get(server.URL + "/export")
-		if err != nil {
-			continue
-		}
-		defer response.Body.Close()
-		if body, err := io.ReadAll(response.Body); err == nil {
-			t.Errorf("an error after a %s gave the complete body %q, want an error", name, body)
-		}
-	}
-}
-
-func TestUploadIsRejectedBeforeItIsSent(t *testing.T) {
-	server := httptest.NewServer(newMux(slog.New(slog.DiscardHandler), api{}.routes()))
-	defer server.Close()
-	conn, err := net.Dial("tcp", server.Listener.Addr().String())
-	must(t, err)
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(time.Minute)) // A server that waits for the body never responds.
-	fmt.Fprint(conn, "POST /transfers HTTP/1.1\r\nHost: localhost\r\n",
-		"Content-Length: 9\r\nExpect: 100-continue\r\n\r\n")
-	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	must(t, err)
-	if response.StatusCode != 401 {
-		t.Errorf("got %s, want 401", response.Status)
-	}
-}
-
-func TestRoutesMatchSpec(t *testing.T) {
-	served := []string{"GET /health", "GET /openapi.yaml"}
-	for _, route := range (api{}).routes() {
-		served = append(served, route.pattern)
-	}
-	var documented []string
-	path := ""
-	for line := range strings.Lines(string(openapi)) {
-		key := strings.TrimSuffix(strings.TrimSpace(line), ":")
-		if strings.HasPrefix(key, "/") {
-			path = key
-		} else if slices.Contains([]string{"get", "post", "put", "patch", "delete"}, key) {
-			documented = append(documented, strings.ToUpper(key)+" "+path)
-		}
-	}
-	slices.Sort(served)
-	slices.Sort(documented)
-	if !slices.Equal(served, documented) {
-		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
-	}
-}
-
-// No start would find a record in the old file. The process ends, so this test starts another.
-func TestReplacedJournalEndsTheService(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot replace an open file")
-	}
-	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
-		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
-		must(t, err)
-		must(t, os.WriteFile(path+".new", nil, 0o600))
-		must(t, os.Rename(path+".new", path))
-		must(t, j.append(1))
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
-	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "changed while in use") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
-	}
+				cmd := &moveMoney{From: from, To: to, Amount: money{amount, "KRW"}}
+				l, rec := commit(t, len(sent), cmd)
+				sent, outcomes = append(sent, cmd), append(outcomes, rec)
+				got := map[string]int64{}
+				for id, a := range l.accounts {
+					got[id] = a.Posted.Amount
+				}
+				if diff := cmp.Diff(want, got); diff != "" {
+					t.Fatalf("the balances (-want +got):\n%s", diff)
+				}
+			},
+			"retry": func(t *rapid.T) {
+				if len(sent) == 0 {
+					t.Skip("there is nothing to repeat")
+				}
+				key := rapid.IntRange(0, len(sent)-1).Draw(t, "key")
+				if _, got := commit(t, key, sent[key]); got != outcomes[key] {
+					t.Fatalf("the retry got %+v, want the first outcome %+v", got, outcomes[key])
+				}
+			},
+		})
+	})
 }
 
 type testServer struct {
@@ -770,7 +636,7 @@ func start(t *testing.T, admin string, others ...string) testServer {
 	logs, output := io.Pipe()
 	var running sync.WaitGroup
 	running.Go(func() {
-		log := slog.New(slog.NewJSONHandler(output, nil))
+		log := slog.New(slog.NewJSONHandler(io.MultiWriter(t.Output(), output), nil))
 		output.CloseWithError(run(ctx, settings(admin, others...), log))
 	})
 	stop := func() {
@@ -794,7 +660,7 @@ func checkStartFails(t *testing.T, want string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, settings("admin"), slog.New(slog.DiscardHandler))
+	err := run(ctx, settings("admin"), testLog(t))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}
@@ -840,7 +706,16 @@ func (s testServer) send(t *testing.T, step step) (string, http.Header) {
 	return string(body), response.Header
 }
 
-func must(t *testing.T, err error) {
+func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
+
+// openDir takes no lock, so a test can open the directory again, as after a crash.
+func openDir(t *testing.T, path string) *journal.Dir {
+	dir := journal.NewDir(path, testLog(t))
+	t.Cleanup(dir.Close)
+	return dir
+}
+
+func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -16,8 +16,6 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	_ "embed"
@@ -26,34 +24,29 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"math"
-	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"regexp"
-	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
-const usage = `The settings are environment variables, with these defaults:
-  HOST, PORT   the address to listen on (127.0.0.1, ` + defaultPort + `)
-  DATA_DIR     the data directory (` + defaultDir + `)
-  USER_HEADER  the header in which your proxy names the user (X-User, only on localhost)
-  ADMIN        the user who can change listings (admin)`
+//go:embed openapi.yaml
+var openapi []byte
+
+var usage = serve.Usage(defaultPort, defaultDir) + serve.UserHeaderUsage + `
+  ADMIN            the user who can change listings (admin)`
 
 const (
 	defaultPort = "8084"
@@ -65,6 +58,13 @@ const (
 	maxScanBytes  = 64 << 10  // to score one hit, for all terms together
 	maxPrice      = 1<<53 - 1 // JavaScript rounds larger integers
 )
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	serve.SetUpProcess(ctx, stop, usage)
+	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	serve.ExitOnError(run(ctx, os.Getenv, log))
+}
 
 // A document is a listing, as clients send and receive it.
 type document struct {
@@ -78,11 +78,11 @@ type document struct {
 func (d document) validate() error {
 	switch {
 	case d.Price != nil && (*d.Price < 0 || *d.Price > maxPrice):
-		return problemf(400, "document-invalid", "price must be from 0 to %d", int64(maxPrice))
+		return serve.Errorf(400, "document-invalid", "price must be from 0 to %d", int64(maxPrice))
 	case strings.TrimSpace(d.Title) == "":
-		return problemf(400, "document-invalid", "title must not be blank")
+		return serve.Errorf(400, "document-invalid", "title must not be blank")
 	case strings.Contains(d.Region, ","): // A search separates regions with commas.
-		return problemf(400, "document-invalid", "region must not contain a comma")
+		return serve.Errorf(400, "document-invalid", "region must not contain a comma")
 	}
 	oneLineBody := strings.NewReplacer("\n", " ", "\r", " ", "\t", " ").Replace(d.Body)
 	return cmp.Or(
@@ -95,33 +95,25 @@ func (d document) validate() error {
 
 func checkText(name, text string, minBytes, maxBytes int) error {
 	if len(text) < minBytes || len(text) > maxBytes {
-		return problemf(400, "document-invalid", "%s needs %d to %d bytes", name, minBytes, maxBytes)
+		return serve.Errorf(400, "document-invalid",
+			"%s needs %d to %d bytes", name, minBytes, maxBytes)
 	}
 	if !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return problemf(400, "document-invalid", "%s must be UTF-8 without control characters", name)
+		return serve.Errorf(400, "document-invalid",
+			"%s must be UTF-8 without control characters", name)
 	}
 	return nil
 }
 
-// normalize turns full-width ASCII into ASCII, and composes Hangul. A macOS file name can have
-// 책 as the three letters ㅊ, ㅐ and ㄱ. The arithmetic is from the Unicode Standard, section 3.12.
+// normalize turns full-width ASCII into ASCII, and composes Hangul.
 func normalize(text string) string {
-	var out []rune
-	var last rune
-	for _, r := range text {
-		switch {
-		case '！' <= r && r <= '～':
-			out = append(out, r-'！'+'!')
-		case 0x1100 <= last && last <= 0x1112 && 0x1161 <= r && r <= 0x1175: // consonant and vowel
-			out[len(out)-1] = '가' + ((last-0x1100)*21+r-0x1161)*28
-		case '가' <= last && last <= '힣' && (last-'가')%28 == 0 && 0x11A8 <= r && r <= 0x11C2:
-			out[len(out)-1] += r - 0x11A7 // The syllable gets its final consonant.
-		default:
-			out = append(out, r)
+	toASCII := func(r rune) rune {
+		if '！' <= r && r <= '～' {
+			return r - '！' + '!'
 		}
-		last = out[len(out)-1]
+		return r
 	}
-	return string(out)
+	return serve.ComposeHangul(strings.Map(toASCII, text))
 }
 
 // Chinese and Japanese also join words without spaces, so they are indexed like Korean.
@@ -303,13 +295,9 @@ type hit struct {
 }
 
 // search returns up to limit listings that contain all phrases, the best or the newest first.
-// Without regions, it searches everywhere.
-func (x *index) search(phrases, regions []string, order string, limit int) []hit {
-	return x.searchAfter(nil, phrases, regions, order, limit)
-}
-
-// searchAfter is like search, but starts after last unless that is nil. Its listing may be gone.
-func (x *index) searchAfter(last *hit, phrases, regions []string, order string, limit int) []hit {
+// Without regions, it searches everywhere. It starts after last, whose listing may be gone, unless
+// that is nil.
+func (x *index) search(last *hit, phrases, regions []string, order string, limit int) []hit {
 	if len(regions) == 0 {
 		regions = slices.Collect(maps.Keys(x.regions))
 	}
@@ -374,23 +362,18 @@ func (x *index) score(l *listing, terms []string) float64 {
 }
 
 type service struct {
-	admin      string
-	userHeader string
+	serve.Access
 
 	mu      sync.Mutex // guards the fields below
 	index   *index
-	journal *journal
+	journal *journal.Journal[change]
 }
 
-// commit stores a change, and only then makes it visible.
+// commit stores a change. The journal then calls index.apply, which makes it visible.
 func (s *service) commit(c change) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.journal.append(c); err != nil {
-		return err
-	}
-	s.index.apply(c)
-	return nil
+	return s.journal.Append(c)
 }
 
 // A cursor has each value by which a page's last hit is sorted. Clients get its JSON in base64.
@@ -404,29 +387,29 @@ type cursor struct {
 // find returns the page after a cursor, unless the client has left while it waited for the lock.
 // Otherwise one client could queue any number of searches by disconnecting after each.
 func (s *service) find(
-	ctx context.Context, phrases, regions []string, order, after string, limit int,
+	ctx context.Context, phrases, regions []string, order, cursorText string, limit int,
 ) (map[string]any, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
-		return nil, problemf(499, "client-gone", "the client has closed the connection")
+		return nil, serve.Errorf(499, "client-gone", "the client has closed the connection")
 	}
 
 	checksum := crc32.ChecksumIEEE(fmt.Append(nil, phrases, regions, order))
 	var c cursor
-	var hits []hit
-	data, err := base64.RawURLEncoding.DecodeString(after)
+	var after *hit
+	data, err := base64.RawURLEncoding.DecodeString(cursorText)
 	switch {
-	case after == "":
-		hits = s.index.search(phrases, regions, order, limit+1) // An extra hit means another page.
+	case cursorText == "": // This is the first page.
 	case err != nil || json.Unmarshal(data, &c) != nil || c.Search != checksum:
-		return nil, problemf(400, "cursor-invalid", "cursor must be a next from the same search")
+		return nil, serve.Errorf(400, "cursor-invalid", "cursor must be a next from the same search")
 	case order != "newest" && len(phrases) > 0 && c.Version != s.index.version:
-		return nil, problemf(410, "cursor-forgotten", "a write has changed the scores; start again")
+		return nil, serve.Errorf(410, "cursor-forgotten",
+			"a write has changed the scores; start again")
 	default:
-		last := &hit{&document{ID: c.ID}, c.Score, c.Serial}
-		hits = s.index.searchAfter(last, phrases, regions, order, limit+1)
+		after = &hit{&document{ID: c.ID}, c.Score, c.Serial}
 	}
+	hits := s.index.search(after, phrases, regions, order, limit+1) // One more means another page.
 	if len(hits) <= limit {
 		return map[string]any{"items": hits}, nil
 	}
@@ -437,39 +420,33 @@ func (s *service) find(
 	return map[string]any{"items": hits[:limit], "next": next}, err
 }
 
-func (s *service) routes() []route {
-	return []route{
-		{"PUT /documents/{id}", s.putDocument, ""},
-		{"GET /documents/{id}", s.getDocument, ""},
-		{"DELETE /documents/{id}", s.deleteDocument, ""},
-		{"GET /search", s.search, "q region sort limit cursor"},
+func (s *service) routes() []serve.Route {
+	return []serve.Route{
+		{Pattern: "PUT /documents/{id}", Handle: s.withWriter(s.putDocument)},
+		{Pattern: "GET /documents/{id}", Handle: s.WithUser(s.getDocument)},
+		{Pattern: "DELETE /documents/{id}", Handle: s.withWriter(s.deleteDocument)},
+		{Pattern: "GET /search", Handle: s.WithUser(s.search), Query: "q region sort limit cursor"},
 	}
 }
 
-func (s *service) checkWrite(r *http.Request) error {
-	user, err := caller(r, s.userHeader)
-	switch {
-	case err != nil:
-		return err
-	case user != s.admin:
-		return problemf(403, "scope-missing", "only the user in ADMIN can change listings")
-	case r.Header.Get("Idempotency-Key") != "":
-		return problemf(400, "request-invalid", "Idempotency-Key is not supported")
-	}
-	return nil
+// withWriter admits the administrator. It rejects a key, because a repeated write is applied again.
+func (s *service) withWriter(handle serve.HandlerFunc) serve.HandlerFunc {
+	return s.WithAdmin(func(w http.ResponseWriter, r *http.Request) error {
+		if r.Header.Get("Idempotency-Key") != "" {
+			return serve.Errorf(400, "request-invalid", "Idempotency-Key is not supported")
+		}
+		return handle(w, r)
+	})
 }
 
 func (s *service) putDocument(w http.ResponseWriter, r *http.Request) error {
-	if err := s.checkWrite(r); err != nil {
-		return err
-	}
 	var d document
-	if err := readJSON(r, &d); err != nil {
+	if err := serve.ReadJSON(r, &d); err != nil {
 		return err
 	}
 	d.ID = cmp.Or(d.ID, r.PathValue("id"))
 	if d.ID != r.PathValue("id") {
-		return problemf(400, "document-invalid", "the IDs in the body and in the URL differ")
+		return serve.Errorf(400, "document-invalid", "the IDs in the body and in the URL differ")
 	}
 	if err := d.validate(); err != nil {
 		return err
@@ -478,49 +455,39 @@ func (s *service) putDocument(w http.ResponseWriter, r *http.Request) error {
 	if err := s.commit(change{ID: d.ID, Document: &d}); err != nil {
 		return err
 	}
-	return writeJSON(w, 200, struct{}{})
+	return serve.WriteJSON(w, 200, struct{}{})
 }
 
-func (s *service) getDocument(w http.ResponseWriter, r *http.Request) error {
-	if _, err := caller(r, s.userHeader); err != nil {
-		return err
-	}
+func (s *service) getDocument(w http.ResponseWriter, r *http.Request, _ string) error {
 	s.mu.Lock()
 	l := s.index.listings[r.PathValue("id")]
 	s.mu.Unlock()
 	if l == nil {
-		return problemf(404, "unknown", "no such listing")
+		return serve.Errorf(404, "unknown", "no such listing")
 	}
-	return writeJSON(w, 200, l.document)
+	return serve.WriteJSON(w, 200, l.document)
 }
 
 func (s *service) deleteDocument(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("id")
-	if err := cmp.Or(s.checkWrite(r), checkText("id", id, 1, 128)); err != nil {
+	if err := checkText("id", id, 1, 128); err != nil {
 		return err
 	}
-	if err := s.commit(change{ID: id}); err != nil {
-		return err
-	}
-	w.WriteHeader(204)
-	return nil
+	return serve.NoContent(w, s.commit(change{ID: id}))
 }
 
-func (s *service) search(w http.ResponseWriter, r *http.Request) error {
-	if _, err := caller(r, s.userHeader); err != nil {
-		return err
-	}
-	limit, err := readLimit(r, 20, 100)
+func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error {
+	limit, err := serve.ReadLimit(r, 20, 100)
 	if err != nil {
 		return err
 	}
 	phrases, err := parseQuery(r.FormValue("q"))
 	if err != nil {
-		return problemf(400, "query-invalid", "q: %v", err)
+		return serve.Errorf(400, "query-invalid", "q: %v", err)
 	}
 	order := cmp.Or(r.FormValue("sort"), "relevance")
 	if order != "relevance" && order != "newest" {
-		return problemf(400, "query-invalid", "sort must be relevance or newest")
+		return serve.Errorf(400, "query-invalid", "sort must be relevance or newest")
 	}
 	regions := strings.FieldsFunc(r.FormValue("region"), func(c rune) bool { return c == ',' })
 	slices.Sort(regions)
@@ -530,413 +497,25 @@ func (s *service) search(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, 200, page)
+	return serve.WriteJSON(w, 200, page)
 }
 
-// run loads the data, and serves requests until ctx is canceled.
+// run loads the data, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
-	dir := cmp.Or(getenv("DATA_DIR"), defaultDir)
-	unlock, err := lockDir(dir, log)
+	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
 	if err != nil {
 		return err
 	}
-	defer unlock()
+	defer dir.Close()
 
-	s := &service{
-		admin:      cmp.Or(getenv("ADMIN"), "admin"),
-		userHeader: getenv("USER_HEADER"),
-		index:      newIndex(),
-	}
-	s.journal, err = openJournal(filepath.Join(dir, "journal"), log, s.index.apply)
+	s := &service{Access: serve.ReadAccess(getenv), index: newIndex()}
+	s.journal, err = journal.Open(dir, "journal", s.index.apply)
 	if err != nil {
 		return err
 	}
-	defer s.journal.file.Close()
-	return serve(ctx, getenv, log, s.routes())
-}
 
-// Plumbing: files and HTTP. Nothing below this line is specific to this service.
-
-func main() {
-	if len(os.Args) > 1 && slices.Contains([]string{"-h", "-help", "--help"}, os.Args[1]) {
-		fmt.Println(usage)
-		return
-	}
-	if len(os.Args) > 1 {
-		fmt.Fprintf(os.Stderr, "ignoring %q: use environment variables (see -h)\n", os.Args[1:])
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
-	if os.Getenv("DONGNE_IGNORE_SIGNALS") != "" {
-		signal.Ignore(os.Interrupt, syscall.SIGTERM) // The gateway's open requests need this service.
-	}
-	if os.Getenv("DONGNE_WATCH_STDIN") != "" {
-		go func() {
-			io.Copy(io.Discard, os.Stdin) // This returns when the gateway stops or is killed.
-			stop()
-		}()
-	}
-	if err := run(ctx, os.Getenv, slog.New(slog.NewJSONHandler(os.Stdout, nil))); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-}
-
-// rejectFullData fails if dir has files of the larger services, which this program would ignore.
-func rejectFullData(dir string) error {
-	service := "./" + filepath.Base(defaultDir)
-	for _, mark := range []struct{ pattern, program string }{
-		{"auth/store.json", "."},
-		{"gateway/0000000000*.log", "."},
-		{"store.json", service},
-		{"timeline.json", service},
-		{"*/0000000000*.log", service},
-	} {
-		if files, _ := fs.Glob(os.DirFS(dir), mark.pattern); len(files) > 0 {
-			path, _ := filepath.Abs(dir)
-			return fmt.Errorf(`DATA_DIR: %s is from the larger services; to use that data, run `+
-				`"go run %s" in full/ with DATA_DIR=%s, or move it as CHANGELOG.md shows`,
-				filepath.Join(dir, files[0]), mark.program, path)
-		}
-	}
-	return nil
-}
-
-// lockDir creates dir, and fails if it belongs to another process or program. Go has no portable
-// file lock, so the owner listens on a socket in dir.
-func lockDir(dir string, log *slog.Logger) (unlock func() error, err error) {
-	if err := rejectFullData(dir); err != nil {
-		return nil, err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("DATA_DIR: %w", err)
-	}
-	turn := filepath.Join(dir, "locking") // Only one process at a time may replace the socket.
-	if err := os.Mkdir(turn, 0o700); errors.Is(err, os.ErrExist) {
-		return nil, fmt.Errorf("DATA_DIR: another process is starting; if none is, remove %s", turn)
-	}
-	defer os.Remove(turn)
-	path := filepath.Join(dir, "lock")
-	if len(path) > 100 { // This is too long for a socket, so reach dir through a short link.
-		link := filepath.Join(os.TempDir(), fmt.Sprint(time.Now().UnixNano()))
-		target, _ := filepath.Abs(dir)
-		os.Symlink(target, link) // If this fails, so does Listen.
-		defer os.Remove(link)
-		path = filepath.Join(link, "lock")
-	}
-	if conn, err := net.Dial("unix", path); err == nil {
-		conn.Close()
-		return nil, fmt.Errorf("DATA_DIR: another process is using %s; stop it, or set DATA_DIR", dir)
-	}
-	os.Remove(path) // A process that was killed leaves its socket behind.
-	listener, err := net.Listen("unix", path)
-	if err != nil { // Some file systems have no sockets.
-		log.Warn("cannot lock DATA_DIR, so a second process would go unnoticed", "error", err)
-		return func() error { return nil }, nil
-	}
-	go http.Serve(listener, http.NotFoundHandler())
-	return listener.Close, nil
-}
-
-// A journal is a file with one record per line: the CRC-32 of its JSON in hex, a space, and that
-// JSON. It is not safe for concurrent use.
-type journal struct {
-	file        *os.File
-	size        int64 // after the last write
-	isTemporary bool  // if so, the file may be deleted while it is open
-}
-
-// openJournal calls apply for each record. It drops an incomplete last line, which was never
-// acknowledged, and fails for any other damage.
-func openJournal[T any](path string, log *slog.Logger, apply func(T)) (*journal, error) {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		dir.Sync() // This makes a new file's name durable. Windows does not support it.
-		dir.Close()
-	}
-	reader := bufio.NewReader(file)
-	for offset := int64(0); ; {
-		line, err := reader.ReadBytes('\n')
-		if err == io.EOF {
-			log.Info("journal loaded", "file", path, "bytes", offset, "dropped_bytes", len(line))
-			return &journal{file: file, size: offset}, errors.Join(os.Truncate(path, offset), file.Sync())
-		}
-		_, data, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
-		if err == nil && !bytes.Equal(line, journalLine(data)) {
-			err = errors.New("wrong checksum; keep this file, and put back its damaged lines from a copy")
-		}
-		var record T
-		if err := cmp.Or(err, decodeStrictly(bytes.NewReader(data), &record)); err != nil {
-			file.Close()
-			return nil, fmt.Errorf("cannot read %s at byte %d: %w", path, offset, err)
-		}
-		apply(record)
-		offset += int64(len(line))
-	}
-}
-
-// decodeStrictly rejects unknown fields. An older version of this program therefore stops at a
-// newer one's data instead of misreading it, and no option in a request is ignored.
-func decodeStrictly(r io.Reader, value any) error {
-	decoder := json.NewDecoder(r)
-	decoder.DisallowUnknownFields()
-	return decoder.Decode(value)
-}
-
-func journalLine(data []byte) []byte {
-	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(data), data)
-}
-
-// append returns when the record is on disk. If the disk fails, it ends the process, because the
-// file's content is unknown until the next start reads it.
-func (j *journal) append(record any) error {
-	data, err := json.Marshal(record)
-	if err != nil {
-		return err
-	}
-	j.exitIfChanged()
-	written, err := j.file.Write(journalLine(data))
-	j.size += int64(written)
-	if err == nil {
-		err = j.file.Sync()
-	}
-	if err != nil && !errors.Is(err, os.ErrClosed) { // A shutdown closes the file.
-		fmt.Fprintf(os.Stderr, "%v; check the disk, and start again\n", err)
-		os.Exit(1)
-	}
-	return err
-}
-
-// exitIfChanged ends the process if the file has lost its name or its end. For example, sed -i
-// replaces a file, and no start would then find the lines that are appended to the old one.
-func (j *journal) exitIfChanged() {
-	opened, err := j.file.Stat() // If this fails, so does the write.
-	named, cause := os.Stat(j.file.Name())
-	if err == nil && !j.isTemporary && (!os.SameFile(opened, named) || opened.Size() < j.size) {
-		cause = cmp.Or(cause, fmt.Errorf("%s was replaced or shortened", j.file.Name()))
-		fmt.Fprintf(os.Stderr, "the journal changed while in use: %v; check it, and start again\n", cause)
-		os.Exit(1)
-	}
-}
-
-//go:embed openapi.yaml
-var openapi []byte
-
-// A route's handler writes a response or returns an error. The client sees only errors from
-// problemf. Any other error is logged, and becomes a 500. An error after the response has started
-// breaks the connection.
-type route struct {
-	pattern string
-	handle  func(http.ResponseWriter, *http.Request) error
-	query   string // the names of the allowed query parameters, separated by spaces
-}
-
-// serve handles requests until ctx is canceled, and then lets the open ones finish.
-func serve(ctx context.Context, getenv func(string) string, log *slog.Logger, routes []route) error {
-	host := cmp.Or(getenv("HOST"), "127.0.0.1")
-	listener, err := net.Listen("tcp", net.JoinHostPort(host, cmp.Or(getenv("PORT"), defaultPort)))
-	if err != nil {
-		return fmt.Errorf("cannot use HOST and PORT: %w; stop any process on that port, or set PORT", err)
-	}
-	server := &http.Server{
-		Handler:      newMux(log, routes),
-		ReadTimeout:  time.Minute,
-		WriteTimeout: time.Minute,
-		IdleTimeout:  3 * time.Minute, // longer than a proxy's, or a request could be lost
-	}
-	log.Info("listening", "addr", listener.Addr().String())
-	failed := make(chan error, 1)
-	go func() { failed <- server.Serve(listener) }()
-	select {
-	case err := <-failed:
-		return err
-	case <-ctx.Done():
-	}
-	log.Info("stopping; open requests have 15 seconds to finish")
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
-	defer cancel()
-	return server.Shutdown(ctx)
-}
-
-// newMux returns a handler that calls the routes, responds with their errors, and logs each request.
-func newMux(log *slog.Logger, routes []route) http.HandlerFunc {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Location", "openapi.yaml") // relative, because a proxy may add a prefix
-		w.WriteHeader(302)
-	})
-	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, 200, map[string]string{"status": "ok"})
-	})
-	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
-		w.Write(openapi) // as text/plain, because a browser would download application/yaml
-	})
-	for _, route := range routes {
-		mux.HandleFunc(route.pattern, func(w http.ResponseWriter, r *http.Request) {
-			w.(*recorder).err = route.call(w, r)
-		})
-	}
-
-	return func(w http.ResponseWriter, r *http.Request) {
-		start := time.Now()
-		result := &recorder{ResponseWriter: w, level: slog.LevelInfo}
-		// This limits the body in a copy of r. If r.Body itself were replaced, net/http would wait
-		// for a rejected upload that a client with "Expect: 100-continue" never sends.
-		http.MaxBytesHandler(mux, maxBodyBytes).ServeHTTP(result, r)
-
-		status := cmp.Or(result.status, 200)
-		p := problemf(500, "internal", "see the server's log for the cause")
-		if result.err != nil {
-			errors.As(result.err, &p)
-			status = p.Status
-		}
-		if status >= 500 {
-			result.level = slog.LevelError
-		}
-		// The client's text is shortened, so that long requests cannot fill the disk.
-		log.Log(r.Context(), result.level, "request",
-			"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
-			"status", status, "seconds", time.Since(start).Seconds(), "error", result.err)
-
-		if result.err != nil && result.status != 0 {
-			panic(http.ErrAbortHandler) // The response has started, so it is too late for a problem.
-		}
-		if result.err != nil {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(p.Status)
-			json.NewEncoder(w).Encode(p)
-		}
-	}
-}
-
-// A recorder holds the status that a handler wrote, or the error that it returned.
-type recorder struct {
-	http.ResponseWriter
-	status int // 0 until the response has started
-	err    error
-	level  slog.Level // of the request's log line; a handler can lower it to omit the line
-}
-
-func (r *recorder) WriteHeader(status int) {
-	r.status = status
-	r.ResponseWriter.WriteHeader(status)
-}
-
-func (r *recorder) Write(data []byte) (int, error) {
-	r.status = cmp.Or(r.status, 200)
-	return r.ResponseWriter.Write(data)
-}
-
-// FlushError is called by http.ResponseController. A flush starts the response, even without data.
-func (r *recorder) FlushError() error {
-	r.status = cmp.Or(r.status, 200)
-	return http.NewResponseController(r.ResponseWriter).Flush()
-}
-
-func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
-
-// call checks the query and runs the handler. It turns a panic into an error.
-func (route route) call(w http.ResponseWriter, r *http.Request) (err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v\n%s", value, debug.Stack())
-		}
-	}()
-	query, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return problemf(400, "query-invalid", "%v", err)
-	}
-	for name, values := range query {
-		if len(values) > 1 || !slices.Contains(strings.Fields(route.query), name) {
-			return problemf(400, "query-invalid", "%q is repeated or is not supported", name)
-		}
-	}
-	return route.handle(w, r)
-}
-
-// A problem is an error for the client, in the format of RFC 9457.
-type problem struct {
-	Status int    `json:"status"`
-	Code   string `json:"code"`
-	Detail string `json:"detail"`
-}
-
-// Error returns the text for the log. It shortens the detail, which can quote the request.
-func (p problem) Error() string { return fmt.Sprintf("%d %s: %.300s", p.Status, p.Code, p.Detail) }
-
-func problemf(status int, code, format string, args ...any) problem {
-	return problem{status, code, fmt.Sprintf(format, args...)}
-}
-
-var (
-	userPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
-	localHost   = regexp.MustCompile(`^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$`)
-)
-
-// caller returns the user that a proxy has put in the given header. Without a proxy, it trusts
-// X-User, but only under a local name, so that a website cannot send it by DNS rebinding.
-func caller(r *http.Request, header string) (string, error) {
-	if header == "" && !localHost.MatchString(r.Host) {
-		return "", problemf(421, "host-not-loopback", "use localhost, or a proxy with USER_HEADER")
-	}
-	header = cmp.Or(header, "X-User")
-	user := strings.Join(r.Header.Values(header), ",")
-	if user == "" {
-		return "", problemf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
-	}
-	if !userPattern.MatchString(user) {
-		return "", problemf(400, "user-invalid", "%s must match %s", header, userPattern)
-	}
-	return user, nil
-}
-
-func readLimit(r *http.Request, defaultLimit, maxLimit int) (int, error) {
-	limit, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("limit"), strconv.Itoa(defaultLimit)))
-	if err != nil || limit < 1 || limit > maxLimit {
-		return 0, problemf(400, "query-invalid", "limit must be a number from 1 to %d", maxLimit)
-	}
-	return limit, nil
-}
-
-func readBody(r *http.Request) ([]byte, error) {
-	body, err := io.ReadAll(r.Body)
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, problemf(413, "body-too-large", "the body exceeds %d bytes", maxBodyBytes)
-	}
-	if err != nil {
-		return nil, problemf(400, "body-unreadable", "cannot read the body: %v", err)
-	}
-	return body, nil
-}
-
-func readJSON(r *http.Request, value any) error {
-	body, err := readBody(r)
-	switch {
-	case err != nil:
-		return err
-	case !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json"):
-		return problemf(415, "content-type", "Content-Type must be application/json")
-	case !utf8.Valid(body):
-		return problemf(400, "json-encoding", "the body is not UTF-8")
-	case !json.Valid(body):
-		return problemf(400, "json-syntax", "the body is not valid JSON")
-	}
-	strictErr := decodeStrictly(bytes.NewReader(body), value)
-	if strictErr == nil {
-		return nil
-	}
-	// An unknown field has no error type. If a lenient decoder accepts the body, that was the cause.
-	if err := json.Unmarshal(body, value); err != nil {
-		return problemf(400, "json-type", "%v", err)
-	}
-	return problemf(400, "json-unknown-field", "%v", strictErr)
-}
-
-func writeJSON(w http.ResponseWriter, status int, value any) error {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	return json.NewEncoder(w).Encode(value)
+	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	err = serve.ListenUntil(dir.Watch(ctx), log, server)
+	return errors.Join(err, serve.Shutdown(server), dir.Err())
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,14 +13,24 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"pgregory.net/rapid"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
+
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
+}
 
 func TestSearch(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -257,7 +268,7 @@ func TestManyListings(t *testing.T) {
 		if n%35 == 10 {
 			d.Region = d.ID
 		}
-		records = append(records, journalLine([]byte(toJSON(t, change{ID: d.ID, Document: &d})))...)
+		records = append(records, journal.Line([]byte(toJSON(t, change{ID: d.ID, Document: &d})))...)
 		ids = append(ids, d.ID)
 	}
 	must(t, os.MkdirAll(defaultDir, 0o700))
@@ -288,10 +299,9 @@ func TestManyListings(t *testing.T) {
 // openService returns the service that run would build from dir.
 func openService(t *testing.T, dir string) *service {
 	x := newIndex()
-	j, err := openJournal(filepath.Join(dir, "journal"), slog.New(slog.DiscardHandler), x.apply)
+	j, err := journal.Open(openDir(t, dir), "journal", x.apply)
 	must(t, err)
-	t.Cleanup(func() { j.file.Close() })
-	return &service{admin: "admin", index: x, journal: j}
+	return &service{Access: serve.Access{Admin: "admin"}, index: x, journal: j}
 }
 
 // TestConcurrentWrites reopens the journal without a shutdown, as after a crash.
@@ -301,17 +311,17 @@ func TestConcurrentWrites(t *testing.T) {
 	var clients sync.WaitGroup
 	for n := range 30 {
 		clients.Go(func() {
-			callDirectly(routes, fmt.Sprint("PUT /documents/", n%15), `{"title":"desk","region":"mapo"}`)
-			callDirectly(routes, "GET /search?q=desk", "")
-			callDirectly(routes, "GET /documents/0", "")
+			callDirectly(t, routes, fmt.Sprint("PUT /documents/", n%15), `{"title":"desk","region":"mapo"}`)
+			callDirectly(t, routes, "GET /search?q=desk", "")
+			callDirectly(t, routes, "GET /documents/0", "")
 		})
 	}
 	clients.Wait()
 	var before, after struct{ Items []hit }
 	const search = "GET /search?q=desk&sort=newest"
-	must(t, json.NewDecoder(callDirectly(routes, search, "").Body).Decode(&before))
+	must(t, json.NewDecoder(callDirectly(t, routes, search, "").Body).Decode(&before))
 	routes = openService(t, dir).routes()
-	must(t, json.NewDecoder(callDirectly(routes, search, "").Body).Decode(&after))
+	must(t, json.NewDecoder(callDirectly(t, routes, search, "").Body).Decode(&after))
 	if len(before.Items) != 15 || toJSON(t, before) != toJSON(t, after) {
 		t.Errorf("want the same 15 hits after a restart:\n%s\n%s", toJSON(t, before), toJSON(t, after))
 	}
@@ -320,66 +330,74 @@ func TestConcurrentWrites(t *testing.T) {
 func TestFailedWriteIsInvisible(t *testing.T) {
 	s := openService(t, t.TempDir())
 	const body = `{"title":"desk","region":"mapo"}`
-	callDirectly(s.routes(), "PUT /documents/a", body)
-	s.journal.file.Close()
+	callDirectly(t, s.routes(), "PUT /documents/a", body)
+	s.journal.Close()
 	for _, test := range []struct {
 		request, body string
 		want          int
 	}{
-		{"PUT /documents/b", body, 500},
+		{"PUT /documents/b", body, 503},
 		{"GET /documents/b", "", 404},
-		{"DELETE /documents/a", "", 500},
+		{"DELETE /documents/a", "", 503},
 		{"GET /documents/a", "", 200},
 	} {
-		if got := callDirectly(s.routes(), test.request, test.body); got.Code != test.want {
+		if got := callDirectly(t, s.routes(), test.request, test.body); got.Code != test.want {
 			t.Errorf("%s = %d %s, want %d", test.request, got.Code, got.Body, test.want)
 		}
 	}
 }
 
+// The four syllables give many listings that have a query's bigrams, but not its word.
 func TestIndexMatchesScan(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	randomText := func(length int) (text string) {
-		for range length {
-			text += string([]rune("자전거책 ")[random.IntN(5)])
+	anyRune, anyRegion := rapid.RuneFrom([]rune("자전거책 ")), rapid.SampledFrom([]string{"a", "b", "c"})
+	rapid.Check(t, func(t *rapid.T) {
+		x := newIndex()
+		var newestFirst []document
+		remove := func(t *rapid.T) (id string) {
+			id = fmt.Sprint(rapid.IntRange(0, 20).Draw(t, "id"))
+			newestFirst = slices.DeleteFunc(newestFirst, func(d document) bool { return d.ID == id })
+			return id
 		}
-		return text
-	}
-	x := newIndex()
-	documents := make([]*document, 50)
-	for range 3000 {
-		n := random.IntN(len(documents))
-		id := fmt.Sprintf("%02d", n)
-		documents[n] = &document{ID: id, Title: randomText(12), Region: randomText(1)}
-		if random.IntN(4) == 0 {
-			documents[n] = nil
-		}
-		x.apply(change{ID: id, Document: documents[n]})
+		t.Repeat(map[string]func(*rapid.T){
+			"delete": func(t *rapid.T) { x.apply(change{ID: remove(t)}) },
+			"put": func(t *rapid.T) {
+				d := document{ID: remove(t), Region: anyRegion.Draw(t, "region")}
+				d.Title = rapid.StringOfN(anyRune, 6, 12, -1).Draw(t, "title")
+				x.apply(change{ID: d.ID, Document: &d})
+				newestFirst = slices.Insert(newestFirst, 0, d)
+			},
+			"": func(t *rapid.T) {
+				words := strings.Fields(rapid.StringOfN(anyRune, 0, 4, -1).Draw(t, "query"))
+				regions := rapid.SliceOfNDistinct(anyRegion, 0, 2, rapid.ID).Draw(t, "regions")
+				var want []string
+				for _, d := range newestFirst {
+					isMissing := func(word string) bool { return !strings.Contains(d.Title, word) }
+					isInRegions := len(regions) == 0 || slices.Contains(regions, d.Region)
+					if isInRegions && !slices.ContainsFunc(words, isMissing) {
+						want = append(want, d.ID)
+					}
+				}
+				check := func(order string, limit int, options ...cmp.Option) {
+					var got []string
+					for _, hit := range x.search(nil, words, regions, order, limit) {
+						got = append(got, hit.Document.ID)
+					}
+					if diff := cmp.Diff(want[:min(limit, len(want))], got, options...); diff != "" {
+						t.Fatalf("the hits by %s (-want +got):\n%s", order, diff)
+					}
+				}
+				check("newest", rapid.IntRange(1, 5).Draw(t, "limit"))
+				check("relevance", 100, cmpopts.SortSlices(strings.Compare))
+			},
+		})
 
-		words := strings.Fields(randomText(random.IntN(5)))
-		region := randomText(1)
-		var got, want []string
-		for _, hit := range x.search(words, []string{region}, "relevance", len(documents)) {
-			got = append(got, hit.Document.ID)
+		for id := range x.listings {
+			x.apply(change{ID: id})
 		}
-		for _, d := range documents {
-			isMissing := func(word string) bool { return !strings.Contains(d.Title, word) }
-			if d != nil && d.Region == region && !slices.ContainsFunc(words, isMissing) {
-				want = append(want, d.ID)
-			}
+		if len(x.regions) != 0 || len(x.listingsWith) != 0 || x.totalLength != 0 {
+			t.Errorf("the index without listings is %+v, want it empty", x)
 		}
-		slices.Sort(got)
-		if !slices.Equal(got, want) {
-			t.Fatalf("search(%q, %q) = %v, want %v", words, region, got, want)
-		}
-	}
-
-	for id := range x.listings {
-		x.apply(change{ID: id})
-	}
-	if len(x.regions) != 0 || len(x.listingsWith) != 0 || x.totalLength != 0 {
-		t.Errorf("the index without listings is %+v, want it empty", x)
-	}
+	})
 }
 
 func TestScore(t *testing.T) {
@@ -388,7 +406,7 @@ func TestScore(t *testing.T) {
 	x.add(document{ID: "b", Region: "jung", Title: "old red chair"})
 	// One of two listings has the term. It counts twice there, in a text of half the average length.
 	want := math.Log(2) * 2 * 2.2 / (2 + 1.2*(0.25+0.75*0.5))
-	if got := x.search([]string{"<desk>"}, nil, "relevance", 1)[0].Score; math.Abs(got-want) > 1e-9 {
+	if got := x.search(nil, []string{"<desk>"}, nil, "relevance", 1)[0].Score; math.Abs(got-want) > 1e-9 {
 		t.Errorf("the score is %v, want %v", got, want)
 	}
 }
@@ -425,43 +443,9 @@ func TestAbandonedSearchIsSkipped(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/search", nil)
-	r.Header.Set("X-User", "kim")
 	s := &service{index: newIndex()}
-	if err := s.search(httptest.NewRecorder(), r); !strings.HasPrefix(fmt.Sprint(err), "499") {
+	if err := s.search(httptest.NewRecorder(), r, "kim"); !strings.HasPrefix(fmt.Sprint(err), "499") {
 		t.Errorf("search() = %v, want a 499", err)
-	}
-}
-
-func TestNewestMatchesScan(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	pick := func(values ...string) string { return values[random.IntN(len(values))] }
-	x := newIndex()
-	var newestFirst []document
-	for range 2000 {
-		d := document{ID: fmt.Sprint(random.IntN(60)), Region: pick("a", "b", "c")}
-		d.Title = pick("자전거", "자전 충전거치대", "책")
-		newestFirst = slices.DeleteFunc(newestFirst, func(old document) bool { return old.ID == d.ID })
-		if random.IntN(4) == 0 {
-			x.apply(change{ID: d.ID})
-		} else {
-			x.apply(change{ID: d.ID, Document: &d})
-			newestFirst = slices.Insert(newestFirst, 0, d)
-		}
-
-		word, regions, limit := pick("", "자전거", "책"), pick("", "a", "b c"), 1+random.IntN(10)
-		var got, want []string
-		for _, hit := range x.search(strings.Fields(word), strings.Fields(regions), "newest", limit) {
-			got = append(got, hit.Document.ID)
-		}
-		for _, d := range newestFirst {
-			isInRegions := regions == "" || strings.Contains(regions, d.Region)
-			if isInRegions && strings.Contains(d.Title, word) && len(want) < limit {
-				want = append(want, d.ID)
-			}
-		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("search(%q, %q, newest, %d) = %v, want %v", word, regions, limit, got, want)
-		}
 	}
 }
 
@@ -489,7 +473,7 @@ func TestPages(t *testing.T) {
 			put(fmt.Sprint("책 ", n))
 		}
 		var got, want []string
-		for _, h := range s.index.search(test.phrases, test.regions, test.order, 1000) {
+		for _, h := range s.index.search(nil, test.phrases, test.regions, test.order, 1000) {
 			want = append(want, h.Document.ID)
 		}
 		changed := map[string]bool{}
@@ -553,7 +537,6 @@ func TestRestart(t *testing.T) {
 	c.want("PUT /documents/b", `{"title":"desk","region":"mapo"}`, 200, "")
 	stop()
 
-	editFile(t, "journal", func(s string) string { return s + s[:20] }) // a torn record
 	c, stop = start(t)
 	c.want("DELETE /documents/b", "", 204, "")
 	stop()
@@ -564,33 +547,9 @@ func TestRestart(t *testing.T) {
 	c.want("GET /documents/b", "", 404, "unknown")
 	stop()
 
-	editFile(t, "journal", func(s string) string { return strings.Replace(s, "desk", "disk", 1) })
-	wantFailedStart(t, "checksum")
-	newer := journalLine([]byte(`{"id":"a","sold":true}`)) // from a newer version
+	newer := journal.Line([]byte(`{"id":"a","sold":true}`)) // from a newer version
 	editFile(t, "journal", func(string) string { return string(newer) })
 	wantFailedStart(t, `unknown field "sold"`)
-}
-
-func TestRoutesMatchSpec(t *testing.T) {
-	served := []string{"GET /health", "GET /openapi.yaml"}
-	for _, route := range new(service).routes() {
-		served = append(served, route.pattern)
-	}
-	var documented []string
-	path := ""
-	for line := range strings.Lines(string(openapi)) {
-		key := strings.TrimSuffix(strings.TrimSpace(line), ":")
-		if strings.HasPrefix(key, "/") {
-			path = key
-		} else if slices.Contains([]string{"get", "post", "put", "patch", "delete"}, key) {
-			documented = append(documented, strings.ToUpper(key)+" "+path)
-		}
-	}
-	slices.Sort(served)
-	slices.Sort(documented)
-	if !slices.Equal(served, documented) {
-		t.Errorf("the routes differ:\nmain.go:      %q\nopenapi.yaml: %q", served, documented)
-	}
 }
 
 func TestSettings(t *testing.T) {
@@ -607,33 +566,6 @@ func TestSettings(t *testing.T) {
 	c, _ = start(t)
 	c.wantIDs("", "")
 	c.with("Host", "shop.example").want("GET /search", "", 421, "host-not-loopback")
-}
-
-func TestSecondProcess(t *testing.T) {
-	t.Chdir(t.TempDir())
-	start(t)
-	wantFailedStart(t, "another process")
-}
-
-// No start would find a record in the old file. The process ends, so this test starts another.
-func TestReplacedJournalEndsTheService(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows cannot replace an open file")
-	}
-	if path := os.Getenv("JOURNAL_TO_REPLACE"); path != "" {
-		j, err := openJournal(path, slog.New(slog.DiscardHandler), func(int) {})
-		must(t, err)
-		must(t, os.WriteFile(path+".new", nil, 0o600))
-		must(t, os.Rename(path+".new", path))
-		must(t, j.append(1))
-		return
-	}
-	child := exec.Command(os.Args[0], "-test.run=^TestReplacedJournalEndsTheService$")
-	child.Env = append(os.Environ(), "JOURNAL_TO_REPLACE="+t.TempDir()+"/journal")
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "changed while in use") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
-	}
 }
 
 // testEnv returns an environment with a free port and the given settings, such as ADMIN=kim.
@@ -670,7 +602,7 @@ func start(t *testing.T, settings ...string) (c client, stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	listening := make(addrWriter, 1)
 	done := make(chan error, 1)
-	log := slog.New(slog.NewJSONHandler(listening, nil))
+	log := slog.New(slog.NewJSONHandler(io.MultiWriter(t.Output(), listening), nil))
 	go func() { done <- run(ctx, testEnv(settings...), log) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
@@ -690,7 +622,7 @@ func wantFailedStart(t *testing.T, want string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := run(ctx, testEnv(), slog.New(slog.DiscardHandler))
+	err := run(ctx, testEnv(), testLog(t))
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("run() = %v, want an error with %q", err, want)
 	}
@@ -748,13 +680,15 @@ func editFile(t *testing.T, name string, edit func(string) string) {
 func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
 
 // callDirectly sends a request as admin to routes that have no server.
-func callDirectly(routes []route, request, body string) *httptest.ResponseRecorder {
+func callDirectly(
+	t *testing.T, routes []serve.Route, request, body string,
+) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(request, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", "admin")
 	response := httptest.NewRecorder()
-	newMux(slog.New(slog.DiscardHandler), routes).ServeHTTP(response, r)
+	serve.Handler(testLog(t), openapi, maxBodyBytes, routes).ServeHTTP(response, r)
 	return response
 }
 
@@ -764,7 +698,16 @@ func toJSON(t *testing.T, value any) string {
 	return string(data)
 }
 
-func must(t *testing.T, err error) {
+func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewJSONHandler(t.Output(), nil)) }
+
+// openDir takes no lock, so a test can open the directory again, as after a crash.
+func openDir(t *testing.T, path string) *journal.Dir {
+	dir := journal.NewDir(path, testLog(t))
+	t.Cleanup(dir.Close)
+	return dir
+}
+
+func must(t rapid.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
