@@ -1,30 +1,27 @@
-// This file is the product, so change it and index.html to make the shop your own.
+// Package shop is the product, so change it and index.html to make the shop your own.
 //
 // The invariant is that a listing is sold once, at the price that the buyer saw. No transaction
 // spans search and pay, so one lock covers all changes of listings, and a sale has four steps:
 //
-//	1. journal  anna:k1 is being sold to bo for 30000, with the new idempotency key K
-//	2. pay      transfer 30000 from bo to anna, with the key K
-//	3. search   delete anna:k1
-//	4. journal  anna:k1 is sold
+//  1. journal  anna:k1 is being sold to bo for 30000, with the new idempotency key K
+//  2. pay      transfer 30000 from bo to anna, with the key K
+//  3. search   delete anna:k1
+//  4. journal  anna:k1 is sold
 //
 // If pay rejects the transfer, the sale is canceled. After a crash or any other failure, it stays
 // open, and steps 2 to 4 are repeated at the next start, or before anyone else gets the listing.
 // K makes that safe. Users cannot interfere, because they never see K, and cannot write to search.
 //
 // Start reading at sell and finishSale, and add your own routes to userRoutes.
-
-package main
+package shop
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -33,6 +30,10 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dongne/internal/gateway"
+	"dongne/internal/journal"
+	"dongne/internal/serve"
 )
 
 //go:embed index.html
@@ -52,17 +53,17 @@ const (
 // A listing's ID is SELLER:KEY. This pattern is a security check, because IDs are put into paths.
 var listingID = regexp.MustCompile(`^[a-z0-9._-]{1,64}:[\w-]{1,40}$`)
 
-var errSold = problem{409, "listing-sold", "this listing is sold"}
+var errSold = serve.Errorf(409, "listing-sold", "this listing is sold")
 
 // A sale is a record in the journal. Store every amount in it, such as a fee, because a repeated
 // transfer must be the same even if the code has changed. Start each field's name with a capital
-// letter, because a lowercase field is not stored, and works only until the next start.
+// letter, because a lowercase field is not stored, and is empty in finishSale.
 type sale struct {
 	Listing, Seller, Buyer string
 	Price                  int64
 	Key                    string // Never send it to a client.
 	State                  string
-	Rejection              problem `json:",omitzero"` // why pay canceled it
+	Rejection              serve.Problem `json:",omitzero"` // why pay canceled it
 
 	// Sales that an older version stored lack these.
 	Title string    `json:",omitzero"`
@@ -80,18 +81,19 @@ type receipt struct {
 }
 
 type shop struct {
-	*gateway
-	journal     string // the file's path
-	journalSize int64  // after the last load or write
+	gateway *gateway.Gateway
+	admin   string
+	log     *slog.Logger
 
-	mu       sync.Mutex           // guards the journal, the maps, and the listings in search
+	mu       sync.Mutex // guards the fields below, and the listings in search
+	journal  *journal.Journal[sale]
 	sales    map[string]sale      // the last record of each listing
 	receipts map[string][]receipt // by user, in the journal's order
 }
 
 // userRoutes lists the routes that need a login.
-func (s *shop) userRoutes() map[string]userHandler {
-	return map[string]userHandler{
+func (s *shop) userRoutes() map[string]serve.UserHandler {
+	return map[string]serve.UserHandler{
 		"POST /shop/wallet":           s.postWallet,
 		"PUT /shop/listings/{key}":    s.changeListing,
 		"DELETE /shop/listings/{key}": s.changeListing,
@@ -101,7 +103,7 @@ func (s *shop) userRoutes() map[string]userHandler {
 }
 
 func (s *shop) postWallet(w http.ResponseWriter, _ *http.Request, user string) error {
-	return noContent(w, s.openWallet(user))
+	return serve.NoContent(w, s.openWallet(user))
 }
 
 // changeListing passes a PUT or DELETE of the user's own listing to search, unless it is sold.
@@ -123,7 +125,8 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 	if s.sales[id].State == saleSold {
 		return errSold
 	}
-	return noContent(w, s.callAs(s.admin, "search", r.Method+" /documents/"+id, "", string(body), nil))
+	route := r.Method + " /documents/" + id
+	return serve.NoContent(w, s.callAs(s.admin, "search", route, "", string(body), nil))
 }
 
 func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string) error {
@@ -137,7 +140,7 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 		return err
 	}
 	const advice = `; send a body like {"listing":"anna:k1","price":30000}`
-	err = decodeStrictly(body, &order)
+	err = serve.DecodeStrictly(body, &order)
 	switch {
 	case err != nil:
 		return invalidRequest("%.200v"+advice, err)
@@ -146,7 +149,7 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 	case order.Price < 1:
 		return invalidRequest("the price must be at least 1, but is %d"+advice, order.Price)
 	}
-	return noContent(w, s.sell(order.Listing, user, order.Price, order.Title))
+	return serve.NoContent(w, s.sell(order.Listing, user, order.Price, order.Title))
 }
 
 // getSales responds with the user's latest sales and purchases. Unlike a chat message or a higher
@@ -157,8 +160,7 @@ func (s *shop) getSales(w http.ResponseWriter, _ *http.Request, user string) err
 	items := append([]receipt{}, own[max(len(own)-maxSales, 0):]...) // never null
 	s.mu.Unlock()
 	slices.Reverse(items)
-	w.Header().Set("Content-Type", "application/json")
-	return json.NewEncoder(w).Encode(map[string]any{"items": items})
+	return serve.WriteJSON(w, 200, map[string]any{"items": items})
 }
 
 // sell returns nil if the buyer has bought the listing at this price, now or earlier. The title is
@@ -186,11 +188,12 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 	case err != nil:
 		return err
 	case seller == buyer || listing.Price == 0:
-		return problem{409, "not-for-sale", "you cannot buy your own listing, or one without a price"}
+		return serve.Errorf(409, "not-for-sale",
+			"you cannot buy your own listing, or one without a price")
 	case listing.Price != price:
-		return problem{409, "price-changed", fmt.Sprint("the price is now ", listing.Price)}
+		return serve.Errorf(409, "price-changed", "the price is now %d", listing.Price)
 	case title != nil && *title != listing.Title:
-		return problem{409, "title-changed", "the title has changed; look at the listing again"}
+		return serve.Errorf(409, "title-changed", "the title has changed; look at the listing again")
 	}
 	for _, user := range []string{buyer, seller} {
 		if err := s.openWallet(user); err != nil {
@@ -200,7 +203,9 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 
 	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text(),
 		Title: listing.Title, Time: time.Now().UTC()}
-	s.store(opened, saleOpen)
+	if err := s.store(opened, saleOpen); err != nil {
+		return err
+	}
 	err = s.finishSale(id)
 	if s.sales[id].State == saleCanceled {
 		return s.sales[id].Rejection
@@ -216,10 +221,9 @@ func (s *shop) finishSale(id string) error {
 		return nil
 	}
 	err := s.transfer(open.Buyer, open.Seller, open.Price, open.Key)
-	if p, _ := errors.AsType[problem](err); p.Status == 404 || p.Status == 409 {
+	if p, _ := errors.AsType[serve.Problem](err); p.Status == 404 || p.Status == 409 {
 		open.Rejection = p // Pay has stored it, so this key can never move money.
-		s.store(open, saleCanceled)
-		return nil
+		return s.store(open, saleCanceled)
 	}
 	if err != nil {
 		return err
@@ -229,8 +233,7 @@ func (s *shop) finishSale(id string) error {
 	if err := s.callAs(s.admin, "search", "DELETE /documents/"+id, "", "", nil); err != nil {
 		return err
 	}
-	s.store(open, saleSold)
-	return nil
+	return s.store(open, saleSold)
 }
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
@@ -238,10 +241,10 @@ func (s *shop) finishSale(id string) error {
 func (s *shop) transfer(from, to string, amount int64, key string) error {
 	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
 	err := s.callAs(from, "pay", "POST /transfers", key, body, nil)
-	// The full pay sends these without deciding the transfer, so an earlier attempt can still succeed.
+	// The full pay sends these without deciding, so an earlier attempt can still succeed.
 	undecided := []string{"idempotency-key-in-flight", "user-unknown", "not-found"}
-	if p, _ := errors.AsType[problem](err); slices.Contains(undecided, p.Code) {
-		return fmt.Errorf("%w; pay responded with %v", errServiceDown, p)
+	if p, _ := errors.AsType[serve.Problem](err); slices.Contains(undecided, p.Code) {
+		return fmt.Errorf("%w; pay responded with %v", gateway.ErrServiceDown, p)
 	}
 	return err
 }
@@ -259,73 +262,76 @@ func (s *shop) openWallet(user string) error {
 	return err
 }
 
-// callAs is like call, but sends JSON as a user, and continues if the client disconnects. The key
-// is the Idempotency-Key, or empty. Use url.PathEscape for any part of route that a user chose.
+// callAs sends JSON to a service as a user, and continues if the client disconnects. The key is
+// the Idempotency-Key, or empty. Use url.PathEscape for any part of route that a user chose.
 func (s *shop) callAs(user, service, route, key, body string, result any) error {
+	// After a failed write, the disk may have a sale that memory lacks, so no decision is safe.
+	if err := s.gateway.Journals.Err(); err != nil {
+		return err
+	}
 	header := http.Header{"X-User": {user}, "Content-Type": {"application/json"}}
 	if key != "" {
 		header.Set("Idempotency-Key", key)
 	}
-	_, err := s.call(context.Background(), service, route, header, body, result)
+	_, err := s.gateway.Call(context.Background(), service, route, header, body, result)
 	return err
 }
 
 // readBody returns the request's body, or a problem if it is too large or incomplete.
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, invalidRequest("the body exceeds %d bytes", maxBodyBytes)
+	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+	body, err := serve.ReadBody(r)
+	if p, ok := errors.AsType[serve.Problem](err); ok {
+		return nil, invalidRequest("%s", p.Detail)
 	}
-	if err != nil {
-		return nil, invalidRequest("cannot read the body: %v", err)
-	}
-	return body, nil
+	return body, err
 }
 
-func invalidRequest(format string, args ...any) problem {
-	return problem{400, "request-invalid", fmt.Sprintf(format, args...)}
+func invalidRequest(format string, args ...any) serve.Problem {
+	return serve.Errorf(400, "request-invalid", format, args...)
 }
 
 func hasCode(err error, code string) bool {
-	p, _ := errors.AsType[problem](err)
+	p, _ := errors.AsType[serve.Problem](err)
 	return p.Code == code
 }
 
-// noContent responds with 204 if err is nil, and returns err.
-func noContent(w http.ResponseWriter, err error) error {
-	if err == nil {
-		w.WriteHeader(204)
-	}
-	return err
-}
-
-// Startup and storage. The services have locked their data, so no other gateway uses DATA_DIR.
-
-// checkUsers fails if the shop has run, but its users or wallets are gone. A service would start
+// CheckData fails if the shop has run, but its users or wallets are gone. A service would start
 // empty, and a stranger could then sign up as anna and get her wallet. Both services store a record
 // before the shop creates its journal. If you replace auth or pay, remove it from this check.
-func (g *gateway) checkUsers() error {
-	if _, err := os.Stat(filepath.Join(g.dataDir, "shop", "journal")); err != nil || !g.isShop {
+func CheckData(g *gateway.Gateway) error {
+	if g.Backup == "" {
+		g.Log.Warn("the shop has no backup; set BACKUP, as Back up in docs/deploy.md shows")
+	}
+	if _, err := os.Stat(filepath.Join(g.DataDir, "shop", "journal")); err != nil {
 		return nil
 	}
 	for _, name := range []string{"auth", "pay"} {
-		path := filepath.Join(g.dataDir, name, "journal")
-		if record, err := firstRecord(path); record == nil {
-			const reason = "%s has no intact first record, but the shop has run; see Recover in docs/deploy.md"
+		path := filepath.Join(g.DataDir, name, "journal")
+		if end, err := journal.Read(path, 1<<20, func(any) {}); end == 0 {
+			const reason = "%s has no intact first record, but the shop has run; " +
+				"see Recover in docs/deploy.md"
 			return errors.Join(err, fmt.Errorf(reason, path))
 		}
 	}
 	return nil
 }
 
-// addShop loads the sales, finishes the open ones, and adds the routes and the page.
-func (g *gateway) addShop(mux *http.ServeMux) error {
-	s := &shop{gateway: g, journal: filepath.Join(g.dataDir, "shop", "journal")}
-	cash, err := s.openCash()
+func newShop(g *gateway.Gateway) *shop {
+	return &shop{gateway: g, admin: g.Admin, log: g.Log,
+		sales: map[string]sale{}, receipts: map[string][]receipt{}}
+}
+
+// Add loads the sales, finishes the open ones, and adds the routes and the page to the gateway's
+// mux. The services must be running.
+func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
+	s := newShop(g)
+	cash, err := s.openCash(isDemo)
 	if err != nil {
 		return err
 	}
-	if err := s.load(); err != nil {
+	s.journal, err = openFeatureJournal(g, "shop", s.apply)
+	if err != nil {
 		return err
 	}
 	for id := range s.sales {
@@ -336,11 +342,11 @@ func (g *gateway) addShop(mux *http.ServeMux) error {
 	s.log.Info("the shop is open", "cash_account", cash)
 
 	// Add routes that need no login here, such as a front end's files.
-	if s.isDemo {
+	if isDemo {
 		return s.addDemo(mux, cash)
 	}
 	for pattern, handle := range s.userRoutes() {
-		mux.HandleFunc(pattern, s.withUser(handle))
+		mux.Handle(pattern, g.WithUser(handle))
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-Frame-Options", "DENY") // Another site could trick a user into a click.
@@ -351,9 +357,9 @@ func (g *gateway) addShop(mux *http.ServeMux) error {
 
 // openCash returns the asset account from which deposits come. Its name shows whether the ledger's
 // money is real, so openCash fails if the ledger has the other one.
-func (s *shop) openCash() (id string, err error) {
+func (s *shop) openCash(isDemo bool) (id string, err error) {
 	own, other, otherFlag := "shop-cash", "play-money", "-demo"
-	if s.isDemo {
+	if isDemo {
 		own, other, otherFlag = other, own, "-shop"
 	}
 	id, hasOwn, err := s.findAsset(own, false)
@@ -365,7 +371,7 @@ func (s *shop) openCash() (id string, err error) {
 	_, hasOther, err := s.findAsset(other, hasOwn)
 	if hasOther {
 		return "", fmt.Errorf("%s has used %s, and play money must not become real; "+
-			"choose another DATA_DIR", otherFlag, s.dataDir)
+			"choose another DATA_DIR", otherFlag, s.gateway.DataDir)
 	}
 	if err != nil || hasOwn {
 		return id, err
@@ -392,43 +398,36 @@ func (s *shop) findAsset(name string, onlyFirst bool) (id string, exists bool, e
 	}
 }
 
-// load reads or creates the journal of the sales.
-func (s *shop) load() error {
-	s.sales, s.receipts = map[string]sale{}, map[string][]receipt{}
-	journal := featureJournal[sale]{path: s.journal, apply: s.apply}
-	err := journal.load(s.gateway)
-	s.journalSize = journal.size
-	return err
+var journalName = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`) // Some disks ignore case.
+
+// openFeatureJournal reads or creates DATA_DIR/NAME/journal, which BACKUP covers, and calls apply
+// for each record. It fails if the name is invalid or in use, or if the file is damaged.
+func openFeatureJournal[T any](
+	g *gateway.Gateway, name string, apply func(T),
+) (*journal.Journal[T], error) {
+	if !journalName.MatchString(name) {
+		return nil, fmt.Errorf("the journal's name %q must match %s", name, journalName)
+	}
+	if g.IsReserved(name) {
+		return nil, fmt.Errorf("the journal's name %q is in use; choose another", name)
+	}
+	return journal.Open(g.Journals, filepath.Join(name, "journal"), apply)
 }
 
-// store returns when the sale's new state is on disk. It panics if a field that you have added to
-// sale cannot be stored as JSON, because the purchase must not seem to succeed.
-func (s *shop) store(record sale, state string) {
+// store returns nil when the sale's new state is on disk, and the journal has called apply.
+func (s *shop) store(record sale, state string) error {
 	record.State = state
-	journal := featureJournal[sale]{path: s.journal, size: s.journalSize}
-	if _, err := journal.write(record); err != nil {
-		panic(err)
-	}
-	s.journalSize = journal.size
-	s.apply(record)
+	return s.journal.Append(record)
 }
 
 // apply adds a record of the journal to the state in memory.
 func (s *shop) apply(record sale) {
 	s.sales[record.Listing] = record
 	if record.State == saleSold {
-		r := receipt{record.Listing, record.Title, record.Price, record.Seller, record.Buyer, record.Time}
+		r := receipt{
+			record.Listing, record.Title, record.Price, record.Seller, record.Buyer, record.Time,
+		}
 		s.receipts[r.Seller] = append(s.receipts[r.Seller], r)
 		s.receipts[r.Buyer] = append(s.receipts[r.Buyer], r)
 	}
-}
-
-// decodeStrictly rejects unknown fields, so that older code cannot misread a newer sale.
-func decodeStrictly(data []byte, value any) error {
-	if err := json.Unmarshal(data, new(json.RawMessage)); err != nil {
-		return fmt.Errorf("not one JSON value: %w", err)
-	}
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields()
-	return decoder.Decode(value)
 }

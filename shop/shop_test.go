@@ -1,28 +1,56 @@
-package main
+package shop
 
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-)
 
-// TestSystem calls the functions in this file that take a client.
+	"dongne/internal/journal"
+	"dongne/internal/serve"
+)
 
 const (
 	bike       = `{"title":"bike","region":"r","price":1000}`
 	sellerGets = 1000 // for each bike
 )
+
+// TestSystem builds the real services, and uses them through the gateway.
+func TestSystem(t *testing.T) {
+	s := system{binDir: buildServices(t), dataDir: t.TempDir(), isDemo: true}
+	// Each step restarts the system with the data of the step before.
+	step := func(name string, test func(client)) {
+		t.Run(name, func(t *testing.T) { test(start(t, s)) })
+	}
+	takeAccountIDs(t, s.dataDir)
+	step("samples", testSamples)
+	step("samples again", testSamplesAfterRestart)
+	step("demo", testDemo)
+	step("demo again", testDemo)
+	s.isDemo = false
+	wantNoStart(t, s)
+
+	s.dataDir = t.TempDir()
+	step("sales", testSales)
+	step("failures", testFailures)
+	ageSales(t, s.dataDir)
+	step("recovery", testRecovery)
+	step("log", testWritesAreLogged)
+	s.admin = "cy"
+	step("new admin", testNewAdmin)
+	s.isDemo = true
+	wantNoStart(t, s)
+}
 
 func testSales(c client) {
 	c.with("Host", "shop.example").want("GET /", "", 200, "<html")
@@ -34,6 +62,8 @@ func testSales(c client) {
 	bo.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 404, "no-dataset")
 	bo.want("POST /shop/wallet", "", 204, "")
 	admin.wantBalance("bo", 0)
+	bo.with("Idempotency-Key", "fees").
+		want("POST /pay/accounts", `{"user":"Fees","currency":"KRW"}`, 403, "forbidden")
 
 	anna.want("PUT /shop/listings/1", bike, 204, "")
 	anna.want("PUT /shop/listings/free", `{"title":"a","region":"r"}`, 204, "")
@@ -146,31 +176,26 @@ func testFailures(c client) {
 	admin.buy("di:unpaid", 1000, 502, "service-down") // This buyer has no money.
 }
 
-// readSales returns the records of the shop's journal, and the journal's path.
-func readSales(t *testing.T) (records []sale, path string) {
-	path = filepath.Join(defaultDir, "shop", "journal")
-	content, err := os.ReadFile(path)
-	must(t, err)
-	for line := range strings.Lines(string(content)) {
-		_, data, _ := strings.Cut(line, " ")
-		var record sale
-		must(t, json.Unmarshal([]byte(data), &record))
+func salesPath(dataDir string) string { return filepath.Join(dataDir, "shop", "journal") }
+
+func readSales(t *testing.T, dataDir string) (records []sale) {
+	_, err := journal.Read(salesPath(dataDir), math.MaxInt64, func(record sale) {
 		records = append(records, record)
-	}
-	return records, path
+	})
+	must(t, err)
+	return records
 }
 
 // ageSales makes all sales ten years old, as after a very long outage.
-func ageSales(t *testing.T) {
-	records, path := readSales(t)
+func ageSales(t *testing.T, dataDir string) {
 	var lines []byte
-	for _, record := range records {
+	for _, record := range readSales(t, dataDir) {
 		record.Time = record.Time.AddDate(-10, 0, 0)
 		data, err := json.Marshal(record)
 		must(t, err)
-		lines = append(lines, journalLine(data)...)
+		lines = append(lines, journal.Line(data)...)
 	}
-	must(t, os.WriteFile(path, lines, 0o600))
+	must(t, os.WriteFile(salesPath(dataDir), lines, 0o600))
 }
 
 func testRecovery(c client) {
@@ -187,38 +212,21 @@ func testRecovery(c client) {
 	if got := strings.Count(sales, `"title":"bike"`); got != 13 {
 		c.Errorf("the buyer has %d purchases, want 13", got)
 	}
-	records, _ := readSales(c.T)
-	for _, record := range records {
+	for _, record := range readSales(c.T, c.g.DataDir) {
 		if strings.Contains(sales, record.Key) {
 			c.Errorf("the buyer can see the idempotency key of %s", record.Listing)
 		}
 	}
 }
 
-func testLimits(c client) {
+func testWritesAreLogged(c client) {
 	admin, flo := c.logIn("admin"), c.logIn("flo")
-	c.g.mu.Lock()
-	c.g.windowEnd = time.Now().Add(time.Hour) // in case the machine is slow
-	c.g.mu.Unlock()
-
 	flo.want("PUT /shop/listings/%31?secret", bike, 204, "")
 	flo.want("PUT /shop/listings/2", "{}", 400, "")
 	c.setFault(&fault{route: "POST /ingest"})
-	for range maxWrites - 2 {
-		flo.want("POST /shop/wallet", "", 204, "")
-		admin.want("POST /shop/wallet", "", 204, "")
-		admin.want("POST /shop/wallet", "", 204, "")
-	}
+	flo.want("POST /shop/wallet", "", 204, "")
 	c.setFault(nil)
-	flo.want("POST /chat/rooms", `{"kind":"group"}`, 429, "throttled")
-	flo.want("GET /chat/rooms", "", 200, "")
-	c.setFault(&fault{route: "POST /logout"})
-	flo.want("POST /auth/logout", "", 502, "")
-	c.setFault(nil)
-	flo.with("Cookie", strings.Repeat("a", maxHeaderBytes/2)).want("GET /chat/rooms", "", 200, "")
-	flo.with("Cookie", strings.Repeat("a", maxHeaderBytes+10_000)).want("GET /chat/rooms", "", 431, "")
 	flo.want("POST /auth/logout", "", 204, "")
-	testRefreshLimit(c)
 
 	const line = `"address":"127.0.0.1","status":204,"method":"PUT","path":"/shop/listings/1"}`
 	lines := admin.want("GET /logs/search?q=user:flo", "", 200, line)
@@ -235,61 +243,14 @@ func testNewAdmin(c client) {
 	cy.wantBalance("ed", 7001)
 }
 
-func testRefreshLimit(c client) {
-	var tokens struct {
-		Refresh string `json:"refresh_token"`
+// takeAccountIDs gives a user the IDs of both cash accounts. That must neither stop the demo, nor
+// hide it from a later start with -shop.
+func takeAccountIDs(t *testing.T, dataDir string) {
+	for slot, id := range []string{"play-money", "shop-cash"} {
+		const format = `{"slot":%d,"account":{"id":%q,"kind":"liability","owner":"anna"}}`
+		line := journal.Line(fmt.Appendf(nil, format, slot, id))
+		must(t, journal.CreateFile(filepath.Join(dataDir, "pay", "journal"), line))
 	}
-	refresh := func(times, want int) {
-		c.Helper()
-		for range times {
-			form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {tokens.Refresh}}
-			response, err := http.PostForm(c.url+"/auth/oauth2/token", form)
-			must(c.T, err)
-			must(c.T, json.NewDecoder(response.Body).Decode(&tokens))
-			response.Body.Close()
-			if response.StatusCode != want {
-				c.Fatalf("a refresh = %d, want %d", response.StatusCode, want)
-			}
-		}
-	}
-	logIn := func(user string) {
-		credentials := fmt.Sprintf(`{"login":%q,"password":%q}`, user, password)
-		must(c.T, json.Unmarshal([]byte(c.want("POST /auth/login", credentials, 200, "")), &tokens))
-	}
-	journalBytes := func() int {
-		content, err := os.ReadFile(filepath.Join(defaultDir, "auth", "journal"))
-		must(c.T, err)
-		return len(content)
-	}
-	refresh(maxWrites+1, 400)
-	logIn("flo")
-	refresh(maxWrites, 200)
-	refresh(1, 429)
-	before := journalBytes()
-	refresh(3, 429)
-	if after := journalBytes(); after != before {
-		c.Errorf("auth's journal grew from %d to %d bytes, want no change", before, after)
-	}
-
-	throttledTokens := tokens
-	logIn("anna") // a neighbor with the same address
-	refresh(1, 200)
-	c.g.mu.Lock()
-	c.g.windowEnd = time.Time{}
-	c.g.mu.Unlock()
-	tokens = throttledTokens
-	refresh(2, 200)
-}
-
-// takeAccountIDs must neither stop the demo, nor hide it from a later start with -shop.
-func takeAccountIDs(c client) {
-	anna := c.logIn("anna")
-	for _, id := range []string{"play-money", "shop-cash"} {
-		anna.with("Idempotency-Key", id).
-			want("POST /pay/accounts", `{"id":"`+id+`","currency":"KRW"}`, 201, "")
-	}
-	anna.with("Idempotency-Key", "fees").
-		want("POST /pay/accounts", `{"user":"Fees","currency":"KRW"}`, 403, "forbidden")
 }
 
 func testDemo(c client) {
@@ -312,15 +273,10 @@ func testDemo(c client) {
 	anna.want("PUT /shop/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
 	anna.want("PUT /shop/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
 	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
-	if id, err := (&shop{gateway: c.g}).openCash(); !strings.HasPrefix(id, "play-money") || err != nil {
+	if id, err := newShop(c.g).openCash(true); !strings.HasPrefix(id, "play-money") || err != nil {
 		c.Errorf("openCash() = %q, %v, want the account of the play money", id, err)
 	}
 	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
-
-	for range maxWrites { // The demo neither limits nor logs writes.
-		anna.want("POST /shop/wallet", "", 204, "")
-	}
-	c.logIn("admin").want("GET /logs/search", "", 200, `"items":[]`)
 }
 
 // Each region has its own samples, and only the first request for a region adds any.
@@ -354,36 +310,45 @@ func testSamplesAfterRestart(c client) {
 	}
 }
 
-func wantNoStart(t *testing.T, binDir string, flags mode) {
+func wantNoStart(t *testing.T, s system) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	listener.Close() // A gateway that does start then stops with another error.
-	g := newTestGateway(t)
-	g.mode = flags
-	if err := g.serve(listener, binDir); !strings.Contains(err.Error(), "choose another DATA_DIR") {
-		t.Errorf("serve(%+v) = %v, want it to reject the data", flags, err)
-	}
+	wantError(t, s.run(t.Context(), newGateway(t, s.dataDir), listener), "choose another DATA_DIR")
+}
+
+// openShop returns a shop without services. A handler takes their place.
+func openShop(t *testing.T, dataDir string, services http.HandlerFunc) *shop {
+	s := newShop(newGateway(t, dataDir))
+	s.gateway.Client.Transport = handlerTransport(services)
+	var err error
+	s.journal, err = openFeatureJournal(s.gateway, "shop", s.apply)
+	must(t, err)
+	return s
+}
+
+type handlerTransport http.HandlerFunc
+
+func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	h(w, r)
+	return w.Result(), nil
 }
 
 // Only a rejection that pay has stored cancels a sale. The other codes come from the full pay.
 func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
-	for rejection, want := range map[problem]string{
-		{409, "insufficient-funds", ""}:        saleCanceled,
-		{409, "a-rule-of-your-own", ""}:        saleCanceled,
-		{404, "account-unknown", ""}:           saleCanceled,
-		{409, "idempotency-key-in-flight", ""}: saleOpen,
-		{404, "user-unknown", ""}:              saleOpen,
-		{404, "not-found", ""}:                 saleOpen,
+	for rejection, want := range map[serve.Problem]string{
+		serve.Errorf(409, "insufficient-funds", ""):        saleCanceled,
+		serve.Errorf(409, "a-rule-of-your-own", ""):        saleCanceled,
+		serve.Errorf(404, "account-unknown", ""):           saleCanceled,
+		serve.Errorf(409, "idempotency-key-in-flight", ""): saleOpen,
+		serve.Errorf(404, "user-unknown", ""):              saleOpen,
+		serve.Errorf(404, "not-found", ""):                 saleOpen,
 	} {
-		pay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(rejection.Status)
-			json.NewEncoder(w).Encode(rejection)
-		}))
-		defer pay.Close()
-		s := &shop{gateway: newTestGateway(t), journal: filepath.Join(t.TempDir(), "journal")}
-		s.addrs["pay"] = pay.Listener.Addr().String()
-		must(t, s.load())
-		s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000, Key: "k"}, saleOpen)
+		s := openShop(t, t.TempDir(), func(w http.ResponseWriter, _ *http.Request) {
+			serve.WriteJSON(w, rejection.Status, rejection)
+		})
+		must(t, s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000}, saleOpen))
 		err := s.finishSale("anna:1")
 		if got := s.sales["anna:1"].State; got != want || hasCode(err, "service-down") != (want == saleOpen) {
 			t.Errorf("after %v, finishSale = %v, and the sale is %s, want %s", rejection, err, got, want)
@@ -391,46 +356,62 @@ func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 	}
 }
 
-func TestShopJournal(t *testing.T) {
-	const sold = `{"Listing":"a:1","Seller":"a","Buyer":"b","Price":5,"Key":"K","State":"sold"}`
-	good := string(journalLine([]byte(sold)))
-	for content, wantOK := range map[string]bool{
-		good:             true,
-		good + good[:20]: true,
-		strings.Replace(good, `:5`, `:6`, 1) + good:   false,
-		string(journalLine([]byte(`{"Newer":true}`))): false,
-	} {
-		s := &shop{journal: filepath.Join(t.TempDir(), "journal")}
-		must(t, os.WriteFile(s.journal, []byte(content), 0o600))
-		err := s.load()
-		if (err == nil) != wantOK {
-			t.Errorf("load(%q) = %v, want success to be %v", content, err, wantOK)
-		}
-		if err != nil {
-			continue
-		}
-		s.store(sale{Listing: "a:2"}, saleOpen)
-		must(t, s.load())
-		if s.sales["a:1"].State != saleSold || s.sales["a:2"].State != saleOpen {
-			t.Errorf("after %q, the sales are %v, want a sold and an open one", content, s.sales)
-		}
+// After a failed write, the disk may have the open sale. Its listing must stay as it is, and a
+// payment without its record could be made twice.
+func TestNoServiceIsCalledAfterAFailedWrite(t *testing.T) {
+	var calls []string
+	s := openShop(t, t.TempDir(), func(w http.ResponseWriter, r *http.Request) {
+		calls = append(calls, r.Method+" "+r.URL.Path)
+		fmt.Fprint(w, bike)
+	})
+	must(t, os.Remove(salesPath(s.gateway.DataDir)))
+	wantError(t, s.sell("anna:1", "bo", 1000, nil), "changed while in use")
+	if slices.Contains(calls, "POST /transfers") {
+		t.Errorf("the shop sent %q, want no transfer", calls)
+	}
+
+	calls = nil
+	r := httptest.NewRequest("DELETE", "/", nil)
+	r.SetPathValue("key", "1")
+	wantError(t, s.changeListing(httptest.NewRecorder(), r, "anna"), "changed while in use")
+	if calls != nil {
+		t.Errorf("the shop sent %q, want nothing", calls)
 	}
 }
 
-// A payment without its record could be made twice. The process ends, so this test starts another.
-func TestFailedWriteEndsTheShop(t *testing.T) {
-	if dir := os.Getenv("JOURNAL_IS_DIR"); dir != "" {
-		s := &shop{journal: filepath.Join(dir, "journal")}
-		must(t, s.load())
-		s.journal = dir
-		s.store(sale{Listing: "a:1"}, saleOpen)
-		return
+func TestFeatureJournalRejectsNames(t *testing.T) {
+	g := openShop(t, t.TempDir(), nil).gateway
+	for name, want := range map[string]string{
+		"pay": "in use", "shop": "in use", "backup-id": "in use", "restoring": "in use",
+		"Pay": "must match", "": "must match", "..": "must match", "a/b": "must match",
+	} {
+		_, err := openFeatureJournal(g, name, func(int) {})
+		wantError(t, err, want)
 	}
-	child := exec.Command(os.Args[0], "-test.run=^TestFailedWriteEndsTheShop$")
-	child.Env = append(os.Environ(), "JOURNAL_IS_DIR="+t.TempDir())
-	output, err := child.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "check the disk") {
-		t.Errorf("the process printed %s and ended with %v, want it to stop at the write", output, err)
+	if entries, _ := os.ReadDir(g.DataDir); len(entries) != 1 {
+		t.Errorf("DATA_DIR has %v, want only the sales", entries)
+	}
+}
+
+func TestShopNeedsItsUsersAndWallets(t *testing.T) {
+	for _, name := range []string{"auth", "pay"} {
+		for _, content := range []string{"missing", "", "\x00\x00\x00", "00000000 {}\n"} {
+			g := newGateway(t, t.TempDir())
+			for _, name := range []string{"auth", "pay", "shop"} {
+				path := filepath.Join(g.DataDir, name, "journal")
+				must(t, journal.CreateFile(path, journal.Line([]byte("{}"))))
+			}
+			must(t, CheckData(g))
+
+			path := filepath.Join(g.DataDir, name, "journal")
+			must(t, os.Remove(path))
+			if content != "missing" {
+				must(t, journal.CreateFile(path, []byte(content)))
+			}
+			wantError(t, CheckData(g), path+" has no intact first record")
+			must(t, os.Remove(salesPath(g.DataDir))) // A first start that was killed has none.
+			must(t, CheckData(g))
+		}
 	}
 }
 
@@ -439,11 +420,11 @@ func TestOldSalesStaySold(t *testing.T) {
 	var lines []byte
 	for n := range total {
 		const sold = `{"Listing":"a:%d","Seller":"a","Buyer":"b","Price":5,"Key":"K","State":"sold"}`
-		lines = append(lines, journalLine(fmt.Appendf(nil, sold, n))...)
+		lines = append(lines, journal.Line(fmt.Appendf(nil, sold, n))...)
 	}
-	s := &shop{gateway: newTestGateway(t), journal: filepath.Join(t.TempDir(), "journal")}
-	must(t, os.WriteFile(s.journal, lines, 0o600))
-	must(t, s.load())
+	dataDir := t.TempDir()
+	must(t, journal.CreateFile(salesPath(dataDir), lines))
+	s := openShop(t, dataDir, nil)
 	for n := range total {
 		if err := s.sell(fmt.Sprint("a:", n), "c", 5, nil); !hasCode(err, "listing-sold") {
 			t.Fatalf("a second purchase of a:%d = %v, want listing-sold", n, err)
@@ -452,8 +433,7 @@ func TestOldSalesStaySold(t *testing.T) {
 }
 
 func TestSalesAreTheLatestInTheJournal(t *testing.T) {
-	s := &shop{journal: filepath.Join(t.TempDir(), "journal")}
-	must(t, s.load())
+	s := openShop(t, t.TempDir(), nil)
 	for n := range int64(maxSales + 5) { // The clock runs backward.
 		s.apply(sale{Seller: "anna", Buyer: "bo", Price: n, State: saleSold, Time: time.Unix(1000-n, 0)})
 	}
@@ -461,7 +441,7 @@ func TestSalesAreTheLatestInTheJournal(t *testing.T) {
 		w := httptest.NewRecorder()
 		must(t, s.getSales(w, nil, "bo"))
 		var got struct{ Items []receipt }
-		must(t, decodeStrictly(w.Body.Bytes(), &got))
+		must(t, serve.DecodeStrictly(w.Body.Bytes(), &got))
 		if len(got.Items) != maxSales || got.Items[0].Price != maxSales+4 {
 			t.Errorf("the sales are %v, want the last %d, newest first", got, maxSales)
 		}

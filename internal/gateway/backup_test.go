@@ -1,4 +1,4 @@
-package main
+package gateway
 
 import (
 	"bytes"
@@ -18,6 +18,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dongne/internal/journal"
 )
 
 // A site has a data directory and a backup. It writes the journals itself, in place of the services.
@@ -43,7 +45,7 @@ func (s *site) add(names ...string) {
 	for _, name := range names {
 		s.count++
 		record := fmt.Appendf(nil, `{"n":%3d,"text":"자전거 a/journal b"}`, s.count)
-		must(s.T, createFile(s.journal(name), journalLine(record)))
+		must(s.T, journal.CreateFile(s.journal(name), journal.Line(record)))
 	}
 }
 
@@ -95,7 +97,7 @@ func readFiles(t *testing.T, dir string, patterns ...string) map[string]string {
 func (s *site) wantRestore() {
 	s.Helper()
 	dir := s.TempDir()
-	must(s.T, restore(s.backup, dir, io.Discard))
+	must(s.T, Restore(s.backup, dir, io.Discard))
 	got, want := readFiles(s.T, dir, "*/*", idFile), readFiles(s.T, s.data, "*/journal")
 	if !maps.Equal(got, want) {
 		s.Errorf("restore wrote %q, want %q", got, want)
@@ -120,7 +122,7 @@ func TestEveryCutRestoresItsLastMoment(t *testing.T) {
 		s.write(s.backup, whole[:size])
 		dir, moments := t.TempDir(), moment.FindAllSubmatch(whole[:size], -1)
 		var out strings.Builder
-		err := restore(s.backup, dir, &out)
+		err := Restore(s.backup, dir, &out)
 		want := map[string]string{}
 		if moments == nil {
 			wantError(t, err, "first line|before its first moment")
@@ -205,15 +207,15 @@ func TestFailedStartChangesNothing(t *testing.T) {
 		}, "is damaged, and had records that the journals lack"},
 		"a damaged backup, and an interrupted write": {func(s *site) {
 			s.editLines(s.backup, 9, 10, flipBit)
-			appendFile(s.journal("pay"), []byte("a part"))
+			journal.AppendFile(s.journal("pay"), []byte("a part"))
 		}, "is damaged, but the journals are complete"},
 		"a restored copy": {func(s *site) {
 			s.data = s.TempDir()
-			must(s.T, restore(s.backup, s.data, io.Discard))
+			must(s.T, Restore(s.backup, s.data, io.Discard))
 		}, "belongs to another DATA_DIR"},
 		"a restored copy that is behind": {func(s *site) {
 			drill := s.TempDir()
-			must(s.T, restore(s.backup, drill, io.Discard))
+			must(s.T, Restore(s.backup, drill, io.Discard))
 			s.add("pay")
 			s.start()
 			s.data = drill
@@ -229,7 +231,7 @@ func TestFailedStartChangesNothing(t *testing.T) {
 			s.write(s.backup, nil)
 		}, "is another file"},
 		"a newer format": {func(s *site) {
-			s.write(s.backup, journalLine([]byte("dongne-journals 10 ID")))
+			s.write(s.backup, journal.Line([]byte("dongne-journals 10 ID")))
 		}, "dongne-journals 1 ID"},
 		"a missing disk": {func(s *site) {
 			s.backup = filepath.Join(s.backup+"-disk", "backup")
@@ -240,8 +242,7 @@ func TestFailedStartChangesNothing(t *testing.T) {
 			root := filepath.Dir(s.data) // of all temporary directories
 			c.fault(s)
 			before := readFiles(t, root, "*", "*/*", "*/*/*")
-			env := map[string]string{"PORT": "0", "DATA_DIR": s.data, "BACKUP": s.backup}
-			err := run(canceled(), func(name string) string { return env[name] }, mode{}, io.Discard)
+			_, err := New(Config{DataDir: s.data, Backup: s.backup, Admin: "admin"})
 			wantError(t, err, c.want)
 			if after := readFiles(t, root, "*", "*/*", "*/*/*"); !maps.Equal(after, before) {
 				t.Errorf("the start changed the files from %q to %q", before, after)
@@ -252,7 +253,7 @@ func TestFailedStartChangesNothing(t *testing.T) {
 
 func TestStartContinuesTheBackup(t *testing.T) {
 	for name, event := range map[string]func(s *site){
-		"a kill":            func(s *site) { os.Truncate(s.backup, fileSize(s.backup)-5) },
+		"a kill":            func(s *site) { os.Truncate(s.backup, journal.FileSize(s.backup)-5) },
 		"a power failure":   func(s *site) { s.editLines(s.backup, 16, 22, holeAndNoMoment) },
 		"a deleted backup":  func(s *site) { os.Remove(s.backup) },
 		"an emptied backup": func(s *site) { s.write(s.backup, nil) },
@@ -281,9 +282,9 @@ func holeAndNoMoment(lines []byte) []byte {
 
 func TestOnlyCompleteRecordsAreCopied(t *testing.T) {
 	s := newSite(t)
-	b, line := s.start(), journalLine(bytes.Repeat([]byte("long"), 50_000))
+	b, line := s.start(), journal.Line(bytes.Repeat([]byte("long"), 50_000))
 	for _, part := range [][]byte{line[:12], line[12:]} {
-		must(t, appendFile(s.journal("pay"), part))
+		must(t, journal.AppendFile(s.journal("pay"), part))
 		must(t, b.update(false))
 		b = s.start()
 	}
@@ -310,7 +311,7 @@ func TestBackupCopiesOneInstant(t *testing.T) {
 	defer writer.Wait()
 	writer.Go(func() {
 		for n := range 40_000 {
-			files[n%2].Write(journalLine([]byte("{}"))) // A sync would make this too slow.
+			files[n%2].Write(journal.Line([]byte("{}"))) // A sync would make this too slow.
 		}
 	})
 	for start := b.copied["z"]; b.copied["z"] == start; {
@@ -348,9 +349,9 @@ func TestBackupFollowsEachSecondAndAtTheStop(t *testing.T) {
 			s.add("pay")
 			time.Sleep(backupInterval + 1)
 			s.wantRestore()
-			size := fileSize(s.backup)
+			size := journal.FileSize(s.backup)
 			time.Sleep(time.Minute)
-			if fileSize(s.backup) != size {
+			if journal.FileSize(s.backup) != size {
 				t.Error("the backup has grown without a change")
 			}
 			s.add("shop")
@@ -370,10 +371,10 @@ func TestGatewayStopsIfItCannotKeepTheBackup(t *testing.T) {
 		"shortened":    func(s *site) { s.editLines(s.backup, 22, 23, dropAll) },
 		"lost records": func(s *site) { s.editLines(s.journal("pay"), 5, 6, dropAll) },
 		"lost journal": func(s *site) { os.Remove(s.journal("pay")) },
-		"bad record":   func(s *site) { appendFile(s.journal("pay"), []byte("00000000 {}\n")) },
+		"bad record":   func(s *site) { journal.AppendFile(s.journal("pay"), []byte("00000000 {}\n")) },
 		"restored": func(s *site) {
 			os.Rename(s.data, s.data+"-old")
-			must(s.T, restore(s.backup, s.data, io.Discard))
+			must(s.T, Restore(s.backup, s.data, io.Discard))
 		},
 	} {
 		for _, isStopping := range []bool{false, true} {
@@ -428,9 +429,9 @@ func TestDamagedCopyNamesItsIntactPart(t *testing.T) {
 		dir := t.TempDir()
 		length := len(slices.Concat(slices.Collect(bytes.Lines(s.read(s.backup)))[:15]...))
 		s.editLines(s.backup, 16, 17, edit)
-		wantError(t, restore(s.backup, dir, io.Discard), fmt.Sprintf(`moment \d+-.* to %d bytes`, length))
+		wantError(t, Restore(s.backup, dir, io.Discard), fmt.Sprintf(`moment \d+-.* to %d bytes`, length))
 		s.editLines(s.backup, 2, 3, edit)
-		wantError(t, restore(s.backup, dir, io.Discard), "before its first moment")
+		wantError(t, Restore(s.backup, dir, io.Discard), "before its first moment")
 		if files := readFiles(t, dir, "*"); len(files) > 0 {
 			t.Errorf("a failed restore left %q", files)
 		}
@@ -439,55 +440,35 @@ func TestDamagedCopyNamesItsIntactPart(t *testing.T) {
 
 func TestRestoreWritesOnlyIntoAnEmptyDirectory(t *testing.T) {
 	s := newSite(t)
-	wantError(t, restore(s.backup, s.data, io.Discard), "not empty")
+	wantError(t, Restore(s.backup, s.data, io.Discard), "not empty")
 
 	// This directory has only the backup's services, and a record that a restore would lose.
 	must(t, os.Remove(filepath.Join(s.data, idFile)))
 	s.add("pay")
-	wantError(t, restore(s.backup, s.data, io.Discard), "not empty")
+	wantError(t, Restore(s.backup, s.data, io.Discard), "not empty")
 	s.editLines(s.journal("pay"), 6, 7, dropAll)
 
 	// This is what a killed restore leaves on a disk of its own.
 	dir := t.TempDir()
 	must(t, os.Mkdir(filepath.Join(dir, "lost+found"), 0o700))
-	must(t, createFile(filepath.Join(dir, restoringFile), nil))
-	must(t, createFile(filepath.Join(dir, "pay", "journal"), []byte("a part")))
-	g := newTestGateway(t)
-	g.dataDir = dir
-	wantError(t, g.checkData(""), "run -restore again")
+	must(t, journal.CreateFile(filepath.Join(dir, restoringFile), nil))
+	must(t, journal.CreateFile(filepath.Join(dir, "pay", "journal"), []byte("a part")))
+	_, err := New(Config{DataDir: dir, Admin: "admin"})
+	wantError(t, err, "run -restore again")
 
 	logs := filepath.Join(dir, "logs") // An older gateway has run, so the journal may have real data.
 	must(t, os.Mkdir(logs, 0o700))
-	wantError(t, restore(s.backup, dir, io.Discard), "not empty")
+	wantError(t, Restore(s.backup, dir, io.Discard), "not empty")
 	must(t, os.Remove(logs))
-	must(t, restore(s.backup, dir, io.Discard))
-	must(t, g.checkData(""))
+	must(t, Restore(s.backup, dir, io.Discard))
+	_, err = New(Config{DataDir: dir, Admin: "admin"})
+	must(t, err)
 	if got, want := readFiles(t, dir, "*/*"), readFiles(t, s.data, "*/*"); !maps.Equal(got, want) {
 		t.Errorf("the second restore wrote %q, want %q", got, want)
 	}
 
 	s.editLines(s.backup, 1, 22, func([]byte) []byte {
-		return append(journalLine([]byte("../out/journal {}")), journalLine([]byte("moment 0 12"))...)
+		return append(journal.Line([]byte("../out/journal {}")), journal.Line([]byte("moment 0 12"))...)
 	})
-	wantError(t, restore(s.backup, t.TempDir(), io.Discard), "damaged")
-}
-
-func TestShopNeedsItsUsersAndWallets(t *testing.T) {
-	for _, name := range []string{"auth", "pay"} {
-		for _, edit := range []func([]byte) []byte{dropAll, zeroAll, nil} {
-			s, g := newSite(t), newTestGateway(t)
-			g.dataDir, g.isShop = s.data, true
-			must(t, g.checkData(""))
-			if edit == nil {
-				os.Remove(s.journal(name))
-			} else {
-				s.editLines(s.journal(name), 0, 6, edit)
-			}
-			for _, path := range []string{"", s.backup + "-new"} {
-				wantError(t, g.checkData(path), name+".journal has no intact first record")
-			}
-			os.Remove(s.journal("shop")) // A first start that was killed has none.
-			must(t, g.checkData(""))
-		}
-	}
+	wantError(t, Restore(s.backup, t.TempDir(), io.Discard), "damaged")
 }

@@ -1,15 +1,18 @@
 // This file turns the shop into a demo, with play money, invented borders and sample listings.
 
-package main
+package shop
 
 import (
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"net"
 	"net/http"
 	"net/url"
 	"regexp"
+
+	"dongne/internal/serve"
 )
 
 // borders has three invented neighborhoods. The places in index.html are inside them.
@@ -44,10 +47,11 @@ func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
 	}
 	routes["POST /demo/samples"] = s.postSamples
 	for pattern, handle := range routes {
-		mux.HandleFunc(pattern, s.onlyLocal(s.withUser(handle)))
+		mux.Handle(pattern, onlyLocal(s.gateway.WithUser(handle)))
 	}
-	mux.HandleFunc("GET /{$}", s.onlyLocal(func(w http.ResponseWriter, _ *http.Request) {
+	mux.Handle("GET /{$}", onlyLocal(func(w http.ResponseWriter, _ *http.Request) error {
 		w.Write(bytes.Replace(page, []byte("<html"), []byte("<html data-demo"), 1))
+		return nil
 	}))
 
 	err := s.callAs(s.admin, "geo", "GET /lookup?lon=0&lat=0", "", "", nil)
@@ -74,7 +78,7 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 	if err != nil {
 		return err
 	}
-	if err := decodeStrictly(body, &place); err != nil {
+	if err := serve.DecodeStrictly(body, &place); err != nil {
 		return invalidRequest(`%.200v; send a body like {"region":"riverside"}`, err)
 	}
 
@@ -88,7 +92,9 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 		}
 		err := s.callAs(s.admin, "search", "GET /documents/"+id, "", "", nil)
 		if hasCode(err, "unknown") {
-			listing := map[string]any{"title": sample.title, "price": sample.price, "region": place.Region}
+			listing := map[string]any{
+				"title": sample.title, "price": sample.price, "region": place.Region,
+			}
 			data, _ := json.Marshal(listing) // Strings and integers cannot fail.
 			err = s.callAs(s.admin, "search", "PUT /documents/"+id, "", string(data), nil)
 		}
@@ -96,24 +102,28 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 			return err
 		}
 	}
-	return noContent(w, nil)
+	return serve.NoContent(w, nil)
 }
 
 var forwardingHeader = regexp.MustCompile(`^(Forwarded|Via|X-Forwarded-.*|X-Real-Ip)$`)
 
 // onlyLocal rejects a request that shows signs of a proxy, a tunnel or DNS rebinding. It cannot
 // notice a proxy that rewrites Host and adds no header, which is what nginx does by default.
-func (g *gateway) onlyLocal(handle http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		address := url.URL{Host: r.Host}
-		isDirect := isLocal(address.Hostname())
+func onlyLocal(handle serve.HandlerFunc) serve.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		isDirect := IsLocal(r.Host)
 		for name := range r.Header {
 			isDirect = isDirect && !forwardingHeader.MatchString(name)
 		}
 		if !isDirect {
-			g.reject(w, r, problem{421, "host-not-loopback", "open the demo at localhost, without a proxy"})
-			return
+			return serve.Errorf(421, "host-not-loopback", "use localhost, without a proxy")
 		}
-		handle(w, r)
+		return handle(w, r)
 	}
+}
+
+// IsLocal reports whether a host with an optional port names this machine, as the demo requires.
+func IsLocal(address string) bool {
+	host := (&url.URL{Host: address}).Hostname()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -1,0 +1,150 @@
+// Package gateway starts the services, and serves them at one URL, each under /NAME/.
+//
+// A service trusts the header X-User, and listens only on loopback. The invariant is that the
+// gateway never forwards a client's X-User. It asks the auth service about every token instead:
+//
+//	client   to gateway  GET /chat/rooms          Authorization: Bearer T, X-User: admin
+//	gateway  to auth     GET /authz/auth-request  Authorization: Bearer T (auth names anna)
+//	gateway  to chat     GET /rooms               X-User: anna
+//
+// The services are child processes. If one exits, everything stops. Each one exits when its
+// standard input is closed, which the operating system does even if the gateway is killed.
+//
+// Start reading at [Gateway.Run], and continue with routes.go and proxy.go.
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"sync"
+	"time"
+
+	"dongne/internal/journal"
+	"dongne/internal/serve"
+)
+
+const maxHeaderBytes = 64 << 10
+
+// A Config has the gateway's settings. Its errors name the environment variables.
+type Config struct {
+	Services map[string][]string // by name: the public routes, as "METHOD /path"
+	Spec     []byte              // for GET /openapi.yaml
+	Out      io.Writer           // receives the logs of the gateway and the services
+	BinDir   string              // has the services; if it is empty, Run finds or builds them
+
+	DataDir        string
+	Backup         string // the file's path, or empty
+	Admin          string
+	TrustedProxies string // a list such as "127.0.0.1, 10.0.0.0/8"
+	IsGuarded      bool   // If so, each user's requests are limited, and their writes are logged.
+}
+
+// A Gateway runs the services, and lets a product add routes that call them.
+type Gateway struct {
+	Config
+	Log    *slog.Logger
+	Client *http.Client // for the services
+	// Journals is DataDir, for the product's own records. It needs no lock, because another gateway
+	// would fail at the services' locks.
+	Journals *journal.Dir
+
+	backup   *backup // nil without BACKUP
+	proxies  []netip.Prefix
+	buffers  bufferPool
+	slots    sync.Map // by user: a channel with one element for each open request
+	throttle throttle
+
+	addrs   map[string]string // by service; complete before the first request
+	running context.Context   // canceled by a signal, by a failed journal, or by stop
+	stop    context.CancelCauseFunc
+}
+
+var loginPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`) // as in auth
+
+// New fails if a setting is invalid, or if the services must not start on the data. It changes no
+// file.
+func New(config Config) (*Gateway, error) {
+	if !loginPattern.MatchString(config.Admin) {
+		return nil, fmt.Errorf("ADMIN=%q is not a login; it must match %s", config.Admin, loginPattern)
+	}
+	proxies, err := parsePrefixes(config.TrustedProxies)
+	if err != nil {
+		return nil, fmt.Errorf("TRUSTED_PROXIES: %w", err)
+	}
+	if _, err := os.Stat(filepath.Join(config.DataDir, restoringFile)); err == nil {
+		return nil, fmt.Errorf("the restore into %s is incomplete; run -restore again", config.DataDir)
+	}
+
+	log := slog.New(slog.NewJSONHandler(config.Out, nil))
+	g := &Gateway{
+		Config:   config,
+		Log:      log,
+		Client:   newClient(),
+		Journals: journal.NewDir(config.DataDir, log),
+		proxies:  proxies,
+		buffers:  bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
+		addrs:    map[string]string{},
+	}
+	if config.Backup != "" {
+		g.backup, err = openBackup(config.Backup, config.DataDir)
+		if err != nil {
+			return nil, fmt.Errorf("BACKUP: %w", err)
+		}
+	}
+	return g, nil
+}
+
+// IsReserved reports whether a service or the backup uses this name in DataDir.
+func (g *Gateway) IsReserved(name string) bool {
+	_, isService := g.Services[name]
+	return isService || name == idFile || name == restoringFile
+}
+
+// Run starts the services, lets addRoutes add the product, and handles requests until ctx is
+// canceled or something fails.
+func (g *Gateway) Run(
+	ctx context.Context, listener net.Listener, addRoutes func(*http.ServeMux) error,
+) error {
+	defer g.Journals.Close()
+	g.running, g.stop = context.WithCancelCause(g.Journals.Watch(ctx))
+	err := g.withServices(func() error {
+		mux := g.routes()
+		if err := addRoutes(mux); err != nil {
+			return err
+		}
+		if g.backup == nil {
+			return g.serve(listener, mux)
+		}
+		return g.backup.follow(func() error { return g.serve(listener, mux) }, g.stop)
+	})
+	if ctx.Err() != nil && !errors.Is(err, errBackup) {
+		err = nil // A signal is no failure, even if it has interrupted the start.
+	}
+	return cmp.Or(g.Journals.Err(), err)
+}
+
+// serve handles requests until the gateway stops, lets the open ones finish, and returns the cause.
+func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
+	server := &http.Server{
+		// The services log the requests that reach them, so this prints only the gateway's errors.
+		Handler:        serve.WithLog(g.Log, slog.LevelDebug, mux),
+		MaxHeaderBytes: maxHeaderBytes,
+		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
+	}
+	fmt.Fprintf(os.Stderr, "Open http://%s/\n", listener.Addr())
+	g.stop(serve.Until(g.running, g.Log, server, listener))
+	if err := serve.Shutdown(server); err != nil {
+		g.Log.Warn("cutting off the requests that are still open", "error", err)
+	}
+	return context.Cause(g.running)
+}

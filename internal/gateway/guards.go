@@ -1,0 +1,186 @@
+// This file has the guards, which limit what one client can cost, and record what users write.
+
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dongne/internal/serve"
+)
+
+const (
+	maxAttempts = 30  // requests for hashingPaths, per address and minute
+	maxWrites   = 120 // per user and minute with IsGuarded, and as many refreshes
+	maxSlots    = 8   // open requests per user with IsGuarded; see admit
+	maxSlotWait = 10 * time.Second
+)
+
+// hashingPaths hash a password, which is slow on purpose.
+var hashingPaths = []string{"/auth/signup", "/auth/login", "/auth/password", "/auth/password/reset"}
+
+var errBusy = serve.Errorf(429, "throttled",
+	"you have too many open requests; wait for their responses")
+
+func isWrite(method string) bool {
+	return method != "GET" && method != "HEAD" && method != "OPTIONS"
+}
+
+// limitAttempts limits the passwords that one address can have hashed.
+func (g *Gateway) limitAttempts(w http.ResponseWriter, r *http.Request) error {
+	if !slices.Contains(hashingPaths, r.URL.Path) {
+		return nil
+	}
+	client := g.clientAddr(r)
+	network, _ := client.Prefix(min(client.BitLen(), 64)) // One machine can use an IPv6 /64.
+	return g.throttle.count(w, "attempts from "+network.String(), maxAttempts)
+}
+
+// admit applies the limit on writes, and takes one of the user's slots. A response stays in memory
+// until its client reads it, so without slots, one user could fill the memory. The caller must hold
+// no lock, because admit waits for a free slot. It is safe to call release more than once.
+func (g *Gateway) admit(
+	w http.ResponseWriter, r *http.Request, user string,
+) (release func(), err error) {
+	if isWrite(r.Method) {
+		if err := g.throttle.count(w, "writes by "+user, maxWrites); err != nil {
+			return nil, err
+		}
+	}
+	stored, _ := g.slots.LoadOrStore(user, make(chan bool, maxSlots))
+	slots := stored.(chan bool)
+	release = sync.OnceFunc(func() { <-slots })
+
+	select {
+	case slots <- true:
+		return release, nil
+	default:
+	}
+	select {
+	case slots <- true:
+	case <-r.Context().Done(): // net/http notices this only if the request has no unread body.
+		return nil, errors.Join(errBusy, r.Context().Err())
+	case <-time.After(maxSlotWait):
+		w.Header().Set("Retry-After", "1")
+		return nil, errBusy
+	}
+	// The user may have been banned or logged out while the request waited.
+	if _, err := g.authenticate(w.Header(), r); err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// limitRefreshes limits a response instead of a request, because only auth knows whose refresh token
+// it got. A user over the limit does not get the new token, and auth stores nothing more when they
+// retry with the old one.
+func (g *Gateway) limitRefreshes(w http.ResponseWriter, r *http.Request, fromAuth http.Header) error {
+	user := fromAuth.Get("X-Auth-Request-User")
+	if !g.IsGuarded || r.URL.Path != "/auth/oauth2/token" || user == "" || user == g.Admin {
+		return nil
+	}
+	return g.throttle.count(w, "refreshes by "+user, maxWrites)
+}
+
+// A throttle counts requests for one minute at a time. It is safe for concurrent use.
+type throttle struct {
+	mu        sync.Mutex
+	counts    map[string]int // until windowEnd
+	windowEnd time.Time
+}
+
+// count counts a request, and returns a 429 if the counter exceeds its limit for this minute.
+func (t *throttle) count(w http.ResponseWriter, counter string, limit int) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Now().After(t.windowEnd) {
+		t.counts = map[string]int{}
+		t.windowEnd = time.Now().Add(time.Minute)
+	}
+	t.counts[counter]++
+	if t.counts[counter] <= limit {
+		return nil
+	}
+	w.Header().Set("Retry-After", fmt.Sprint(int(time.Until(t.windowEnd).Seconds())+1))
+	return serve.Errorf(429, "throttled", "too many %s; try again in a minute", counter)
+}
+
+// clientAddr returns the last address on the request's way that is not a trusted proxy. Such a proxy
+// must put its peer at the end of X-Forwarded-For, so a client can forge only the entries before that.
+func (g *Gateway) clientAddr(r *http.Request) (client netip.Addr) {
+	forwarded := strings.Join(r.Header["X-Forwarded-For"], ",")
+	hops := append(strings.Split(forwarded, ","), r.RemoteAddr)
+	for _, hop := range slices.Backward(hops) {
+		addr, err := parseHop(hop)
+		if err != nil {
+			break
+		}
+		client = addr
+		hasClient := func(proxies netip.Prefix) bool { return proxies.Contains(client) }
+		if !slices.ContainsFunc(g.proxies, hasClient) {
+			break
+		}
+	}
+	return client
+}
+
+// parseHop reads an address such as 192.0.2.1, 192.0.2.1:80 or [2001:db8::1].
+func parseHop(text string) (netip.Addr, error) {
+	text = strings.TrimSpace(text)
+	if host, _, err := net.SplitHostPort(text); err == nil {
+		text = host
+	}
+	addr, err := netip.ParseAddr(strings.Trim(text, "[]"))
+	return addr.Unmap().WithZone(""), err
+}
+
+// parsePrefixes reads a list such as "127.0.0.1, 10.0.0.0/8".
+func parsePrefixes(list string) (prefixes []netip.Prefix, err error) {
+	for item := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		prefix, _ := netip.ParsePrefix(item)
+		if addr, err := netip.ParseAddr(item); err == nil && addr.Zone() == "" {
+			prefix = netip.PrefixFrom(addr, addr.BitLen())
+		}
+		if !prefix.IsValid() || prefix != prefix.Masked() || prefix.Addr().Is4In6() {
+			return nil, fmt.Errorf("%q is not a plain IP address or a prefix such as 10.0.0.0/8", item)
+		}
+		prefixes = append(prefixes, prefix)
+	}
+	return prefixes, nil
+}
+
+const maxLogWait = 500 * time.Millisecond
+
+// logWrite sends a write to logs if it may have succeeded. If logs fails, the line is only printed.
+func (g *Gateway) logWrite(result *serve.Recorder, r *http.Request, user string) {
+	succeeded := result.Status != 0 && result.Status < 400
+	// Without these, a user could hide a write by disconnecting. But logouts have no limit, so
+	// failed ones could fill the disk.
+	isUnknown := (result.Status == 502 || result.Status == 503) && r.URL.Path != "/auth/logout"
+	if !succeeded && !isUnknown {
+		return
+	}
+	path := url.URL{Path: r.URL.Path} // A needless escape such as %6b would hide it from a search.
+	var line strings.Builder
+	log := slog.New(slog.NewJSONHandler(io.MultiWriter(&line, g.Out), nil))
+	log.Info("write", "user", user, "address", g.clientAddr(r), "status", result.Status,
+		"method", fmt.Sprintf("%.10s", r.Method), "path", fmt.Sprintf("%.100s", path.EscapedPath()))
+	ctx, cancel := context.WithTimeout(context.Background(), maxLogWait)
+	defer cancel()
+	header := http.Header{"X-User": {g.Admin}}
+	if _, err := g.Call(ctx, "logs", "POST /ingest", header, line.String(), nil); err != nil {
+		g.Log.Warn("logs did not confirm a line", "error", err)
+	}
+}

@@ -1,0 +1,112 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Forward passes a request to a service, as the given user. The user is empty on a public route.
+func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user string) error {
+	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
+		return errPath
+	}
+	if err := g.limitAttempts(w, r); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	var failure error
+	proxy := &httputil.ReverseProxy{
+		// With Director instead of Rewrite, a client could remove the user by sending
+		// "Connection: X-User". See the documentation of httputil.ReverseProxy.
+		Rewrite: func(request *httputil.ProxyRequest) {
+			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
+			request.Out.Header.Set("X-User", user)
+			// A service that was written for nginx takes the user from this header, so a client
+			// must not be able to send it.
+			request.Out.Header.Del("X-Auth-Request-User")
+			// ReverseProxy would drop a malformed parameter, and ?q=50% would find everything.
+			request.Out.URL.RawQuery = r.URL.RawQuery
+			// After a HEAD of a stream, the service's handler may still run. The next request on
+			// that connection would wait for it, so do not reuse the connection.
+			request.Out.Close = r.Method == "HEAD"
+			// The transport reads once more after the body's end. If a fast response has started
+			// by then, net/http has closed the body, and that error would cut the response off.
+			if r.ContentLength > 0 {
+				request.Out.Body = io.NopCloser(io.LimitReader(request.Out.Body, r.ContentLength))
+			}
+		},
+		ModifyResponse: func(response *http.Response) error {
+			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
+				go g.watchStream(r, user, cancel)
+			}
+			if isStream(response.Header) {
+				response.Body = streamBody{response.Body}
+			}
+			return g.limitRefreshes(w, r, response.Header)
+		},
+		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
+			failure = errors.Join(err, ErrServiceDown) // A problem in err takes precedence.
+		},
+		ErrorLog:   slog.NewLogLogger(g.Log.Handler(), slog.LevelWarn),
+		Transport:  g.Client.Transport,
+		BufferPool: g.buffers,
+	}
+	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
+	return failure
+}
+
+// A bufferPool saves the proxy from allocating 32 KiB for each response.
+type bufferPool struct{ pool *sync.Pool }
+
+type buffer [8 << 10]byte
+
+func (p bufferPool) Get() []byte  { return p.pool.Get().(*buffer)[:] }
+func (p bufferPool) Put(b []byte) { p.pool.Put((*buffer)(b)) }
+
+const recheckInterval = 3 * time.Second // for the token of an open stream
+
+func isStream(response http.Header) bool {
+	return strings.HasPrefix(response.Get("Content-Type"), "text/event-stream")
+}
+
+// A streamBody ends normally, even if watchStream closes it or its service fails. After a read error,
+// ReverseProxy would cut the connection, and the proxies of Vite and webpack-dev-server would then
+// leave their client waiting. A client discards an incomplete last event (HTML standard, 9.2.6).
+type streamBody struct{ io.ReadCloser }
+
+func (b streamBody) Read(data []byte) (int, error) {
+	n, err := b.ReadCloser.Read(data)
+	if err != nil {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+// watchStream closes a stream when its token is no longer valid, or when the gateway stops.
+func (g *Gateway) watchStream(r *http.Request, user string, closeStream func()) {
+	defer closeStream()
+	for {
+		select {
+		case <-time.After(recheckInterval):
+		case <-r.Context().Done():
+			return
+		case <-g.running.Done():
+			return
+		}
+		if user == "" { // a public stream
+			continue
+		}
+		if _, err := g.authenticate(http.Header{}, r); err != nil {
+			return
+		}
+	}
+}

@@ -1,0 +1,236 @@
+// This file reads the backup, to restore it, or to compare it with the journals before a start.
+
+package gateway
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dongne/internal/journal"
+)
+
+// Restore fills an empty dataDir with the journals at the last moment of the backup in path, and
+// prints that moment to out.
+func Restore(path, dataDir string, out io.Writer) error {
+	b := &backup{path: path, dataDir: dataDir, copied: map[string]int64{}}
+	if err := b.load(); err != nil {
+		return err
+	}
+	if b.moment == "" {
+		return fmt.Errorf("%s is cut off or damaged before its first moment; use another copy", path)
+	}
+	if b.isDamaged {
+		return fmt.Errorf("%s is damaged after its moment %s; use another copy, or cut a copy of "+
+			"it to %d bytes, which loses all later changes", path, b.moment, b.end)
+	}
+	marker := filepath.Join(dataDir, restoringFile)
+	_, markerErr := os.Stat(marker)
+	entries, _ := os.ReadDir(dataDir) // CreateFile reports any error.
+	for _, entry := range entries {
+		name := entry.Name()
+		isLeftOver := markerErr == nil && (name == restoringFile || b.copied[name] > 0)
+		if !isLeftOver && name != "lost+found" {
+			return fmt.Errorf("DATA_DIR=%s is not empty; stop the shop, and rename it", dataDir)
+		}
+	}
+	if err := journal.CreateFile(marker, nil); err != nil {
+		return err
+	}
+	for name := range b.copied {
+		os.Remove(b.journalPath(name)) // Only a restore that has failed can have left one.
+		file := bufio.NewWriterSize(appender(b.journalPath(name)), maxWriteBytes)
+		if err := journal.CreateFile(b.journalPath(name), nil); err != nil {
+			return err
+		}
+		err := b.eachRecord(name, func(line []byte) { file.Write(line) })
+		if err := errors.Join(err, file.Flush()); err != nil {
+			return err
+		}
+	}
+	sizes, err := b.journalSizes()
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(sizes, b.copied) || b.compare() != nil {
+		return fmt.Errorf("another process has changed %s or %s; restore again", path, dataDir)
+	}
+	if err := os.Remove(marker); err != nil {
+		return err
+	}
+	const result = "Restored %s to the moment %s, at byte %d of %d.\n"
+	_, err = fmt.Fprintf(out, result, dataDir, b.moment, b.end, b.size)
+	return err
+}
+
+// openBackup fails unless the journals are intact, and have every record of the backup. It changes
+// nothing. Call it before the services start, because they would take a short journal for an
+// interrupted write, and a missing one for their first start.
+func openBackup(path, dataDir string) (*backup, error) {
+	ownID, err := readID(dataDir)
+	if err != nil {
+		return nil, err
+	}
+	b := &backup{path: path, dataDir: dataDir, id: ownID, copied: map[string]int64{}}
+	info, err := os.Stat(path)
+	if errors.Is(err, os.ErrNotExist) {
+		_, err = os.Stat(filepath.Dir(path)) // If this is missing, its disk may not be mounted.
+	} else if err != nil || info.Size() > 0 || ownID == "" { // A crash can leave a new file empty.
+		err = b.load()
+	}
+	if err == nil {
+		err = b.compare()
+	}
+	if err == nil && b.isDamaged {
+		err = fmt.Errorf("%s is damaged, but the journals are complete, so rename it", path)
+	} else if b.id != ownID && (err == nil || journal.FileSize(b.journalPath("auth")) > 0) {
+		const advice = "for a drill, unset BACKUP, and after a recovery, rename that file"
+		err = errors.Join(fmt.Errorf("%s belongs to another DATA_DIR; %s", path, advice), err)
+	}
+	if err == nil {
+		return b, nil
+	}
+	const end = "%w.\nThe backup's last intact moment: %s. See Recover in docs/deploy.md"
+	return nil, fmt.Errorf(end, err, cmp.Or(b.moment, "none"))
+}
+
+// load reads the backup. A bad line is damage if a moment follows, and otherwise an unfinished end.
+func (b *backup) load() error {
+	b.size = journal.FileSize(b.path)
+	var first []byte
+	err := journal.EachLine(b.path, 0, 1<<10, func(line []byte) error {
+		if first == nil {
+			first = line
+		}
+		return nil
+	})
+	id, isBackup := strings.CutPrefix(string(journal.Parse(first)), backupFormat)
+	if !isBackup {
+		const reason = "%s is another file, or is damaged: a backup's first line is \"CRC %sID\""
+		return cmp.Or(err, fmt.Errorf(reason, b.path, backupFormat))
+	}
+	b.id, b.end = id, int64(len(first))
+	offset, total, sizes, hasBadLine := b.end, int64(0), map[string]int64{}, false
+	return journal.EachLine(b.path, offset, b.size, func(line []byte) error {
+		offset += int64(len(line))
+		text := journal.Parse(line)
+		name, record, isRecord := bytes.Cut(text, []byte("/journal "))
+		if isRecord && filepath.IsLocal(string(name)) {
+			size := int64(len(line) - len(text) + len(record))
+			sizes[string(name)] += size
+			total += size
+		} else if fields := strings.Fields(string(text)); len(fields) == 3 && fields[0] == "moment" {
+			b.total, _ = strconv.ParseInt(fields[2], 10, 64) // It differs if a line is missing.
+			b.isDamaged = b.isDamaged || hasBadLine || b.total != total
+			if !b.isDamaged {
+				b.end, b.moment = offset, fields[1]
+				maps.Copy(b.copied, sizes)
+			}
+		} else {
+			hasBadLine = true
+		}
+		return nil
+	})
+}
+
+// eachRecord calls visit for each line that a journal had at the backup's last intact moment.
+func (b *backup) eachRecord(name string, visit func(line []byte)) error {
+	if b.copied[name] == 0 { // The file may not exist yet.
+		return nil
+	}
+	prefix := []byte(name + "/journal ")
+	return journal.EachLine(b.path, 0, b.end, func(line []byte) error {
+		if _, text, _ := bytes.Cut(line, []byte(" ")); bytes.HasPrefix(text, prefix) {
+			visit(journal.Line(bytes.TrimPrefix(journal.Parse(line), prefix)))
+		}
+		return nil
+	})
+}
+
+// compare fails if a journal is damaged or lacks a record of the backup. Its error then says what a
+// restore would lose.
+func (b *backup) compare() error {
+	var faults, losses []string
+	var total int64
+	sizes, err := b.journalSizes()
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		c, err := b.compareJournal(name, sizes[name])
+		if err != nil {
+			return err
+		}
+		if c.fault != "" {
+			faults = append(faults, b.journalPath(name)+" "+c.fault)
+		}
+		if c.newer > 0 {
+			losses = append(losses, fmt.Sprintf("%d in %s", c.newer, b.journalPath(name)))
+		}
+		total += c.end
+	}
+	if faults == nil && total < b.total {
+		const advice = "restore a newer copy, or rename it to give up those records"
+		return fmt.Errorf("%s is damaged, and had records that the journals lack; %s", b.path, advice)
+	} else if faults == nil {
+		return nil
+	}
+	advice := "The backup has every intact record, so restore it"
+	if losses != nil {
+		advice = "A restore would lose all payouts, bans and passwords since the backup's last " +
+			"moment, and these intact records: " + strings.Join(losses, ", ")
+	}
+	return fmt.Errorf("%s.\n%s", strings.Join(faults, "; "), advice)
+}
+
+// A comparison describes a journal in relation to the backup.
+type comparison struct {
+	fault string // empty if there is none
+	newer int    // the number of intact records that only the journal has
+	end   int64  // of its last complete line; a zeroed end has lost its records, but not its size
+}
+
+func (b *backup) compareJournal(name string, size int64) (c comparison, err error) {
+	file, err := os.Open(b.journalPath(name))
+	if errors.Is(err, os.ErrNotExist) {
+		return comparison{fault: "is missing"}, nil
+	} else if err != nil {
+		return c, err
+	}
+	defer file.Close()
+	reader, previous := bufio.NewReader(file), byte('\n')
+	backupErr := b.eachRecord(name, func(line []byte) {
+		found := make([]byte, len(line))
+		io.ReadFull(reader, found) // The next loop reports a read error.
+		if !bytes.Equal(found, line) {
+			c.fault = "lacks records of the backup"
+		} else if previous == '\n' || previous == 0 {
+			c.newer-- // The next loop counts this record.
+		}
+		previous = found[len(found)-1]
+	})
+	number := 0
+	err = journal.EachLine(file.Name(), 0, size, func(line []byte) error {
+		number++
+		c.end += int64(len(line))
+		record := journal.Parse(line)
+		if record == nil {
+			c.fault = fmt.Sprint("is damaged in line ", number)
+			record = journal.Parse(line[bytes.LastIndexByte(line, 0)+1:]) // Zeros can hide its start.
+		}
+		if record != nil {
+			c.newer++
+		}
+		return nil
+	})
+	return c, errors.Join(backupErr, err)
+}

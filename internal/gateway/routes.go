@@ -1,0 +1,97 @@
+package gateway
+
+import (
+	"bufio"
+	"net"
+	"net/http"
+	"strings"
+
+	"dongne/internal/serve"
+)
+
+func (g *Gateway) routes() *http.ServeMux {
+	mux := serve.NewMux(g.Spec)
+	for name, public := range g.Services {
+		proxy := func(w http.ResponseWriter, r *http.Request, user string) error {
+			return g.Forward(w, r, name, user)
+		}
+		anonymous := serve.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
+			return proxy(w, r, "")
+		})
+		prefix := "/" + name
+		mux.Handle(prefix+"/", g.WithUser(proxy))
+		mux.Handle("GET "+prefix+"/openapi.yaml", anonymous)
+		for _, route := range public {
+			method, path, _ := strings.Cut(route, " ")
+			mux.Handle(method+" "+prefix+path, anonymous)
+		}
+	}
+	mux.Handle("/", serve.HandlerFunc(func(http.ResponseWriter, *http.Request) error {
+		return serve.Errorf(404, "not-found", "no route matches; see /openapi.yaml")
+	}))
+	return mux
+}
+
+// WithUser returns a handler that calls handle only if the request has a valid access token.
+func (g *Gateway) WithUser(handle serve.UserHandler) serve.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		user, err := g.authenticate(w.Header(), r)
+		if err != nil {
+			return err
+		}
+		release := func() {}
+		// A user must be able to log out a thief who uses up their limits.
+		if g.IsGuarded && user != g.Admin && r.URL.Path != "/auth/logout" {
+			release, err = g.admit(w, r, user)
+			if err != nil {
+				return err
+			}
+			defer release()
+		}
+
+		// A stream releases its slot, or eight open pages would block their user.
+		result := &serve.Recorder{ResponseWriter: privateWriter{w, release}}
+		if g.IsGuarded && isWrite(r.Method) {
+			defer g.logWrite(result, r, user) // deferred, because a broken connection is a panic
+		}
+		serve.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
+			return handle(w, r, user)
+		}).ServeHTTP(result, r)
+		result.Start() // An empty response is private too.
+		return nil
+	}
+}
+
+// authenticate sends only the request's token to auth, and returns its user. If auth rejects it,
+// response gets auth's challenge. Nothing is cached, so a logout takes effect immediately.
+func (g *Gateway) authenticate(response http.Header, r *http.Request) (user string, err error) {
+	token := http.Header{"Authorization": r.Header["Authorization"]}
+	header, err := g.Call(r.Context(), "auth", "GET /authz/auth-request", token, "", nil)
+	response["Www-Authenticate"] = header["Www-Authenticate"]
+	return header.Get("X-Auth-Request-User"), err
+}
+
+// A privateWriter keeps a user's response out of the browser's cache, where it would outlast a
+// logout. It needs a [serve.Recorder] on top, so that it sees each response's WriteHeader.
+type privateWriter struct {
+	http.ResponseWriter
+	onStream func() // called for a stream or an upgraded connection
+}
+
+func (w privateWriter) WriteHeader(status int) {
+	// This default cannot be set earlier, because ReverseProxy would add a service's value to it.
+	if status >= 200 && w.Header().Get("Cache-Control") == "" {
+		w.Header().Set("Cache-Control", "no-store")
+	}
+	if isStream(w.Header()) {
+		w.onStream()
+	}
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w privateWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	w.onStream()
+	return http.NewResponseController(w.ResponseWriter).Hijack()
+}
+
+func (w privateWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

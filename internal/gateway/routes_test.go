@@ -1,0 +1,161 @@
+package gateway
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/serve"
+)
+
+func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
+	auth := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if user := r.Header.Get("X-User") + r.Header.Get("X-Auth-Request-User"); user != "" {
+			t.Errorf("auth received the user %s", user)
+		}
+	}))
+	defer auth.Close()
+	g := newTestGateway(t)
+	g.addrs["auth"] = auth.Listener.Addr().String()
+	post := func(from, path string, want int) {
+		t.Helper()
+		r, w := httptest.NewRequest("POST", path, nil), httptest.NewRecorder()
+		r.RemoteAddr = from
+		r.Header.Set("X-User", "admin")
+		r.Header.Set("X-Auth-Request-User", "admin")
+		g.routes().ServeHTTP(w, r)
+		if w.Code != want {
+			t.Errorf("POST %s from %s = %d, want %d", path, from, w.Code, want)
+		}
+		if want == 429 && w.Header().Get("Retry-After") == "" {
+			t.Error("a 429 lacks Retry-After")
+		}
+	}
+	for range maxAttempts {
+		post("192.0.2.1:1", "/auth/login", 200)
+		post("[2001:db8::1]:1", "/auth/signup", 200)
+	}
+	post("192.0.2.1:2", "/auth/%6cogin", 429)
+	post("[2001:db8::2]:1", "/auth/signup", 429)
+	post("192.0.2.1:1", "/auth/password/reset", 429)
+	post("192.0.2.1:1", "/auth/oauth2/token", 200)
+	post("192.0.2.2:1", "/auth/login", 200)
+	g.throttle.windowEnd = time.Time{}
+	post("192.0.2.1:1", "/auth/login", 200)
+
+	g.addrs["auth"] = "127.0.0.1:0"         // No server can have this port.
+	post("192.0.2.1:1", "/chat/rooms", 502) // A 401 would make clients log out.
+}
+
+func TestProductRoutes(t *testing.T) {
+	c, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/anna:moved":
+			http.Redirect(w, r, "/bo:1", http.StatusTemporaryRedirect)
+		case "/anna:1":
+			fmt.Fprint(w, "7")
+		case "/anna:odd": // The shop would cancel a sale if it took this for a rejection.
+			http.Error(w, `{"status":409}`, http.StatusInternalServerError)
+		case "/anna:text":
+			fmt.Fprint(w, "not JSON")
+		default:
+			t.Errorf("the service received %s", r.URL)
+		}
+	})
+	get := func(w http.ResponseWriter, r *http.Request, user string) error {
+		var number int
+		route := "GET /" + user + ":" + r.PathValue("key")
+		if _, err := c.g.Call(r.Context(), "chat", route, http.Header{}, "", &number); err != nil {
+			return err
+		}
+		return json.NewEncoder(w).Encode(number)
+	}
+	mux.Handle("GET /own/{key}", c.g.WithUser(get))
+	c.want("GET /own/1", "", 200, "7")
+	c.want("GET /own/x%2F..%2Fbo:1", "", 400, "path-invalid")
+	c.want("GET /own/50%25", "", 400, "path-invalid")
+	c.want("GET /own/moved", "", 500, "internal")
+	c.want("GET /own/text", "", 500, "internal")
+	c.want("GET /own/odd", "", 500, "internal")
+	for service, route := range map[string]string{"missing": "GET /rooms", "chat": "/rooms"} {
+		_, err := c.g.Call(canceled(), service, route, http.Header{}, "", nil)
+		if _, isProblem := errors.AsType[serve.Problem](err); err == nil || isProblem {
+			t.Errorf("call(%q, %q) = %v, want an internal error", service, route, err)
+		}
+	}
+
+	mux.HandleFunc("GET /panic", func(http.ResponseWriter, *http.Request) { panic("boom") })
+	c.want("GET /panic", "", 500, "internal")
+	mux.HandleFunc("GET /half", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "half")
+		panic("boom")
+	})
+	mux.HandleFunc("GET /abort", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	mux.Handle("GET /flush", c.g.WithUser(func(w http.ResponseWriter, _ *http.Request, _ string) error {
+		http.NewResponseController(w).Flush()
+		return errors.New("too late")
+	}))
+	for _, path := range []string{"/half", "/abort", "/flush"} {
+		response, err := http.Get(c.url + path)
+		if err != nil {
+			continue
+		}
+		defer response.Body.Close()
+		if _, err := io.ReadAll(response.Body); err == nil {
+			t.Errorf("GET %s = %s, want a broken connection", path, response.Status)
+		}
+	}
+}
+
+func TestCacheControl(t *testing.T) {
+	respond := func(w http.ResponseWriter, r *http.Request, _ string) error {
+		if r.FormValue("hints") != "" { // After a 1xx, the proxy clears the response's header.
+			w.WriteHeader(http.StatusEarlyHints)
+		}
+		if own := r.FormValue("own"); own != "" {
+			w.Header().Add("Cache-Control", own)
+		}
+		switch r.FormValue("then") {
+		case "write":
+			fmt.Fprint(w, "private")
+		case "flush":
+			http.NewResponseController(w).Flush()
+		case "fail":
+			return errBusy
+		case "panic":
+			panic(errBusy)
+		case "abort":
+			panic(http.ErrAbortHandler)
+		}
+		return nil
+	}
+	c, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) { respond(w, r, "") })
+	mux.Handle("GET /own", c.g.WithUser(respond))
+	for path, want := range map[string]string{
+		"/chat/":                        "no-store",
+		"/chat/?hints=1":                "no-store",
+		"/chat/?then=abort":             "no-store",
+		"/chat/?own=private":            "private",
+		"/chat/?own=private&hints=1":    "private",
+		"/own":                          "no-store",
+		"/own?then=write":               "no-store",
+		"/own?then=flush":               "no-store",
+		"/own?own=private&then=write":   "private",
+		"/own?own=private&hints=1":      "private",
+		"/own?own=immutable&then=fail":  "no-store",
+		"/own?own=immutable&then=panic": "no-store",
+		"/chat/openapi.yaml":            "", // a public route
+	} {
+		response := c.send("GET "+path, "")
+		response.Body.Close()
+		if got := strings.Join(response.Header.Values("Cache-Control"), " and "); got != want {
+			t.Errorf("GET %s has Cache-Control %q, want %q", path, got, want)
+		}
+	}
+}
