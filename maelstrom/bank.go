@@ -1,5 +1,3 @@
-// This file has the workload bank.
-
 package main
 
 import (

@@ -1,5 +1,3 @@
-// This file has the command "check", which tests the services of this module.
-
 package main
 
 import (

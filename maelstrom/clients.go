@@ -1,5 +1,3 @@
-// This file has the clients, with which a workload sends its requests.
-
 package main
 
 import (

@@ -1,5 +1,3 @@
-// This file has the workload g-counter.
-
 package main
 
 import "math/rand/v2"

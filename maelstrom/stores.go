@@ -1,5 +1,3 @@
-// This file has the key-value stores.
-
 package main
 
 import (

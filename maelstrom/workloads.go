@@ -1,5 +1,3 @@
-// This file lists the workloads.
-
 package main
 
 import "math/rand/v2"
