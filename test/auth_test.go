@@ -4,16 +4,13 @@ package test
 
 import "testing"
 
-func TestAuthLogsSuccessfulChecksOnlyWithoutGateway(t *testing.T) {
-	for setting, want := range map[string]string{"": "200", "1": "401"} {
-		p := startService(t, "auth", "ADMIN_PASSWORD="+authPassword, "DONGNE_IGNORE_SIGNALS="+setting)
-		defer p.Kill()
-		c := p.Client(t)
-		c.Bearer(authLogIn(c, "admin").Access).Get("/authz/auth-request").Want(200)
-		c.Get("/authz/auth-request").Want(401)
-		if got := p.AwaitLine(t, `auth-request","status":(\d+)`)[1]; got != want {
-			t.Errorf("DONGNE_IGNORE_SIGNALS=%s: the first logged check is a %s, want %s", setting, got, want)
-		}
+func TestAuthLogsOnlyFailedChecks(t *testing.T) {
+	p := startService(t, "auth", "ADMIN_PASSWORD="+authPassword)
+	c := p.Client(t)
+	c.Bearer(authLogIn(c, "admin").Access).Get("/authz/auth-request").Want(200)
+	c.Get("/authz/auth-request").Want(401)
+	if got := p.AwaitLine(t, `auth-request","status":(\d+)`)[1]; got != "401" {
+		t.Errorf("the first logged check is a %s, want 401", got)
 	}
 }
 

@@ -3,7 +3,10 @@
 package test
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"testing"
 )
 
@@ -39,4 +42,48 @@ func TestStoredDirectoriesAreRenamed(t *testing.T) {
 		shop := start("dongne", "-shop").Client(t)
 		shop.Bearer(gatewayToken(shop, "admin")).Get("/search/search").WantText(`"admin:kept"`)
 	}
+}
+
+// The archive has a shop that 0.16.0 generated, with the fee, the favorites and the pins of that
+// release's manual, and with its data and backup. Of the generated files, it has only the two that
+// the owner has edited. Bo deposited 5,000, bought anna:bike for 2,000, likes anna:lamp, and opened
+// a room about it. Anna pinned the lamp for a day with the key "a", and could not afford "poor".
+func TestGeneratedShopIsPorted(t *testing.T) {
+	t.Parallel()
+	m := ownedModule{t, filepath.Join(unpackStored(t, "generated", "8e77906b"), "bazaar")}
+	must(t, os.CopyFS(m.dir, os.DirFS(newOwnedModule(t).dir)))
+	steps := m.find("CHANGELOG.md", "(?s)### If you have a generated copy\n(.*?)\n##")
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(steps, -1)
+	if len(blocks) != 3 {
+		t.Fatalf("the changelog has %d blocks of commands, want 3", len(blocks))
+	}
+	m.run(blocks[0][1], 1, "+\topened.Fee = price / 20") // diff exits with 1.
+	m.do(blocks[1][1])
+	m.do(blocks[2][1])
+	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "ok")
+
+	m.do("cp -R ../old/data ../old/backup .")
+	p := m.startWithBackup()
+	check := func() {
+		anna := pinUser{t, p, "anna", gatewayToken(p.Client(t), "anna")}
+		bo := pinUser{t, p, "bo", gatewayToken(p.Client(t), "bo")}
+		anna.pin("a", "anna:lamp", 1).Want(204)
+		anna.pin("poor", "anna:lamp", 30).WantProblem(409, "insufficient-funds")
+		bo.client().Post("/shop/purchases", `{"listing":"anna:bike","price":2000}`).Want(204)
+		anna.wantBalance(900)
+		bo.wantBalance(3000)
+		anna.client().Get("/shop/sales").WantText(`"listing":"anna:bike"`, `"buyer":"bo"`)
+		anna.client().Get("/chat/rooms").WantText("about the lamp")
+		bo.client().Get("/search/documents/anna:lamp").Want(200)
+		wantFavorites(t, p, "bo", `["anna:lamp"]`)
+	}
+	check()
+	p.End(t)
+	m.run("rm -r data backup && DATA_DIR=data/live bin/app/dongne -restore ../old/backup", 0, "Restored")
+	p.Start(t)
+	check()
+
+	sellBike(p.Client(t), "new") // The ported code still takes its fee.
+	c := p.Client(t)
+	c.Bearer(gatewayToken(c, "admin")).Get("/pay/accounts/acct_Fees:KRW").WantText(`"1150"`)
 }

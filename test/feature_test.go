@@ -19,8 +19,8 @@ func favoritesBlock(t *testing.T, language string) string {
 
 // addFavorites applies the example in docs/shop.md.
 func (m ownedModule) addFavorites() {
-	m.write("favorites.go", favoritesBlock(m.t, "go"))
-	m.editWithDiff("shop.go", favoritesBlock(m.t, "diff"))
+	m.write("shop/favorites.go", favoritesBlock(m.t, "go"))
+	m.editWithDiff("shop/shop.go", favoritesBlock(m.t, "diff"))
 	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + favoritesBlock(m.t, "yaml")})
 }
 
@@ -52,7 +52,7 @@ func TestShopFavoritesInManual(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	m.addFavorites()
-	m.run(`test -z "$(gofmt -l .)" && go vet . && go test -run TestSpec .`, 0, "")
+	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "")
 
 	p := m.startWithBackup()
 	anna := p.Client(t).Bearer(gatewayToken(p.Client(t), "anna"))
@@ -145,11 +145,11 @@ components:
 	m := newOwnedModule(t)
 	m.edit("openapi.yaml", sourceEdit{"\ncomponents:\n", "\n" + paths})
 	m.write("openapi.yaml", strings.ReplaceAll(m.read("openapi.yaml"), "\n", "\r\n"))
-	const table = "return map[string]userHandler{\n"
+	const table = "return map[string]serve.UserHandler{\n"
 	for route := range want {
-		m.edit("shop.go", sourceEdit{table, table + fmt.Sprintf("%q: s.postWallet,\n", route)})
+		m.edit("shop/shop.go", sourceEdit{table, table + fmt.Sprintf("%q: s.postWallet,\n", route)})
 	}
-	m.run("go test -run TestSpec . >output", 1, "")
+	m.run("go test -run TestSpec ./shop >output", 1, "")
 	got := map[string]bool{}
 	for route := range want {
 		got[route] = strings.Contains(m.read("output"), "lacks the route "+route+"\n")

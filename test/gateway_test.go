@@ -88,7 +88,7 @@ func TestGatewayFinishesOpenRequests(t *testing.T) {
 func TestKilledGatewayLeavesNoService(t *testing.T) {
 	p := newGateway(t)
 	p.Start(t)
-	p.Client(t).Get("/").Want(302).WantHeader("Location", "/openapi.yaml")
+	p.Client(t).Get("/").Want(302).WantHeader("Location", "openapi.yaml")
 	pids := childPids(t, p)
 	p.Signal(t, syscall.SIGKILL)
 	awaitExits(t, pids)

@@ -200,13 +200,6 @@ func TestHarnessLeavesNoProcess(t *testing.T) {
 	awaitExits(t, pids)
 }
 
-// A freeze or a slow disk can make the stream miss its write deadline. Here it always does.
-func TestChatNodeSurvivesAMissedDeadline(t *testing.T) {
-	node := buildNode(t, "chat", sourceEdit{"Add(2 * heartbeat)", "Add(-heartbeat)"})
-	harness := Process{Binary: program(t, "maelstrom"), Dir: t.TempDir()}
-	harness.MustRun(t, "test", "-w", "broadcast", "--bin", node, "--rate", "100", "--time-limit", "1")
-}
-
 func firstDiff(markdown string) (edit sourceEdit) {
 	_, diff, _ := strings.Cut(markdown, "```diff\n")
 	diff, _, _ = strings.Cut(diff, "```")

@@ -167,22 +167,20 @@ func TestShopStopsAfterItsLedgerIsReplaced(t *testing.T) {
 }
 
 func TestShopStopsAfterItsSalesAreLost(t *testing.T) {
-	for _, change := range []string{"rm data/shop/journal", "cp older data/shop/journal"} {
+	for _, change := range []string{
+		"rm data/shop/journal", "cp older data/shop/journal", "sed -i s/x/x/ data/shop/journal",
+	} {
 		t.Run(change[:2], func(t *testing.T) {
 			t.Parallel()
 			p := startShop(t, "DATA_DIR=data")
 			sellBike(p.Client(t), "first")
-			// The copy from sed is complete, so the shop continues with it.
-			runIn(t, p, "cp data/shop/journal older; sed -i s/x/x/ data/shop/journal")
+			runIn(t, p, "cp data/shop/journal older")
 			sellBike(p.Client(t), "second")
 			c := p.Client(t)
 			admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
 			admin.Put("/shop/listings/third", shopBike).Want(204)
 			runIn(t, p, change)
-			reply, err := anna.Try("POST", "/shop/purchases", `{"listing":"admin:third","price":1000}`)
-			if err == nil {
-				t.Fatalf("%v; want a broken connection", reply)
-			}
+			buyBike(anna, "admin:third").WantProblem(503, "outcome-unknown")
 			if code := p.Wait(t); code != 1 || !strings.Contains(p.Stderr(), "changed while in use") {
 				t.Errorf("the exit code is %d with %q, want 1 and the cause", code, p.Stderr())
 			}

@@ -20,8 +20,8 @@ func pinsBlock(t *testing.T, heading, language string) string {
 const pinsHeading = "Add a paid feature to the shop"
 
 func (m ownedModule) addPins() {
-	m.write("pins.go", pinsBlock(m.t, pinsHeading, "go"))
-	m.editWithDiff("shop.go", pinsBlock(m.t, pinsHeading, "diff"))
+	m.write("shop/pins.go", pinsBlock(m.t, pinsHeading, "go"))
+	m.editWithDiff("shop/shop.go", pinsBlock(m.t, pinsHeading, "diff"))
 	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + pinsBlock(m.t, pinsHeading, "yaml")})
 }
 
@@ -78,7 +78,7 @@ func TestPaidFeatureRetries(t *testing.T) {
 	m.addFee()
 	m.addFavorites()
 	m.addPins()
-	m.run(`test -z "$(gofmt -l .)" && go vet . && go test -run TestSpec .`, 0, "")
+	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "")
 	p := m.startWithBackup()
 	anna, bo := newPinUser(t, p, "anna"), newPinUser(t, p, "bo")
 	anna.pin("poor", "anna:1", 1).WantProblem(409, "insufficient-funds")
@@ -118,7 +118,7 @@ func TestPaidFeatureRetries(t *testing.T) {
 }
 
 // killSource kills the shop at the step that the request's key names, unless it has done so before.
-const killSource = `package main
+const killSource = `package shop
 
 import (
 	"os"
@@ -137,13 +137,13 @@ func TestPaidFeatureSurvivesKill(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	m.addPins()
-	m.write("kill.go", killSource)
+	m.write("shop/kill.go", killSource)
 	for step, next := range map[string]string{
 		"opened":   "\terr := s.transfer(",
 		"paid":     "\tstart := time.Now()",
 		"finished": "\tif record := s.pins.byID[id];",
 	} {
-		m.edit("pins.go", sourceEdit{next, fmt.Sprintf("killAt(%q, id)\n", step) + next})
+		m.edit("shop/pins.go", sourceEdit{next, fmt.Sprintf("killAt(%q, id)\n", step) + next})
 	}
 	p := m.startWithBackup()
 	for _, step := range []string{"opened", "paid", "finished"} {
@@ -167,11 +167,11 @@ func TestPaidFeatureSurvivesKill(t *testing.T) {
 // addStall makes pins.go lose pay's response for the key "stall", while the file stall exists.
 func (m ownedModule) addStall() {
 	const transfer = "record.Price, record.Key)"
-	m.edit("pins.go", sourceEdit{transfer, transfer + `
+	m.edit("shop/pins.go", sourceEdit{transfer, transfer + `
 	if _, missing := os.Stat("stall"); missing == nil && id.ClientKey == "stall" {
-		err = problem{502, "stalled", "pay did not respond"}
+		err = serve.Errorf(502, "stalled", "pay did not respond")
 	}`})
-	m.edit("pins.go", sourceEdit{`"regexp"`, `"os"; "regexp"`})
+	m.edit("shop/pins.go", sourceEdit{`"regexp"`, `"os"; "regexp"`})
 	m.write("stall", "")
 }
 
@@ -179,12 +179,12 @@ func TestPaidFeatureFinishesOpenRecordFirst(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	m.addPins()
-	m.editWithDiff("pins.go", pinsBlock(t, "Pay another user", "diff"))
+	m.editWithDiff("shop/pins.go", pinsBlock(t, "Pay another user", "diff"))
 	const onlyOneBuyer = `if s.pins.until[order.Listing].After(time.Now()) {
-		return problem{409, "reserved", "this listing is reserved"}
+		return serve.Errorf(409, "reserved", "this listing is reserved")
 	}
 	`
-	m.edit("pins.go", sourceEdit{"record := pin{", onlyOneBuyer + "record := pin{"})
+	m.edit("shop/pins.go", sourceEdit{"record := pin{", onlyOneBuyer + "record := pin{"})
 	m.addStall()
 	p := m.startWithBackup()
 	newPinUser(t, p, "anna")
@@ -226,7 +226,7 @@ func TestPaidFeaturePaysAnotherUser(t *testing.T) {
 	t.Parallel()
 	m := newOwnedModule(t)
 	m.addPins()
-	m.editWithDiff("pins.go", pinsBlock(t, "Pay another user", "diff"))
+	m.editWithDiff("shop/pins.go", pinsBlock(t, "Pay another user", "diff"))
 	p := m.startWithBackup()
 	anna, bo := newPinUser(t, p, "anna"), newPinUser(t, p, "bo")
 	anna.deposit(5000)

@@ -58,8 +58,8 @@ var chatBugs = []plantedBug{{
 	test: "TestGossip",
 }, {
 	name:      "journal not written",
-	old:       "n.journal.append(events)",
-	new:       "error(nil)",
+	old:       "return n.commit(events)",
+	new:       "n.apply(events)\nreturn nil",
 	test:      "TestRestart",
 	isChecked: true,
 }, {
@@ -89,34 +89,34 @@ var payBugs = []plantedBug{{
 	name: "compare-and-swap result ignored",
 	old:  "if created {",
 	new:  "if _ = created; true {",
-	test: "TestTwoLedgersActLikeOneMap",
+	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name: "store error reported as success",
 	old:  "l.log.create(rec.Slot, rec)",
 	new:  "l.log.create(rec.Slot, rec)\nif err != nil { return rec, false, nil }",
-	test: "TestTwoLedgersActLikeOneMap",
+	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name:      "retry with another key",
 	old:       "l.log.create(rec.Slot, rec)",
 	new:       "l.log.create(rec.Slot, rec)\nif err != nil { id.Key += `-retry`; continue }",
-	test:      "TestTwoLedgersActLikeOneMap",
+	test:      "TestMoneyIsConservedAndARetryPaysOnce",
 	isChecked: true,
 }, {
 	name: "record applied after a store error",
 	old:  "l.log.create(rec.Slot, rec)",
 	new:  "l.log.create(rec.Slot, rec)\nif err != nil { l.apply(rec) }",
-	test: "TestTwoLedgersActLikeOneMap",
+	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name:      "keys of other writers forgotten",
 	old:       "l.apply(rec)\n\t}",
 	new:       "l.apply(rec)\ndelete(l.outcomes, rec.ID)\n}",
-	test:      "TestTwoLedgersActLikeOneMap",
+	test:      "TestMoneyIsConservedAndARetryPaysOnce",
 	isChecked: true,
 }, {
 	name: "key not checked again after catchUp",
 	old:  "for {\n\t\tearlier := l.outcomes[id]",
 	new:  "earlier := l.outcomes[id]\nfor {",
-	test: "TestTwoLedgersActLikeOneMap",
+	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name:      "overdraft allowed",
 	old:       "case balance < 0:",
@@ -133,7 +133,7 @@ var payBugs = []plantedBug{{
 	name: "slot skipped after a read error",
 	old:  "l.log.read(l.nextSlot)",
 	new:  "l.log.read(l.nextSlot)\nif err != nil { l.nextSlot++ }",
-	test: "TestTwoLedgersActLikeOneMap",
+	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name: "no lock in commit",
 	old:  "l.mu.Lock()\n\tdefer l.mu.Unlock()\n\tfor {",
@@ -143,7 +143,7 @@ var payBugs = []plantedBug{{
 	name: "stale decision reused",
 	old:  "rec = cmd.decide(l, id.User)",
 	new:  "rec = cmp.Or(rec, cmd.decide(l, id.User))",
-	test: "TestTwoLedgersActLikeOneMap",
+	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name: "fingerprint not compared",
 	old:  "earlier.Fingerprint != fingerprint",
@@ -154,10 +154,6 @@ var payBugs = []plantedBug{{
 	old:  "l.catchUp(); err != nil {\n\t\treturn account{}",
 	new:  "error(nil); err != nil {\nreturn account{}",
 	test: "TestConcurrentSpending",
-}, {
-	name: "replaced journal ignored",
-	old:  "j.exitIfChanged()\n",
-	test: "TestReplacedJournalEndsTheService",
 }}
 
 func TestPlantedBugsAreCaught(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// These tests follow "Start your own" in the README, and "Add a service" in docs/shop.md.
+// These tests follow "Start your own" in the README, and docs/add-a-service.md.
 
 var gitSettings = []string{
 	"GOFLAGS=-trimpath", "GOWORK=off", "GIT_CONFIG_GLOBAL=/dev/null",
@@ -61,21 +61,21 @@ func TestOwnShopGetsLaterFixes(t *testing.T) {
 	t.Parallel()
 	upstream := newUpstream(t)
 	own := startOwn(upstream)
-	own.do(own.recipe("go mod edit"))
 	own.addFee()
 	own.addFavorites()
 	own.do("git add -A; git commit -qm Features")
+	own.do(own.recipe("go mod edit"))
 
 	for _, change := range []string{
 		"echo '// Changed.' | tee -a full/go.mod .github/workflows/full.yml; touch full/new",
 		"touch full/newer", // This merge has no conflict.
 	} {
-		upstream.do(change + "; echo '// A fix.' >>shop.go; git add -A; git commit -qm Fix")
+		upstream.do(change + "; echo '// A fix.' >>shop/shop.go; git add -A; git commit -qm Fix")
 		own.do("set +e\n" + own.recipe("git pull"))
 		own.do(`test -z "$(git status --porcelain)"; git merge-base --is-ancestor dongne/main HEAD`)
 		own.do("test ! -e full; test ! -e .github/workflows/full.yml")
 	}
-	if got := strings.Count(own.read("shop.go"), "// A fix."); got != 2 {
+	if got := strings.Count(own.read("shop/shop.go"), "// A fix."); got != 2 {
 		t.Errorf("shop.go has %d of the two fixes", got)
 	}
 
@@ -118,7 +118,8 @@ func TestInstalledShopRunsOutsideTheClone(t *testing.T) {
 
 // A directory stands for the image's file system.
 func TestDockerfile(t *testing.T) {
-	for name, change := range map[string]string{"unchanged": "true", "renamed": "go mod edit -module a/bazaar"} {
+	rename := ownedModule{t, moduleDir}.recipe("go mod edit")
+	for name, change := range map[string]string{"unchanged": "true", "renamed": rename} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m, image := startOwn(newUpstream(t)), t.TempDir()
@@ -143,14 +144,38 @@ func TestDockerfile(t *testing.T) {
 	}
 }
 
-func TestAddedServiceIsBuiltAndServed(t *testing.T) {
+func TestAddedServiceInManual(t *testing.T) {
 	t.Parallel()
+	block := func(language string) string {
+		return pageBlocks(t, "add-a-service.md", "Add a service", language)
+	}
 	m := newOwnedModule(t)
-	m.do(m.find("docs/shop.md", "`(cp -r .*?)`"))
-	entry := m.find("docs/shop.md", "   ```go\n(.*)")
-	m.edit("main.go", sourceEdit{`"search": {},`, `"search": {},` + entry})
-	p := &Process{Binary: "go", Args: []string{"run", "."}, Dir: m.dir, Env: gitSettings}
-	p.Start(t)
+	m.write("profiles/main.go", block("go"))
+	m.write("profiles/openapi.yaml", block("yaml"))
+	table, paths, _ := strings.Cut(block("diff"), " paths:\n")
+	m.editWithDiff("main.go", table)
+	m.run("go test .", 1, "openapi.yaml lacks")
+	m.editWithDiff("openapi.yaml", " paths:\n"+paths)
+	m.run(`test -z "$(gofmt -l .)" && go vet ./profiles && go test .`, 0, "ok")
+
+	p := m.startWithBackup()
+	wantProfile := func() {
+		c := p.Client(t)
+		c.Get("/profiles/users/anna").Want(401)
+		c.Bearer(gatewayToken(c, "bo")).Get("/profiles/users/anna").WantBody(`{"text":"Hi"}`)
+	}
 	c := p.Client(t)
-	c.Bearer(gatewayToken(c, "anna")).Get("/reviews/search").Want(200)
+	c.Bearer(gatewayToken(c, "anna")).Put("/profiles/me", `{"text":"Hi"}`).Want(204)
+	p.Kill()
+	p.Start(t)
+	wantProfile()
+	m.restoreAndStart(p)
+	wantProfile()
+
+	alone := &Process{Binary: m.dir + "/bin/app/profiles", Dir: t.TempDir()}
+	alone.Start(t)
+	got := m.do(strings.ReplaceAll(block("sh"), "127.0.0.1:8087", alone.Addr()))
+	if want := `{"text":"I fix bikes."}` + "\n"; got != want {
+		t.Errorf("the commands printed %q, want %q", got, want)
+	}
 }

@@ -172,15 +172,15 @@ func (m ownedModule) editWithDiff(name, diff string) {
 // addFee makes the edit that docs/shop.md shows.
 func (m ownedModule) addFee() {
 	diffs := pageBlocks(m.t, "shop.md", "Change the shop", "diff")
-	m.editWithDiff("shop.go", strings.TrimSuffix(diffs, favoritesBlock(m.t, "diff")))
-	m.edit("shop_test.go", sourceEdit{"sellerGets = 1000", "sellerGets = 950"})
+	m.editWithDiff("shop/shop.go", strings.TrimSuffix(diffs, favoritesBlock(m.t, "diff")))
+	m.edit("shop/shop_test.go", sourceEdit{"sellerGets = 1000", "sellerGets = 950"})
 }
 
 // The shop's own tests, which interrupt sales at each step, must pass with the manual's fee.
 func TestShopFeeInManual(t *testing.T) {
 	m := newOwnedModule(t)
 	m.addFee()
-	m.run("go test -run='TestSystem/(sales|failures|recovery|demo$)' .", 0, "ok")
+	m.run("go test -run='TestSystem/(sales|failures|recovery|demo$)' ./shop", 0, "ok")
 }
 
 // sellBike lets the administrator buy a new listing of anna for 1,000, with a new deposit.

@@ -420,7 +420,7 @@ func TestSmallGatewayConversations(t *testing.T) {
 
 // serveEditedPage returns the URL of a proxy for the shop that replaces a string in the page.
 func (s smallShop) serveEditedPage(old, replacement string) string {
-	page, err := os.ReadFile(filepath.Join(root, "../index.html"))
+	page, err := os.ReadFile(filepath.Join(root, "../shop/index.html"))
 	testcheck.NoError(s.t, err)
 	edited := mustReplace(s.t, string(page), old, replacement)
 	mux := http.NewServeMux()

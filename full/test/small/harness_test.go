@@ -22,15 +22,17 @@ type sourceEdit struct{ old, new string }
 func buildNode(t *testing.T, service string, edits ...sourceEdit) string {
 	t.Helper()
 	dir := t.TempDir()
-	for _, name := range []string{"../go.mod", "../go.sum", "maelstrom.go", "main.go", "openapi.yaml"} {
-		text := readFile(t, filepath.Join(repository, service, name))
-		if name == "main.go" {
-			text = applyEdits(t, text, edits)
-		}
-		testcheck.NoError(t, os.WriteFile(filepath.Join(dir, filepath.Base(name)), []byte(text), 0o600))
+	source, err := filepath.Abs(filepath.Join(repository, service, "main.go"))
+	testcheck.NoError(t, err)
+	edited, overlay := filepath.Join(dir, "main.go"), filepath.Join(dir, "overlay.json")
+	for name, text := range map[string]string{
+		edited:  applyEdits(t, readFile(t, source), edits),
+		overlay: fmt.Sprintf(`{"Replace": {%q: %q}}`, source, edited),
+	} {
+		testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
-	goTool := servetest.Process{Binary: "go", Dir: dir}
-	goTool.MustRun(t, "build", "-trimpath", "-tags=maelstrom", "-o", "node", ".")
+	goTool := servetest.Process{Binary: "go", Dir: filepath.Dir(source)}
+	goTool.MustRun(t, "build", "-trimpath", "-tags=maelstrom", "-overlay", overlay, "-o", dir+"/node")
 	return filepath.Join(dir, "node")
 }
 
