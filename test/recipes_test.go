@@ -95,6 +95,9 @@ func TestOneServiceIsAModule(t *testing.T) {
 		t.Run(service, func(t *testing.T) {
 			t.Parallel()
 			m := newOwnedModule(t)
+			if service == "chat" { // The recipe must also work after the module is renamed.
+				m.do("git init -q; git add -A\n" + m.recipe("go mod edit"))
+			}
 			recipe := strings.NewReplacer("chat/", service+"/", "../talk", t.TempDir()+"/talk")
 			m.do("export GOPROXY=off\n" + recipe.Replace(m.recipe("mkdir")) + "go mod tidy -diff")
 		})

@@ -46,7 +46,7 @@ func getHealth(w http.ResponseWriter, _ *http.Request) {
 	WriteJSON(w, 200, health)
 }
 
-// Handler returns a handler that has the routes and those of [NewMux], and logs each request.
+// Handler adds the routes to [NewMux], and returns a handler that also logs each request.
 func Handler(log *slog.Logger, spec []byte, maxBodyBytes int64, routes []Route) http.Handler {
 	mux := NewMux(spec)
 	for _, route := range routes {
