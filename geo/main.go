@@ -363,7 +363,7 @@ func (s *service) apply(u upload) {
 	s.stored++
 }
 
-// activate replaces all regions in one step with those of the last upload.
+// activate replaces all regions in one step. The dataset must come from the last upload.
 func (s *service) activate(d *dataset) {
 	d.number = s.stored
 	s.active.Store(d)

@@ -72,7 +72,8 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 	g := newTestGateway(t)
 	g.addrs = map[string]string{"auth": listen(auth), "chat": listen(chat)}
 	mux := g.routes()
-	return client{t, g, "http://" + listen(serve.WithLog(g.Log, slog.LevelDebug, mux).ServeHTTP), http.Header{}, nil}, mux
+	addr := listen(serve.WithLog(g.Log, slog.LevelDebug, mux).ServeHTTP)
+	return client{t, g, "http://" + addr, http.Header{}, nil}, mux
 }
 
 // A pipeListener accepts connections in memory, which lets a test use synctest's clock.

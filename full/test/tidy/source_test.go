@@ -72,7 +72,8 @@ func TestPropertyTestsAreSeeded(t *testing.T) {
 	seeded := map[string]bool{"internal/testsize": true}
 	for _, f := range goFiles(true) {
 		imports := f.imports()
-		fixesSeed := imports["dongne/full/internal/testsize"] != "" || imports["dongne/full/internal/serve/servetest"] != ""
+		fixesSeed := imports["dongne/full/internal/testsize"] != "" ||
+			imports["dongne/full/internal/serve/servetest"] != ""
 		if fixesSeed && !systemTag.MatchString(f.text) {
 			seeded[f.dir()] = true
 		}
