@@ -136,7 +136,7 @@ type service struct {
 	windowEnd time.Time
 }
 
-// apply is called by the journal for each record on disk. It replaces users and sessions instead of
+// apply is called by the journal for each record. It replaces users and sessions instead of
 // modifying them, so a reader can keep one without mu.
 func (s *service) apply(change record) {
 	switch {
@@ -678,7 +678,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
 	err = serve.ListenUntil(dir.Watch(ctx), log, server)
 	return errors.Join(err, serve.Shutdown(server), dir.Err())
 }

@@ -111,7 +111,7 @@ type node struct {
 	origin string
 
 	mu        sync.Mutex
-	commit    func([]event) error // writes events to the journal, which then calls apply
+	commit    func([]event) error // gives events to the journal, which calls apply
 	events    []event             // in the journal's order, which differs between nodes
 	positions map[string][]int    // by origin: the indexes of its events in events
 	have      vector
@@ -176,7 +176,7 @@ func (n *node) publish(e event) (stored event, replayed bool, err error) {
 	return e, false, n.store([]event{e})
 }
 
-// store writes the events that are new to disk, and then applies them. The caller holds mu.
+// store applies the events that are new, and writes them to disk. The caller holds mu.
 func (n *node) store(events []event) error {
 	events = slices.DeleteFunc(events, func(e event) bool { return e.Number <= n.have[e.Origin] })
 	if len(events) == 0 {
@@ -597,7 +597,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, a.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
 	err = serve.ListenUntil(ctx, log, server)
 	return errors.Join(err, serve.Shutdown(server), dir.Err())
 }

@@ -545,7 +545,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	s := &service{serve.ReadAccess(getenv), lines}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
 	err = serve.ListenUntil(dir.Watch(ctx), log, server)
 	return errors.Join(err, serve.Shutdown(server), dir.Err())
 }

@@ -81,7 +81,7 @@ type account struct {
 	Kind     string  `json:"kind"`
 	Owner    string  `json:"owner"`
 	Posted   money   `json:"posted"` // the balance
-	entries  []entry // only appended to, so a copy of the account can be read without the lock
+	entries  []entry `json:"-"`      // only appended to, so a copy can be read without the lock
 }
 
 // change returns what a leg adds to the balance. The sign is reversed for an asset account, because
@@ -507,7 +507,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, api{access, l}.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
 	err = serve.ListenUntil(dir.Watch(ctx), log, server)
 	return errors.Join(err, serve.Shutdown(server), dir.Err())
 }

@@ -369,7 +369,7 @@ type service struct {
 	journal *journal.Journal[change]
 }
 
-// commit stores a change. The journal then calls index.apply, which makes it visible.
+// commit stores a change. The journal calls index.apply, which makes it visible.
 func (s *service) commit(c change) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -515,7 +515,7 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())
-	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: handler}
+	server := &http.Server{Addr: serve.Addr(getenv, defaultPort), Handler: dir.Gate(handler)}
 	err = serve.ListenUntil(dir.Watch(ctx), log, server)
 	return errors.Join(err, serve.Shutdown(server), dir.Err())
 }

@@ -137,7 +137,7 @@ func (g *Gateway) Run(
 func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
 		// The services log the requests that reach them, so this prints only the gateway's errors.
-		Handler:        serve.WithLog(g.Log, slog.LevelDebug, mux),
+		Handler:        g.Journals.Gate(serve.WithLog(g.Log, slog.LevelDebug, mux)),
 		MaxHeaderBytes: maxHeaderBytes,
 		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
 	}

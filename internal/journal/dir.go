@@ -59,6 +59,13 @@ func (d *Dir) open(path string) (*os.File, error) {
 	return file, err
 }
 
+// IsOpen reports whether [Open] was called for the named journal.
+func (d *Dir) IsOpen(name string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.files[filepath.Join(d.Path, name)] != nil
+}
+
 // A failure is the reason why the journals of a Dir accept no more records.
 type failure struct{ error }
 

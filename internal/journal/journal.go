@@ -3,11 +3,12 @@
 //
 //	9aa4e643 {"id":"a"}
 //
-// The invariant is that the state in memory is what the next start would build from the file. The
-// same function applies a record at a start and after a write, and it only gets records that are on
-// disk. If a write fails, the file's content is unknown, so nothing more is written.
+// The invariant is that no client sees a state that the next start would not build from the file.
+// The same function applies a record at a start and before its write, so the file never gets a
+// record that cannot be applied. The caller's lock hides the new state until the record is on disk.
+// If either step fails, nothing more is written, and [Dir.Gate] hides the state for good.
 //
-// A service needs only [LockDir], [Open] and [Journal.Append]. Start reading at Append.
+// A service needs only [LockDir], [Open], [Journal.Append] and the gate. Start reading at Append.
 package journal
 
 import (
@@ -18,6 +19,8 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
+	"runtime/debug"
 )
 
 // A Journal is an open file of records. It is not safe for concurrent use, so guard it and the
@@ -31,9 +34,13 @@ type Journal[T any] struct {
 
 // Open reads or creates the named journal in dir, and calls apply for each record. It drops an
 // incomplete last line, which was never acknowledged, and fails for any other damage. It also fails
-// for a name that was used before, because two writers would miss each other's records.
+// for a name that was used before, because two writers would miss each other's records, and if T
+// has a field that JSON would omit.
 func Open[T any](dir *Dir, name string, apply func(T)) (*Journal[T], error) {
 	path := filepath.Join(dir.Path, name)
+	if err := checkFields(reflect.TypeFor[T](), map[reflect.Type]bool{}); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	file, err := dir.open(path)
 	if err != nil {
 		return nil, err
@@ -53,52 +60,66 @@ func Open[T any](dir *Dir, name string, apply func(T)) (*Journal[T], error) {
 // the last one. It changes nothing, so the journal may be in use.
 func Read[T any](path string, maxBytes int64, visit func(T)) (end int64, err error) {
 	err = EachLine(path, 0, maxBytes, func(line []byte) error {
-		record, err := decode[T](line)
-		if err != nil {
+		if err := applyLine(line, visit); err != nil {
 			return fmt.Errorf("cannot read %s at byte %d: %w", path, end, err)
 		}
-		visit(record)
 		end += int64(len(line))
 		return nil
 	})
 	return end, err
 }
 
-// decode rejects unknown fields, so an older program stops at newer data instead of misreading it.
-func decode[T any](line []byte) (record T, err error) {
+// errPanic is in the error of a record whose apply has panicked, and so may have done a part.
+var errPanic = errors.New("a panic in apply")
+
+// applyLine decodes a record, and calls apply. It rejects unknown fields, so an older program stops
+// at newer data instead of misreading it.
+func applyLine[T any](line []byte, apply func(T)) (err error) {
 	data := Parse(line)
 	if data == nil {
 		const advice = "keep this file, and put back its damaged lines from a copy"
-		return record, errors.New("wrong checksum; " + advice)
+		return errors.New("wrong checksum; " + advice)
 	}
+	var record T
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
-	err = decoder.Decode(&record)
-	return record, err
+	if err := decoder.Decode(&record); err != nil {
+		return err
+	}
+
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("%w: %v\n%s", errPanic, value, debug.Stack())
+		}
+	}()
+	apply(record)
+	return nil
 }
 
-// Append writes a record to disk, and then applies it as the next start would read it, so an
-// unexported field is empty. After an error, the record is not applied. If the disk or the file is
-// the cause, the directory has failed, and the program must stop; see [Dir.Watch].
+// Append applies a record as the next start would read it, and returns when it is on disk. If apply
+// panics, the record is not stored. After that, or after an error of the disk or the file, the
+// directory has failed, and the program must stop; see [Dir.Watch].
 func (j *Journal[T]) Append(record T) error {
 	data, err := json.Marshal(record)
 	if err != nil {
 		return fmt.Errorf("cannot encode a record for %s: %w", j.file.Name(), err)
 	}
-	line := Line(data)
-	stored, err := decode[T](line)
-	if err != nil {
-		return fmt.Errorf("the next start could not read a record in %s: %w", j.file.Name(), err)
-	}
-
 	if err := j.Check(); err != nil {
 		return err
+	}
+
+	line := Line(data)
+	if err := applyLine(line, j.apply); err != nil {
+		err = fmt.Errorf("a record for %s was not stored: %w", j.file.Name(), err)
+		if errors.Is(err, errPanic) {
+			j.dir.fail(err)
+		}
+		return err // The outcome is known, so a client has no reason to repeat the request.
 	}
 	if err := writeAndSync(j.file, line); err != nil {
 		return j.dir.fail(fmt.Errorf("%w; check the disk, and start again", err))
 	}
 	j.size += int64(len(line))
-	j.apply(stored)
 	return nil
 }
 

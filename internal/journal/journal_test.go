@@ -6,6 +6,7 @@ import (
 	"flag"
 	"log/slog"
 	"math"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -149,18 +151,65 @@ func TestAppendAppliesWhatAStartReads(t *testing.T) {
 	type record struct {
 		Number float64
 		Cause  error // It can be encoded, but not decoded.
-		hidden int
+		hidden int   `json:"-"`
 	}
 	path := newPath(t)
 	s := mustStart[record](t, path)
 	wantError(t, s.Append(record{Number: math.NaN()}), "cannot encode")
-	wantError(t, s.Append(record{Cause: os.ErrExist}), "could not read")
+	wantError(t, s.Append(record{Cause: os.ErrExist}), "was not stored")
 	must(t, s.Append(record{Number: 1, hidden: 2}))
 	for _, got := range [][]record{s.records, mustStart[record](t, path).records} {
 		if want := []record{{Number: 1}}; !slices.Equal(got, want) {
 			t.Errorf("the applied records are %v, want %v", got, want)
 		}
 	}
+}
+
+func TestRecordThatPanicsIsNotStored(t *testing.T) {
+	path := newPath(t)
+	s := mustStart[int](t, path)
+	s.apply = func(n int) { _ = 1 / n }
+	must(t, s.Append(1))
+	err := s.Append(0)
+	wantError(t, err, "was not stored: a panic in apply: runtime error: integer divide by zero")
+	if _, ok := err.(interface{ OutcomeUnknown() }); ok {
+		t.Error("the outcome is unknown, so a client would repeat the request")
+	}
+	wantError(t, s.Append(2), "a panic in apply") // The state may have a part of the record.
+	if got := mustStart[int](t, path).records; !slices.Equal(got, []int{1}) {
+		t.Errorf("the next start applied %v, want only the first record", got)
+	}
+
+	// New code can still fail at an old record.
+	_, err = Read(path, math.MaxInt64, func(int) { panic("boom") })
+	wantError(t, err, "journal at byte 0: a panic in apply: boom")
+}
+
+func TestOpenRejectsFieldsThatAreNotStored(t *testing.T) {
+	type note struct{ Text, secret string }
+	type count int
+	type base struct{ ID string }
+	type tree struct {
+		base
+		At       time.Time
+		Address  netip.Addr
+		Children []*tree
+		cache    *note `json:"-"`
+		_        int
+	}
+	path := newPath(t)
+	_, direct := start[note](t, path)
+	_, nested := start[[]struct{ ByUser map[string][1]*note }](t, path)
+	_, embedded := start[struct{ note }](t, path)
+	for _, err := range []error{direct, nested, embedded} {
+		wantError(t, err, "the field secret of journal.note would not be stored")
+	}
+	_, err := start[struct{ count }](t, path)
+	wantError(t, err, "the field count of")
+	if _, err := os.Stat(path); err == nil {
+		t.Error("a failed start has created the journal")
+	}
+	must(t, mustStart[tree](t, path).Append(tree{base: base{"a"}, cache: &note{secret: "b"}}))
 }
 
 func TestReadStopsAtItsLimit(t *testing.T) {
@@ -220,15 +269,15 @@ func TestFailureStopsAllWrites(t *testing.T) {
 			for _, err := range []error{context.Cause(ctx), s.dir.Err(), other.Append(4), openErr} {
 				wantError(t, err, test.want)
 			}
-			if len(s.records) != 2 || FileSize(path) != size || FileSize(other.file.Name()) > 0 {
-				t.Errorf("the records are %v, or a file has grown, want no change", s.records)
+			if FileSize(path) != size || FileSize(other.file.Name()) > 0 {
+				t.Error("a file has grown, want no change")
 			}
 		})
 	}
 }
 
 // On Linux, the null device accepts a write but no sync. The record may then be on disk.
-func TestRecordIsAppliedOnlyAfterItsSync(t *testing.T) {
+func TestRecordIsAcknowledgedOnlyAfterItsSync(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("other systems can sync the null device")
 	}
@@ -238,9 +287,7 @@ func TestRecordIsAppliedOnlyAfterItsSync(t *testing.T) {
 	defer null.Close()
 	s.file = null
 	wantError(t, s.Append(1), "sync /dev/null")
-	if s.records != nil || s.dir.Err() == nil {
-		t.Errorf("the records are %v with the failure %v, want only a failure", s.records, s.dir.Err())
-	}
+	wantError(t, s.dir.Err(), "sync /dev/null")
 
 	wantError(t, AppendFile(os.DevNull, []byte("x")), "sync /dev/null")
 	_, err = start[int](t, os.DevNull) // A start syncs what it is about to apply.
