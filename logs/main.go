@@ -175,11 +175,22 @@ func checkLine(line []byte) (at time.Time, err error) {
 	return at, nil
 }
 
-var colorCode = regexp.MustCompile(`\x1b\[[0-9;]*m`)
+// escapeSequence matches a command to a terminal, such as a color or "erase the line" (ECMA-48). Its
+// three forms are ESC [ with parameters, ESC ] with a string such as a link, and all others.
+var escapeSequence = regexp.MustCompile(`\x1b(\[[0-?]*[ -/]*[@-~]|\][^\a\x1b]*\a?|[ -/]*[0-~])`)
 
-// normalize removes case and terminal colors, and composes Hangul.
+// normalize removes case and escape sequences, and composes Hangul.
 func normalize(text string) string {
-	return serve.ComposeHangul(strings.ToLower(colorCode.ReplaceAllString(text, "")))
+	return serve.ComposeHangul(strings.ToLower(escapeSequence.ReplaceAllString(text, "")))
+}
+
+// searchable normalizes a value. An escape sequence can be inside a word, as in grep's output, or be
+// all that separates two words, so a value with one gets both readings.
+func searchable(value string) string {
+	if strings.Contains(value, "\x1b") {
+		value += "\n" + escapeSequence.ReplaceAllString(value, " ")
+	}
+	return normalize(value)
 }
 
 func isHangul(r rune) bool { return '가' <= r && r <= '힣' }
@@ -219,7 +230,7 @@ func (t term) matches(f field) bool {
 	if f.isNumber { // 200 must not match 200.5 or -200.
 		return normalize(f.value) == want
 	}
-	return containsWords(normalize(f.value), want)
+	return containsWords(searchable(f.value), want)
 }
 
 // A query matches the lines that have all terms, and for which from <= time < to.
@@ -303,7 +314,7 @@ func (s *split) add(e entry) {
 		s.newest = e.Time
 	}
 	for _, f := range fieldsOf(e.Line) {
-		for word := range strings.FieldsFuncSeq(normalize(f.value), isSeparator) {
+		for word := range strings.FieldsFuncSeq(searchable(f.value), isSeparator) {
 			s.words.add(word)
 			for i, r := range word {
 				if isHangul(r) { // containsWords also accepts this prefix.

@@ -91,6 +91,24 @@ func TestWordsAndFields(t *testing.T) {
 	}
 }
 
+func TestWordsNextToEscapeSequences(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	c.want("POST /ingest", strings.ReplaceAll(strings.Join([]string{
+		`{"msg":"ESC[Kerased 50%ESC[2Kfetchedone"}`,
+		`{"msg":"waitingESC[Kdone"}`,
+		`{"msg":"ESC[01;31mESC[KtimeESC[mESC[Kout"}`,         // from grep --color
+		`{"msg":"ESC[?25lhidden ESC(BESC[mplain ESC7saved"}`, // from tput
+		`{"msg":"ESC]8;;file:///aESC\\linkedESC]8;;\u0007 ESC"}`,
+	}, "\n"), "ESC", `\u001b`), 200, "")
+	for q, want := range map[string]string{
+		"erased fetchedone": "0", "kerased": "", "waiting done": "1", "timeout": "2",
+		"hidden plain saved": "3", "linked": "4", "file": "",
+	} {
+		c.wantIDs("q="+url.QueryEscape(q), want)
+	}
+}
+
 func TestSizeLimits(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, stop := start(t)
