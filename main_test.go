@@ -15,7 +15,7 @@ import (
 )
 
 // The paths that a service has for other services and for operators are not in the gateway's spec.
-var internalPaths = []string{"/health", "/openapi.yaml", "/gossip", "/authz/auth-request"}
+var internalPaths = regexp.MustCompile(`/(health|openapi.yaml|gossip|authz/.*|search/regions)$`)
 
 // TestSpec checks that openapi.yaml refers to each path that a service has for clients, and that
 // the operation IDs are unique.
@@ -34,7 +34,7 @@ func TestSpec(t *testing.T) {
 		for _, path := range findAll(`(?m)^  (/\S*):`, spec) {
 			target := name + "/openapi.yaml#/paths/" + escape(path)
 			entry := fmt.Sprintf("  /%s%s:\n    $ref: %q\n", name, path, target)
-			if !strings.Contains(root, entry) && !slices.Contains(internalPaths, path) {
+			if !strings.Contains(root, entry) && !internalPaths.MatchString("/"+name+path) {
 				t.Errorf("openapi.yaml lacks:\n%s", entry)
 			}
 			root = strings.Replace(root, entry, "", 1)

@@ -175,6 +175,9 @@ var (
 		`|[ㄱ-ㅣ][자형]`) // ㄱ자 (L-shaped)
 )
 
+// noWord is a phrase that no searchable text contains.
+const noWord = "<>"
+
 // parseQuery returns the searchable phrases that a listing must all contain. Most phrases are one
 // word, but "t-shirt" and "270mm" are two that must be adjacent. The limit counts 270mm once.
 func parseQuery(q string) ([]string, error) {
@@ -191,8 +194,11 @@ func parseQuery(q string) ([]string, error) {
 			phrases = append(phrases, phrase)
 		}
 	}
-	if !utf8.ValidString(q) || len(phrases) == 0 && strings.TrimSpace(q) != "" {
-		return nil, fmt.Errorf("%q must contain a word, and be UTF-8", q)
+	if !utf8.ValidString(q) {
+		return nil, fmt.Errorf("%q is not UTF-8", q)
+	}
+	if len(phrases) == 0 && strings.TrimSpace(q) != "" {
+		return []string{noWord}, nil // Without a phrase, "???" would find everything.
 	}
 	return phrases, nil
 }
@@ -426,6 +432,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "GET /documents/{id}", Handle: s.WithUser(s.getDocument)},
 		{Pattern: "DELETE /documents/{id}", Handle: s.withWriter(s.deleteDocument)},
 		{Pattern: "GET /search", Handle: s.WithUser(s.search), Query: "q region sort limit cursor"},
+		{Pattern: "GET /regions", Handle: s.WithAdmin(s.listRegions)},
 	}
 }
 
@@ -498,6 +505,14 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error
 		return err
 	}
 	return serve.WriteJSON(w, 200, page)
+}
+
+// listRegions responds with the regions that have listings.
+func (s *service) listRegions(w http.ResponseWriter, _ *http.Request) error {
+	s.mu.Lock()
+	regions := slices.Sorted(maps.Keys(s.index.regions))
+	s.mu.Unlock()
+	return serve.WriteJSON(w, 200, map[string]any{"items": append([]string{}, regions...)})
 }
 
 // run loads the data, and serves requests until ctx is canceled or a write fails.

@@ -140,10 +140,35 @@ func TestPlainQueryNeedsNoException(t *testing.T) {
 				want = append(want, phrase)
 			}
 		}
+		if want == nil && strings.TrimSpace(q) != "" {
+			want = []string{noWord}
+		}
 		if got, err := parseQuery(q); !slices.Equal(got, want) {
 			t.Fatalf("parseQuery(%q) = %q, %v; want %q", q, got, err, want)
 		}
 	}
+}
+
+func TestQueryWithoutAWordFindsNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	c.want("PUT /documents/a", `{"title":"bike ??? 🚲 <>","region":"r"}`, 200, "")
+	for q, want := range map[string]string{"???": "", "🚲": "", "<>": "", " ": "a", "bike?": "a"} {
+		c.wantIDs("q="+url.QueryEscape(q), want)
+		c.wantIDs("sort=newest&region=r&q="+url.QueryEscape(q), want)
+	}
+}
+
+func TestRegionsWithListings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	c.want("GET /regions", "", 200, `{"items":[]}`)
+	for _, id := range []string{"c", "a", "b"} {
+		c.want("PUT /documents/"+id, `{"title":"bike","region":"`+id+`"}`, 200, "")
+	}
+	c.want("DELETE /documents/b", "", 204, "")
+	c.want("GET /regions", "", 200, `{"items":["a","c"]}`)
+	c.with("X-User", "kim").want("GET /regions", "", 403, "scope-missing")
 }
 
 func TestNewestFirst(t *testing.T) {
@@ -163,8 +188,8 @@ func TestRejections(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, _ := start(t)
 	for _, q := range []string{
-		"a OR b", "a|b", "a,-b", "－a", `"a b"`, "“a”", "a*", "ㅈㅈㄱ", "자전ㄱ", "!", "a\xff",
-		"a -(b c)", "(-a)", "NOT(a)", "(a)OR(b)", "()",
+		"a OR b", "a|b", "a,-b", "－a", `"a b"`, "“a”", "a*", "ㅈㅈㄱ", "자전ㄱ", "a\xff",
+		"a -(b c)", "(-a)", "NOT(a)", "(a)OR(b)",
 		strings.Repeat("a ", maxQueryWords+1), textOfSize(maxQueryBytes + 1), "a AND b",
 	} {
 		c.want("GET /search?q="+url.QueryEscape(q), "", 400, "query-invalid")

@@ -261,6 +261,8 @@ func TestSmallGatewaySearchForShapes(t *testing.T) {
 		"ㄱ자 책상":                   "ㄱ자 책상",
 		"ㄱ형":                      "ㄱ형 선반",
 		"-ㄱ자 ㅊ":                   "ㄱ자 책상",
+		"???":                     "",
+		"🚲":                       "",
 		"ㅋㅋㄱ자":                    "ㄱ자 책상",
 		"ㄱ\u110c\u1161":           "ㄱ자 책상",
 		"자전거 ㅇㆍ":                  "자전거", // A phone's keyboard shows this dot in a half-typed vowel.
