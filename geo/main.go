@@ -370,13 +370,32 @@ func (s *service) activate(d *dataset) {
 	s.last = upload{}
 }
 
+// checkKept fails if next lacks one of these regions, which the caller's data refers to.
+func (d *dataset) checkKept(next *dataset, ids []string) error {
+	var lost []string
+	for _, id := range ids {
+		if d != nil && d.byID[id] != nil && next.byID[id] == nil {
+			lost = append(lost, id)
+		}
+	}
+	if lost == nil {
+		return nil
+	}
+	return serve.Errorf(409, "regions-in-use", "the file lacks the IDs of regions that are in use, "+
+		"such as %q (%d in all); keep those IDs, or add keep=none to hide what is in them",
+		lost[:min(10, len(lost))], len(lost))
+}
+
 // store writes a valid upload to the journal, activates it, and returns its number.
-func (s *service) store(u upload) (int64, error) {
+func (s *service) store(u upload, keptIDs []string) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, err := u.parse()
 	if err != nil {
 		return 0, serve.Errorf(400, "dataset-invalid", "%v", err)
+	}
+	if err := s.active.Load().checkKept(d, keptIDs); err != nil {
+		return 0, err
 	}
 	if err := s.journal.Append(u); err != nil {
 		return 0, err
@@ -388,7 +407,7 @@ func (s *service) store(u upload) (int64, error) {
 func (s *service) routes() []serve.Route {
 	return []serve.Route{
 		{Pattern: "POST /datasets", Handle: s.WithAdmin(s.postDataset),
-			Query: "id name activate force"},
+			Query: "id name activate force keep"},
 		{Pattern: "GET /runs/{id}", Handle: s.getRun},
 		{Pattern: "GET /lookup", Handle: s.lookup, Query: "lon lat"},
 		{Pattern: "GET /regions/{id}", Handle: s.getRegion},
@@ -415,7 +434,8 @@ func (s *service) postDataset(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	number, err := s.store(upload{string(body), query.Get("id"), query.Get("name")})
+	keptIDs := strings.Split(query.Get("keep"), ",")
+	number, err := s.store(upload{string(body), query.Get("id"), query.Get("name")}, keptIDs)
 	if err != nil {
 		return err
 	}

@@ -237,6 +237,16 @@ func TestUploadReplacesAllRegions(t *testing.T) {
 	})
 }
 
+func TestUploadKeepsRegionsInUse(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t)
+	s.check(uploadRoute+"&keep=w,other", "admin", borders, 202)
+	onlyWest := collection(box("w", 9, 9, 10, 10))
+	s.check(uploadRoute+"&keep=w,e,other", "admin", onlyWest, 409, "regions-in-use", `[\"e\"] (1 in`)
+	s = s.beforeAndAfterRestart(func(s testServer) { s.check("GET /regions/e", "", "", 200) })
+	s.check(uploadRoute+"&keep=w,other", "admin", onlyWest, 202, `"id":"2"`)
+}
+
 // TestConcurrentUploads checks that lookups never see a gap, and that the last run stays active.
 func TestConcurrentUploads(t *testing.T) {
 	t.Chdir(t.TempDir())
