@@ -321,6 +321,10 @@ func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
 	return serve.WriteJSON(w, 201, stored.Message)
 }
 
+// hasCapitals reports whether a name cannot be one of auth's logins, so that no user would see a room
+// as this member. A creator with such a name shows that your proxy has other names.
+func hasCapitals(name string) bool { return name != strings.ToLower(name) }
+
 func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) error {
 	var body struct {
 		Kind, Name string
@@ -342,6 +346,8 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 		return serve.Errorf(400, "request-invalid", "a room has at most %d members", maxMembers)
 	case slices.ContainsFunc(members, isInvalid):
 		return serve.Errorf(400, "request-invalid", "each member must match %s", serve.UserPattern)
+	case !hasCapitals(user) && slices.ContainsFunc(members, hasCapitals):
+		return serve.Errorf(400, "request-invalid", "write each member's login in lowercase")
 	}
 
 	created := &room{Kind: body.Kind, Name: body.Name, Owner: user, Members: members}
@@ -573,6 +579,9 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	secret := getenv("PEER_SECRET")
 	if (len(peers) > 0 || secret != "") && len(secret) < 16 {
 		return errors.New("PEER_SECRET must have at least 16 bytes")
+	}
+	if secret != strings.TrimSpace(secret) {
+		return errors.New("PEER_SECRET starts or ends with a line break or a space; remove it")
 	}
 
 	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
