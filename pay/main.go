@@ -178,6 +178,7 @@ type ledger struct {
 	nextSlot int
 	accounts map[string]account
 	outcomes map[requestID]*record
+	byAdmins map[string]*record // by key: the transfers that only an admin could make
 }
 
 func newLedger(log slotLog, admin string) *ledger {
@@ -186,6 +187,7 @@ func newLedger(log slotLog, admin string) *ledger {
 		log:      log,
 		accounts: map[string]account{},
 		outcomes: map[requestID]*record{},
+		byAdmins: map[string]*record{},
 	}
 }
 
@@ -201,7 +203,7 @@ func (l *ledger) commit(id requestID, cmd command) (rec *record, replayed bool, 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
-		earlier := l.outcomes[id]
+		earlier := l.outcome(id)
 		if earlier != nil && earlier.Fingerprint != fingerprint {
 			return reject(422, "idempotency-key-reused", "another request has this key"), false, nil
 		}
@@ -228,6 +230,15 @@ func (l *ledger) commit(id requestID, cmd command) (rec *record, replayed bool, 
 			return nil, false, err
 		}
 	}
+}
+
+// outcome returns the record of an earlier request with this ID, or nil. The admin also has the keys
+// of all earlier admins' deposits and refunds, so that repeating one does not pay twice.
+func (l *ledger) outcome(id requestID) *record {
+	if id.User == l.admin {
+		return cmp.Or(l.outcomes[id], l.byAdmins[id.Key])
+	}
+	return l.outcomes[id]
 }
 
 // catchUp applies the slots that the ledger has not seen yet.
@@ -258,6 +269,9 @@ func (l *ledger) apply(rec *record) {
 			a.Posted.Amount += change
 			a.entries = append(a.entries, entry{t.ID, change, a.Posted.Amount, t.CreatedAt})
 			l.accounts[a.ID] = a
+			if a.Kind == "asset" || (leg.Amount.Amount < 0 && a.Owner != rec.ID.User) {
+				l.byAdmins[rec.ID.Key] = rec
+			}
 		}
 	}
 }

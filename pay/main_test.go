@@ -384,6 +384,32 @@ func TestRestartWithAnotherAdmin(t *testing.T) {
 	})
 }
 
+func TestKeysHoldAcrossAdmins(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t, "admin")
+	s.check(t, setup)
+	s.check(t, []step{
+		{"minji", "own", "/transfers", pay(wallet, "shop", 30), 201, "tr_5"},
+		{"admin", "refund", "/transfers", pay("shop", wallet, 10), 201, "tr_6"},
+		{"admin", "payout", "/transfers", pay(wallet, "cash", 20), 201, "tr_7"},
+		{"junho", "next", "/transfers", pay("cash", wallet, 1), 403, "forbidden"},
+	})
+	s.stop()
+
+	start(t, "hana").check(t, []step{
+		{"hana", "b", "/transfers", pay("cash", wallet, 100), 201, "tr_4"},
+		{"hana", "refund", "/transfers", pay("shop", wallet, 10), 201, "tr_6"},
+		{"hana", "payout", "/transfers", pay(wallet, "cash", 20), 201, "tr_7"},
+		{"hana", "b", "/transfers", pay("cash", wallet, 101), 422, "idempotency-key-reused"},
+		{"hana", "", "/accounts/" + wallet, "", 200, `"amount":"60"`},
+
+		// A user can neither block an admin's key, nor learn its outcome.
+		{"hana", "own", "/transfers", pay("cash", wallet, 1), 201, "tr_9"},
+		{"hana", "next", "/transfers", pay("cash", wallet, 1), 201, "tr_10"},
+		{"junho", "b", "/transfers", pay("cash", wallet, 100), 403, "forbidden"},
+	})
+}
+
 func TestDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t, "admin")

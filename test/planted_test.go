@@ -114,8 +114,8 @@ var payBugs = []plantedBug{{
 	isChecked: true,
 }, {
 	name: "key not checked again after catchUp",
-	old:  "for {\n\t\tearlier := l.outcomes[id]",
-	new:  "earlier := l.outcomes[id]\nfor {",
+	old:  "for {\n\t\tearlier := l.outcome(id)",
+	new:  "earlier := l.outcome(id)\nfor {",
 	test: "TestMoneyIsConservedAndARetryPaysOnce",
 }, {
 	name:      "overdraft allowed",
