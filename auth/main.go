@@ -47,7 +47,7 @@ var openapi []byte
 
 var usage = serve.Usage(defaultPort, defaultDir) + `
   ADMIN            the administrator's login, which no one can sign up with (admin)
-  ADMIN_PASSWORD   creates the administrator with this password, unless they exist`
+  ADMIN_PASSWORD   creates the administrator, or proves that a new ADMIN's account is yours`
 
 const (
 	defaultPort      = "8081"
@@ -90,8 +90,7 @@ type user struct {
 	Hash   []byte
 }
 
-// A ban puts banMark in front of the user's salt, so no password matches the stored hash. A field
-// would be clearer, but an older version of this program could not read the journal then.
+// A ban puts banMark in front of the user's salt, so no password matches the stored hash.
 const banMark = "banned:"
 
 func (u user) isBanned() bool { return strings.HasPrefix(u.Salt, banMark) }
@@ -117,6 +116,7 @@ type record struct {
 	User    *user              `json:",omitempty"` // created or changed
 	Session *session           `json:",omitempty"` // opened or refreshed
 	Revoked *session           `json:",omitempty"`
+	Admin   string             `json:",omitempty"` // the login that setUpAdmin has accepted
 }
 
 type service struct {
@@ -134,6 +134,8 @@ type service struct {
 	sessions  map[string][]*session // by user, least recently refreshed first
 	guesses   map[string]int        // by login or session ID, until windowEnd
 	windowEnd time.Time
+
+	firstLogin, storedAdmin string // only for setUpAdmin
 }
 
 // apply is called by the journal for each record. It replaces users and sessions instead of
@@ -144,6 +146,9 @@ func (s *service) apply(change record) {
 		s.key = change.Key
 	case change.User != nil:
 		s.users[change.User.Login] = change.User
+		s.firstLogin = cmp.Or(s.firstLogin, change.User.Login)
+	case change.Admin != "":
+		s.storedAdmin = change.Admin
 	case change.Session != nil || change.Revoked != nil:
 		changed := cmp.Or(change.Session, change.Revoked)
 		list := s.sessions[changed.User]
@@ -619,6 +624,12 @@ func (s *service) authRequest(w http.ResponseWriter, _ *http.Request, current *s
 	return nil
 }
 
+// getBan tells the shop whether a user is banned. An unknown user is not.
+func (s *service) getBan(w http.ResponseWriter, r *http.Request) error {
+	isBanned := s.userOrDecoy(r.PathValue("user")).isBanned()
+	return serve.WriteJSON(w, 200, map[string]bool{"disabled": isBanned})
+}
+
 // publicKeys returns the key that verifies access tokens, in the format of RFC 8037.
 func (s *service) publicKeys(w http.ResponseWriter, _ *http.Request) error {
 	public := base64URL.EncodeToString(s.key.Public().(ed25519.PublicKey))
@@ -627,6 +638,7 @@ func (s *service) publicKeys(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (s *service) routes() []serve.Route {
+	internal := serve.Access{Admin: s.admin} // The shop has no token, so it sends X-User.
 	return []serve.Route{
 		{Pattern: "POST /signup", Handle: s.signUp},
 		{Pattern: "POST /login", Handle: s.logIn},
@@ -639,6 +651,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "DELETE /users/{user}/disabled", Handle: s.withSession(s.setBan)},
 		{Pattern: "GET /userinfo", Handle: s.withSession(s.userInfo)},
 		{Pattern: "GET /authz/auth-request", Handle: s.withSession(s.authRequest)},
+		{Pattern: "GET /authz/users/{user}", Handle: internal.WithAdmin(s.getBan)},
 		{Pattern: "GET /.well-known/jwks.json", Handle: s.publicKeys},
 	}
 }
@@ -660,6 +673,38 @@ func openService(dir *journal.Dir, admin string) (s *service, err error) {
 	return s, err
 }
 
+// setUpAdmin creates the administrator if there is a password. If another user was the administrator
+// before, an existing user needs their password, because anyone may have signed up with that login.
+func (s *service) setUpAdmin(password string) error {
+	if password != strings.TrimSpace(password) {
+		return errors.New("the password starts or ends with a line break or a space; remove it")
+	}
+	// The first start stores a login. Older releases did not, but usually created that user first.
+	proven := cmp.Or(s.storedAdmin, "admin")
+	if s.storedAdmin == "" && s.admin == s.firstLogin {
+		proven = s.admin
+	}
+
+	exists := s.users[s.admin] != nil
+	switch {
+	case exists && s.admin != proven:
+		if _, err := s.checkPassword(s.admin, s.admin, password); err != nil {
+			return fmt.Errorf("the user %s is not the administrator yet, so ADMIN_PASSWORD must be "+
+				"their password, and they must not be banned; or choose an unused login", s.admin)
+		}
+		proven = s.admin
+	case !exists && password != "":
+		if err := s.addUser(s.admin, password); err != nil {
+			return err
+		}
+		proven = s.admin
+	}
+	if proven == s.storedAdmin {
+		return nil
+	}
+	return s.journal.Append(record{Admin: proven})
+}
+
 // run loads the data, and serves requests until ctx is canceled or a write fails.
 func run(ctx context.Context, getenv func(string) string, log *slog.Logger) error {
 	dir, err := journal.LockDir(cmp.Or(getenv("DATA_DIR"), defaultDir), log)
@@ -671,10 +716,8 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if err != nil {
 		return err
 	}
-	if password := getenv("ADMIN_PASSWORD"); password != "" {
-		if err := s.addUser(s.admin, password); err != nil {
-			return fmt.Errorf("cannot use ADMIN and ADMIN_PASSWORD: %w", err)
-		}
+	if err := s.setUpAdmin(getenv("ADMIN_PASSWORD")); err != nil {
+		return fmt.Errorf("cannot use ADMIN and ADMIN_PASSWORD: %w", err)
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())

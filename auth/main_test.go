@@ -778,11 +778,75 @@ func TestRun(t *testing.T) {
 	must(t, run(ctx, getenv, testLog(t)))
 	send(open(t, defaultDir), "POST /login", "", credentials("root", password)).want(t, 200)
 
-	env["ADMIN"] = "anna" // ADMIN_PASSWORD never changes an existing user.
+	env["ADMIN"] = "anna"
 	env["ADMIN_PASSWORD"] = newPassword
-	must(t, run(ctx, getenv, testLog(t)))
+	if err := run(ctx, getenv, testLog(t)); err == nil || !strings.Contains(err.Error(), "ADMIN") {
+		t.Errorf("run(another user's login) = %v, want an error about ADMIN", err)
+	}
 	logIn(t, open(t, defaultDir))
+}
 
+func TestAdminNeedsProof(t *testing.T) {
+	const needsProof = "is not the administrator yet"
+	type start struct{ admin, password, wantError string }
+	for name, test := range map[string]struct {
+		oldUsers []string // from a release that stored no administrator
+		starts   []start  // After each one, anna and bo sign up.
+	}{
+		"a user": {nil, []start{
+			{"admin", "", ""}, {"anna", "", needsProof}, {"anna", newPassword, needsProof},
+			{"anna", password, ""}, {"anna", "", ""}, {"anna", newPassword, ""},
+		}},
+		"a former administrator": {nil, []start{
+			{"admin", password, ""}, {"boss", password, ""}, {"boss", "", ""},
+			{"admin", "", needsProof}, {"boss", "", ""},
+		}},
+		"a start without ADMIN": {nil, []start{
+			{"boss", password, ""}, {"admin", "", ""}, {"boss", "", ""},
+		}},
+		"a login that was only reserved": {nil, []start{
+			{"anna", "", ""}, {"boss", "", ""}, {"anna", "", needsProof},
+		}},
+		"an upgrade": {[]string{"boss", "anna"}, []start{
+			{"anna", "", needsProof}, {"boss", "", ""}, {"boss", "", ""},
+		}},
+		"an upgrade with the default": {[]string{"anna", "admin"}, []start{
+			{"admin", "", ""}, {"anna", "", needsProof},
+		}},
+		"white space": {nil, []start{
+			{"boss", password + "\n", "line break"}, {"boss", password + "\r", "line break"},
+			{"boss", " " + password, "a space"}, {"boss", "short", "at least"},
+		}},
+	} {
+		path := t.TempDir()
+		for i, start := range test.starts {
+			dir := openDir(t, path)
+			s, err := openService(dir, start.admin)
+			must(t, err)
+			s.rounds = 1000
+			for _, login := range test.oldUsers {
+				must(t, s.addUser(login, password))
+			}
+			err = s.setUpAdmin(start.password)
+			if (err == nil) != (start.wantError == "") || !strings.Contains(fmt.Sprint(err), start.wantError) {
+				t.Errorf("%s: start %d with %+v = %v", name, i, start, err)
+			}
+			for _, login := range []string{"anna", "bo"} {
+				send(s, "POST /signup", "", credentials(login, password)).want(t, 202)
+			}
+			dir.Close()
+		}
+	}
+}
+
+func TestBannedUserCannotBecomeAdmin(t *testing.T) {
+	s := open(t, t.TempDir())
+	must(t, s.setUpAdmin(password))
+	send(s, ban, logInAdmin(t, s), "").want(t, 204)
+	s.admin = "anna"
+	if err := s.setUpAdmin(password); err == nil || !strings.Contains(err.Error(), "banned") {
+		t.Errorf("setUpAdmin() = %v, want an error about the ban", err)
+	}
 }
 
 // open returns a service with cheap hashes and the user anna.

@@ -14,9 +14,11 @@ import (
 // A generated client's methods are named after the IDs, and must survive a move to the full service.
 func TestOperationIDsMatchFullServices(t *testing.T) {
 	exceptions := map[string]string{
-		"pay POST /transfers":                 "createTransfer", // as released
-		"pay GET /accounts/{account}/entries": "listEntries",    // as released
-		"logs GET /search":                    "searchLogs",     // the small search has "search"
+		"pay POST /transfers":                 "createTransfer",    // as released
+		"pay GET /accounts/{account}/entries": "listEntries",       // as released
+		"logs GET /search":                    "searchLogs",        // the small search has "search"
+		"auth GET /authz/users/{user}":        "getBan",            // only for the shop
+		"search GET /regions":                 "listSearchRegions", // only for the shop
 	}
 	usedBy := map[string]string{}
 	for _, service := range []string{"auth", "chat", "geo", "logs", "pay", "search"} {
