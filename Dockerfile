@@ -13,8 +13,8 @@ COPY --from=build /app /app
 COPY --from=build --chown=65532:65532 /data /data
 COPY --from=build --chown=65532:65532 /backup /backup
 USER 65532:65532
-ENV HOST=0.0.0.0 DATA_DIR=/data
-VOLUME /data
+ENV HOST=0.0.0.0 DATA_DIR=/data BACKUP=/backup/shop
+VOLUME /data /backup
 EXPOSE 8080
 ENTRYPOINT ["/app/dongne"]
 CMD ["-shop"]

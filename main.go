@@ -48,9 +48,10 @@ var usage = `The flags are:
   -demo            adds the shop with play money instead, for this machine only
   -restore FILE    fills an empty DATA_DIR from a backup, prints the moment restored, and exits
 ` + serve.Usage(defaultPort, defaultDir) + `
-  BACKUP           a file that gets the new records of all journals each second (none)
+  BACKUP           a file that gets the new records of all journals each second
+                   (with -shop, DATA_DIR.backup; otherwise none)
   ADMIN            the administrator's login, which no one can sign up with (admin)
-  ADMIN_PASSWORD   creates the administrator with this password, unless they exist
+  ADMIN_PASSWORD   creates the administrator, or proves that a new ADMIN's account is yours
   TRUSTED_PROXIES  the addresses and CIDR prefixes whose X-Forwarded-For is trusted (none)`
 
 const (
@@ -104,8 +105,15 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	if flags.isShop && flags.isDemo {
 		return errors.New("use either -shop or -demo")
 	}
-	if flags.isDemo && !shop.IsLocal(addr) {
+	if flags.isDemo && !serve.IsLoopback(addr) {
 		return fmt.Errorf("-demo gives money to anyone, so HOST must be loopback, not %s", addr)
+	}
+	if flags.isShop && config.Backup == "" { // Without one, a start would accept an older journal.
+		dir, err := filepath.Abs(config.DataDir) // "." has no name to extend.
+		if err != nil {
+			return err
+		}
+		config.Backup = dir + ".backup"
 	}
 	listener, err := serve.Listen(addr)
 	if err != nil {
@@ -116,18 +124,16 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 	if err != nil {
 		return err
 	}
-	if flags.isShop {
-		if err := shop.CheckData(g); err != nil {
-			return err
-		}
-	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal ends the process immediately.
 	return g.Run(ctx, listener, func(mux *http.ServeMux) error {
-		if flags.isShop || flags.isDemo {
-			return shop.Add(mux, g, flags.isDemo)
+		if !flags.isShop && !flags.isDemo {
+			return nil
 		}
-		return nil
+		if err := shop.Add(mux, g, flags.isDemo); err != nil {
+			return err
+		}
+		return shop.CheckJournals(g)
 	})
 }
 

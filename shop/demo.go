@@ -7,10 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
-	"net"
 	"net/http"
-	"net/url"
-	"regexp"
 
 	"dongne/internal/serve"
 )
@@ -47,9 +44,9 @@ func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
 	}
 	routes["POST /demo/samples"] = s.postSamples
 	for pattern, handle := range routes {
-		mux.Handle(pattern, onlyLocal(s.gateway.WithUser(handle)))
+		mux.Handle(pattern, onlyDirect(s.gateway.WithUser(handle)))
 	}
-	mux.Handle("GET /{$}", onlyLocal(func(w http.ResponseWriter, _ *http.Request) error {
+	mux.Handle("GET /{$}", onlyDirect(func(w http.ResponseWriter, _ *http.Request) error {
 		w.Write(bytes.Replace(page, []byte("<html"), []byte("<html data-demo"), 1))
 		return nil
 	}))
@@ -62,7 +59,7 @@ func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
 	return err
 }
 
-// depositPlayMoney pays once for each user, unless you change ADMIN, who owns the idempotency key.
+// depositPlayMoney pays once for each user.
 func (s *shop) depositPlayMoney(cash, user string) error {
 	if err := s.openWallet(user); err != nil {
 		return err
@@ -105,25 +102,12 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 	return serve.NoContent(w, nil)
 }
 
-var forwardingHeader = regexp.MustCompile(`^(Forwarded|Via|X-Forwarded-.*|X-Real-Ip)$`)
-
-// onlyLocal rejects a request that shows signs of a proxy, a tunnel or DNS rebinding. It cannot
-// notice a proxy that rewrites Host and adds no header, which is what nginx does by default.
-func onlyLocal(handle serve.HandlerFunc) serve.HandlerFunc {
+// onlyDirect rejects a request that shows signs of a proxy, a tunnel or DNS rebinding.
+func onlyDirect(handle serve.HandlerFunc) serve.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		isDirect := IsLocal(r.Host)
-		for name := range r.Header {
-			isDirect = isDirect && !forwardingHeader.MatchString(name)
-		}
-		if !isDirect {
+		if !serve.IsDirect(r) {
 			return serve.Errorf(421, "host-not-loopback", "use localhost, without a proxy")
 		}
 		return handle(w, r)
 	}
-}
-
-// IsLocal reports whether a host with an optional port names this machine, as the demo requires.
-func IsLocal(address string) bool {
-	host := (&url.URL{Host: address}).Hostname()
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -3,8 +3,8 @@
 // The invariant is that a listing is sold once, at the price that the buyer saw. No transaction
 // spans search and pay, so one lock covers all changes of listings, and a sale has four steps:
 //
-//  1. journal  anna:k1 is being sold to bo for 30000, with the new idempotency key K
-//  2. pay      transfer 30000 from bo to anna, with the key K
+//  1. journal  anna:k1 is being sold to bo, who is to pay 30000 with the new idempotency key K
+//  2. pay      make the transfers in that record: 30000 from bo to anna, with the key K
 //  3. search   delete anna:k1
 //  4. journal  anna:k1 is sold
 //
@@ -23,8 +23,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
-	"path/filepath"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,9 +54,7 @@ var listingID = regexp.MustCompile(`^[a-z0-9._-]{1,64}:[\w-]{1,40}$`)
 
 var errSold = serve.Errorf(409, "listing-sold", "this listing is sold")
 
-// A sale is a record in the journal. Store every amount in it, such as a fee, because a repeated
-// transfer must be the same even if the code has changed. Start each field's name with a capital
-// letter, because a lowercase field is not stored, and is empty in finishSale.
+// A sale is a record in the journal.
 type sale struct {
 	Listing, Seller, Buyer string
 	Price                  int64
@@ -66,8 +63,25 @@ type sale struct {
 	Rejection              serve.Problem `json:",omitzero"` // why pay canceled it
 
 	// Sales that an older version stored lack these.
-	Title string    `json:",omitzero"`
-	Time  time.Time `json:",omitzero"`
+	Title     string     `json:",omitzero"`
+	Time      time.Time  `json:",omitzero"`
+	Transfers []transfer `json:",omitzero"`
+}
+
+// A transfer is one payment of a sale. Two transfers from the same user need different keys.
+type transfer struct {
+	From, To string
+	Amount   int64
+	Key      string
+}
+
+// transfers returns the payments of a sale, the buyer's first. They are stored with it, so an open
+// sale finishes with them even if you have changed this function.
+func (s sale) transfers() []transfer {
+	if s.Transfers != nil {
+		return s.Transfers
+	}
+	return []transfer{{s.Buyer, s.Seller, s.Price, s.Key}}
 }
 
 // A receipt is the part of a completed sale that its seller and buyer can see.
@@ -94,6 +108,7 @@ type shop struct {
 // userRoutes lists the routes that need a login.
 func (s *shop) userRoutes() map[string]serve.UserHandler {
 	return map[string]serve.UserHandler{
+		"POST /geo/datasets":          s.postBorders,
 		"POST /shop/wallet":           s.postWallet,
 		"PUT /shop/listings/{key}":    s.changeListing,
 		"DELETE /shop/listings/{key}": s.changeListing,
@@ -163,6 +178,20 @@ func (s *shop) getSales(w http.ResponseWriter, _ *http.Request, user string) err
 	return serve.WriteJSON(w, 200, map[string]any{"items": items})
 }
 
+// postBorders passes an upload to geo, and names the regions that it must keep. A listing stores its
+// region's ID, so no search would find it without that region.
+func (s *shop) postBorders(w http.ResponseWriter, r *http.Request, user string) error {
+	if !r.URL.Query().Has("keep") {
+		var regions struct{ Items []string }
+		if err := s.callAs(user, "search", "GET /regions", "", "", &regions); err != nil {
+			return err
+		}
+		r = r.Clone(r.Context())
+		r.URL.RawQuery += "&keep=" + url.QueryEscape(strings.Join(regions.Items, ","))
+	}
+	return s.gateway.Forward(w, r, "geo", user)
+}
+
 // sell returns nil if the buyer has bought the listing at this price, now or earlier. The title is
 // the one that the buyer saw, or nil for any title.
 func (s *shop) sell(id, buyer string, price int64, title *string) error {
@@ -200,6 +229,9 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 			return err
 		}
 	}
+	if err := s.rejectBanned(seller); err != nil {
+		return err
+	}
 
 	opened := sale{Listing: id, Seller: seller, Buyer: buyer, Price: price, Key: rand.Text(),
 		Title: listing.Title, Time: time.Now().UTC()}
@@ -213,6 +245,16 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 	return err
 }
 
+// rejectBanned fails if a seller is banned, because they could not hand the item over.
+func (s *shop) rejectBanned(seller string) error {
+	var user struct{ Disabled bool }
+	err := s.callAs(s.admin, "auth", "GET /authz/users/"+seller, "", "", &user)
+	if user.Disabled {
+		return serve.Errorf(409, "not-for-sale", "the seller is banned")
+	}
+	return err
+}
+
 // finishSale completes or cancels a listing's open sale, if it has one. After an error, the sale is
 // still open. The caller holds mu.
 func (s *shop) finishSale(id string) error {
@@ -220,16 +262,19 @@ func (s *shop) finishSale(id string) error {
 	if open.State != saleOpen {
 		return nil
 	}
-	err := s.transfer(open.Buyer, open.Seller, open.Price, open.Key)
-	if p, _ := errors.AsType[serve.Problem](err); p.Status == 404 || p.Status == 409 {
-		open.Rejection = p // Pay has stored it, so this key can never move money.
-		return s.store(open, saleCanceled)
-	}
-	if err != nil {
-		return err
+	for i, t := range open.transfers() {
+		err := s.transfer(t.From, t.To, t.Amount, t.Key)
+		p, _ := errors.AsType[serve.Problem](err)
+		if i == 0 && (p.Status == 404 || p.Status == 409) {
+			open.Rejection = p // Pay has stored it, so this key can never move money.
+			return s.store(open, saleCanceled)
+		}
+		if err != nil {
+			return err
+		}
 	}
 
-	// The buyer has paid. Each further step must be safe to repeat, and no user may be able to block it.
+	// Once the buyer has paid, each step must be safe to repeat, and no user may be able to block it.
 	if err := s.callAs(s.admin, "search", "DELETE /documents/"+id, "", "", nil); err != nil {
 		return err
 	}
@@ -237,7 +282,7 @@ func (s *shop) finishSale(id string) error {
 }
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
-// their own idempotency keys, and ADMIN could change before a retry. A 404 or 409 from it is final.
+// their own idempotency keys. A 404 or 409 from it is final.
 func (s *shop) transfer(from, to string, amount int64, key string) error {
 	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
 	err := s.callAs(from, "pay", "POST /transfers", key, body, nil)
@@ -281,7 +326,7 @@ func (s *shop) callAs(user, service, route, key, body string, result any) error 
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	body, err := serve.ReadBody(r)
-	if p, ok := errors.AsType[serve.Problem](err); ok {
+	if p, _ := errors.AsType[serve.Problem](err); strings.HasPrefix(p.Code, "body-") {
 		return nil, invalidRequest("%s", p.Detail)
 	}
 	return body, err
@@ -294,27 +339,6 @@ func invalidRequest(format string, args ...any) serve.Problem {
 func hasCode(err error, code string) bool {
 	p, _ := errors.AsType[serve.Problem](err)
 	return p.Code == code
-}
-
-// CheckData fails if the shop has run, but its users or wallets are gone. A service would start
-// empty, and a stranger could then sign up as anna and get her wallet. Both services store a record
-// before the shop creates its journal. If you replace auth or pay, remove it from this check.
-func CheckData(g *gateway.Gateway) error {
-	if g.Backup == "" {
-		g.Log.Warn("the shop has no backup; set BACKUP, as Back up in docs/deploy.md shows")
-	}
-	if _, err := os.Stat(filepath.Join(g.DataDir, "shop", "journal")); err != nil {
-		return nil
-	}
-	for _, name := range []string{"auth", "pay"} {
-		path := filepath.Join(g.DataDir, name, "journal")
-		if end, err := journal.Read(path, 1<<20, func(any) {}); end == 0 {
-			const reason = "%s has no intact first record, but the shop has run; " +
-				"see Recover in docs/deploy.md"
-			return errors.Join(err, fmt.Errorf(reason, path))
-		}
-	}
-	return nil
 }
 
 func newShop(g *gateway.Gateway) *shop {
@@ -398,25 +422,10 @@ func (s *shop) findAsset(name string, onlyFirst bool) (id string, exists bool, e
 	}
 }
 
-var journalName = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`) // Some disks ignore case.
-
-// openFeatureJournal reads or creates DATA_DIR/NAME/journal, which BACKUP covers, and calls apply
-// for each record. It fails if the name is invalid or in use, or if the file is damaged.
-func openFeatureJournal[T any](
-	g *gateway.Gateway, name string, apply func(T),
-) (*journal.Journal[T], error) {
-	if !journalName.MatchString(name) {
-		return nil, fmt.Errorf("the journal's name %q must match %s", name, journalName)
-	}
-	if g.IsReserved(name) {
-		return nil, fmt.Errorf("the journal's name %q is in use; choose another", name)
-	}
-	return journal.Open(g.Journals, filepath.Join(name, "journal"), apply)
-}
-
-// store returns nil when the sale's new state is on disk, and the journal has called apply.
+// store returns nil when the journal has called apply, and the sale's new state is on disk.
 func (s *shop) store(record sale, state string) error {
 	record.State = state
+	record.Transfers = record.transfers()
 	return s.journal.Append(record)
 }
 

@@ -46,6 +46,8 @@ func TestSystem(t *testing.T) {
 	ageSales(t, s.dataDir)
 	step("recovery", testRecovery)
 	step("log", testWritesAreLogged)
+	step("banned seller", testBannedSeller)
+	step("new borders", testNewBorders)
 	s.admin = "cy"
 	step("new admin", testNewAdmin)
 	s.isDemo = true
@@ -239,8 +241,39 @@ func testWritesAreLogged(c client) {
 // testNewAdmin runs with cy as ADMIN, who takes over the cash account.
 func testNewAdmin(c client) {
 	cy := c.logIn("cy")
-	cy.deposit("ed", 1)
-	cy.wantBalance("ed", 7001)
+	cy.deposit("ed", 20_000) // The former administrator has used this key.
+	cy.wantBalance("ed", 7000)
+	cy.deposit("admin", 1)
+	cy.wantBalance("admin", 1)
+}
+
+func testBannedSeller(c client) {
+	admin, seller, buyer := c.logIn("admin"), c.logIn("gil"), c.logIn("bo")
+	seller.want("PUT /shop/listings/1", bike, 204, "")
+	admin.want("PUT /auth/users/gil/disabled", "", 204, "")
+	buyer.want("GET /auth/authz/users/gil", "", 403, "scope-missing")
+	buyer.buy("gil:1", 1000, 409, "the seller is banned")
+	admin.want("DELETE /auth/users/gil/disabled", "", 204, "")
+	c.setFault(&fault{route: "GET /authz/users"})
+	buyer.buy("gil:1", 1000, 502, "service-down")
+	c.setFault(nil)
+	buyer.buy("gil:1", 1000, 204, "")
+	admin.wantBalance("gil", sellerGets)
+}
+
+// The listings so far are in the region r.
+func testNewBorders(c client) {
+	const upload = "POST /geo/datasets?id=id&name=name&activate=true&force=true"
+	admin, anna := c.logIn("admin"), c.logIn("anna")
+	withR := strings.Replace(borders, "riverside", "r", 1)
+	anna.want(upload, withR, 403, "scope-missing")
+	anna.want(upload+"&keep=none", withR, 403, "scope-missing")
+	admin.want(upload, withR, 202, "")
+	anna.want("PUT /shop/listings/lost", `{"title":"a","region":"no & where"}`, 204, "")
+	admin.want(upload, borders, 409, `[\"r\"] (1 in all)`)
+	anna.want("GET /geo/regions/r", "", 200, "")
+	admin.want(upload, strings.Replace(withR, "old-town", "new-town", 1), 202, "")
+	admin.want(upload+"&keep=none", borders, 202, "")
 }
 
 // takeAccountIDs gives a user the IDs of both cash accounts. That must neither stop the demo, nor
@@ -356,6 +389,34 @@ func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 	}
 }
 
+// The sale was opened by code with another fee. Once the buyer has paid, no rejection cancels it.
+func TestOpenSaleKeepsItsTransfers(t *testing.T) {
+	var sent []string
+	isRejecting := true
+	s := openShop(t, t.TempDir(), func(w http.ResponseWriter, r *http.Request) {
+		var body struct{ To string }
+		json.NewDecoder(r.Body).Decode(&body)
+		sent = append(sent, r.Header.Get("Idempotency-Key")+" "+body.To)
+		if isRejecting && body.To == walletOf("anna") {
+			serve.WriteJSON(w, 409, serve.Errorf(409, "insufficient-funds", ""))
+		}
+	})
+	transfers := []transfer{{"bo", "Old", 1000, "K1"}, {"Old", "anna", 700, "K2"}}
+	must(t, s.store(sale{Listing: "anna:1", Price: 1000, Transfers: transfers}, saleOpen))
+	wantError(t, s.finishSale("anna:1"), "insufficient-funds")
+	isRejecting, sent = false, nil
+	must(t, s.finishSale("anna:1"))
+	want := []string{"K1 acct_Old:KRW", "K2 acct_anna:KRW", " "} // The last request deletes the listing.
+	if !slices.Equal(sent, want) || s.sales["anna:1"].State != saleSold {
+		t.Errorf("the shop sent %q for %+v, want %q and a sold listing", sent, s.sales["anna:1"], want)
+	}
+
+	must(t, s.store(sale{Listing: "anna:2", Buyer: "bo", Seller: "anna", Price: 1000}, saleOpen))
+	if stored := readSales(t, s.gateway.DataDir); stored[len(stored)-1].Transfers == nil {
+		t.Errorf("the new sale in %+v lacks its transfers", stored)
+	}
+}
+
 // After a failed write, the disk may have the open sale. Its listing must stay as it is, and a
 // payment without its record could be made twice.
 func TestNoServiceIsCalledAfterAFailedWrite(t *testing.T) {
@@ -376,42 +437,6 @@ func TestNoServiceIsCalledAfterAFailedWrite(t *testing.T) {
 	wantError(t, s.changeListing(httptest.NewRecorder(), r, "anna"), "changed while in use")
 	if calls != nil {
 		t.Errorf("the shop sent %q, want nothing", calls)
-	}
-}
-
-func TestFeatureJournalRejectsNames(t *testing.T) {
-	g := openShop(t, t.TempDir(), nil).gateway
-	for name, want := range map[string]string{
-		"pay": "in use", "shop": "in use", "backup-id": "in use", "restoring": "in use",
-		"Pay": "must match", "": "must match", "..": "must match", "a/b": "must match",
-	} {
-		_, err := openFeatureJournal(g, name, func(int) {})
-		wantError(t, err, want)
-	}
-	if entries, _ := os.ReadDir(g.DataDir); len(entries) != 1 {
-		t.Errorf("DATA_DIR has %v, want only the sales", entries)
-	}
-}
-
-func TestShopNeedsItsUsersAndWallets(t *testing.T) {
-	for _, name := range []string{"auth", "pay"} {
-		for _, content := range []string{"missing", "", "\x00\x00\x00", "00000000 {}\n"} {
-			g := newGateway(t, t.TempDir())
-			for _, name := range []string{"auth", "pay", "shop"} {
-				path := filepath.Join(g.DataDir, name, "journal")
-				must(t, journal.CreateFile(path, journal.Line([]byte("{}"))))
-			}
-			must(t, CheckData(g))
-
-			path := filepath.Join(g.DataDir, name, "journal")
-			must(t, os.Remove(path))
-			if content != "missing" {
-				must(t, journal.CreateFile(path, []byte(content)))
-			}
-			wantError(t, CheckData(g), path+" has no intact first record")
-			must(t, os.Remove(salesPath(g.DataDir))) // A first start that was killed has none.
-			must(t, CheckData(g))
-		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -58,7 +59,12 @@ func TestGeneratedShopIsPorted(t *testing.T) {
 		t.Fatalf("the changelog has %d blocks of commands, want 3", len(blocks))
 	}
 	m.run(blocks[0][1], 1, "+\topened.Fee = price / 20") // diff exits with 1.
-	m.do(blocks[1][1])
+	merge, fixImports, _ := strings.Cut(blocks[1][1], "go run")
+	m.run(merge, 0, "")
+	conflict := regexp.MustCompile(`(?s)<<<<<<<.*?\n(.*?)=======.*?>>>>>>>.*?\n`)
+	m.write("shop/shop.go", conflict.ReplaceAllString(m.read("shop/shop.go"), "$1"))
+	m.editWithDiff("shop/shop.go", m.find("docs/shop.md", "(?s)@@ transfers\n(.*?)```"))
+	m.do("go run" + fixImports)
 	m.do(blocks[2][1])
 	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "ok")
 

@@ -14,7 +14,8 @@ import (
 )
 
 func favoritesBlock(t *testing.T, language string) string {
-	return pageBlocks(t, "shop.md", "Store your own data", language)
+	blocks := pageBlocks(t, "shop.md", "Store your own data", language)
+	return strings.TrimSuffix(blocks, pageBlocks(t, "shop.md", "Remove a feature", language))
 }
 
 // addFavorites applies the example in docs/shop.md.
@@ -157,4 +158,37 @@ components:
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the named routes (-want +got):\n%s", diff)
 	}
+}
+
+// The owner makes one mistake after another. None of them may cost a favorite.
+func TestShopFeatureSurvivesMistakes(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
+	m.addFavorites()
+	m.edit("shop/favorites.go", sourceEdit{"delete(f.byUser[record.User], record.Listing)", `panic("boom")`})
+	p := m.startWithBackup()
+	anna := p.Client(t).Bearer(gatewayToken(p.Client(t), "anna"))
+	anna.Put("/shop/favorites/bo:1", nil).Want(204)
+	anna.Delete("/shop/favorites/bo:2").WantProblem(500, "internal")
+	wantExit(t, Result{Code: p.Wait(t), Stderr: p.Stderr()}, "not stored: a panic in apply: boom")
+
+	for _, mistake := range []struct{ file, old, new, want string }{
+		{"shop/favorites.go", "IsRemoved     bool", "IsRemoved, x bool", "the field x of shop.favorite"},
+		{"shop/shop.go", `"favorites"`, `"likes"`, `no feature opens "favorites"`},
+	} {
+		m.edit(mistake.file, sourceEdit{mistake.old, mistake.new})
+		m.run("go build -o bin/app/ .", 0, "")
+		wantExit(t, p.Run(t, "-shop"), mistake.want)
+		m.edit(mistake.file, sourceEdit{mistake.new, mistake.old})
+	}
+
+	// The favorites are removed, and a feature with another journal is added.
+	source := m.read("shop/shop.go")
+	const loop = "\tfor id := range s.sales {"
+	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
+	m.edit("shop/shop.go", sourceEdit{loop, pageBlocks(t, "shop.md", "Remove a feature", "go") + loop})
+	m.startWithBackup().End(t)
+
+	m.write("shop/shop.go", source)
+	wantFavorites(t, m.startWithBackup(), "anna", `["bo:1"]`)
 }

@@ -166,31 +166,22 @@ func TestShopStopsAfterItsLedgerIsReplaced(t *testing.T) {
 	s.as("buyer1").Get("/pay/accounts/acct_buyer1:KRW").WantText(`"7000"`)
 }
 
-func TestShopStopsAfterItsSalesAreLost(t *testing.T) {
-	for _, change := range []string{
-		"rm data/shop/journal", "cp older data/shop/journal", "sed -i s/x/x/ data/shop/journal",
-	} {
-		t.Run(change[:2], func(t *testing.T) {
-			t.Parallel()
-			p := startShop(t, "DATA_DIR=data")
-			sellBike(p.Client(t), "first")
-			runIn(t, p, "cp data/shop/journal older")
-			sellBike(p.Client(t), "second")
-			c := p.Client(t)
-			admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
-			admin.Put("/shop/listings/third", shopBike).Want(204)
-			runIn(t, p, change)
-			buyBike(anna, "admin:third").WantProblem(503, "outcome-unknown")
-			if code := p.Wait(t); code != 1 || !strings.Contains(p.Stderr(), "changed while in use") {
-				t.Errorf("the exit code is %d with %q, want 1 and the cause", code, p.Stderr())
-			}
-
-			p.Kill()
-			p.Start(t) // Without BACKUP, the start accepts the journal, as the manual says.
-			c = p.Client(t)
-			c.Bearer(gatewayToken(c, "anna")).Get("/pay/accounts/acct_anna:KRW").WantText(`"2000"`)
-		})
+func TestShopStopsAfterItsSalesAreReplaced(t *testing.T) {
+	t.Parallel()
+	p := startShop(t, "DATA_DIR=data")
+	sellBike(p.Client(t), "first")
+	c := p.Client(t)
+	admin, anna := c.Bearer(gatewayToken(c, "admin")), c.Bearer(gatewayToken(c, "anna"))
+	admin.Put("/shop/listings/second", shopBike).Want(204)
+	runIn(t, p, "sed -i s/x/x/ data/shop/journal")
+	buyBike(anna, "admin:second").WantProblem(503, "outcome-unknown")
+	if code := p.Wait(t); code != 1 || !strings.Contains(p.Stderr(), "changed while in use") {
+		t.Errorf("the exit code is %d with %q, want 1 and the cause", code, p.Stderr())
 	}
+
+	p.Start(t)
+	c = p.Client(t)
+	c.Bearer(gatewayToken(c, "anna")).Get("/pay/accounts/acct_anna:KRW").WantText(`"1000"`)
 }
 
 func TestReadingFilesStopsNoService(t *testing.T) {

@@ -57,15 +57,34 @@ func TestProxyAcceptsTheCookieOnlyForTheStream(t *testing.T) {
 	})
 }
 
-// Without USER_HEADER, a service trusts X-User.
 func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
 		pay := startService(t, "pay")
 		c := startProxy(t, proxy, startService(t, "auth"), pay, pay)
 		c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
 		c.Get("/health").Want(200) // The proxy accepts the token.
-		c.Post("/accounts", proxyAsset).Want(401)
-		c.Post("/pay/accounts", proxyAsset).Want(401)
+		c.Post("/accounts", proxyAsset).Want(421)
+		c.Post("/pay/accounts", proxyAsset).Want(421)
+	})
+}
+
+func TestPlainProxyCreatesNoMoney(t *testing.T) {
+	forEachProxy(t, func(t *testing.T, proxy string) {
+		startPlain := func(p *Process) Client {
+			block := map[string]string{
+				"nginx": "server { listen 127.0.0.1:8080; location / { proxy_pass %s; } }",
+				"caddy": ":8080 {\nbind 127.0.0.1\nreverse_proxy %s\n}",
+			}[proxy]
+			return launchProxy(t, proxy, t.TempDir(), fmt.Sprintf(block, p.URL()))
+		}
+		startPlain(startService(t, "pay")).As("admin").Post("/accounts", proxyAsset, "Idempotency-Key", "1").
+			WantProblem(421, "host-not-loopback")
+
+		demo := newGateway(t)
+		demo.Args = []string{"-demo"}
+		demo.Start(t)
+		c := startPlain(demo)
+		c.Bearer(gatewayToken(c, "anna")).Post("/shop/wallet", nil).WantProblem(421, "host-not-loopback")
 	})
 }
 
@@ -111,15 +130,26 @@ func logInAtProxy(c Client) string {
 // startProxy runs nginx or caddy with first at / and second at /pay/, and checks the public page.
 func startProxy(t *testing.T, proxy string, auth, first, second *Process) Client {
 	t.Helper()
+	dir := t.TempDir()
+	must(t, os.Mkdir(filepath.Join(dir, "app"), 0o700))
+	must(t, os.WriteFile(filepath.Join(dir, "app/index.html"), []byte("hello"), 0o600))
+	_, block, _ := strings.Cut(readSource(t, "auth/README.md"), "```"+proxy+"\n")
+	block, _, _ = strings.Cut(block, "```")
+	block = strings.NewReplacer("/var/www", dir, "127.0.0.1:8081", auth.Addr(),
+		"127.0.0.1:8082", first.Addr(), "127.0.0.1:8085", second.Addr()).Replace(block)
+	c := launchProxy(t, proxy, dir, block)
+	c.Get("/app/").Want(200).WantBody("hello")
+	return c
+}
+
+// launchProxy runs nginx or caddy with a block of settings, and a free port in place of 8080.
+func launchProxy(t *testing.T, proxy, dir, block string) Client {
+	t.Helper()
 	if _, err := exec.LookPath(proxy); err != nil {
 		t.Skipf("install the package %s: %v", proxy, err)
 	}
-	dir, port := t.TempDir(), reserveProxyPort(t)
-	_, block, _ := strings.Cut(readSource(t, "auth/README.md"), "```"+proxy+"\n")
-	block, _, _ = strings.Cut(block, "```")
-	block = strings.NewReplacer(":8080", port, "/var/www", dir, "127.0.0.1:8081", auth.Addr(),
-		"127.0.0.1:8082", first.Addr(), "127.0.0.1:8085", second.Addr()).Replace(block)
-
+	port := reserveProxyPort(t)
+	block = strings.ReplaceAll(block, ":8080", port)
 	p := &Process{Binary: proxy, Dir: dir}
 	p.Args = []string{"-p", dir, "-e", "stderr", "-c", "config"}
 	config := `daemon off; master_process off; pid pid; events {} http {
@@ -131,8 +161,6 @@ func startProxy(t *testing.T, proxy string, auth, first, second *Process) Client
 		config = "{\nadmin off\n}\n" + block
 	}
 	must(t, os.WriteFile(filepath.Join(dir, "config"), []byte(config), 0o600))
-	must(t, os.Mkdir(filepath.Join(dir, "app"), 0o700))
-	must(t, os.WriteFile(filepath.Join(dir, "app/index.html"), []byte("hello"), 0o600))
 	p.Launch(t)
 
 	c := newClient(t, "http://127.0.0.1"+port)
@@ -140,7 +168,6 @@ func startProxy(t *testing.T, proxy string, auth, first, second *Process) Client
 		_, err := c.Try("GET", "/app/", nil)
 		return err == nil
 	})
-	c.Get("/app/").Want(200).WantBody("hello")
 	return c
 }
 

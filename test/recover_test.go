@@ -249,9 +249,6 @@ func TestShopDrill(t *testing.T) {
 	s.gateway.Start(t)
 	s.check()
 	s.gateway.End(t)
-	if got := strings.Count(s.gateway.Stdout(), `"WARN","msg":"the shop has no backup`); got != 1 {
-		t.Errorf("without BACKUP, the shop logged %d warnings, want 1", got)
-	}
 
 	// rsync skips a new backup that is shorter, and only the moment shows that.
 	s.gateway.Env = live

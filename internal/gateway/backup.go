@@ -37,7 +37,7 @@ const (
 	restoringFile  = "restoring" // It is in DATA_DIR until a restore is complete.
 )
 
-var errBackup = errors.New("cannot update BACKUP; fix the following cause, and start again")
+var errBackup = errors.New("cannot update BACKUP; fix the following cause, or choose another file")
 
 type backup struct {
 	path, dataDir, id string

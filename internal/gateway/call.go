@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -24,8 +26,9 @@ var errPath = serve.Errorf(400, "path-invalid", "the path has an ambiguous part,
 // one into a path other than the one that the gateway has checked.
 var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2}(/|;|$)`)
 
-func newClient() *http.Client {
+func newClient(dial func(context.Context, string, string) (net.Conn, error)) *http.Client {
 	transport := &http.Transport{
+		DialContext:           dial,
 		MaxIdleConnsPerHost:   100,
 		IdleConnTimeout:       30 * time.Second, // less than a service's, or a request could be lost
 		ExpectContinueTimeout: time.Second,      // lets a service reject an upload before it is sent
@@ -56,12 +59,13 @@ func (g *Gateway) Call(
 		return nil, errors.Join(errPath, err)
 	}
 	request.Header = header
-	response, err := g.Client.Do(request)
-	if err != nil {
-		return nil, errors.Join(ErrServiceDown, err)
+	if _, isHung := g.hung.Load(service); isHung {
+		return nil, fmt.Errorf("%w; %s hangs", ErrServiceDown, service)
 	}
-	defer response.Body.Close()
-	data, err := io.ReadAll(response.Body)
+	response, data, err := g.send(request)
+	if os.IsTimeout(err) && ctx.Err() == nil {
+		g.suspect(service)
+	}
 	switch {
 	case err != nil:
 		return nil, errors.Join(ErrServiceDown, err)
@@ -75,4 +79,15 @@ func (g *Gateway) Call(
 		return response.Header, json.Unmarshal(data, result)
 	}
 	return response.Header, nil
+}
+
+// send returns the response to a request, and its body.
+func (g *Gateway) send(request *http.Request) (*http.Response, []byte, error) {
+	response, err := g.Client.Do(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer response.Body.Close()
+	data, err := io.ReadAll(response.Body)
+	return response, data, err
 }

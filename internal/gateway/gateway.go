@@ -1,6 +1,6 @@
 // Package gateway starts the services, and serves them at one URL, each under /NAME/.
 //
-// A service trusts the header X-User, and listens only on loopback. The invariant is that the
+// A service trusts the header X-User, and listens on a private socket. The invariant is that the
 // gateway never forwards a client's X-User. It asks the auth service about every token instead:
 //
 //	client   to gateway  GET /chat/rooms          Authorization: Bearer T, X-User: admin
@@ -61,12 +61,14 @@ type Gateway struct {
 	backup   *backup // nil without BACKUP
 	proxies  []netip.Prefix
 	buffers  bufferPool
-	slots    sync.Map // by user: a channel with one element for each open request
+	slots    sync.Map // by slotKey: a channel with one element for each open request
 	throttle throttle
+	hung     sync.Map // has the names of the services that hang; see suspect
 
-	addrs   map[string]string // by service; complete before the first request
-	running context.Context   // canceled by a signal, by a failed journal, or by stop
-	stop    context.CancelCauseFunc
+	socketDir string
+	addrs     map[string]string // by service: its TCP address, or its name if it has a socket
+	running   context.Context   // canceled by a signal, by a failed journal, or by stop
+	stop      context.CancelCauseFunc
 }
 
 var loginPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`) // as in auth
@@ -89,16 +91,16 @@ func New(config Config) (*Gateway, error) {
 	g := &Gateway{
 		Config:   config,
 		Log:      log,
-		Client:   newClient(),
 		Journals: journal.NewDir(config.DataDir, log),
 		proxies:  proxies,
 		buffers:  bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
 		addrs:    map[string]string{},
 	}
+	g.Client = newClient(g.dial)
 	if config.Backup != "" {
 		g.backup, err = openBackup(config.Backup, config.DataDir)
 		if err != nil {
-			return nil, fmt.Errorf("BACKUP: %w", err)
+			return nil, fmt.Errorf("BACKUP=%s: %w", config.Backup, err)
 		}
 	}
 	return g, nil

@@ -29,8 +29,10 @@ func TestCopyLogFindsTheCause(t *testing.T) {
 func TestOnlyTheGatewaysErrorsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		c := startInMemory(t, time.Hour, func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(500)
+		c := startInMemory(t, time.Hour, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/health" {
+				w.WriteHeader(500)
+			}
 		}, &log)
 		c.want("GET /chat/rooms", "", 500, "")
 		c.want("GET /health", "", 200, `"version":"`)
@@ -61,7 +63,7 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 		if r.URL.Path == "/logout" {
 			isLoggedOut.Store(true)
 		} else if isLoggedOut.Load() {
-			http.Error(w, `{"status":401}`, http.StatusUnauthorized)
+			http.Error(w, `{"status":401,"code":"token-invalid"}`, http.StatusUnauthorized)
 		}
 	}
 	listen := func(handler http.HandlerFunc) string {

@@ -23,7 +23,7 @@ import (
 const (
 	maxAttempts = 30  // requests for hashingPaths, per address and minute
 	maxWrites   = 120 // per user and minute with IsGuarded, and as many refreshes
-	maxSlots    = 8   // open requests per user with IsGuarded; see admit
+	maxSlots    = 8   // open requests per user and service with IsGuarded; see admit
 	maxSlotWait = 10 * time.Second
 )
 
@@ -47,6 +47,9 @@ func (g *Gateway) limitAttempts(w http.ResponseWriter, r *http.Request) error {
 	return g.throttle.count(w, "attempts from "+network.String(), maxAttempts)
 }
 
+// A slotKey has a service, so that one that hangs does not block a user's other requests.
+type slotKey struct{ user, service string }
+
 // admit applies the limit on writes, and takes one of the user's slots. A response stays in memory
 // until its client reads it, so without slots, one user could fill the memory. The caller must hold
 // no lock, because admit waits for a free slot. It is safe to call release more than once.
@@ -58,7 +61,11 @@ func (g *Gateway) admit(
 			return nil, err
 		}
 	}
-	stored, _ := g.slots.LoadOrStore(user, make(chan bool, maxSlots))
+	service, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	if _, isService := g.Services[service]; !isService {
+		service = "" // The product's routes share their slots.
+	}
+	stored, _ := g.slots.LoadOrStore(slotKey{user, service}, make(chan bool, maxSlots))
 	slots := stored.(chan bool)
 	release = sync.OnceFunc(func() { <-slots })
 

@@ -128,7 +128,7 @@ func TestSlots(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", name, got, test.want)
 			}
 			time.Sleep(time.Hour)
-			if slots, found := g.slots.Load(test.user); found && len(slots.(chan bool)) > 0 {
+			if slots, found := g.slots.Load(slotKey{user: test.user}); found && len(slots.(chan bool)) > 0 {
 				t.Errorf("%s: a slot is still taken", name)
 			}
 		})

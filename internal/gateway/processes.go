@@ -33,6 +33,11 @@ func (g *Gateway) withServices(work func() error) error {
 	if err != nil {
 		return err
 	}
+	g.socketDir, err = makeSocketDir(g.DataDir, names)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(g.socketDir)
 
 	var children sync.WaitGroup
 	defer children.Wait()
@@ -46,11 +51,15 @@ func (g *Gateway) withServices(work func() error) error {
 		})
 		select {
 		case addr := <-listening:
+			if filepath.IsAbs(addr) {
+				addr = name // See dial.
+			}
 			g.addrs[name] = addr
 		case <-g.running.Done():
 			return context.Cause(g.running)
 		}
 	}
+	g.removeOldSocketDirs()
 	return work()
 }
 
@@ -60,8 +69,8 @@ func (g *Gateway) runService(ctx context.Context, binDir, name string, listening
 	dir := filepath.Join(g.DataDir, name)
 	awaitUnlock(dir)
 	cmd := exec.CommandContext(ctx, filepath.Join(binDir, name))
-	// Without USER_HEADER, a service accepts only a local Host, which stops DNS rebinding.
-	cmd.Env = append(os.Environ(),
+	// HOST and PORT are for a service that ignores DONGNE_SOCKET.
+	cmd.Env = append(os.Environ(), "DONGNE_SOCKET="+filepath.Join(g.socketDir, name),
 		"HOST=127.0.0.1", "PORT=0", "USER_HEADER=", "PEERS=", "PEER_SECRET=",
 		"ADMIN="+g.Admin, "DATA_DIR="+dir, "DONGNE_WATCH_STDIN=1", "DONGNE_IGNORE_SIGNALS=1")
 	input, inputErr := cmd.StdinPipe()

@@ -8,10 +8,15 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"strings"
 	"sync"
 	"time"
 )
+
+// maxSilence is how long a service may take to respond, including the upload, and then to continue
+// its body. A stream has no such limit, because it ends with its token.
+const maxSilence = time.Minute
 
 // Forward passes a request to a service, as the given user. The user is empty on a public route.
 func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user string) error {
@@ -21,8 +26,10 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	if err := g.limitAttempts(w, r); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	silence := time.AfterFunc(maxSilence, func() { cancel(os.ErrDeadlineExceeded) })
+	defer silence.Stop()
 	var failure error
 	proxy := &httputil.ReverseProxy{
 		// With Director instead of Rewrite, a client could remove the user by sending
@@ -45,8 +52,11 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 			}
 		},
 		ModifyResponse: func(response *http.Response) error {
+			silence.Stop()
 			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
-				go g.watchStream(r, user, cancel)
+				go g.watchStream(r, user, func() { cancel(nil) })
+			} else {
+				response.Body = timedBody{response.Body, silence}
 			}
 			if isStream(response.Header) {
 				response.Body = streamBody{response.Body}
@@ -62,6 +72,18 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	}
 	http.StripPrefix("/"+service, proxy).ServeHTTP(w, r.WithContext(ctx))
 	return failure
+}
+
+// A timedBody runs a timer only while it waits for the service, so a slow client does not count.
+type timedBody struct {
+	io.ReadCloser
+	silence *time.Timer
+}
+
+func (b timedBody) Read(data []byte) (int, error) {
+	b.silence.Reset(maxSilence)
+	defer b.silence.Stop()
+	return b.ReadCloser.Read(data)
 }
 
 // A bufferPool saves the proxy from allocating 32 KiB for each response.

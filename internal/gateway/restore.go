@@ -83,7 +83,7 @@ func openBackup(path, dataDir string) (*backup, error) {
 	b := &backup{path: path, dataDir: dataDir, id: ownID, copied: map[string]int64{}}
 	info, err := os.Stat(path)
 	if errors.Is(err, os.ErrNotExist) {
-		_, err = os.Stat(filepath.Dir(path)) // If this is missing, its disk may not be mounted.
+		err = checkParent(path, dataDir)
 	} else if err != nil || info.Size() > 0 || ownID == "" { // A crash can leave a new file empty.
 		err = b.load()
 	}
@@ -101,6 +101,17 @@ func openBackup(path, dataDir string) (*backup, error) {
 	}
 	const end = "%w.\nThe backup's last intact moment: %s. See Recover in docs/deploy.md"
 	return nil, fmt.Errorf(end, err, cmp.Or(b.moment, "none"))
+}
+
+// checkParent fails if the directory of a new backup is missing, because its disk may not be mounted.
+// The exception is the parent of dataDir, which the first start creates.
+func checkParent(path, dataDir string) error {
+	dataDir, _ = filepath.Abs(dataDir)
+	if filepath.Dir(path) == filepath.Dir(dataDir) {
+		return nil
+	}
+	_, err := os.Stat(filepath.Dir(path))
+	return err
 }
 
 // load reads the backup. A bad line is damage if a moment follows, and otherwise an unfinished end.

@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"bufio"
+	"errors"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -10,7 +12,7 @@ import (
 )
 
 func (g *Gateway) routes() *http.ServeMux {
-	mux := serve.NewMux(g.Spec)
+	mux := serve.NewMux(g.Spec, g.checkServices)
 	for name, public := range g.Services {
 		proxy := func(w http.ResponseWriter, r *http.Request, user string) error {
 			return g.Forward(w, r, name, user)
@@ -39,9 +41,13 @@ func (g *Gateway) WithUser(handle serve.UserHandler) serve.HandlerFunc {
 		if err != nil {
 			return err
 		}
+		isLogout := r.URL.Path == "/auth/logout"
+		if r.ContentLength != 0 && !isLogout { // A logout revokes its own token.
+			r = g.withCheckedBody(r)
+		}
 		release := func() {}
 		// A user must be able to log out a thief who uses up their limits.
-		if g.IsGuarded && user != g.Admin && r.URL.Path != "/auth/logout" {
+		if g.IsGuarded && user != g.Admin && !isLogout {
 			release, err = g.admit(w, r, user)
 			if err != nil {
 				return err
@@ -55,7 +61,11 @@ func (g *Gateway) WithUser(handle serve.UserHandler) serve.HandlerFunc {
 			defer g.logWrite(result, r, user) // deferred, because a broken connection is a panic
 		}
 		serve.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
-			return handle(w, r, user)
+			err := handle(w, r, user)
+			if p, _ := errors.AsType[serve.Problem](err); p.Code == "token-invalid" {
+				w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
+			}
+			return err
 		}).ServeHTTP(result, r)
 		result.Start() // An empty response is private too.
 		return nil
@@ -69,6 +79,31 @@ func (g *Gateway) authenticate(response http.Header, r *http.Request) (user stri
 	header, err := g.Call(r.Context(), "auth", "GET /authz/auth-request", token, "", nil)
 	response["Www-Authenticate"] = header["Www-Authenticate"]
 	return header.Get("X-Auth-Request-User"), err
+}
+
+// withCheckedBody returns a copy of r whose body fails once its token is invalid. Otherwise a user
+// could start a transfer, and send its body after their ban.
+func (g *Gateway) withCheckedBody(r *http.Request) *http.Request {
+	checked := *r
+	checked.Body = checkedBody{r.Body, func() error {
+		_, err := g.authenticate(http.Header{}, r)
+		return err
+	}}
+	return &checked
+}
+
+// A checkedBody withholds each part that arrives until check succeeds.
+type checkedBody struct {
+	io.ReadCloser
+	check func() error
+}
+
+func (b checkedBody) Read(data []byte) (int, error) {
+	n, err := b.ReadCloser.Read(data)
+	if err := b.check(); err != nil {
+		return 0, err
+	}
+	return n, err
 }
 
 // A privateWriter keeps a user's response out of the browser's cache, where it would outlast a

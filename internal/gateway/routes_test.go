@@ -113,6 +113,36 @@ func TestProductRoutes(t *testing.T) {
 	}
 }
 
+func TestBodyAfterALogoutIsRejected(t *testing.T) {
+	const first, rest = `{"amount"`, `:5}`
+	for _, length := range []int64{int64(len(first + rest)), -1} { // -1 means chunks.
+		started := make(chan bool)
+		c, _ := startFake(t, func(_ http.ResponseWriter, r *http.Request) {
+			close(started)
+			if got, _ := io.ReadAll(r.Body); len(got) > len(first) {
+				t.Errorf("the service has received %s", got)
+			}
+		})
+		body, sender := io.Pipe()
+		go func() {
+			io.WriteString(sender, first)
+			<-started
+			c.want("POST /auth/logout", "{}", 200, "")
+			io.WriteString(sender, rest)
+			sender.Close()
+		}()
+		request, err := http.NewRequest("POST", c.url+"/chat/rooms", body)
+		must(t, err)
+		request.ContentLength = length
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		response.Body.Close()
+		if response.StatusCode != 401 || response.Header.Get("WWW-Authenticate") == "" {
+			t.Errorf("the response is %s with %v, want 401 and a challenge", response.Status, response.Header)
+		}
+	}
+}
+
 func TestCacheControl(t *testing.T) {
 	respond := func(w http.ResponseWriter, r *http.Request, _ string) error {
 		if r.FormValue("hints") != "" { // After a 1xx, the proxy clears the response's header.

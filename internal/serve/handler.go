@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,37 +21,27 @@ type Route struct {
 }
 
 // NewMux returns the routes that every program has: /health, spec at /openapi.yaml, and a redirect
-// to that from /. To replace the redirect, add "GET /{$}".
-func NewMux(spec []byte) *http.ServeMux {
+// to that from /. To replace the redirect, add "GET /{$}". If checkHealth fails, /health responds
+// with its error.
+func NewMux(spec []byte, checkHealth func(context.Context) error) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "openapi.yaml") // relative, because a proxy may add a prefix
 		w.WriteHeader(302)
 	})
-	mux.HandleFunc("GET /health", getHealth)
+	mux.Handle("GET /health", healthHandler(checkHealth))
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(spec) // as text/plain, because a browser would download application/yaml
 	})
 	return mux
 }
 
-// getHealth reports the version and commit that go build recorded from Git.
-func getHealth(w http.ResponseWriter, _ *http.Request) {
-	build, _ := debug.ReadBuildInfo()
-	health := map[string]string{"status": "ok", "version": build.Main.Version, "commit": "unknown"}
-	for _, setting := range build.Settings {
-		if setting.Key == "vcs.revision" {
-			health["commit"] = setting.Value
-		}
-	}
-	WriteJSON(w, 200, health)
-}
-
 // Handler adds the routes to [NewMux], and returns a handler that also logs each request.
 func Handler(log *slog.Logger, spec []byte, maxBodyBytes int64, routes []Route) http.Handler {
-	mux := NewMux(spec)
+	var stuck stuckHandlers
+	mux := NewMux(spec, stuck.check)
 	for _, route := range routes {
-		mux.Handle(route.Pattern, HandlerFunc(route.call))
+		mux.Handle(route.Pattern, stuck.watch(route.call))
 	}
 	// This limits the body in a copy of the request. If Body itself were replaced, net/http would
 	// wait for a rejected upload that a client with "Expect: 100-continue" never sends.

@@ -86,7 +86,6 @@ func TestResponses(t *testing.T) {
 		parts  []string // of the headers and the body
 	}{
 		{"/", nil, 302, []string{"Location:[openapi.yaml]"}},
-		{"/health", nil, 200, []string{`"status":"ok"`, `"version":"`, `"commit":"unknown"`}},
 		{"/openapi.yaml", nil, 200, []string{"spec"}},
 		{"/missing", nil, 404, nil},
 		{"/own", returning(nil), 200, nil},

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
@@ -17,7 +19,30 @@ import (
 // UserPattern matches the names that [Access.WithUser] accepts.
 var UserPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-var localHost = regexp.MustCompile(`^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$`)
+var forwardingHeader = regexp.MustCompile(`^(Forwarded|Via|X-Forwarded-.*|X-Real-Ip)$`)
+
+// IsLoopback reports whether a host with an optional port names this machine.
+func IsLoopback(address string) bool {
+	host := (&url.URL{Host: address}).Hostname()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// IsDirect reports whether a request shows no sign of a proxy, a tunnel or DNS rebinding. Debian 12's
+// nginx rewrites Host and adds no header by default, but it gives itself away with HTTP/1.0.
+func IsDirect(r *http.Request) bool {
+	for name := range r.Header {
+		if forwardingHeader.MatchString(name) {
+			return false
+		}
+	}
+	return IsLoopback(r.Host) && r.ProtoAtLeast(1, 1)
+}
+
+// isFromGateway reports whether a request has arrived at a Unix socket; see [Addr].
+func isFromGateway(r *http.Request) bool {
+	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
+	return isSocket
+}
 
 // Access has the settings that decide who may use a route.
 type Access struct {
@@ -38,15 +63,16 @@ func ReadAccess(getenv func(string) string) Access {
 type UserHandler func(w http.ResponseWriter, r *http.Request, user string) error
 
 // WithUser returns a handler that calls handle only if a proxy has named the request's user.
-// Without a proxy, it trusts X-User, but only under a local name, so that a website cannot send it
-// by DNS rebinding.
+// Without USER_HEADER, it trusts X-User, but only from the gateway or in a direct request, because a
+// proxy would pass that header on from anyone.
 func (a Access) WithUser(handle UserHandler) HandlerFunc {
 	header := cmp.Or(a.UserHeader, "X-User")
 	return func(w http.ResponseWriter, r *http.Request) error {
 		user := strings.Join(r.Header.Values(header), ",")
 		switch {
-		case a.UserHeader == "" && !localHost.MatchString(r.Host):
-			return Errorf(421, "host-not-loopback", "use localhost, or a proxy with USER_HEADER")
+		case a.UserHeader == "" && !isFromGateway(r) && !IsDirect(r):
+			return Errorf(421, "host-not-loopback",
+				"use localhost and HTTP/1.1 without a proxy, or set USER_HEADER for your proxy")
 		case user == "":
 			return Errorf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
 		case !UserPattern.MatchString(user):
@@ -75,11 +101,14 @@ func ReadLimit(r *http.Request, defaultLimit, maxLimit int) (int, error) {
 	return limit, nil
 }
 
-// ReadBody returns the request's body, or a Problem if it is too large or incomplete.
+// ReadBody returns the request's body, or a Problem if it is too large, incomplete or rejected.
 func ReadBody(r *http.Request) ([]byte, error) {
 	body, err := io.ReadAll(r.Body)
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, Errorf(413, "body-too-large", "the body exceeds %d bytes", tooLarge.Limit)
+	}
+	if p, ok := errors.AsType[Problem](err); ok { // The gateway checks the token again.
+		return nil, p
 	}
 	if err != nil {
 		return nil, Errorf(400, "body-unreadable", "cannot read the body: %v", err)

@@ -2,8 +2,11 @@ package serve
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -50,6 +53,28 @@ func TestAccess(t *testing.T) {
 		}))
 		if got != test.want || gotAdmin != test.wantAdmin {
 			t.Errorf("WithUser and WithAdmin gave %s and %s for %+v", got, gotAdmin, test)
+		}
+	}
+}
+
+func TestProxyNeedsUserHeader(t *testing.T) {
+	ok := func(w http.ResponseWriter, _ *http.Request) error { return WriteJSON(w, 200, 1) }
+	for _, sign := range []string{
+		"HTTP/1.0", "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP",
+	} {
+		r := get("http://127.0.0.1:8085/own")
+		r.Header.Set("X-User", "admin")
+		if sign == "HTTP/1.0" {
+			r.ProtoMinor = 0
+		} else {
+			r.Header.Set(sign, "a")
+		}
+		socket := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.UnixAddr{})
+		alone, proxied := Access{Admin: "admin"}, Access{UserHeader: "X-User", Admin: "admin"}
+		got := fmt.Sprint(outcome(r, alone.WithAdmin(ok)), " ", outcome(r, proxied.WithAdmin(ok)), " ",
+			outcome(r.WithContext(socket), alone.WithAdmin(ok)))
+		if want := "host-not-loopback 1 1"; got != want {
+			t.Errorf("with %s: alone, with USER_HEADER and at a socket, got %s, want %s", sign, got, want)
 		}
 	}
 }

@@ -25,6 +25,7 @@ func TestAddr(t *testing.T) {
 	for want, env := range map[string]map[string]string{
 		"127.0.0.1:80": nil,
 		"[::1]:0":      {"HOST": "::1", "PORT": "0"},
+		"/a/chat":      {"PORT": "0", "DONGNE_SOCKET": "/a/chat"},
 	} {
 		if got := Addr(func(name string) string { return env[name] }, "80"); got != want {
 			t.Errorf("Addr(%v) = %s, want %s", env, got, want)

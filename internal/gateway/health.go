@@ -1,0 +1,72 @@
+// This file deals with a service that hangs. One that exits stops the gateway instead.
+
+package gateway
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dongne/internal/serve"
+)
+
+const (
+	maxProbeWait  = 3 * time.Second
+	probeInterval = time.Second // while a service hangs
+)
+
+// isHealthy calls a service's /health. A 404 is healthy, because an owner's service may lack it.
+func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxProbeWait)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, "GET", "http://"+g.addrs[service]+"/health", nil)
+	if err != nil {
+		return false
+	}
+	response, _, err := g.send(request)
+	return err == nil && response.StatusCode < 500
+}
+
+// checkServices returns a problem that names the services that are not healthy.
+func (g *Gateway) checkServices(ctx context.Context) error {
+	names := slices.Sorted(maps.Keys(g.Services))
+	isHealthy := make([]bool, len(names))
+	var probes sync.WaitGroup
+	for i, name := range names {
+		probes.Go(func() { isHealthy[i] = g.isHealthy(ctx, name) })
+	}
+	probes.Wait()
+
+	var hung []string
+	for i, name := range names {
+		if !isHealthy[i] {
+			hung = append(hung, name)
+		}
+	}
+	if hung == nil {
+		return nil
+	}
+	return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
+}
+
+// suspect makes each Call of a service fail immediately, until the service is healthy. Otherwise a
+// product that calls it under a lock would let every waiting request wait for all earlier timeouts.
+func (g *Gateway) suspect(service string) {
+	if _, isKnown := g.hung.LoadOrStore(service, true); isKnown {
+		return
+	}
+	go func() {
+		defer g.hung.Delete(service)
+		for !g.isHealthy(g.running, service) {
+			select {
+			case <-time.After(probeInterval):
+			case <-g.running.Done():
+				return
+			}
+		}
+	}()
+}

@@ -1,0 +1,115 @@
+package gateway
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// wantDuration checks how long work takes on synctest's clock.
+func wantDuration(t *testing.T, name string, want time.Duration, work func()) {
+	t.Helper()
+	start := time.Now()
+	work()
+	if got := time.Since(start); got != want {
+		t.Errorf("%s took %v, want %v", name, got, want)
+	}
+}
+
+func TestHungServiceBlocksNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		resume := make(chan bool)
+		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) { <-resume }, io.Discard)
+		anna := c.with("Authorization", "anna")
+		var waiting sync.WaitGroup
+		for range maxSlots {
+			waiting.Go(func() {
+				wantDuration(t, "a request to chat", maxSilence, func() {
+					anna.want("GET /chat/rooms", "", 502, "service-down")
+				})
+			})
+		}
+		synctest.Wait()
+		wantDuration(t, "a request to logs", 0, func() { anna.want("GET /logs/search", "", 200, "") })
+		wantDuration(t, "/health", maxProbeWait, func() { c.want("GET /health", "", 503, `hang: chat"`) })
+		waiting.Wait()
+		wantDuration(t, "an upload that chat never reads", maxSilence, func() {
+			request, _ := http.NewRequest("POST", "/chat/rooms", strings.NewReader(strings.Repeat("a", 1<<20)))
+			if err := c.g.Forward(nil, request, "chat", "anna"); err == nil {
+				t.Error("the upload has succeeded")
+			}
+		})
+
+		close(resume)
+		c.want("GET /health", "", 200, `"ok"`)
+		anna.want("GET /chat/rooms", "", 200, "")
+		time.Sleep(time.Hour) // The server waits before it closes the upload's connection.
+	})
+}
+
+func TestHealthOfAnOwnersService(t *testing.T) {
+	for status, want := range map[int]int{404: 200, 503: 503} {
+		synctest.Test(t, func(t *testing.T) {
+			respond := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
+			startInMemory(t, time.Hour, respond, io.Discard).want("GET /health", "", want, "")
+		})
+	}
+}
+
+func TestOnlySilenceEndsAResponse(t *testing.T) {
+	for _, test := range []struct {
+		contentType               string
+		servicePause, clientPause time.Duration
+		want                      string
+	}{
+		{"text/csv", maxSilence - 1, 0, "abc<nil>"},
+		{"text/csv", maxSilence + 1, 0, "aunexpected EOF"},
+		{"text/csv", time.Second, maxSilence + 5*time.Second, "abc<nil>"},
+		{"text/event-stream", maxSilence + 1, 0, "abc<nil>"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := startInMemory(t, time.Hour, func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", test.contentType)
+				for _, part := range []string{"a", "b"} {
+					fmt.Fprint(w, part)
+					http.NewResponseController(w).Flush()
+					time.Sleep(test.servicePause)
+				}
+				fmt.Fprint(w, "c")
+			}, io.Discard)
+			request, _ := http.NewRequest("GET", c.url+"/chat/export", nil)
+			response, err := c.transport.RoundTrip(request)
+			must(t, err)
+			defer response.Body.Close()
+			time.Sleep(test.clientPause)
+			body, err := io.ReadAll(response.Body)
+			if got := fmt.Sprint(string(body), err); got != test.want {
+				t.Errorf("%+v: got %s", test, got)
+			}
+			time.Sleep(time.Hour)
+		})
+	}
+}
+
+func TestCallsFailImmediatelyWhileAServiceHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		resume := make(chan bool)
+		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) { <-resume }, io.Discard)
+		call := func() error {
+			_, err := c.g.Call(t.Context(), "chat", "GET /rooms", http.Header{}, "", nil)
+			return err
+		}
+		wantDuration(t, "the first call", c.g.Client.Timeout, func() { wantError(t, call(), "service-down") })
+		time.Sleep(time.Minute)
+		wantDuration(t, "a later call", 0, func() { wantError(t, call(), "service-down.*chat hangs") })
+		close(resume)
+		time.Sleep(probeInterval)
+		synctest.Wait()
+		must(t, call())
+	})
+}

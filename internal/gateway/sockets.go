@@ -1,0 +1,64 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+)
+
+const socketDirPattern = ".sockets-*"
+
+// makeSocketDir creates a directory for the services' sockets, with the mode 0700. Any other user of
+// the machine could connect to a TCP port, and act as the administrator. It prefers dataDir, but a
+// socket's path has only about 100 bytes, and some file systems have no sockets.
+func makeSocketDir(dataDir string, names []string) (string, error) {
+	var failures []error
+	for _, parent := range []string{dataDir, os.TempDir()} {
+		parent, _ = filepath.Abs(parent) // If this fails, "" stands for the temporary directory.
+		dir, err := os.MkdirTemp(parent, socketDirPattern)
+		if err == nil {
+			err = trySockets(dir, names)
+		}
+		if err == nil {
+			return dir, nil
+		}
+		os.Remove(dir)
+		failures = append(failures, err)
+	}
+	return "", fmt.Errorf("cannot create sockets in DATA_DIR or TMPDIR: %w", errors.Join(failures...))
+}
+
+func trySockets(dir string, names []string) error {
+	for _, name := range names {
+		listener, err := net.Listen("unix", filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		listener.Close()
+	}
+	return nil
+}
+
+// removeOldSocketDirs removes what killed gateways have left in DataDir. The services must hold
+// their locks, or another gateway could still be running.
+func (g *Gateway) removeOldSocketDirs() {
+	names, _ := fs.Glob(os.DirFS(g.DataDir), socketDirPattern)
+	for _, name := range names {
+		if name != filepath.Base(g.socketDir) {
+			os.RemoveAll(filepath.Join(g.DataDir, name))
+		}
+	}
+}
+
+// dial connects to a service's socket, or to the port of a service that ignores DONGNE_SOCKET.
+func (g *Gateway) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(addr)
+	if _, isService := g.Services[host]; isService {
+		network, addr = "unix", filepath.Join(g.socketDir, host)
+	}
+	return new(net.Dialer).DialContext(ctx, network, addr)
+}

@@ -1,0 +1,49 @@
+package serve
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestHealthIsNotLogged(t *testing.T) {
+	w, log := send(get("/health"), nil)
+	const want = `{"commit":"unknown","status":"ok","version":"`
+	if w.Code != 200 || !strings.HasPrefix(w.Body.String(), want) || log != "" {
+		t.Errorf("GET /health = %d %s with the log %q, want %s and no log", w.Code, w.Body, log, want)
+	}
+}
+
+func TestHealthFailsWhileAHandlerIsStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unlock := make(chan bool)
+		handler := Handler(discard, nil, maxBodyBytes, []Route{{
+			Pattern: "/own",
+			Handle:  func(http.ResponseWriter, *http.Request) error { <-unlock; return nil },
+		}})
+		want := func(when string, status int) {
+			t.Helper()
+			synctest.Wait()
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, get("/health"))
+			if w.Code != status {
+				t.Errorf("GET /health %s = %d, want %d", when, w.Code, status)
+			}
+		}
+		ctx, leave := context.WithCancel(t.Context())
+		go handler.ServeHTTP(httptest.NewRecorder(), get("/own").WithContext(ctx))
+		time.Sleep(time.Hour)
+		want("during a stream", 200)
+		leave()
+		time.Sleep(stuckAfter - 1)
+		want("just after the client has left", 200)
+		time.Sleep(1)
+		want("later", 503)
+		close(unlock)
+		want("after the handler has returned", 200)
+	})
+}

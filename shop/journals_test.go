@@ -1,0 +1,51 @@
+package shop
+
+import (
+	"dongne/internal/journal"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestFeatureJournalRejectsNames(t *testing.T) {
+	g := openShop(t, t.TempDir(), nil).gateway
+	for name, want := range map[string]string{
+		"pay": "in use", "shop": "in use", "backup-id": "in use", "restoring": "in use",
+		"Pay": "must match", "": "must match", "..": "must match", "a/b": "must match",
+	} {
+		_, err := openFeatureJournal(g, name, func(int) {})
+		wantError(t, err, want)
+	}
+	if entries, _ := os.ReadDir(g.DataDir); len(entries) != 1 {
+		t.Errorf("DATA_DIR has %v, want only the sales", entries)
+	}
+}
+
+func TestRenamedJournalStopsTheStart(t *testing.T) {
+	for _, test := range []struct{ stored, opened, want string }{
+		{"notes", "memos", `"memos" is empty, and no feature opens "notes"`},
+		{"notes pins", "pins memos", `"memos" is empty, and no feature opens "notes"`},
+		{"notes", "notes memos", ""}, // a new feature
+		{"notes pins", "pins", ""},   // a removed feature
+		{"notes", "", ""},
+		{"pay pay.copy", "memos", ""},
+	} {
+		dataDir := t.TempDir()
+		for name := range strings.FieldsSeq(test.stored) {
+			must(t, journal.CreateFile(filepath.Join(dataDir, name, "journal"), journal.Line([]byte("1"))))
+		}
+		for range 2 { // An automatic restart must fail too.
+			g := openShop(t, dataDir, nil).gateway
+			for name := range strings.FieldsSeq(test.opened) {
+				_, err := openFeatureJournal(g, name, func(any) {})
+				must(t, err)
+			}
+			err := CheckJournals(g)
+			if (err == nil) != (test.want == "") || !strings.Contains(fmt.Sprint(err), test.want) {
+				t.Errorf("CheckJournals() = %v for %+v", err, test)
+			}
+		}
+	}
+}
