@@ -28,6 +28,9 @@ const (
 	release0110 = "59192259" // added the shop's backup
 	release0130 = "0843735b" // added the journals of the shop's features
 	release0150 = "3eb9b19d" // added the paid feature to the manual
+	release0160 = "8e77906b" // the last one without a default backup
+
+	withTransfers = "602b2be3" // added a sale's transfers, and follows auth's record of the administrator
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -235,4 +238,45 @@ func TestShopStoredBackup(t *testing.T) {
 		junho.Get("/shop/sales").WantText("minji:sofa", "minji:lamp", "minji:bike")
 		junho.Get("/pay/accounts/acct_junho:KRW").WantText(`"6000"`)
 	}
+}
+
+// The archive has two shops, whose ADMIN is boss: plain, which had no BACKUP, and data. In each, bo
+// deposited 5,000 with the key receipt-1, opened a room, and bought anna:bike for 1,000.
+func TestShopStoredWithAndWithoutBackup(t *testing.T) {
+	dir := unpackStored(t, "gateway", release0160)
+	for _, env := range [][]string{{"DATA_DIR=plain"}, {"DATA_DIR=data", "BACKUP=backup"}} {
+		p := newGateway(t, append(env, "ADMIN=anna")...)
+		p.Dir, p.Args = dir, []string{"-shop"}
+		wantExit(t, p.Run(t, "-shop"), "anna is not the administrator yet")
+		p.Env = append(p.Env, "ADMIN=boss") // As in the manual's unit, there is no password.
+		p.Start(t)
+		c := p.Client(t)
+		bo := c.Bearer(gatewayToken(c, "bo"))
+		bo.Get("/shop/sales").WantText("anna:bike")
+		bo.Get("/chat/rooms").WantText("about the lamp")
+		bo.Get("/geo/lookup?lon=0.5&lat=0.5").WantText("Home")
+		bo.Get("/search/search").WantText("anna:lamp")
+		c.Bearer(gatewayToken(c, "boss")).Get("/logs/search").WantText("/shop/purchases")
+
+		p.Env = append(p.Env, "ADMIN=anna", "ADMIN_PASSWORD="+authPassword)
+		c = restart(t, p)
+		const deposit = `{"from":"shop-cash","to":"acct_bo:KRW","amount":{"amount":"5000","currency":"KRW"}}`
+		anna := c.Bearer(gatewayToken(c, "anna"))
+		anna.Post("/pay/transfers", deposit, "Idempotency-Key", "receipt-1").Want(201)
+		anna.Get("/pay/accounts/acct_bo:KRW").WantText(`"4000"`)
+	}
+}
+
+// The shop had a fee of 10%, and its ADMIN changed from boss to carol. The journals' last lines were
+// removed, as if it had crashed after bo paid 1,000 for anna:bike, but before anna got her share.
+func TestShopStoredOpenSaleKeepsItsFee(t *testing.T) {
+	p := newGateway(t, "DATA_DIR="+unpackStored(t, "gateway", withTransfers), "ADMIN=boss")
+	wantExit(t, p.Run(t, "-shop"), "boss is not the administrator yet")
+	p.Env, p.Args = append(p.Env, "ADMIN=carol"), []string{"-shop"}
+	p.Start(t)
+	carol := p.Client(t).Bearer(gatewayToken(p.Client(t), "carol"))
+	for user, balance := range map[string]string{"bo": `"4000"`, "anna": `"900"`, "Fees": `"100"`} {
+		carol.Get("/pay/accounts/acct_" + user + ":KRW").WantText(balance)
+	}
+	carol.Get("/search/documents/anna:bike").Want(404)
 }
