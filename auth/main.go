@@ -676,8 +676,8 @@ func openService(dir *journal.Dir, admin string) (s *service, err error) {
 // setUpAdmin creates the administrator if there is a password. If another user was the administrator
 // before, an existing user needs their password, because anyone may have signed up with that login.
 func (s *service) setUpAdmin(password string) error {
-	if password != strings.TrimSpace(password) {
-		return errors.New("the password starts or ends with a line break or a space; remove it")
+	if strings.ContainsAny(password, "\r\n") {
+		return errors.New("the password has a line break, perhaps from the end of a file; remove it")
 	}
 	// The first start stores a login. Older releases did not, but usually created that user first.
 	proven := cmp.Or(s.storedAdmin, "admin")
@@ -689,8 +689,8 @@ func (s *service) setUpAdmin(password string) error {
 	switch {
 	case exists && s.admin != proven:
 		if _, err := s.checkPassword(s.admin, s.admin, password); err != nil {
-			return fmt.Errorf("the user %s is not the administrator yet, so ADMIN_PASSWORD must be "+
-				"their password, and they must not be banned; or choose an unused login", s.admin)
+			return fmt.Errorf("the user %s is not recorded as the administrator; start once with "+
+				"their password, unless they are banned, or choose an unused login", s.admin)
 		}
 		proven = s.admin
 	case !exists && password != "":
@@ -718,6 +718,9 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	}
 	if err := s.setUpAdmin(getenv("ADMIN_PASSWORD")); err != nil {
 		return fmt.Errorf("cannot use ADMIN and ADMIN_PASSWORD: %w", err)
+	}
+	if s.users[s.admin] == nil && s.users[s.storedAdmin] != nil {
+		log.Warn("there is no administrator, because no user has the login in ADMIN")
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, s.routes())

@@ -783,11 +783,18 @@ func TestRun(t *testing.T) {
 	if err := run(ctx, getenv, testLog(t)); err == nil || !strings.Contains(err.Error(), "ADMIN") {
 		t.Errorf("run(another user's login) = %v, want an error about ADMIN", err)
 	}
+
+	var log strings.Builder
+	env = map[string]string{"PORT": "0"}
+	must(t, run(ctx, getenv, slog.New(slog.NewTextHandler(&log, nil))))
+	if !strings.Contains(log.String(), "there is no administrator") {
+		t.Errorf("a start that forgot ADMIN logged %s, want a warning", &log)
+	}
 	logIn(t, open(t, defaultDir))
 }
 
 func TestAdminNeedsProof(t *testing.T) {
-	const needsProof = "is not the administrator yet"
+	const needsProof = "is not recorded as the administrator"
 	type start struct{ admin, password, wantError string }
 	for name, test := range map[string]struct {
 		oldUsers []string // from a release that stored no administrator
@@ -815,7 +822,7 @@ func TestAdminNeedsProof(t *testing.T) {
 		}},
 		"white space": {nil, []start{
 			{"boss", password + "\n", "line break"}, {"boss", password + "\r", "line break"},
-			{"boss", " " + password, "a space"}, {"boss", "short", "at least"},
+			{"boss", "short", "at least"}, {"boss", " " + password, ""},
 		}},
 	} {
 		path := t.TempDir()

@@ -347,7 +347,8 @@ func (a api) createRoom(w http.ResponseWriter, r *http.Request, user string) err
 	case slices.ContainsFunc(members, isInvalid):
 		return serve.Errorf(400, "request-invalid", "each member must match %s", serve.UserPattern)
 	case !hasCapitals(user) && slices.ContainsFunc(members, hasCapitals):
-		return serve.Errorf(400, "request-invalid", "write each member's login in lowercase")
+		member := members[slices.IndexFunc(members, hasCapitals)]
+		return serve.Errorf(400, "request-invalid", "write the login %q in lowercase", member)
 	}
 
 	created := &room{Kind: body.Kind, Name: body.Name, Owner: user, Members: members}

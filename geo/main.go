@@ -382,7 +382,7 @@ func (d *dataset) checkKept(next *dataset, ids []string) error {
 		return nil
 	}
 	return serve.Errorf(409, "regions-in-use", "the file lacks the IDs of regions that are in use, "+
-		"such as %q (%d in all); keep those IDs, or add keep=none to hide what is in them",
+		"such as %q (%d in all); use those IDs in the file, or send keep=none to hide their data",
 		lost[:min(10, len(lost))], len(lost))
 }
 

@@ -23,7 +23,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -181,13 +180,14 @@ func (s *shop) getSales(w http.ResponseWriter, _ *http.Request, user string) err
 // postBorders passes an upload to geo, and names the regions that it must keep. A listing stores its
 // region's ID, so no search would find it without that region.
 func (s *shop) postBorders(w http.ResponseWriter, r *http.Request, user string) error {
-	if !r.URL.Query().Has("keep") {
+	if query := r.URL.Query(); query.Get("keep") != "none" {
 		var regions struct{ Items []string }
 		if err := s.callAs(user, "search", "GET /regions", "", "", &regions); err != nil {
 			return err
 		}
+		query.Set("keep", strings.Join(append(regions.Items, query["keep"]...), ","))
 		r = r.Clone(r.Context())
-		r.URL.RawQuery += "&keep=" + url.QueryEscape(strings.Join(regions.Items, ","))
+		r.URL.RawQuery = query.Encode()
 	}
 	return s.gateway.Forward(w, r, "geo", user)
 }

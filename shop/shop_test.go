@@ -270,7 +270,9 @@ func testNewBorders(c client) {
 	anna.want(upload+"&keep=none", withR, 403, "scope-missing")
 	admin.want(upload, withR, 202, "")
 	anna.want("PUT /shop/listings/lost", `{"title":"a","region":"no & where"}`, 204, "")
-	admin.want(upload, borders, 409, `[\"r\"] (1 in all)`)
+	for _, keep := range []string{"", "&keep=", "&keep=riverside"} {
+		admin.want(upload+keep, borders, 409, `[\"r\"] (1 in all)`)
+	}
 	anna.want("GET /geo/regions/r", "", 200, "")
 	admin.want(upload, strings.Replace(withR, "old-town", "new-town", 1), 202, "")
 	admin.want(upload+"&keep=none", borders, 202, "")

@@ -190,5 +190,12 @@ func TestShopFeatureSurvivesMistakes(t *testing.T) {
 	m.startWithBackup().End(t)
 
 	m.write("shop/shop.go", source)
+	p = m.startWithBackup()
+	wantFavorites(t, p, "anna", `["bo:1"]`)
+
+	// This is the manual's way to rename the journal.
+	p.End(t)
+	m.edit("shop/shop.go", sourceEdit{`"favorites"`, `"likes"`})
+	m.do("mv data/live/favorites/journal data/live/likes/ && rm -r data/live/favorites && mv backup old")
 	wantFavorites(t, m.startWithBackup(), "anna", `["bo:1"]`)
 }

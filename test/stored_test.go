@@ -247,7 +247,7 @@ func TestShopStoredWithAndWithoutBackup(t *testing.T) {
 	for _, env := range [][]string{{"DATA_DIR=plain"}, {"DATA_DIR=data", "BACKUP=backup"}} {
 		p := newGateway(t, append(env, "ADMIN=anna")...)
 		p.Dir, p.Args = dir, []string{"-shop"}
-		wantExit(t, p.Run(t, "-shop"), "anna is not the administrator yet")
+		wantExit(t, p.Run(t, "-shop"), "anna is not recorded as the administrator")
 		p.Env = append(p.Env, "ADMIN=boss") // As in the manual's unit, there is no password.
 		p.Start(t)
 		c := p.Client(t)
@@ -271,7 +271,7 @@ func TestShopStoredWithAndWithoutBackup(t *testing.T) {
 // removed, as if it had crashed after bo paid 1,000 for anna:bike, but before anna got her share.
 func TestShopStoredOpenSaleKeepsItsFee(t *testing.T) {
 	p := newGateway(t, "DATA_DIR="+unpackStored(t, "gateway", withTransfers), "ADMIN=boss")
-	wantExit(t, p.Run(t, "-shop"), "boss is not the administrator yet")
+	wantExit(t, p.Run(t, "-shop"), "boss is not recorded as the administrator")
 	p.Env, p.Args = append(p.Env, "ADMIN=carol"), []string{"-shop"}
 	p.Start(t)
 	carol := p.Client(t).Bearer(gatewayToken(p.Client(t), "carol"))

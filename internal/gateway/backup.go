@@ -37,7 +37,7 @@ const (
 	restoringFile  = "restoring" // It is in DATA_DIR until a restore is complete.
 )
 
-var errBackup = errors.New("cannot update BACKUP; fix the following cause, or choose another file")
+var errBackup = errors.New("cannot update BACKUP; fix the following cause, or set it to another file")
 
 type backup struct {
 	path, dataDir, id string

@@ -219,7 +219,7 @@ func TestFailedStartChangesNothing(t *testing.T) {
 			s.add("pay")
 			s.start()
 			s.data = drill
-		}, "another DATA_DIR; for a drill, unset BACKUP.*pay.journal lacks"},
+		}, "another DATA_DIR; .*for a drill, unset BACKUP.*pay.journal lacks"},
 		"another file": {func(s *site) {
 			s.write(s.backup, []byte("some text without a line end"))
 		}, "is another file"},

@@ -91,10 +91,10 @@ func openBackup(path, dataDir string) (*backup, error) {
 		err = b.compare()
 	}
 	if err == nil && b.isDamaged {
-		err = fmt.Errorf("%s is damaged, but the journals are complete, so rename it", path)
+		err = errors.New("this file is damaged, but the journals are complete, so rename it")
 	} else if b.id != ownID && (err == nil || journal.FileSize(b.journalPath("auth")) > 0) {
-		const advice = "for a drill, unset BACKUP, and after a recovery, rename that file"
-		err = errors.Join(fmt.Errorf("%s belongs to another DATA_DIR; %s", path, advice), err)
+		const advice = "after a restore, rename it, and for a drill, unset BACKUP"
+		err = errors.Join(errors.New("this file belongs to another DATA_DIR; "+advice), err)
 	}
 	if err == nil {
 		return b, nil

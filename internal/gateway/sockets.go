@@ -29,7 +29,8 @@ func makeSocketDir(dataDir string, names []string) (string, error) {
 		os.Remove(dir)
 		failures = append(failures, err)
 	}
-	return "", fmt.Errorf("cannot create sockets in DATA_DIR or TMPDIR: %w", errors.Join(failures...))
+	return "", fmt.Errorf("cannot create sockets in DATA_DIR or TMPDIR; set TMPDIR to a short path: %w",
+		errors.Join(failures...))
 }
 
 func trySockets(dir string, names []string) error {

@@ -72,7 +72,7 @@ func (a Access) WithUser(handle UserHandler) HandlerFunc {
 		switch {
 		case a.UserHeader == "" && !isFromGateway(r) && !IsDirect(r):
 			return Errorf(421, "host-not-loopback",
-				"use localhost and HTTP/1.1 without a proxy, or set USER_HEADER for your proxy")
+				"behind a proxy, set USER_HEADER; without one, use localhost and HTTP/1.1")
 		case user == "":
 			return Errorf(401, "unauthenticated", "the header %s is missing; see USER_HEADER", header)
 		case !UserPattern.MatchString(user):

@@ -28,14 +28,16 @@ const (
 func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
 		auths := []*servetest.Process{startSmall(t, "auth"), startFull(t, "auth")}
-		pays := []*servetest.Process{startSmall(t, "pay"), startFull(t, "pay", proxyUserHeader)}
+		pays := map[*servetest.Process]int{
+			startSmall(t, "pay"): 421, startFull(t, "pay", proxyUserHeader): 401,
+		}
 		for _, auth := range auths {
-			for _, pay := range pays {
+			for pay, status := range pays {
 				c := startProxy(t, proxy, auth, pay, pay)
 				c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
 				c.Get("/health").Want(200) // The proxy accepts the token.
-				c.Post("/accounts", proxyAsset).Want(401)
-				c.Post("/pay/accounts", proxyAsset).Want(401)
+				c.Post("/accounts", proxyAsset).Want(status)
+				c.Post("/pay/accounts", proxyAsset).Want(status)
 			}
 		}
 	})

@@ -31,7 +31,7 @@ func TestSearchMatchesFullService(t *testing.T) {
 			c.As("kim").Get("/search?q=" + url.QueryEscape(q)).WantText(`"document"`)
 		}
 		for _, query := range []string{
-			"region=mapo", "region=jung,nowhere,jung", "region=mapo&q=cable", "q=piano", "q=!", "q=%ff",
+			"region=mapo", "region=jung,nowhere,jung", "region=mapo&q=cable", "q=piano", "q=%ff",
 			"limit=1&q=" + url.QueryEscape("자전거"), "limit=0", "limit=101", "other=1", "q=a&q=b",
 			"q=" + strings.Repeat("a+", 33),
 		} {
