@@ -15,8 +15,7 @@ import (
 
 const backupTransfers = 100_000
 
-// BenchmarkShopBackup compares a shop with BACKUP and one without: the time of a start, and the CPU
-// time of a post. Both have the same transfers.
+// BenchmarkShopBackup times a start that writes the backup, one that checks it, and a restore.
 // Run it with: go test -run none -bench ShopBackup -benchtime 1x -timeout 30m ./gateway
 func BenchmarkShopBackup(b *testing.B) {
 	programs := buildSmall(b)
@@ -25,18 +24,17 @@ func BenchmarkShopBackup(b *testing.B) {
 	file := filepath.Join(b.TempDir(), "backup")
 
 	rounds := map[string][]float64{}
-	timeStart := func(name string, settings ...string) {
+	timeStart := func(name string) {
 		began := time.Now()
-		server := serveSmall(b, programs, users.dir, append(settings, "-shop")...)
+		server := serveSmall(b, programs, users.dir, "BACKUP="+file, "-shop")
 		must(must(load.DialHTTP(b.Context(), server.Addr)).Expect(200, "GET", "/health", "", nil))
 		rounds[name] = append(rounds[name], time.Since(began).Seconds())
 		server.Stop()
 	}
 	for range 7 {
 		os.Remove(file)
-		timeStart("s/start")
-		timeStart("s/start-first-backup", "BACKUP="+file)
-		timeStart("s/start-with-backup", "BACKUP="+file)
+		timeStart("s/start-first-backup")
+		timeStart("s/start-with-backup")
 
 		restore := exec.Command(filepath.Join(programs, "dongne"), "-restore", file)
 		restore.Env = []string{"DATA_DIR=" + b.TempDir()}
@@ -46,18 +44,6 @@ func BenchmarkShopBackup(b *testing.B) {
 	}
 	b.ReportMetric(float64(must(os.Stat(file)).Size())/1e6, "MB")
 
-	shops := map[string]backend{
-		"µs/post":             startSmall(b, programs, users, "-shop").backend(),
-		"µs/post-with-backup": startSmall(b, programs, users, "-shop", "BACKUP="+file).backend(),
-	}
-	for round := range 7 { // More would exceed the shop's limit on writes.
-		for name, s := range shops {
-			cost := measureCPU(b.Context(), s, func(s backend, conn *load.HTTP, user int) {
-				s.post(conn, user, shopText(round*shopUsers+user, 8))
-			})
-			rounds[name] = append(rounds[name], cost)
-		}
-	}
 	for name, values := range rounds {
 		slices.Sort(values)
 		b.Logf("%s: %.4g", name, values)
