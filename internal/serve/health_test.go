@@ -41,7 +41,7 @@ func TestHealthFailsWhileAHandlerIsStuck(t *testing.T) {
 		leave()
 		time.Sleep(stuckAfter - 1)
 		want("just after the client has left", 200)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		want("later", 503)
 		close(unlock)
 		want("after the handler has returned", 200)

@@ -222,7 +222,7 @@ func (s smallShop) signUp(name string, position browser.PermissionSetting) demoT
 
 // uploadBorders creates the given region around 3° east, and the region East around 13° east.
 func (s smallShop) uploadBorders(id, name string) {
-	s.admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true", `{"type":"FeatureCollection",
+	s.admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true&keep=none", `{"type":"FeatureCollection",
 		"features":[{"type":"Feature","properties":{"id":"`+id+`","name":"`+name+`"},
 		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}},
 		{"type":"Feature","properties":{"id":"e","name":"East"},
@@ -468,7 +468,7 @@ func TestSmallGatewayListings(t *testing.T) {
 		bo.waitFor(title, `listings.children.length === 1 && listings.textContent.includes(`+quoted(title)+`)`)
 	}
 	bo.search("ㅠㅠ ❤️")
-	bo.shows("#listings", "Sofa")
+	bo.waitFor("no listing", `listings.children.length === 0`)
 
 	// The neighborhood changes only with the borders or the button, and only for this user.
 	bo.setLongitude(50)
