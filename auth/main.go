@@ -673,8 +673,8 @@ func openService(dir *journal.Dir, admin string) (s *service, err error) {
 	return s, err
 }
 
-// setUpAdmin creates the administrator if there is a password. If another user was the administrator
-// before, an existing user needs their password, because anyone may have signed up with that login.
+// setUpAdmin creates the administrator if there is a password. It promotes an existing user only if
+// the password is theirs, because anyone may have signed up with that login.
 func (s *service) setUpAdmin(password string) error {
 	if strings.ContainsAny(password, "\r\n") {
 		return errors.New("the password has a line break, perhaps from the end of a file; remove it")
@@ -690,7 +690,7 @@ func (s *service) setUpAdmin(password string) error {
 	case exists && s.admin != proven:
 		if _, err := s.checkPassword(s.admin, s.admin, password); err != nil {
 			return fmt.Errorf("the user %s is not recorded as the administrator; start once with "+
-				"their password, unless they are banned, or choose an unused login", s.admin)
+				"their password, or choose an unused login, as you must if they are banned", s.admin)
 		}
 		proven = s.admin
 	case !exists && password != "":

@@ -69,7 +69,7 @@ func Read[T any](path string, maxBytes int64, visit func(T)) (end int64, err err
 	return end, err
 }
 
-// errPanic is in the error of a record whose apply has panicked, and so may have done a part.
+// errPanic marks a panic in apply, which can leave the state half changed.
 var errPanic = errors.New("a panic in apply")
 
 // applyLine decodes a record, and calls apply. It rejects unknown fields, so an older program stops
