@@ -9,7 +9,7 @@
 //	file 3  10:25 to 11:00  "timeout" may be here  read
 //
 // The invariant is that the index never rules out a file with a match. It can only cause a needless
-// read, because the lines themselves decide. Each start rebuilds the indexes from the files.
+// read, because the lines themselves decide. A full file's index is saved next to it.
 //
 // Start reading at store.search, and add your own handlers to routes.
 package main
@@ -22,9 +22,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"hash/fnv"
 	"io/fs"
 	"log/slog"
+	"math"
 	"net/http"
 	"os"
 	"os/signal"
@@ -124,6 +126,10 @@ func fieldsOf(line []byte) (fields []field) {
 	readValue = func(name string) {
 		name = name[:min(len(name), maxNameBytes+1)] // enough for checkLine to reject it
 		token, _ := decoder.Token()
+		if text, isText := token.(string); isText {
+			fields = append(fields, field{name, text, false})
+			return
+		}
 		switch token {
 		case json.Delim('{'):
 			for decoder.More() {
@@ -181,7 +187,10 @@ var escapeSequence = regexp.MustCompile(`\x1b(\[[0-?]*[ -/]*[@-~]|\][^\a\x1b]*\a
 
 // normalize removes case and escape sequences, and composes Hangul.
 func normalize(text string) string {
-	return serve.ComposeHangul(strings.ToLower(escapeSequence.ReplaceAllString(text, "")))
+	if strings.Contains(text, "\x1b") {
+		text = escapeSequence.ReplaceAllString(text, "")
+	}
+	return serve.ComposeHangul(strings.ToLower(text))
 }
 
 // searchable normalizes a value. An escape sequence can be inside a word, as in grep's output, or be
@@ -271,6 +280,13 @@ func (q query) matches(e entry) bool {
 	if e.Time.Before(q.from) || !e.Time.Before(q.to) {
 		return false
 	}
+	// Splitting a line is slow. Without escapes, its text has each value as it is.
+	if !bytes.Contains(e.Line, []byte(`\`)) {
+		text := normalize(string(e.Line))
+		if slices.ContainsFunc(q.terms, func(t term) bool { return !strings.Contains(text, t.value) }) {
+			return false
+		}
+	}
 	fields := fieldsOf(e.Line)
 	isMissing := func(t term) bool { return !slices.ContainsFunc(fields, t.matches) }
 	return !slices.ContainsFunc(q.terms, isMissing)
@@ -301,9 +317,23 @@ func (f *filter) lacks(word string) bool {
 // A split is the index of one file. Lines can arrive late, so time ranges can overlap.
 type split struct {
 	path           string
-	size           int64 // the bytes that are safely on disk
+	size           int64
 	oldest, newest time.Time
 	words          *filter
+}
+
+// A savedIndex is the only record of the file NAME.journal.index. If it is missing, or does not
+// match the lines or the program, a start builds it again.
+type savedIndex struct {
+	Source         string // see sourceOf
+	NextID         int64
+	Oldest, Newest time.Time
+	Words          []byte
+}
+
+// sourceOf identifies all that an index depends on. Raise the number when you change split.add.
+func sourceOf(content []byte) string {
+	return fmt.Sprint("1 ", unicode.Version, " ", len(content), crc32.ChecksumIEEE(content))
 }
 
 func (s *split) add(e entry) {
@@ -352,7 +382,7 @@ type store struct {
 
 	mu      sync.Mutex // guards the fields below
 	splits  []*split
-	journal *journal.Journal[[]entry] // the last file, which is the only one that stays open
+	journal *journal.Journal[[]entry] // the last file, or nil after closeLast
 	nextID  int64
 }
 
@@ -367,18 +397,54 @@ func (s *store) load() error {
 	}
 	fmt.Sscanf(names[0], "%d", &s.nextID)
 	for i, name := range names {
+		isFull := i < len(names)-1
 		// Only the last file can have a torn record, so openNext must not shorten any other.
 		content, err := os.ReadFile(filepath.Join(s.dir.Path, name))
-		if err == nil && i < len(names)-1 && !bytes.HasSuffix(content, []byte("\n")) {
+		if err == nil && isFull && !bytes.HasSuffix(content, []byte("\n")) {
 			return fmt.Errorf("%s in %s is damaged; restore a backup", name, s.dir.Path)
 		}
 		if name != s.nextName() {
 			return fmt.Errorf("%s lacks lines before %s; restore a backup", s.dir.Path, name)
 		}
+		if isFull && s.loadIndex(content) {
+			continue
+		}
 		if err := s.openNext(); err != nil {
 			return err
 		}
+		if isFull {
+			if err := s.closeLast(); err != nil {
+				return err
+			}
+		}
 	}
+	return nil
+}
+
+// loadIndex adds the saved index of the file that starts at nextID, and reports whether it could.
+func (s *store) loadIndex(content []byte) bool {
+	path := filepath.Join(s.dir.Path, s.nextName())
+	var x savedIndex
+	journal.Read(path+".index", math.MaxInt64, func(saved savedIndex) { x = saved })
+	if x.Source != sourceOf(content) || len(x.Words) != len(filter{}) {
+		return false
+	}
+	s.splits = append(s.splits, &split{path, int64(len(content)), x.Oldest, x.Newest, (*filter)(x.Words)})
+	s.nextID = x.NextID
+	return true
+}
+
+// closeLast closes the last file, which is full, and saves its index.
+func (s *store) closeLast() error {
+	// If this file has lost lines, no start would get as far as the next one.
+	if err := s.journal.Close(); err != nil {
+		return err
+	}
+	s.journal = nil
+	last := s.splits[len(s.splits)-1]
+	content, _ := os.ReadFile(last.path) // After an error here or below, the index matches nothing.
+	data, _ := json.Marshal(savedIndex{sourceOf(content), s.nextID, last.oldest, last.newest, last.words[:]})
+	os.WriteFile(last.path+".index", journal.Line(data), 0o600)
 	return nil
 }
 
@@ -396,24 +462,22 @@ func (s *store) openNext() error {
 	if err != nil {
 		return err
 	}
-	if s.journal != nil {
-		s.journal.Close()
-	}
 	s.journal = opened
 	next.size = opened.Size()
 	s.splits = append(s.splits, next)
 	return nil
 }
 
-// append stores all entries or none, and only then makes them visible.
+// append stores all entries or none.
 func (s *store) append(batch []entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.journal.Size() >= s.fileBytes {
-		// If this file has lost lines, no start would get as far as the next one.
-		if err := s.journal.Check(); err != nil {
+	if s.journal != nil && s.journal.Size() >= s.fileBytes {
+		if err := s.closeLast(); err != nil {
 			return err
 		}
+	}
+	if s.journal == nil {
 		if err := s.openNext(); err != nil {
 			return err
 		}
@@ -421,7 +485,7 @@ func (s *store) append(batch []entry) error {
 	for i := range batch {
 		batch[i].ID = s.nextID + int64(i)
 	}
-	if err := s.journal.Append(batch); err != nil {
+	if err := s.journal.Add(batch); err != nil {
 		return err
 	}
 	s.splits[len(s.splits)-1].size = s.journal.Size()
@@ -445,6 +509,9 @@ func (s *store) search(q query, limit int, maxBytes int64) ([]entry, coverage, e
 		}
 	}
 	s.mu.Unlock()
+	if err := s.dir.Sync(); err != nil { // The last file may not have its newest lines yet.
+		return nil, covered, err
+	}
 	slices.SortFunc(candidates, func(a, b split) int { return b.newest.Compare(a.newest) })
 
 	hits := []entry{}
@@ -463,8 +530,13 @@ func (s *store) search(q query, limit int, maxBytes int64) ([]entry, coverage, e
 		maxBytes -= file.size
 		covered.Searched++
 
-		entries = slices.DeleteFunc(entries, func(e entry) bool { return !q.matches(e) })
-		hits = append(hits, entries...)
+		slices.SortFunc(entries, newestFirst)
+		enough := len(hits) + limit
+		for _, e := range entries {
+			if len(hits) < enough && q.matches(e) {
+				hits = append(hits, e)
+			}
+		}
 		slices.SortFunc(hits, newestFirst)
 		hits = hits[:min(limit, len(hits))]
 	}

@@ -203,7 +203,7 @@ func TestIndexHoldsManyWords(t *testing.T) {
 		}
 		body.WriteString("\"}\n")
 	}
-	callDirectly(t, s.routes(), "POST /ingest", body.String())
+	callDirectly(t, s, "POST /ingest", body.String())
 	for _, q := range []string{"w0", "w5500", "w11999"} {
 		if got := findLines(t, s, "q="+q); len(got) != 1 {
 			t.Errorf("%s matches %d lines, want 1", q, len(got))
@@ -220,7 +220,7 @@ func openService(t *testing.T, dir string) *service {
 
 func findLines(t *testing.T, s *service, query string) []entry {
 	t.Helper()
-	got := callDirectly(t, s.routes(), "GET /search?"+query, "")
+	got := callDirectly(t, s, "GET /search?"+query, "")
 	var result struct{ Items []entry }
 	err := json.Unmarshal(got.Body.Bytes(), &result)
 	if got.Code != 200 || err != nil {
@@ -237,7 +237,7 @@ func TestConcurrentIngests(t *testing.T) {
 	for n := range 20 {
 		clients.Go(func() {
 			line := fmt.Sprintf(`{"ts":1740819600,"n":%d}`, n)
-			callDirectly(t, s.routes(), "POST /ingest", line+"\n"+line)
+			callDirectly(t, s, "POST /ingest", line+"\n"+line)
 			if got := findLines(t, s, fmt.Sprint("q=", n)); len(got) != 2 {
 				t.Errorf("client %d found %d of its lines, want 2", n, len(got))
 			}
@@ -259,7 +259,7 @@ func TestFullFileIsClosed(t *testing.T) {
 	s := openService(t, t.TempDir())
 	first := s.store.journal
 	for range 2 {
-		callDirectly(t, s.routes(), "POST /ingest", strings.Repeat("{}\n", 20))
+		callDirectly(t, s, "POST /ingest", strings.Repeat("{}\n", 20))
 	}
 	if err := first.Close(); err == nil {
 		t.Error("the first file is still open, so many files would exhaust the descriptors")
@@ -269,9 +269,10 @@ func TestFullFileIsClosed(t *testing.T) {
 func TestFailedWriteIsInvisible(t *testing.T) {
 	s := openService(t, t.TempDir())
 	s.store.journal.Close()
-	got := callDirectly(t, s.routes(), "POST /ingest", "{}")
-	if lines := findLines(t, s, ""); got.Code != 503 || len(lines) > 0 {
-		t.Errorf("POST /ingest = %d, and stored %d lines, want 503 and none", got.Code, len(lines))
+	for _, request := range []string{"POST /ingest", "GET /search"} {
+		if got := callDirectly(t, s, request, "{}"); got.Code != 503 {
+			t.Errorf("%s = %d %s, want 503", request, got.Code, got.Body)
+		}
 	}
 }
 
@@ -286,7 +287,7 @@ func TestArrivalTime(t *testing.T) {
 			{`{"ts":"2000-01-01T00:30:00Z"}`, `"rejected_total":0`},
 			{`{"ts":"1970-01-01T00:00:00Z"}` + "\n\n" + line + "\n", `"without_time":1`},
 		} {
-			got := callDirectly(t, s.routes(), "POST /ingest", test.body).Body.String()
+			got := callDirectly(t, s, "POST /ingest", test.body).Body.String()
 			if !strings.Contains(got, test.want) {
 				t.Errorf("POST /ingest %s = %s, want %s", test.body, got, test.want)
 			}
@@ -316,6 +317,7 @@ func storeFiles(t *testing.T, create func(n int) (second int, msg string)) (*sto
 	for batch := range slices.Chunk(all, 10) {
 		must(t, s.append(batch))
 	}
+	must(t, s.dir.Sync())
 	return s, all
 }
 
@@ -363,6 +365,25 @@ func TestSearchMatchesScan(t *testing.T) {
 	})
 }
 
+// An escape in another field makes matches skip its shortcut.
+func TestShortcutChangesNoMatch(t *testing.T) {
+	anyRune := rapid.RuneFrom([]rune("aAİΣ1_결\u1100\u1161\u11a8<\"\x1b[m.: "))
+	rapid.Check(t, func(t *rapid.T) {
+		text := []rune(rapid.StringOfN(anyRune, 1, 6, -1).Draw(t, "text"))
+		value, _ := json.Marshal(string(text))
+		for start := range text {
+			for _, name := range []string{"", "a:"} {
+				q, err := parseQuery(name+string(text[start:]), "", "")
+				plain := entry{Time: time.Unix(1, 0), Line: fmt.Appendf(nil, `{"a":%s}`, value)}
+				escaped := entry{Time: plain.Time, Line: fmt.Appendf(nil, `{"a":%s,"\n":[]}`, value)}
+				if err == nil && q.matches(plain) != q.matches(escaped) {
+					t.Fatalf("%v matches %s: %t, want the opposite", q.terms, plain.Line, q.matches(plain))
+				}
+			}
+		}
+	})
+}
+
 func TestIndexSkipsFiles(t *testing.T) {
 	s, _ := storeFiles(t, func(n int) (int, string) { return n, fmt.Sprint("order ", n) })
 	search := func(text, from string, limit int, maxBytes int64, want coverage) {
@@ -392,6 +413,41 @@ func TestIndexSkipsFiles(t *testing.T) {
 	if _, _, err := s.search(early, 1000, maxSearchedBytes); err == nil {
 		t.Error("a search of deleted files succeeded, want an error")
 	}
+}
+
+// An index is derived, so no fault in it may change a result or stop a start.
+func TestSavedIndexes(t *testing.T) {
+	s, _ := storeFiles(t, func(n int) (int, string) { return n, fmt.Sprint("order ", n) })
+	restart := func() (indexedFiles int) {
+		t.Helper()
+		var log strings.Builder
+		dir := journal.NewDir(defaultDir, slog.New(slog.NewTextHandler(&log, nil)))
+		defer dir.Close()
+		loaded := &store{dir: dir}
+		must(t, loaded.load())
+		if diff := cmp.Diff(s.splits, loaded.splits, cmp.AllowUnexported(split{})); diff != "" {
+			t.Fatalf("the indexes (-before +after):\n%.2000s", diff)
+		}
+		if loaded.nextID != s.nextID {
+			t.Errorf("the next ID is %d, want %d", loaded.nextID, s.nextID)
+		}
+		return strings.Count(log.String(), "journal loaded")
+	}
+	if got := restart(); got != 1 {
+		t.Errorf("a start has indexed %d files, want only the last one", got)
+	}
+
+	indexOf := func(n int) string { return s.splits[n].path + ".index" }
+	must(t, os.Remove(indexOf(1)))
+	must(t, os.Truncate(indexOf(2), 100))
+	must(t, os.Rename(indexOf(3), indexOf(4))) // It has a valid checksum, but other lines.
+	editFile(t, firstFile+".index", func(s string) string { return strings.Replace(s, "AAAA", "AAAB", 1) })
+	if first, second := restart(), restart(); first != 6 || second != 1 {
+		t.Errorf("after five faults, two starts indexed %d and %d files, want 6 and 1", first, second)
+	}
+
+	editFile(t, firstFile, func(s string) string { return strings.Replace(s, "order", "older", 1) })
+	wantFailedStart(t, "checksum")
 }
 
 func TestMissingFiles(t *testing.T) {
@@ -596,16 +652,15 @@ func editFile(t *testing.T, name string, edit func(string) string) {
 // textOfSize returns a string with the given number of bytes, but fewer characters.
 func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
 
-// callDirectly sends a request as admin to routes that have no server.
-func callDirectly(
-	t *testing.T, routes []serve.Route, request, body string,
-) *httptest.ResponseRecorder {
+// callDirectly sends a request as admin to a service that has no server.
+func callDirectly(t *testing.T, s *service, request, body string) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(request, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", "admin")
 	response := httptest.NewRecorder()
-	serve.Handler(testLog(t), openapi, maxBodyBytes, routes).ServeHTTP(response, r)
+	handler := serve.Handler(testLog(t), openapi, maxBodyBytes, s.routes())
+	s.store.dir.Gate(handler).ServeHTTP(response, r)
 	return response
 }
 

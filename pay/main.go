@@ -162,7 +162,7 @@ func (f *fileLog) create(slot int, rec *record) (bool, error) {
 	if slot != len(f.records) {
 		return false, nil
 	}
-	if err := f.journal.Append(rec); err != nil {
+	if err := f.journal.Add(rec); err != nil {
 		return false, err
 	}
 	f.records[slot] = rec // The ledger keeps rec, so the journal's copy would double the memory.

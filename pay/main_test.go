@@ -457,14 +457,15 @@ func TestOutcomesAreStoredBeforeTheResponse(t *testing.T) {
 }
 
 func TestFailedWriteIsInvisible(t *testing.T) {
-	slots, err := openFileLog(openDir(t, t.TempDir()))
+	dir := openDir(t, t.TempDir())
+	slots, err := openFileLog(dir)
 	must(t, err)
 	must(t, slots.journal.Close())
 	routes := api{ledger: newLedger(slots, "admin")}.routes()
-	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, routes))
+	server := httptest.NewServer(dir.Gate(serve.Handler(testLog(t), openapi, maxBodyBytes, routes)))
 	defer server.Close()
 	write := step{"admin", "a", "/accounts", setup[0].body, 503, "outcome-unknown"}
-	read := step{"admin", "", "/accounts/cash", "", 404, "account-unknown"}
+	read := step{"admin", "", "/accounts/cash", "", 503, "outcome-unknown"}
 	testServer{url: server.URL}.check(t, []step{write, read, write})
 }
 

@@ -216,6 +216,8 @@ const everyListing = "*"
 
 func (l *listing) terms() []string { return append(termsOf(l.text, true), everyListing) }
 
+func compareSerial(l *listing, serial int) int { return cmp.Compare(l.serial, serial) }
+
 // postings is the inverted index of one region. It maps a term to the listings that have it, the
 // oldest first.
 type postings map[string][]*listing
@@ -279,7 +281,7 @@ func (x *index) remove(l *listing) {
 
 	region := x.regions[l.Region]
 	for _, term := range l.terms() {
-		i := slices.Index(region[term], l)
+		i, _ := slices.BinarySearchFunc(region[term], l.serial, compareSerial)
 		region[term] = slices.Delete(region[term], i, i+1)
 		if len(region[term]) == 0 {
 			delete(region, term)
@@ -309,7 +311,17 @@ func (x *index) search(last *hit, phrases, regions []string, order string, limit
 	}
 	terms := termsOf(strings.Join(phrases, " "), false)
 
-	hits := []hit{}
+	compare := func(a, b hit) int {
+		if order == "newest" {
+			return cmp.Compare(b.serial, a.serial)
+		}
+		if a.Score != b.Score {
+			return cmp.Compare(b.Score, a.Score)
+		}
+		return cmp.Compare(a.Document.ID, b.Document.ID)
+	}
+
+	hits := []hit{} // the first ones so far, in order
 	for _, name := range regions {
 		region := x.regions[name]
 		candidates := region[everyListing]
@@ -319,32 +331,29 @@ func (x *index) search(last *hit, phrases, regions []string, order string, limit
 			}
 		}
 		if order == "newest" && last != nil {
-			bySerial := func(l *listing, serial int) int { return cmp.Compare(l.serial, serial) }
-			older, _ := slices.BinarySearchFunc(candidates, last.serial, bySerial)
+			older, _ := slices.BinarySearchFunc(candidates, last.serial, compareSerial)
 			candidates = candidates[:older]
 		}
-		earlierHits := len(hits)
 		for _, l := range slices.Backward(candidates) {
-			if order == "newest" && len(hits)-earlierHits == limit {
-				break // The rest of this region is older.
+			isFull := len(hits) == limit
+			if order == "newest" && isFull && l.serial < hits[limit-1].serial {
+				break // The rest of this region is even older.
 			}
 			// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
 			isMissing := func(phrase string) bool { return !strings.Contains(l.text, phrase) }
-			if !slices.ContainsFunc(phrases, isMissing) {
-				hits = append(hits, hit{&l.document, x.score(l, terms), l.serial})
+			if slices.ContainsFunc(phrases, isMissing) {
+				continue
 			}
+			h := hit{&l.document, x.score(l, terms), l.serial}
+			if (last != nil && compare(h, *last) <= 0) || (isFull && compare(h, hits[limit-1]) > 0) {
+				continue
+			}
+			i, _ := slices.BinarySearchFunc(hits, h, compare)
+			hits = slices.Insert(hits, i, h)
+			hits = hits[:min(limit, len(hits))]
 		}
 	}
-
-	compare := func(a, b hit) int {
-		if order == "newest" {
-			return cmp.Compare(b.serial, a.serial)
-		}
-		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.Document.ID, b.Document.ID))
-	}
-	hits = slices.DeleteFunc(hits, func(h hit) bool { return last != nil && compare(h, *last) <= 0 })
-	slices.SortFunc(hits, compare)
-	return hits[:min(limit, len(hits))]
+	return hits
 }
 
 // score returns BM25, which favors rare terms, repeated terms and short listings.
@@ -379,7 +388,7 @@ type service struct {
 func (s *service) commit(c change) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.journal.Append(c)
+	return s.journal.Add(c)
 }
 
 // A cursor has each value by which a page's last hit is sorted. Clients get its JSON in base64.

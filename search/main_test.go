@@ -321,32 +321,37 @@ func TestManyListings(t *testing.T) {
 	check()
 }
 
-// openService returns the service that run would build from dir.
-func openService(t *testing.T, dir string) *service {
-	x := newIndex()
-	j, err := journal.Open(openDir(t, dir), "journal", x.apply)
+// A testService has the directory whose gate its responses pass.
+type testService struct {
+	*service
+	dir *journal.Dir
+}
+
+func openService(t *testing.T, path string) testService {
+	x, dir := newIndex(), openDir(t, path)
+	j, err := journal.Open(dir, "journal", x.apply)
 	must(t, err)
-	return &service{Access: serve.Access{Admin: "admin"}, index: x, journal: j}
+	return testService{&service{Access: serve.Access{Admin: "admin"}, index: x, journal: j}, dir}
 }
 
 // TestConcurrentWrites reopens the journal without a shutdown, as after a crash.
 func TestConcurrentWrites(t *testing.T) {
 	dir := t.TempDir()
-	routes := openService(t, dir).routes()
+	s := openService(t, dir)
 	var clients sync.WaitGroup
 	for n := range 30 {
 		clients.Go(func() {
-			callDirectly(t, routes, fmt.Sprint("PUT /documents/", n%15), `{"title":"desk","region":"mapo"}`)
-			callDirectly(t, routes, "GET /search?q=desk", "")
-			callDirectly(t, routes, "GET /documents/0", "")
+			callDirectly(t, s, fmt.Sprint("PUT /documents/", n%15), `{"title":"desk","region":"mapo"}`)
+			callDirectly(t, s, "GET /search?q=desk", "")
+			callDirectly(t, s, "GET /documents/0", "")
 		})
 	}
 	clients.Wait()
 	var before, after struct{ Items []hit }
 	const search = "GET /search?q=desk&sort=newest"
-	must(t, json.NewDecoder(callDirectly(t, routes, search, "").Body).Decode(&before))
-	routes = openService(t, dir).routes()
-	must(t, json.NewDecoder(callDirectly(t, routes, search, "").Body).Decode(&after))
+	must(t, json.NewDecoder(callDirectly(t, s, search, "").Body).Decode(&before))
+	s = openService(t, dir)
+	must(t, json.NewDecoder(callDirectly(t, s, search, "").Body).Decode(&after))
 	if len(before.Items) != 15 || toJSON(t, before) != toJSON(t, after) {
 		t.Errorf("want the same 15 hits after a restart:\n%s\n%s", toJSON(t, before), toJSON(t, after))
 	}
@@ -355,18 +360,18 @@ func TestConcurrentWrites(t *testing.T) {
 func TestFailedWriteIsInvisible(t *testing.T) {
 	s := openService(t, t.TempDir())
 	const body = `{"title":"desk","region":"mapo"}`
-	callDirectly(t, s.routes(), "PUT /documents/a", body)
+	callDirectly(t, s, "PUT /documents/a", body)
 	s.journal.Close()
 	for _, test := range []struct {
 		request, body string
 		want          int
 	}{
 		{"PUT /documents/b", body, 503},
-		{"GET /documents/b", "", 404},
+		{"GET /documents/b", "", 503},
 		{"DELETE /documents/a", "", 503},
-		{"GET /documents/a", "", 200},
+		{"GET /search", "", 503},
 	} {
-		if got := callDirectly(t, s.routes(), test.request, test.body); got.Code != test.want {
+		if got := callDirectly(t, s, test.request, test.body); got.Code != test.want {
 			t.Errorf("%s = %d %s, want %d", test.request, got.Code, got.Body, test.want)
 		}
 	}
@@ -704,16 +709,14 @@ func editFile(t *testing.T, name string, edit func(string) string) {
 // textOfSize returns a string with the given number of bytes, but fewer characters.
 func textOfSize(size int) string { return "책" + strings.Repeat("a", size-len("책")) }
 
-// callDirectly sends a request as admin to routes that have no server.
-func callDirectly(
-	t *testing.T, routes []serve.Route, request, body string,
-) *httptest.ResponseRecorder {
+// callDirectly sends a request as admin to a service that has no server.
+func callDirectly(t *testing.T, s testService, request, body string) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(request, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", "admin")
 	response := httptest.NewRecorder()
-	serve.Handler(testLog(t), openapi, maxBodyBytes, routes).ServeHTTP(response, r)
+	s.dir.Gate(serve.Handler(testLog(t), openapi, maxBodyBytes, s.routes())).ServeHTTP(response, r)
 	return response
 }
 

@@ -28,14 +28,16 @@ type Dir struct {
 	working context.Context // canceled by the first failure, which is its cause
 	cancel  context.CancelCauseFunc
 
-	mu    sync.Mutex
-	files map[string]*os.File // by path
+	mu        sync.Mutex
+	files     map[string]*os.File // by path
+	openBatch *batch              // nil once its write has started
+	commitAll func()              // writes all batches so far, or waits for that
 }
 
 // NewDir returns a directory without locking it. Use [LockDir], unless something else ensures that
 // no other process writes there.
 func NewDir(path string, log *slog.Logger) *Dir {
-	d := &Dir{Path: path, log: log, files: map[string]*os.File{}}
+	d := &Dir{Path: path, log: log, files: map[string]*os.File{}, commitAll: func() {}}
 	d.working, d.cancel = context.WithCancelCause(context.Background())
 	return d
 }
@@ -91,6 +93,7 @@ func (d *Dir) Watch(ctx context.Context) context.Context {
 
 // Close closes the journals, and then releases the lock. All later writes fail.
 func (d *Dir) Close() {
+	d.Sync() // No record that this could lose was acknowledged.
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fail(errors.New("the journals are closed"))

@@ -6,22 +6,28 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 )
 
 func TestGateHidesTheStateAfterAFailure(t *testing.T) {
+	const replaced = "complete 503 " + failedResponse
 	for name, test := range map[string]struct {
 		before, after func(http.ResponseWriter)
 		want          string
 	}{
-		"empty":    {after: nothing, want: `broken ""`},
-		"success":  {after: respond(201, "a"), want: `broken ""`},
-		"conflict": {after: respond(409, ""), want: `broken ""`},
-		"interim":  {after: respond(103, ""), want: `broken ""`},
-		"stream":   {respond(200, "a"), func(w http.ResponseWriter) { fmt.Fprint(w, "b") }, `broken "a"`},
-		"failure":  {after: respond(503, "a"), want: `complete "a"`},
+		"empty":    {after: nothing, want: replaced},
+		"success":  {after: respond(201, "a"), want: replaced},
+		"conflict": {after: respond(409, ""), want: replaced},
+		"flush":    {after: flush, want: replaced},
+		"status":   {respond(201, ""), write, replaced},
+		"stream":   {respond(200, "a"), write, "broken 200 a"},
+		"flushed":  {flush, write, "broken 200 "},
+		"complete": {respond(201, "a"), nothing, "complete 201 a"},
+		"failure":  {after: respond(500, "a"), want: "complete 500 a"},
 	} {
 		dir, w := NewDir(t.TempDir(), discard), httptest.NewRecorder()
 		handler := dir.Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "1")
 			if test.before != nil {
 				test.before(w)
 			}
@@ -34,11 +40,57 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 			handler.ServeHTTP(w, nil)
 			outcome = "complete"
 		}()
-		if got := fmt.Sprintf("%s %q", outcome, w.Body); got != test.want || w.Code == 409 {
-			t.Errorf("%s: the response is %d and %s, want %s", name, w.Code, got, test.want)
+		if got := fmt.Sprint(outcome, " ", w.Code, " ", w.Body); got != test.want {
+			t.Errorf("%s: the response is %s, want %s", name, got, test.want)
+		}
+		if w.Code == 503 && w.Header().Get("Content-Length") != "" {
+			t.Errorf("%s: the 503 has the handler's header", name)
 		}
 	}
 }
+
+// A reader must wait too, because it may see another request's record.
+func TestGateWaitsForTheDisk(t *testing.T) {
+	for name, test := range map[string]struct{ before, after func(http.ResponseWriter) }{
+		"empty":  {nothing, nothing},
+		"status": {nothing, respond(204, "")},
+		"body":   {respond(201, ""), write},
+		"flush":  {respond(201, ""), flush},
+		"stream": {respond(200, "a"), write},
+	} {
+		path := newPath(t)
+		s := mustStart[int](t, path)
+		w := watchedWriter{httptest.NewRecorder(), func() {
+			if FileSize(path) < s.Size() {
+				t.Errorf("%s: the response has passed before the record was written", name)
+			}
+		}}
+		s.dir.Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			test.before(w)
+			time.AfterFunc(10*time.Millisecond, holdWrites(s.dir)) // a slow disk
+			must(t, s.Add(1))
+			test.after(w)
+		})).ServeHTTP(w, nil)
+		w.check()
+	}
+}
+
+// A watchedWriter calls check before it sends anything.
+type watchedWriter struct {
+	*httptest.ResponseRecorder
+	check func()
+}
+
+func (w watchedWriter) WriteHeader(int) { w.check() }
+func (w watchedWriter) Flush()          { w.check() }
+
+func (w watchedWriter) Write(data []byte) (int, error) {
+	w.check()
+	return len(data), nil
+}
+
+func flush(w http.ResponseWriter) { http.NewResponseController(w).Flush() }
+func write(w http.ResponseWriter) { fmt.Fprint(w, "b") }
 
 func nothing(http.ResponseWriter) {}
 

@@ -116,6 +116,8 @@ func TestUnreadableRecordStopsTheDirectory(t *testing.T) {
 		`{"Newer":1}`: `at byte 12: json: unknown field "Newer"`,
 		`{"Old":"1"}`: "cannot unmarshal",
 		``:            "EOF",
+		`{"Old":`:     "EOF",
+		`{}{}`:        "more than one JSON value",
 	} {
 		dir := NewDir(t.TempDir(), slog.New(slog.DiscardHandler))
 		defer dir.Close()
@@ -210,6 +212,25 @@ func TestOpenRejectsFieldsThatAreNotStored(t *testing.T) {
 		t.Error("a failed start has created the journal")
 	}
 	must(t, mustStart[tree](t, path).Append(tree{base: base{"a"}, cache: &note{secret: "b"}}))
+}
+
+func TestSkippedRecordsAreStillChecked(t *testing.T) {
+	path := newPath(t)
+	must(t, CreateFile(path, slices.Concat(Line([]byte("skip")), Line([]byte(" 1 ")), Line([]byte("2")))))
+	open := func(apply func(int)) (*Journal[int], error) {
+		dir := NewDir(filepath.Dir(path), discard)
+		t.Cleanup(dir.Close)
+		return OpenSkipping(dir, "journal", apply, func(data []byte) bool { return data[0] == 's' })
+	}
+	var got []int
+	j, err := open(func(n int) { got = append(got, n) })
+	must(t, err)
+	if !slices.Equal(got, []int{1, 2}) || j.Size() != FileSize(path) {
+		t.Errorf("the start applied %v, and kept %d bytes, want [1 2] and all bytes", got, j.Size())
+	}
+	must(t, AppendFile(path, []byte("00000000 skip\n")))
+	_, err = open(func(int) {})
+	wantError(t, err, "wrong checksum")
 }
 
 func TestReadStopsAtItsLimit(t *testing.T) {
@@ -328,7 +349,7 @@ func TestCloseClosesTheFiles(t *testing.T) {
 	s := mustStart[int](t, newPath(t))
 	s.dir.Close()
 	wantError(t, s.Append(1), "the journals are closed")
-	wantError(t, s.Close(), "already closed")
+	wantError(t, s.file.Close(), "already closed")
 }
 
 func readFile(t *testing.T, path string) string {

@@ -5,47 +5,62 @@ package journal
 import (
 	"bufio"
 	"bytes"
-	"fmt"
+	"encoding/binary"
+	"encoding/hex"
 	"hash/crc32"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // Line returns data with its checksum and a line end.
 func Line(data []byte) []byte {
-	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(data), data)
+	sum := checksum(data)
+	return slices.Concat(sum[:], []byte(" "), data, []byte("\n"))
+}
+
+func checksum(data []byte) (digits [8]byte) {
+	hex.Encode(digits[:], binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(data)))
+	return digits
 }
 
 // Parse returns the data in a line from [Line], or nil if its checksum is wrong.
 func Parse(line []byte) []byte {
 	sum, data, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\n")), []byte(" "))
-	if string(sum) != fmt.Sprintf("%08x", crc32.ChecksumIEEE(data)) {
+	if want := checksum(data); !bytes.Equal(sum, want[:]) {
 		return nil
 	}
 	return data
 }
 
 // EachLine calls visit for each complete line between two offsets of a file, until that fails.
+// The line is valid only during the call.
 func EachLine(path string, start, end int64, visit func(line []byte) error) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	reader := bufio.NewReaderSize(io.NewSectionReader(file, start, end-start), 64<<10)
-	for {
-		line, err := reader.ReadBytes('\n')
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if err := visit(line); err != nil {
+	lines := bufio.NewScanner(io.NewSectionReader(file, start, end-start))
+	lines.Buffer(make([]byte, 64<<10), math.MaxInt)
+	lines.Split(scanCompleteLines)
+	for lines.Scan() {
+		if err := visit(lines.Bytes()); err != nil {
 			return err
 		}
 	}
+	return lines.Err()
+}
+
+// scanCompleteLines is a bufio.SplitFunc that keeps each line's end, and drops a line without one.
+func scanCompleteLines(data []byte, _ bool) (length int, line []byte, err error) {
+	length = bytes.IndexByte(data, '\n') + 1
+	if length == 0 {
+		return 0, nil, nil
+	}
+	return length, data[:length], nil
 }
 
 // FileSize returns the bytes of a file, or 0 if it is missing.
