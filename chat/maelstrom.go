@@ -38,9 +38,10 @@ type adapter struct {
 	harness   *maelstrom.Node
 	following sync.Once
 
-	started chan struct{} // closed when chat and roomID are set
+	started chan struct{} // closed when chat, dir and roomID are set
 	chat    *node
-	roomID  string // the room for this node's broadcasts
+	dir     *journal.Dir // has no journal unless the harness kills nodes
+	roomID  string       // the room for this node's broadcasts
 
 	mu       sync.Mutex
 	received []json.RawMessage // the texts of streamUser's messages
@@ -69,8 +70,9 @@ func (a *adapter) start(maelstrom.Message) error {
 		a.chat.apply(events)
 		return nil
 	}
-	if path := os.Getenv("MAELSTROM_NODE_DIR"); path != "" {
-		if err := a.chat.open(journal.NewDir(path, slog.Default())); err != nil {
+	a.dir = journal.NewDir(os.Getenv("MAELSTROM_NODE_DIR"), slog.Default())
+	if a.dir.Path != "" {
+		if err := a.chat.open(a.dir); err != nil {
 			return err
 		}
 	}
@@ -152,6 +154,14 @@ func (a *adapter) followPeers() {
 	}
 }
 
+// reply replaces the journal's gate, so that a kill cannot take back what a reply has revealed.
+func (a *adapter) reply(msg maelstrom.Message, body map[string]any) error {
+	if err := a.dir.Sync(); err != nil {
+		return err
+	}
+	return a.harness.Reply(msg, body)
+}
+
 func (a *adapter) broadcast(msg maelstrom.Message) error {
 	var body struct{ Message json.RawMessage }
 	if err := json.Unmarshal(msg.Body, &body); err != nil {
@@ -161,13 +171,13 @@ func (a *adapter) broadcast(msg maelstrom.Message) error {
 	if _, _, err := a.chat.publish(event{Message: posted}); err != nil {
 		return err
 	}
-	return a.harness.Reply(msg, map[string]any{"type": "broadcast_ok"})
+	return a.reply(msg, map[string]any{"type": "broadcast_ok"})
 }
 
 func (a *adapter) read(msg maelstrom.Message) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.harness.Reply(msg, map[string]any{"type": "read_ok", "messages": a.received})
+	return a.reply(msg, map[string]any{"type": "read_ok", "messages": a.received})
 }
 
 // pull replaces POST /gossip.
@@ -180,7 +190,7 @@ func (a *adapter) pull(msg maelstrom.Message) error {
 	ctx, cancel := context.WithTimeout(context.Background(), pullWait)
 	defer cancel()
 	events := a.chat.missing(ctx, body.Have, pullEvents)
-	return a.harness.Reply(msg, map[string]any{"type": "pull_ok", "events": events})
+	return a.reply(msg, map[string]any{"type": "pull_ok", "events": events})
 }
 
 func (a *adapter) pullFrom(peer string) pullFunc {

@@ -96,12 +96,43 @@ type event struct {
 	Key     string   `json:"key,omitempty"` // the request's Idempotency-Key
 }
 
-// request returns the user and key that identify e's request, and the content that a retry repeats.
-func (e event) request() (id, content string) {
-	if m := e.Message; m != nil {
-		return m.From + " " + e.Key, fmt.Sprintf("%q %q", m.Room, m.Text)
+// A requestID identifies a request that has an Idempotency-Key.
+type requestID struct{ user, key string }
+
+func (e event) requestID() requestID {
+	if e.Message != nil {
+		return requestID{e.Message.From, e.Key}
 	}
-	return e.Room.Owner + " " + e.Key, fmt.Sprintf("%q %q", e.Room.Name, e.Room.Members)
+	return requestID{e.Room.Owner, e.Key}
+}
+
+// content returns what a retry of e's request repeats.
+func (e event) content() string {
+	if m := e.Message; m != nil {
+		return fmt.Sprintf("%q %q", m.Room, m.Text)
+	}
+	return fmt.Sprintf("%q %q", e.Room.Name, e.Room.Members)
+}
+
+// A feed has the new events of a user who has a stream open. They form a list, in which each stream
+// has its own position. So a slow reader blocks no one, and a link is freed once all have passed it.
+type feed struct {
+	streams int
+	last    *link // not yet filled
+}
+
+type link struct {
+	filled chan struct{} // closed when the other fields are set
+	event  *event
+	next   *link
+}
+
+func newLink() *link { return &link{filled: make(chan struct{})} }
+
+func (f *feed) add(e *event) {
+	f.last.event, f.last.next = e, newLink()
+	close(f.last.filled)
+	f.last = f.last.next
 }
 
 // A vector holds the number of events from each origin.
@@ -112,15 +143,16 @@ type node struct {
 
 	mu        sync.Mutex
 	commit    func([]event) error // gives events to the journal, which calls apply
-	events    []event             // in the journal's order, which differs between nodes
+	events    []*event            // in the journal's order, which differs between nodes
 	positions map[string][]int    // by origin: the indexes of its events in events
 	have      vector
 	clock     int64 // the highest Clock in events
 	rooms     map[string]room
 	roomsOf   map[string][]*room    // by member
 	messages  map[string][]*message // by room, sorted by ID
-	requests  map[string]event      // by user and key: the first event that this node stored
-	streams   map[string]int        // by user: the number of open streams
+	requests  map[requestID]int     // the index of the first such event in events
+	feeds     map[string]*feed      // by user
+	names     map[string]string     // see intern
 	changed   chan struct{}         // closed and replaced when events grows
 }
 
@@ -134,8 +166,9 @@ func newNode(name string) *node {
 		rooms:     map[string]room{},
 		roomsOf:   map[string][]*room{},
 		messages:  map[string][]*message{},
-		requests:  map[string]event{},
-		streams:   map[string]int{},
+		requests:  map[requestID]int{},
+		feeds:     map[string]*feed{},
+		names:     map[string]string{},
 		changed:   make(chan struct{}),
 	}
 }
@@ -143,7 +176,7 @@ func newNode(name string) *node {
 // open loads the journal, and makes the node write to it.
 func (n *node) open(dir *journal.Dir) error {
 	j, err := journal.Open(dir, "journal", n.apply)
-	n.commit = j.Append
+	n.commit = j.Add
 	return err
 }
 
@@ -155,12 +188,12 @@ var errKeyReused = serve.Errorf(422, "idempotency-key-reused", "another request 
 func (n *node) publish(e event) (stored event, replayed bool, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	requestID, content := e.request()
-	if earlier, found := n.requests[requestID]; found {
-		if _, want := earlier.request(); content != want {
+	if position, found := n.requests[e.requestID()]; found {
+		earlier := n.events[position]
+		if e.content() != earlier.content() {
 			return e, false, errKeyReused
 		}
-		return earlier, true, nil
+		return *earlier, true, nil
 	}
 
 	e.Origin = n.origin
@@ -176,7 +209,7 @@ func (n *node) publish(e event) (stored event, replayed bool, err error) {
 	return e, false, n.store([]event{e})
 }
 
-// store applies the events that are new, and writes them to disk. The caller holds mu.
+// store applies the events that are new, and gives them to the journal. The caller holds mu.
 func (n *node) store(events []event) error {
 	events = slices.DeleteFunc(events, func(e event) bool { return e.Number <= n.have[e.Origin] })
 	if len(events) == 0 {
@@ -187,28 +220,53 @@ func (n *node) store(events []event) error {
 
 // apply adds events to the state in memory, and wakes the streams and peers that wait for them.
 func (n *node) apply(events []event) {
-	for _, e := range events {
-		n.positions[e.Origin] = append(n.positions[e.Origin], len(n.events))
+	for i := range events {
+		e := &events[i]
+		e.Origin = n.intern(e.Origin)
+		position := len(n.events)
+		n.positions[e.Origin] = append(n.positions[e.Origin], position)
 		n.events = append(n.events, e)
 		n.have[e.Origin] = e.Number
 		n.clock = max(n.clock, e.Clock)
-		if e.Key != "" {
-			id, _ := e.request()
-			n.requests[id] = cmp.Or(n.requests[id], e)
-		}
 		if e.Room != nil {
 			n.rooms[e.Room.ID] = *e.Room
 			for _, member := range e.Room.Members {
 				n.roomsOf[member] = append(n.roomsOf[member], e.Room)
 			}
+			n.notify(e.Room.Members, e)
 		}
 		if m := e.Message; m != nil {
+			m.Room, m.From = n.intern(m.Room), n.intern(m.From)
 			i, _ := slices.BinarySearchFunc(n.messages[m.Room], m.ID, compareID)
 			n.messages[m.Room] = slices.Insert(n.messages[m.Room], i, m)
+			n.notify(n.rooms[m.Room].Members, e)
+		}
+		if e.Key != "" {
+			if _, found := n.requests[e.requestID()]; !found {
+				n.requests[e.requestID()] = position
+			}
 		}
 	}
 	close(n.changed)
 	n.changed = make(chan struct{})
+}
+
+// notify wakes only the streams of these users. The caller holds mu.
+func (n *node) notify(users []string, e *event) {
+	for _, user := range users {
+		if f := n.feeds[user]; f != nil {
+			f.add(e)
+		}
+	}
+}
+
+// intern returns the first copy of a name, so that all events share its memory.
+func (n *node) intern(name string) string {
+	if first, found := n.names[name]; found {
+		return first
+	}
+	n.names[name] = name
+	return name
 }
 
 func compareID(m *message, id string) int { return cmp.Compare(m.ID, id) }
@@ -227,7 +285,7 @@ func (n *node) missing(ctx context.Context, peerHas vector, limit int) []event {
 		slices.Sort(found)
 		events := []event{}
 		for _, position := range found[:min(limit, len(found))] {
-			events = append(events, n.events[position])
+			events = append(events, *n.events[position])
 		}
 		changed := n.changed
 		n.mu.Unlock()
@@ -445,17 +503,13 @@ func (a api) listMessages(w http.ResponseWriter, r *http.Request, user string) e
 	return serve.WriteJSON(w, 200, result)
 }
 
-// stream sends the user's new rooms and messages as Server-Sent Events. A stream is only a position
-// in events, so it needs no queue, and a slow reader blocks no one.
+// stream sends the user's new rooms and messages as Server-Sent Events.
 func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
-	open := a.countStreams(user, +1)
-	defer a.countStreams(user, -1)
+	position, open := a.subscribe(user)
+	defer a.unsubscribe(user)
 	if open > maxStreamsPerUser {
 		return serve.Errorf(429, "too-many-streams", "you have %d open streams", maxStreamsPerUser)
 	}
-	a.mu.Lock()
-	position := len(a.events)
-	a.mu.Unlock()
 
 	w.Header().Set("Content-Type", "text/event-stream")
 	// Without these, webpack-dev-server's compression and nginx would hold the events back.
@@ -479,24 +533,18 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 	// so that clients that fetch on each heartbeat do not stay in step.
 	nextHeartbeat := time.After(mathrand.N(heartbeat))
 	for {
-		a.mu.Lock()
-		events, changed := a.events[position:], a.changed
-		a.mu.Unlock()
-		position += len(events)
-
+		// The loop runs after each heartbeat, so only a client that stops reading reaches the deadline.
 		control.SetWriteDeadline(time.Now().Add(2 * heartbeat))
-		for _, e := range events {
-			if e.Room != nil && a.checkMember(e.Room.ID, user) == nil {
-				writeEvent(w, "room", map[string]string{"room": e.Room.ID, "kind": e.Room.Kind})
-			}
-			if e.Message != nil && a.checkMember(e.Message.Room, user) == nil {
-				writeEvent(w, "message", e.Message)
-			}
-		}
 		control.Flush() // A failed write cancels the request's context.
 
 		select {
-		case <-changed:
+		case <-position.filled:
+			if e := position.event; e.Room != nil {
+				writeEvent(w, "room", map[string]string{"room": e.Room.ID, "kind": e.Room.Kind})
+			} else {
+				writeEvent(w, "message", e.Message)
+			}
+			position = position.next
 		case <-nextHeartbeat:
 			nextHeartbeat = time.After(heartbeat)
 			fmt.Fprint(w, ": heartbeat\n\n")
@@ -508,15 +556,24 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 	}
 }
 
-// countStreams changes the number of a user's open streams, and returns the result.
-func (n *node) countStreams(user string, change int) int {
+// subscribe returns the position of the user's next event, and the number of their open streams.
+func (n *node) subscribe(user string) (position *link, open int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.streams[user] += change
-	if n.streams[user] == 0 {
-		delete(n.streams, user)
+	if n.feeds[user] == nil {
+		n.feeds[user] = &feed{last: newLink()}
 	}
-	return n.streams[user]
+	n.feeds[user].streams++
+	return n.feeds[user].last, n.feeds[user].streams
+}
+
+func (n *node) unsubscribe(user string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.feeds[user].streams--
+	if n.feeds[user].streams == 0 {
+		delete(n.feeds, user)
+	}
 }
 
 func writeEvent(w io.Writer, name string, value any) {

@@ -170,12 +170,12 @@ func TestManyMessages(t *testing.T) {
 	for batch := range slices.Chunk(events, 2000) {
 		must(t, a.store(batch))
 	}
-	post := func(a api, i int) {
+	post := func(a testAPI, i int) {
 		call[message](t, a, "POST "+path, fmt.Sprintf(`{"text":"%d"}`, i), fmt.Sprint(i))
 	}
 	post(a, total)
 
-	for when, a := range map[string]api{"before a restart": a, "after a restart": open(t, dir)} {
+	for when, a := range map[string]testAPI{"before a restart": a, "after a restart": open(t, dir)} {
 		for i := 0; i <= total; i += 500 {
 			post(a, i) // A retry must add nothing.
 		}
@@ -209,7 +209,8 @@ func TestManyRooms(t *testing.T) {
 		events = append(events, event{Origin: "n2", Number: i + 1, Room: r})
 	}
 	must(t, a.store(events))
-	for _, a := range []api{a, open(t, dir)} {
+	must(t, a.dir.Sync())
+	for _, a := range []testAPI{a, open(t, dir)} {
 		got := slices.Concat(readPages[listedRoom](t, a, "/rooms", "cursor")...)
 		slices.Reverse(got)
 		isEmptyRoom := func(r listedRoom, e event) bool { return r.ID == e.Room.ID && r.Last == nil }
@@ -221,7 +222,7 @@ func TestManyRooms(t *testing.T) {
 
 	oldest := events[0].Room.ID
 	call[message](t, a, "POST /rooms/"+oldest+"/messages", `{"text":"a"}`)
-	for _, a := range []api{a, open(t, dir)} {
+	for _, a := range []testAPI{a, open(t, dir)} {
 		got := slices.Concat(readPages[listedRoom](t, a, "/rooms", "cursor")...)
 		if len(got) != total || got[0].ID != oldest {
 			t.Errorf("got %d rooms from %s, want %d from %s, which has a new message",
@@ -284,7 +285,7 @@ func TestRetriesReturnTheFirstMessage(t *testing.T) {
 
 	// Another node has accepted a retry during a partition.
 	must(t, a.store([]event{{Origin: "n2", Number: 1, Key: "a", Message: &message{Room: "r"}}}))
-	if got := publish(t, a, event{Key: "a", Message: &message{Room: "r"}}); got != a.events[0] {
+	if got := publish(t, a, event{Key: "a", Message: &message{Room: "r"}}); got != *a.events[0] {
 		t.Errorf("the retry returned %v, want %v", got, a.events[0])
 	}
 }
@@ -310,6 +311,7 @@ type streamResponse struct {
 	*httptest.ResponseRecorder
 	deadline   time.Time
 	disconnect func()
+	flushes    atomic.Int64
 
 	mu        sync.Mutex
 	delivered string
@@ -321,6 +323,7 @@ func (s *streamResponse) SetWriteDeadline(deadline time.Time) error {
 }
 
 func (s *streamResponse) Flush() {
+	s.flushes.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.deadline.IsZero() || time.Now().Before(s.deadline) {
@@ -337,18 +340,18 @@ func (s *streamResponse) read() string {
 }
 
 // openStream must be called inside synctest.Test.
-func openStream(t *testing.T, a api, user, lastEventID string) *streamResponse {
+func openStream(t *testing.T, a testAPI, user, lastEventID string) *streamResponse {
 	return openStreamAt(t, a, "/stream", user, lastEventID)
 }
 
-func openStreamAt(t *testing.T, a api, path, user, lastEventID string) *streamResponse {
+func openStreamAt(t *testing.T, a testAPI, path, user, lastEventID string) *streamResponse {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost"+path, nil)
 	r.Header.Set("X-User", user)
 	r.Header.Set("Last-Event-ID", lastEventID)
 	s := &streamResponse{ResponseRecorder: httptest.NewRecorder(), disconnect: cancel}
 	s.deadline = time.Now().Add(time.Minute) // the server's WriteTimeout
-	go serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()).ServeHTTP(s, r)
+	go a.handler(t).ServeHTTP(s, r)
 	synctest.Wait()
 	return s
 }
@@ -407,6 +410,29 @@ func TestStreamEvents(t *testing.T) {
 			if count != test.wantCount {
 				t.Errorf("got %d matches, want %+v, in the stream %.500q", count, test, got)
 			}
+		}
+	})
+}
+
+func TestMessageWakesOnlyMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, t.TempDir())
+		roomID := addRoom(t, a, "minji")
+		closed, member := openStream(t, a, "minji", ""), openStream(t, a, "minji", "")
+		stranger := openStream(t, a, "sujin", "")
+		closed.disconnect()
+		synctest.Wait()
+		publish(t, a, event{Message: &message{Room: roomID, Text: "hello"}})
+		if got := member.read(); !strings.Contains(got, "hello") || stranger.flushes.Load() != 1 {
+			t.Errorf("the member got %q, and the stranger %d flushes, want the message and 1",
+				got, stranger.flushes.Load())
+		}
+
+		member.disconnect()
+		stranger.disconnect()
+		synctest.Wait()
+		if len(a.feeds) > 0 {
+			t.Errorf("%d feeds are left without a stream", len(a.feeds))
 		}
 	})
 }
@@ -491,7 +517,7 @@ func TestGossip(t *testing.T) {
 			},
 			"publish": func(t *rapid.T) {
 				n := nodes[anyNode.Draw(t, "node")]
-				seen := slices.Clone(n.events)
+				seen := valuesOf(n.events)
 				at := time.Unix(rapid.Int64Range(0, 9).Draw(t, "at"), 0) // Clocks disagree.
 				e, _, err := n.publish(event{Message: &message{Room: "r", At: at}})
 				must(t, err)
@@ -506,7 +532,7 @@ func TestGossip(t *testing.T) {
 					return
 				}
 				got := nodes[from].missing(canceled(), nodes[to].have, limit)
-				want := without(nodes[from].events, nodes[to].events)
+				want := without(valuesOf(nodes[from].events), valuesOf(nodes[to].events))
 				if want = want[:min(limit, len(want))]; !slices.Equal(got, want) {
 					t.Fatalf("missing(%v) = %v, want %v", nodes[to].have, got, want)
 				}
@@ -531,12 +557,19 @@ func TestGossip(t *testing.T) {
 				t.Fatalf("the history of node %d differs (-node 0 +this one):\n%s", i, diff)
 			}
 			for position, e := range n.events {
-				if late := without(causes[e], n.events[:position]); len(late) > 0 {
+				if late := without(causes[*e], valuesOf(n.events[:position])); len(late) > 0 {
 					t.Fatalf("node %d has stored %v before its causes %v", i, e, late)
 				}
 			}
 		}
 	})
+}
+
+func valuesOf(pointers []*event) (events []event) {
+	for _, e := range pointers {
+		events = append(events, *e)
+	}
+	return events
 }
 
 func without(events, others []event) []event {
@@ -590,7 +623,7 @@ const (
 
 // startFollowing runs follow until the test ends. It then lets follow finish a pause, because
 // synctest panics if a goroutine is still asleep.
-func startFollowing(t *testing.T, a api, pull pullFunc) {
+func startFollowing(t *testing.T, a testAPI, pull pullFunc) {
 	go a.follow(t.Context(), pull, testLog(t))
 	t.Cleanup(func() { time.Sleep(time.Hour) })
 }
@@ -653,7 +686,7 @@ func testRecovery(t *testing.T, outage transportFunc) {
 			<-t.Context().Done()
 		}
 		response := httptest.NewRecorder()
-		serve.Handler(testLog(t), openapi, maxBodyBytes, peer.routes()).ServeHTTP(response, r)
+		peer.handler(t).ServeHTTP(response, r)
 		if r.Context().Err() != nil && t.Context().Err() == nil {
 			t.Error("the node timed out before a healthy peer responded")
 		}
@@ -707,7 +740,7 @@ func TestGossipNeedsTheSecret(t *testing.T) {
 	a := open(t, t.TempDir())
 	a.peerSecret = secret
 	addRoom(t, a, "minji")
-	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()))
+	server := httptest.NewServer(a.handler(t))
 	defer server.Close()
 	for _, wrong := range []string{"", secret[:8], secret + "0", strings.ToUpper(secret)} {
 		pull := api{peerSecret: wrong}.pullFrom(server.URL + "/gossip")
@@ -809,7 +842,7 @@ func TestPullsTheLargestBatch(t *testing.T) {
 	for i := range maxGossipEvents + 1 {
 		a.apply([]event{{Origin: "n2", Number: i + 1, Message: longest}})
 	}
-	server := httptest.NewServer(serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()))
+	server := httptest.NewServer(a.handler(t))
 	defer server.Close()
 	got, err := a.pullFrom(server.URL+"/gossip")(t.Context(), vector{})
 	if len(got) != maxGossipEvents {
@@ -825,7 +858,7 @@ func TestClockExceedsStoredEvents(t *testing.T) {
 		{Origin: "fast", Number: 1, Clock: future, Message: &message{}},
 		{Origin: "slow", Number: 1, Clock: 1, Message: &message{}},
 	}))
-	for _, a := range []api{a, open(t, dir)} {
+	for _, a := range []testAPI{a, open(t, dir)} {
 		reply := publish(t, a, event{Message: &message{}})
 		if reply.Clock <= future {
 			t.Errorf("the new event has the clock %d, want more than %d", reply.Clock, future)
@@ -914,34 +947,45 @@ func TestRunBehindProxy(t *testing.T) {
 	must(t, <-done)
 }
 
-func open(t *testing.T, dir string) api {
-	n := newNode("n1")
-	must(t, n.open(openDir(t, dir)))
-	return api{node: n, running: t.Context()}
+// A testAPI has the directory whose gate its responses pass.
+type testAPI struct {
+	api
+	dir *journal.Dir
 }
 
-func publish(t *testing.T, a api, e event) event {
+func open(t *testing.T, path string) testAPI {
+	n, dir := newNode("n1"), openDir(t, path)
+	must(t, n.open(dir))
+	return testAPI{api{node: n, running: t.Context()}, dir}
+}
+
+func (a testAPI) handler(t *testing.T) http.Handler {
+	return a.dir.Gate(serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()))
+}
+
+func publish(t *testing.T, a testAPI, e event) event {
 	t.Helper()
 	stored, _, err := a.publish(e)
 	must(t, err)
+	must(t, a.dir.Sync())
 	return stored
 }
 
-func addRoom(t *testing.T, a api, members ...string) (id string) {
+func addRoom(t *testing.T, a testAPI, members ...string) (id string) {
 	return publish(t, a, event{Room: &room{Kind: "group", Members: members}}).Room.ID
 }
 
-func send(t *testing.T, a api, w http.ResponseWriter, route, user, body string, keys ...string) {
+func send(t *testing.T, a testAPI, w http.ResponseWriter, route, user, body string, keys ...string) {
 	method, path, _ := strings.Cut(route, " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("X-User", user)
 	r.Header["Idempotency-Key"] = keys
-	serve.Handler(testLog(t), openapi, maxBodyBytes, a.routes()).ServeHTTP(w, r)
+	a.handler(t).ServeHTTP(w, r)
 }
 
 // call sends a request as minji, and returns the decoded response, which must be a success.
-func call[T any](t *testing.T, a api, route, body string, keys ...string) (result T) {
+func call[T any](t *testing.T, a testAPI, route, body string, keys ...string) (result T) {
 	t.Helper()
 	got := httptest.NewRecorder()
 	send(t, a, got, route, "minji", body, keys...)
@@ -953,7 +997,7 @@ func call[T any](t *testing.T, a api, route, body string, keys ...string) (resul
 }
 
 // readPages returns all pages of a list. The first has the default size, and the rest the largest.
-func readPages[T any](t *testing.T, a api, path, cursorName string) (pages [][]T) {
+func readPages[T any](t *testing.T, a testAPI, path, cursorName string) (pages [][]T) {
 	t.Helper()
 	route := "GET " + path
 	for range 1000 {

@@ -63,9 +63,8 @@ var chatBugs = []plantedBug{{
 	test:      "TestRestart",
 	isChecked: true,
 }, {
-	name: "remote events wake no stream",
+	name: "new events wake no peer",
 	old:  "close(n.changed)",
-	new:  "if events[0].Origin != n.origin { return }\nclose(n.changed)",
 	test: "TestFollow",
 }, {
 	name: "history in arrival order",
@@ -79,8 +78,8 @@ var chatBugs = []plantedBug{{
 	test: "TestClockExceedsStoredEvents",
 }, {
 	name:      "stream drops remote messages",
-	old:       "if e.Message != nil && a.checkMember",
-	new:       "if e.Message != nil && e.Origin == a.origin && a.checkMember",
+	old:       "f.add(e)",
+	new:       "if e.Origin == n.origin { f.add(e) }",
 	test:      "TestFollow",
 	isChecked: true,
 }}
