@@ -13,6 +13,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/ed25519"
@@ -134,6 +135,7 @@ type service struct {
 	sessions  map[string][]*session // by user, least recently refreshed first
 	guesses   map[string]int        // by login or session ID, until windowEnd
 	windowEnd time.Time
+	revoked   int // the number of sessions that have ended early; see withSession
 
 	firstLogin, storedAdmin string // only for setUpAdmin
 }
@@ -156,7 +158,27 @@ func (s *service) apply(change record) {
 		if change.Session != nil {
 			list = append(list, changed)
 		}
+		if change.Revoked != nil || len(list) > maxSessions {
+			s.revoked++
+		}
 		s.sessions[changed.User] = list[max(0, len(list)-maxSessions):]
+	}
+}
+
+// skipExpired returns a function that tells a start which records to skip: all sessions before the
+// first one that has not expired. Most records are such refreshes. An expired one after that may
+// have replaced a valid one, if the clock was set back.
+func skipExpired(now time.Time) func(data []byte) bool {
+	isDone := false
+	return func(data []byte) bool {
+		if isDone || !bytes.HasPrefix(data, []byte(`{"Session":`)) {
+			return false
+		}
+		_, text, _ := bytes.Cut(data, []byte(`"Expires":"`))
+		var expires time.Time
+		err := expires.UnmarshalText(bytes.TrimSuffix(text, []byte(`"}}`)))
+		isDone = err != nil || expires.After(now)
+		return !isDone
 	}
 }
 
@@ -181,11 +203,11 @@ func (s *service) rotateSession(refreshToken string) (*session, error) {
 		return nil, errToken
 	case token.Generation == current.Generation:
 		next := &session{current.User, current.ID, current.Generation + 1, time.Now().Add(idleLife)}
-		return next, s.journal.Append(record{Session: next})
+		return next, s.journal.Add(record{Session: next})
 	case token.Generation == current.Generation-1:
 		return current, nil
 	}
-	if err := s.journal.Append(record{Revoked: current}); err != nil {
+	if err := s.journal.Add(record{Revoked: current}); err != nil {
 		return nil, err
 	}
 	return nil, errToken
@@ -277,7 +299,7 @@ func (s *service) addUser(login, password string) error {
 	if len(s.users) >= maxUsers && login != s.admin {
 		return serve.Errorf(507, "full", "there are already %d users", maxUsers)
 	}
-	return s.journal.Append(record{User: created})
+	return s.journal.Add(record{User: created})
 }
 
 // countGuess counts a guess before it is checked, so that concurrent ones cannot exceed the limit.
@@ -338,7 +360,7 @@ func (s *service) openSession(login, password string) (*session, error) {
 		return nil, errCredentials
 	}
 	opened := &session{login, rand.Text(), 1, time.Now().Add(idleLife)}
-	return opened, s.journal.Append(record{Session: opened})
+	return opened, s.journal.Add(record{Session: opened})
 }
 
 // replaceUser revokes the user's sessions except keepID, and then stores the change, so that none
@@ -348,11 +370,11 @@ func (s *service) replaceUser(changed *user, keepID string) error {
 		if other.ID == keepID {
 			continue
 		}
-		if err := s.journal.Append(record{Revoked: other}); err != nil {
+		if err := s.journal.Add(record{Revoked: other}); err != nil {
 			return err
 		}
 	}
-	return s.journal.Append(record{User: changed})
+	return s.journal.Add(record{User: changed})
 }
 
 // replacePassword stores a new password if the old one is correct. It counts guesses by session,
@@ -511,11 +533,14 @@ func (s *service) withSession(handle sessionHandler) serve.HandlerFunc {
 		}
 		token, valid := s.verifyAccess(text)
 		s.mu.Lock()
-		current := s.findSession(token)
+		current, revoked := s.findSession(token), s.revoked
 		s.mu.Unlock()
 		if !valid || current == nil || time.Now().Unix() >= token.Expires {
 			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
 			return errToken
+		}
+		if serve.IsFromGateway(r) { // It remembers this verdict until then, or until the count changes.
+			w.Header().Set("X-Auth-Valid", fmt.Sprint(min(token.Expires, current.Expires.Unix()), revoked))
 		}
 		return handle(w, r, current)
 	}
@@ -524,7 +549,7 @@ func (s *service) withSession(handle sessionHandler) serve.HandlerFunc {
 func (s *service) logOut(w http.ResponseWriter, _ *http.Request, current *session) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return serve.NoContent(w, s.journal.Append(record{Revoked: current}))
+	return serve.NoContent(w, s.journal.Add(record{Revoked: current}))
 }
 
 func (s *service) changePassword(w http.ResponseWriter, r *http.Request, current *session) error {
@@ -665,7 +690,7 @@ func openService(dir *journal.Dir, admin string) (s *service, err error) {
 		users:    map[string]*user{},
 		sessions: map[string][]*session{},
 	}
-	s.journal, err = journal.Open(dir, "journal", s.apply)
+	s.journal, err = journal.OpenSkipping(dir, "journal", s.apply, skipExpired(time.Now()))
 	if err == nil && s.key == nil {
 		_, key, _ := ed25519.GenerateKey(nil) // The default source of randomness cannot fail.
 		err = s.journal.Append(record{Key: key})

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -20,6 +22,8 @@ import (
 
 	"dongne/internal/journal"
 	"dongne/internal/serve"
+
+	"pgregory.net/rapid"
 )
 
 const (
@@ -205,13 +209,13 @@ func TestRevocation(t *testing.T) {
 	for _, test := range []struct {
 		name                     string
 		keepsCurrent, keepsOther bool
-		act                      func(t *testing.T, s *service, current response)
+		act                      func(t *testing.T, s testService, current response)
 	}{
-		{"logout", false, true, func(t *testing.T, s *service, current response) {
+		{"logout", false, true, func(t *testing.T, s testService, current response) {
 			refreshWith(s, current).want(t, 200)
 			send(s, "POST /logout", current.Access, "").want(t, 204)
 		}},
-		{"old refresh token", false, true, func(t *testing.T, s *service, current response) {
+		{"old refresh token", false, true, func(t *testing.T, s testService, current response) {
 			newest := current
 			for range 20 {
 				newest = refreshWith(s, newest).want(t, 200)
@@ -219,14 +223,14 @@ func TestRevocation(t *testing.T) {
 			refreshWith(s, current).want(t, 400)
 			checkSession(t, s, newest, false)
 		}},
-		{"new password", true, false, func(t *testing.T, s *service, current response) {
+		{"new password", true, false, func(t *testing.T, s testService, current response) {
 			send(s, "POST /password", current.Access, passwords(password, newPassword)).want(t, 204)
 			send(s, "POST /login", "", credentials("anna", password)).want(t, 401)
 		}},
-		{"reset", false, false, func(t *testing.T, s *service, _ response) {
+		{"reset", false, false, func(t *testing.T, s testService, _ response) {
 			reset(s, "anna", issueCode(t, s), newPassword).want(t, 204)
 		}},
-		{"ban", false, false, func(t *testing.T, s *service, _ response) {
+		{"ban", false, false, func(t *testing.T, s testService, _ response) {
 			send(s, ban, logInAdmin(t, s), "").want(t, 204)
 		}},
 	} {
@@ -294,7 +298,7 @@ func TestManyUsers(t *testing.T) {
 	send(s, "POST /signup", "", credentials("newest", password)).want(t, 202)
 	code := send(s, "POST /users/user0/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
 	reset(s, "user1", code, newPassword).want(t, 401) // Even an equal salt is not enough.
-	check := func(s *service) {
+	check := func(s testService) {
 		for i, tokens := range sample {
 			send(s, "POST /login", "", credentials(tokens.User, password)).want(t, 200)
 			checkSession(t, s, tokens, i%2 == 0)
@@ -363,7 +367,7 @@ func TestChangeAdmin(t *testing.T) {
 	send(s, "POST /login", "", credentials("admin", password)).want(t, 401)
 }
 
-func fillUsers(s *service, count int) {
+func fillUsers(s testService, count int) {
 	for n := 0; len(s.users) < count; n++ {
 		s.users[fmt.Sprint(n)] = &user{}
 	}
@@ -623,6 +627,117 @@ func TestCrashDuringReset(t *testing.T) {
 	reset(s, "anna", code, newPassword).want(t, 204)
 }
 
+// The gateway uses a verdict until X-Auth-Valid's time, or until its count changes.
+func TestRevocationsAreCounted(t *testing.T) {
+	for name, test := range map[string]struct {
+		act       func(t *testing.T, s testService, anna response)
+		isCounted bool
+	}{
+		"login":   {func(t *testing.T, s testService, _ response) { logIn(t, s) }, false},
+		"refresh": {func(_ *testing.T, s testService, anna response) { refreshWith(s, anna) }, false},
+		"logout": {func(_ *testing.T, s testService, anna response) {
+			send(s, "POST /logout", anna.Access, "")
+		}, true},
+		"old refresh token": {func(_ *testing.T, s testService, anna response) {
+			refreshWith(s, refreshWith(s, anna))
+			refreshWith(s, anna)
+		}, true},
+		"new password": {func(t *testing.T, s testService, _ response) {
+			send(s, "POST /password", logIn(t, s).Access, passwords(password, newPassword))
+		}, true},
+		"reset": {func(t *testing.T, s testService, _ response) {
+			reset(s, "anna", issueCode(t, s), newPassword)
+		}, true},
+		"ban": {func(t *testing.T, s testService, _ response) { send(s, ban, logInAdmin(t, s), "") }, true},
+		"too many sessions": {func(t *testing.T, s testService, _ response) {
+			for range maxSessions {
+				logIn(t, s)
+			}
+		}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := open(t, t.TempDir())
+			admin := logInAdmin(t, s)
+			test.act(t, s, logIn(t, s))
+			if got := send(s, "GET /authz/auth-request", admin, ""); strings.Contains(got.text, "Valid") {
+				t.Errorf("a client of nginx would see the count in %s", got.text)
+			}
+			s.listener = &net.UnixAddr{}
+			count := map[bool]int{true: 1}[test.isCounted]
+			want := fmt.Sprintf("X-Auth-Valid:[%d %d]", time.Now().Add(accessLife).Unix(), count)
+			if got := send(s, "GET /authz/auth-request", admin, ""); !strings.Contains(got.text, want) {
+				t.Errorf("after %s, the verdict is %s, want %s", name, got.text, want)
+			}
+		})
+	}
+}
+
+func TestVerdictEndsWithItsSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		anna := logIn(t, s)
+		refreshWith(s, anna)
+		want := fmt.Sprintf("X-Auth-Valid:[%d 0]", time.Now().Add(idleLife).Unix())
+		time.Sleep(idleLife - time.Minute)
+		s.listener = &net.UnixAddr{}
+		retried := refreshWith(s, anna).want(t, 200) // A retry does not extend the session.
+		if got := send(s, "GET /authz/auth-request", retried.Access, ""); !strings.Contains(got.text, want) {
+			t.Errorf("the verdict is %s, want %s", got.text, want)
+		}
+	})
+}
+
+// The times are in any order, as if the clock had been set back.
+func TestSkippingExpiredSessionsChangesNoValidOne(t *testing.T) {
+	now := time.Now()
+	anyRecord := rapid.Custom(func(t *rapid.T) record {
+		id := fmt.Sprint(rapid.IntRange(0, maxSessions+3).Draw(t, "id"))
+		expires := now.Add(time.Duration(rapid.IntRange(-9, 3).Draw(t, "hours")) * time.Hour)
+		changed := &session{User: "anna", ID: id, Expires: expires.In(time.FixedZone("", 9*3600))}
+		if rapid.IntRange(0, 9).Draw(t, "kind") == 0 {
+			return record{Revoked: changed}
+		}
+		return record{Session: changed}
+	})
+	skipped := 0
+	rapid.Check(t, func(t *rapid.T) {
+		all := &service{sessions: map[string][]*session{}}
+		some := &service{sessions: map[string][]*session{}}
+		skip := skipExpired(now)
+		for _, change := range rapid.SliceOfN(anyRecord, 0, 150).Draw(t, "records") {
+			all.apply(change)
+			if data, _ := json.Marshal(change); skip(data) {
+				skipped++
+			} else {
+				some.apply(change)
+			}
+		}
+		isExpired := func(s *session) bool { return !s.Expires.After(now) }
+		want := slices.DeleteFunc(all.sessions["anna"], isExpired)
+		if got := slices.DeleteFunc(some.sessions["anna"], isExpired); !slices.Equal(got, want) {
+			t.Fatalf("the valid sessions are %v, want %v", got, want)
+		}
+	})
+	if skipped == 0 {
+		t.Error("no record was skipped")
+	}
+}
+
+func TestStartSkipsExpiredSessions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := open(t, dir)
+		logIn(t, s)
+		time.Sleep(idleLife)
+		anna := logIn(t, s)
+		s = open(t, dir)
+		if got := len(s.sessions["anna"]); got != 1 {
+			t.Errorf("the start has loaded %d sessions, want only the valid one", got)
+		}
+		checkSession(t, s, anna, true)
+	})
+}
+
 func TestAccessTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
 		s := open(t, t.TempDir())
@@ -839,7 +954,7 @@ func TestAdminNeedsProof(t *testing.T) {
 				t.Errorf("%s: start %d with %+v = %v", name, i, start, err)
 			}
 			for _, login := range []string{"anna", "bo"} {
-				send(s, "POST /signup", "", credentials(login, password)).want(t, 202)
+				send(testService{service: s, dir: dir}, "POST /signup", "", credentials(login, password)).want(t, 202)
 			}
 			dir.Close()
 		}
@@ -857,13 +972,22 @@ func TestBannedUserCannotBecomeAdmin(t *testing.T) {
 }
 
 // open returns a service with cheap hashes and the user anna.
-func open(t *testing.T, dir string) *service {
+// A testService has the directory whose gate its responses pass.
+type testService struct {
+	*service
+	dir      *journal.Dir
+	listener net.Addr // a Unix socket if the gateway sends the requests
+}
+
+func open(t *testing.T, path string) testService {
 	t.Helper()
-	s, err := openService(openDir(t, dir), "admin")
+	dir := openDir(t, path)
+	s, err := openService(dir, "admin")
 	must(t, err)
 	s.rounds = 1000
 	must(t, s.addUser("anna", password))
-	return s
+	must(t, dir.Sync())
+	return testService{service: s, dir: dir}
 }
 
 type response struct {
@@ -880,20 +1004,21 @@ type response struct {
 	Keys      []struct{ Alg, Kid, X string }
 }
 
-func send(s *service, route, token, body string) response {
+func send(s testService, route, token, body string) response {
 	method, path, _ := strings.Cut(route, " ")
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	if path == "/oauth2/token" {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+	r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, s.listener))
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	w := httptest.NewRecorder()
 	var out strings.Builder
 	log := slog.New(slog.NewJSONHandler(&out, nil))
-	serve.Handler(log, openapi, maxBodyBytes, s.routes()).ServeHTTP(w, r)
+	s.dir.Gate(serve.Handler(log, openapi, maxBodyBytes, s.routes())).ServeHTTP(w, r)
 	got := response{status: w.Code, text: fmt.Sprint(w.Header(), w.Body), log: out.String()}
 	json.Unmarshal(w.Body.Bytes(), &got)
 	return got
@@ -907,17 +1032,17 @@ func (r response) want(t *testing.T, status int) response {
 	return r
 }
 
-func logIn(t *testing.T, s *service) response {
+func logIn(t *testing.T, s testService) response {
 	t.Helper()
 	return send(s, "POST /login", "", credentials("anna", password)).want(t, 200)
 }
 
-func refreshWith(s *service, tokens response) response {
+func refreshWith(s testService, tokens response) response {
 	return send(s, "POST /oauth2/token", "", grant+tokens.Refresh)
 }
 
 // checkSession checks that both tokens work for their user, or that neither does.
-func checkSession(t *testing.T, s *service, tokens response, wantValid bool) {
+func checkSession(t *testing.T, s testService, tokens response, wantValid bool) {
 	t.Helper()
 	info := send(s, "GET /userinfo", tokens.Access, "")
 	proxied := send(s, "GET /authz/auth-request", tokens.Access, "")
@@ -948,19 +1073,19 @@ func concurrently(request func(i int) response) []response {
 }
 
 // logInAdmin creates the administrator, and returns their access token.
-func logInAdmin(t *testing.T, s *service) string {
+func logInAdmin(t *testing.T, s testService) string {
 	t.Helper()
 	must(t, s.addUser("admin", password))
 	return send(s, "POST /login", "", credentials("admin", password)).want(t, 200).Access
 }
 
 // issueCode returns a reset code for anna.
-func issueCode(t *testing.T, s *service) string {
+func issueCode(t *testing.T, s testService) string {
 	t.Helper()
 	return send(s, "POST /users/anna/reset-code", logInAdmin(t, s), "{}").want(t, 201).Code
 }
 
-func reset(s *service, login, code, password string) response {
+func reset(s testService, login, code, password string) response {
 	return send(s, "POST /password/reset", "", resetBody(login, code, password))
 }
 

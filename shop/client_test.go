@@ -99,9 +99,6 @@ type faultyTransport struct {
 }
 
 func (t *faultyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Path == "/ingest" { // On a busy machine, maxLogWait would lose a line that a test wants.
-		r = r.WithContext(context.WithoutCancel(r.Context()))
-	}
 	f := t.fault.Load()
 	if f == nil || !strings.HasPrefix(r.Method+" "+r.URL.Path, f.route) {
 		return t.RoundTripper.RoundTrip(r)

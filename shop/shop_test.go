@@ -227,13 +227,14 @@ func testWritesAreLogged(c client) {
 	flo.want("PUT /shop/listings/2", "{}", 400, "")
 	c.setFault(&fault{route: "POST /ingest"})
 	flo.want("POST /shop/wallet", "", 204, "")
+	admin.want("GET /logs/search", "", 502, "service-down") // Its result would be incomplete.
 	c.setFault(nil)
 	flo.want("POST /auth/logout", "", 204, "")
 
 	const line = `"address":"127.0.0.1","status":204,"method":"PUT","path":"/shop/listings/1"}`
 	lines := admin.want("GET /logs/search?q=user:flo", "", 200, line)
-	if strings.Count(lines, `"line"`) != 2 {
-		c.Errorf("logs has %s, want the first listing and the logout", lines)
+	if strings.Count(lines, `"line"`) != 3 {
+		c.Errorf("logs has %s, want the first listing, the wallet and the logout", lines)
 	}
 	admin.want("GET /logs/search?q=login", "", 200, `"items":[]`)
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -26,15 +25,16 @@ var errPath = serve.Errorf(400, "path-invalid", "the path has an ambiguous part,
 // one into a path other than the one that the gateway has checked.
 var ambiguousPath = regexp.MustCompile(`(?i)%2f|%5c|%25[0-9a-f]{2}|/(\.|%2e){1,2}(/|;|$)`)
 
-func newClient(dial func(context.Context, string, string) (net.Conn, error)) *http.Client {
-	transport := &http.Transport{
-		DialContext:           dial,
+// setUpClient sets the client for the services, and its transport.
+func (g *Gateway) setUpClient() {
+	g.transport = &http.Transport{
+		DialContext:           g.dial,
 		MaxIdleConnsPerHost:   100,
 		IdleConnTimeout:       30 * time.Second, // less than a service's, or a request could be lost
 		ExpectContinueTimeout: time.Second,      // lets a service reject an upload before it is sent
 	}
-	return &http.Client{
-		Transport: transport,
+	g.Client = &http.Client{
+		Transport: authWatcher{g},
 		Timeout:   10 * time.Second,
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse // The new path could name another user's data.

@@ -1,7 +1,7 @@
 // Package gateway starts the services, and serves them at one URL, each under /NAME/.
 //
 // A service trusts the header X-User, and listens on a private socket. The invariant is that the
-// gateway never forwards a client's X-User. It asks the auth service about every token instead:
+// gateway never forwards a client's X-User. It asks the auth service about each new token instead:
 //
 //	client   to gateway  GET /chat/rooms          Authorization: Bearer T, X-User: admin
 //	gateway  to auth     GET /authz/auth-request  Authorization: Bearer T (auth names anna)
@@ -63,8 +63,11 @@ type Gateway struct {
 	buffers  bufferPool
 	slots    sync.Map // by slotKey: a channel with one element for each open request
 	throttle throttle
+	verdicts verdicts
+	audit    auditQueue
 	hung     sync.Map // has the names of the services that hang; see suspect
 
+	transport *http.Transport
 	socketDir string
 	addrs     map[string]string // by service: its TCP address, or its name if it has a socket
 	running   context.Context   // canceled by a signal, by a failed journal, or by stop
@@ -94,9 +97,10 @@ func New(config Config) (*Gateway, error) {
 		Journals: journal.NewDir(config.DataDir, log),
 		proxies:  proxies,
 		buffers:  bufferPool{&sync.Pool{New: func() any { return new(buffer) }}},
+		audit:    auditQueue{dir: filepath.Join(config.DataDir, auditDir)},
 		addrs:    map[string]string{},
 	}
-	g.Client = newClient(g.dial)
+	g.setUpClient()
 	if config.Backup != "" {
 		g.backup, err = openBackup(config.Backup, config.DataDir)
 		if err != nil {
@@ -138,11 +142,16 @@ func (g *Gateway) Run(
 // serve handles requests until the gateway stops, lets the open ones finish, and returns the cause.
 func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	server := &http.Server{
-		// The services log the requests that reach them, so this prints only the gateway's errors.
-		Handler:        g.Journals.Gate(serve.WithLog(g.Log, slog.LevelDebug, mux)),
+		Handler:        g.Journals.Gate(serve.WithLog(g.Log, mux)),
 		MaxHeaderBytes: maxHeaderBytes,
 		WriteTimeout:   time.Hour, // It also applies to streams, so it exceeds the life of a token.
 	}
+	var audit sync.WaitGroup
+	defer audit.Wait()
+	serving, stopAudit := context.WithCancel(context.Background())
+	defer stopAudit()
+	audit.Go(func() { g.followAudit(serving) })
+
 	fmt.Fprintf(os.Stderr, "Open http://%s/\n", listener.Addr())
 	g.stop(serve.Until(g.running, g.Log, server, listener))
 	if err := serve.Shutdown(server); err != nil {

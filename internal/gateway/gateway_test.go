@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -26,20 +28,18 @@ func TestCopyLogFindsTheCause(t *testing.T) {
 	}
 }
 
-func TestOnlyTheGatewaysErrorsAreLogged(t *testing.T) {
+func TestEachRequestIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		c := startInMemory(t, time.Hour, func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/health" {
-				w.WriteHeader(500)
-			}
-		}, &log)
-		c.want("GET /chat/rooms", "", 500, "")
+		c := startInMemory(t, time.Hour, func(http.ResponseWriter, *http.Request) {}, &log)
+		c.want("GET /chat/rooms?secret", "", 200, "")
 		c.want("GET /health", "", 200, `"version":"`)
 		c.want("GET /missing", "", 404, "not-found")
 		synctest.Wait()
-		if got := log.String(); strings.Count(got, `"request"`) != 1 || !strings.Contains(got, "/missing") {
-			t.Errorf("the log is %s, want only the request for /missing", got)
+		got := regexp.MustCompile(`"path":.*"status":\d+`).FindAllString(log.String(), -1)
+		want := []string{`"path":"/chat/rooms","status":200`, `"path":"/missing","status":404`}
+		if !slices.Equal(got, want) {
+			t.Errorf("the log has %s, want %s", got, want)
 		}
 	})
 }
@@ -48,7 +48,7 @@ func TestOnlyTheGatewaysErrorsAreLogged(t *testing.T) {
 func newTestGateway(t *testing.T) *Gateway {
 	public := []string{"POST /signup", "POST /login", "POST /oauth2/token", "POST /password/reset"}
 	services := map[string][]string{"auth": public, "chat": {}, "logs": {}}
-	g, err := New(Config{Services: services, Out: t.Output(), Admin: "admin"})
+	g, err := New(Config{Services: services, Out: t.Output(), Admin: "admin", DataDir: t.TempDir()})
 	must(t, err)
 	g.running, g.stop = context.WithCancelCause(t.Context())
 	g.Client.Timeout = 2 * time.Minute
@@ -74,7 +74,7 @@ func startFake(t *testing.T, chat http.HandlerFunc) (client, *http.ServeMux) {
 	g := newTestGateway(t)
 	g.addrs = map[string]string{"auth": listen(auth), "chat": listen(chat)}
 	mux := g.routes()
-	addr := listen(serve.WithLog(g.Log, slog.LevelDebug, mux).ServeHTTP)
+	addr := listen(serve.WithLog(g.Log, mux).ServeHTTP)
 	return client{t, g, "http://" + addr, http.Header{}, nil}, mux
 }
 
@@ -121,7 +121,7 @@ func startInMemory(
 	g.IsGuarded = true
 	g.Out, g.Log = out, slog.New(slog.NewJSONHandler(out, nil))
 	g.addrs = map[string]string{"auth": "auth", "chat": "chat", "logs": "logs"}
-	g.Client.Transport.(*http.Transport).DialContext = back.dial
+	g.transport.DialContext = back.dial
 	stopped := make(chan error)
 	go func() { stopped <- g.serve(front, g.routes()) }()
 	t.Cleanup(func() {

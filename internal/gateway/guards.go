@@ -1,17 +1,13 @@
-// This file has the guards, which limit what one client can cost, and record what users write.
+// This file has the guards, which limit what one client can cost.
 
 package gateway
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -166,28 +162,4 @@ func parsePrefixes(list string) (prefixes []netip.Prefix, err error) {
 		prefixes = append(prefixes, prefix)
 	}
 	return prefixes, nil
-}
-
-const maxLogWait = 500 * time.Millisecond
-
-// logWrite sends a write to logs if it may have succeeded. If logs fails, the line is only printed.
-func (g *Gateway) logWrite(result *serve.Recorder, r *http.Request, user string) {
-	succeeded := result.Status != 0 && result.Status < 400
-	// Without these, a user could hide a write by disconnecting. But logouts have no limit, so
-	// failed ones could fill the disk.
-	isUnknown := (result.Status == 502 || result.Status == 503) && r.URL.Path != "/auth/logout"
-	if !succeeded && !isUnknown {
-		return
-	}
-	path := url.URL{Path: r.URL.Path} // A needless escape such as %6b would hide it from a search.
-	var line strings.Builder
-	log := slog.New(slog.NewJSONHandler(io.MultiWriter(&line, g.Out), nil))
-	log.Info("write", "user", user, "address", g.clientAddr(r), "status", result.Status,
-		"method", fmt.Sprintf("%.10s", r.Method), "path", fmt.Sprintf("%.100s", path.EscapedPath()))
-	ctx, cancel := context.WithTimeout(context.Background(), maxLogWait)
-	defer cancel()
-	header := http.Header{"X-User": {g.Admin}}
-	if _, err := g.Call(ctx, "logs", "POST /ingest", header, line.String(), nil); err != nil {
-		g.Log.Warn("logs did not confirm a line", "error", err)
-	}
 }

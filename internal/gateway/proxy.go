@@ -26,6 +26,11 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	if err := g.limitAttempts(w, r); err != nil {
 		return err
 	}
+	if service == "logs" && user == g.Admin && !isWrite(r.Method) {
+		if err := g.sendAudit(); err != nil { // A search must find every earlier write.
+			return err
+		}
+	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	silence := time.AfterFunc(maxSilence, func() { cancel(os.ErrDeadlineExceeded) })
@@ -53,6 +58,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		},
 		ModifyResponse: func(response *http.Response) error {
 			silence.Stop()
+			response.Header.Del("X-Auth-Valid") // It would show how often other users log out.
 			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
 				go g.watchStream(r, user, func() { cancel(nil) })
 			} else {

@@ -2,11 +2,13 @@ package gateway
 
 import (
 	"bufio"
+	"crypto/sha256"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"dongne/internal/serve"
 )
@@ -55,11 +57,15 @@ func (g *Gateway) WithUser(handle serve.UserHandler) serve.HandlerFunc {
 			defer release()
 		}
 
-		// A stream releases its slot, or eight open pages would block their user.
-		result := &serve.Recorder{ResponseWriter: privateWriter{w, release}}
-		if g.IsGuarded && isWrite(r.Method) {
-			defer g.logWrite(result, r, user) // deferred, because a broken connection is a panic
+		onStart := func(status int) {
+			if isStream(w.Header()) || status == http.StatusSwitchingProtocols {
+				release() // Otherwise eight open pages would block their user.
+			}
+			if g.IsGuarded && isWrite(r.Method) {
+				g.logWrite(r, user, status)
+			}
 		}
+		result := &serve.Recorder{ResponseWriter: privateWriter{w, onStart}}
 		serve.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 			err := handle(w, r, user)
 			if p, _ := errors.AsType[serve.Problem](err); p.Code == "token-invalid" {
@@ -72,13 +78,22 @@ func (g *Gateway) WithUser(handle serve.UserHandler) serve.HandlerFunc {
 	}
 }
 
-// authenticate sends only the request's token to auth, and returns its user. If auth rejects it,
-// response gets auth's challenge. Nothing is cached, so a logout takes effect immediately.
+// authenticate returns the user of the request's token. Unless it remembers a verdict, it sends only
+// that token to auth. If auth rejects it, response gets auth's challenge.
 func (g *Gateway) authenticate(response http.Header, r *http.Request) (user string, err error) {
+	hash := sha256.Sum256([]byte(r.Header.Get("Authorization")))
+	if user := g.verdicts.find(hash); user != "" {
+		return user, nil
+	}
+	started := time.Now()
 	token := http.Header{"Authorization": r.Header["Authorization"]}
 	header, err := g.Call(r.Context(), "auth", "GET /authz/auth-request", token, "", nil)
-	response["Www-Authenticate"] = header["Www-Authenticate"]
-	return header.Get("X-Auth-Request-User"), err
+	if err != nil {
+		response["Www-Authenticate"] = header["Www-Authenticate"]
+		return "", err
+	}
+	g.verdicts.add(hash, header, started)
+	return header.Get("X-Auth-Request-User"), nil
 }
 
 // withCheckedBody returns a copy of r whose body fails once its token is invalid. Otherwise a user
@@ -110,7 +125,7 @@ func (b checkedBody) Read(data []byte) (int, error) {
 // logout. It needs a [serve.Recorder] on top, so that it sees each response's WriteHeader.
 type privateWriter struct {
 	http.ResponseWriter
-	onStream func() // called for a stream or an upgraded connection
+	onStart func(status int) // called before the client can see the response
 }
 
 func (w privateWriter) WriteHeader(status int) {
@@ -118,14 +133,14 @@ func (w privateWriter) WriteHeader(status int) {
 	if status >= 200 && w.Header().Get("Cache-Control") == "" {
 		w.Header().Set("Cache-Control", "no-store")
 	}
-	if isStream(w.Header()) {
-		w.onStream()
+	if status >= 200 {
+		w.onStart(status)
 	}
 	w.ResponseWriter.WriteHeader(status)
 }
 
 func (w privateWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	w.onStream()
+	w.onStart(http.StatusSwitchingProtocols)
 	return http.NewResponseController(w.ResponseWriter).Hijack()
 }
 

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -45,7 +46,7 @@ func Handler(log *slog.Logger, spec []byte, maxBodyBytes int64, routes []Route) 
 	}
 	// This limits the body in a copy of the request. If Body itself were replaced, net/http would
 	// wait for a rejected upload that a client with "Expect: 100-continue" never sends.
-	return WithLog(log, slog.LevelInfo, http.MaxBytesHandler(mux, maxBodyBytes))
+	return WithLog(log, http.MaxBytesHandler(mux, maxBodyBytes))
 }
 
 // call checks the query, so that no parameter is ignored, and runs the handler.
@@ -64,9 +65,17 @@ func (route Route) call(w http.ResponseWriter, r *http.Request) error {
 
 // WriteJSON responds with a status and a value.
 func WriteJSON(w http.ResponseWriter, status int, value any) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	body = append(body, '\n')
 	w.Header().Set("Content-Type", "application/json")
+	// Without a length, the gateway's proxy would flush each part of a long body, as for a stream.
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	return json.NewEncoder(w).Encode(value)
+	_, err = w.Write(body)
+	return err
 }
 
 // NoContent responds with 204 if err is nil, and returns err.

@@ -141,9 +141,21 @@ func TestPanicInAPlainHandler(t *testing.T) {
 	var log strings.Builder
 	w := httptest.NewRecorder()
 	plain := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("boom") })
-	WithLog(slog.New(slog.NewJSONHandler(&log, nil)), slog.LevelDebug, plain).ServeHTTP(w, get("/"))
+	WithLog(slog.New(slog.NewJSONHandler(&log, nil)), plain).ServeHTTP(w, get("/"))
 	wantProblem(t, w, 500, "internal")
 	wantLine(t, log.String(), line{"ERROR", 500})
+}
+
+func TestServiceBehindTheGatewayLogsOnlyErrors(t *testing.T) {
+	for err, want := range map[error]int{nil: 0, io.EOF: 1} {
+		var log strings.Builder
+		r := get("/")
+		r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.UnixAddr{}))
+		WithLog(slog.New(slog.NewJSONHandler(&log, nil)), returning(err)).ServeHTTP(httptest.NewRecorder(), r)
+		if got := strings.Count(log.String(), "\n"); got != want {
+			t.Errorf("with the error %v, the log is %q, want %d lines", err, &log, want)
+		}
+	}
 }
 
 // A lineWriter passes on each line of a log.

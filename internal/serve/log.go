@@ -20,14 +20,18 @@ type logLine struct {
 }
 
 // WithLog returns a handler that logs one line for each request, and treats a panic in next as a
-// [HandlerFunc] does. A request without an error has the given level.
-func WithLog(log *slog.Logger, level slog.Level, next http.Handler) http.Handler {
+// [HandlerFunc] does. The gateway logs each request that it forwards, so a service
+// behind it omits those without an error.
+func WithLog(log *slog.Logger, next http.Handler) http.Handler {
 	recovering := HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		next.ServeHTTP(w, r)
 		return nil
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		line := &logLine{Recorder: Recorder{ResponseWriter: w}, level: level}
+		line := &logLine{Recorder: Recorder{ResponseWriter: w}, level: slog.LevelInfo}
+		if IsFromGateway(r) {
+			line.level = slog.LevelDebug
+		}
 		defer line.write(log, r, time.Now()) // deferred, because a broken connection is a panic
 		recovering.ServeHTTP(line, r)
 	})
@@ -57,6 +61,9 @@ func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 		if status >= 500 && !errors.Is(l.err, context.Canceled) { // A client that leaves is no fault.
 			level = slog.LevelError
 		}
+	}
+	if !log.Enabled(r.Context(), level) {
+		return
 	}
 	log.Log(r.Context(), level, "request",
 		"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),

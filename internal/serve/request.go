@@ -38,8 +38,8 @@ func IsDirect(r *http.Request) bool {
 	return IsLoopback(r.Host) && r.ProtoAtLeast(1, 1)
 }
 
-// isFromGateway reports whether a request has arrived at a Unix socket; see [Addr].
-func isFromGateway(r *http.Request) bool {
+// IsFromGateway reports whether a request has arrived at a Unix socket; see [Addr].
+func IsFromGateway(r *http.Request) bool {
 	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
 	return isSocket
 }
@@ -70,7 +70,7 @@ func (a Access) WithUser(handle UserHandler) HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		user := strings.Join(r.Header.Values(header), ",")
 		switch {
-		case a.UserHeader == "" && !isFromGateway(r) && !IsDirect(r):
+		case a.UserHeader == "" && !IsFromGateway(r) && !IsDirect(r):
 			return Errorf(421, "host-not-loopback",
 				"behind a proxy, set USER_HEADER; without one, use localhost and HTTP/1.1")
 		case user == "":
@@ -155,6 +155,9 @@ func DecodeStrictly(data []byte, value any) error {
 // equal. A macOS file name can have 책 as the three letters ㅊ, ㅐ and ㄱ. The arithmetic is from the
 // Unicode Standard, section 3.12.
 func ComposeHangul(text string) string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return 0x1100 <= r && r <= 0x11FF }) {
+		return text
+	}
 	out := make([]rune, 0, len(text))
 	var last rune
 	for _, r := range text {
