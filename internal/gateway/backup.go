@@ -42,12 +42,13 @@ var errBackup = errors.New("cannot update BACKUP; fix the following cause, or se
 type backup struct {
 	path, dataDir, id string
 
-	size      int64            // of the file, including an unfinished end
-	end       int64            // of the last intact moment, or else of the first line
-	moment    string           // that moment's time when the file was loaded, or empty
-	copied    map[string]int64 // by directory: its journal's bytes at that moment
-	isDamaged bool             // between end and a later moment
-	total     int64            // the journals' bytes at the last moment, even after damage
+	size      int64             // of the file, including an unfinished end
+	end       int64             // of the last intact moment, or else of the first line
+	moment    string            // that moment's time when the file was loaded, or empty
+	copied    map[string]int64  // by directory: its journal's bytes at that moment
+	sums      map[string]uint64 // by directory: a checksum of its records when the file was loaded
+	isDamaged bool              // between end and a later moment
+	total     int64             // the journals' bytes at the last moment, even after damage
 }
 
 // follow updates the backup before serve starts, while it runs, and after it has returned. The

@@ -43,14 +43,17 @@ func (g *Gateway) withServices(work func() error) error {
 	defer children.Wait()
 	lifetime, stopServices := context.WithCancel(context.Background())
 	defer stopServices()
-	for _, name := range names {
-		listening := make(chan string, 1)
+	listening := make([]chan string, len(names))
+	for i, name := range names {
+		listening[i] = make(chan string, 1)
 		children.Go(func() {
-			err := g.runService(lifetime, binDir, name, listening)
+			err := g.runService(lifetime, binDir, name, listening[i])
 			g.stop(fmt.Errorf("the service %s stopped: %w", name, err))
 		})
+	}
+	for i, name := range names {
 		select {
-		case addr := <-listening:
+		case addr := <-listening[i]:
 			if filepath.IsAbs(addr) {
 				addr = name // See dial.
 			}

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"maps"
 	"os"
@@ -114,13 +115,13 @@ func checkParent(path, dataDir string) error {
 	return err
 }
 
-// load reads the backup. A bad line is damage if a moment follows, and otherwise an unfinished end.
+// load reads the backup.
 func (b *backup) load() error {
-	b.size = journal.FileSize(b.path)
+	b.size, b.sums = journal.FileSize(b.path), map[string]uint64{}
 	var first []byte
 	err := journal.EachLine(b.path, 0, 1<<10, func(line []byte) error {
 		if first == nil {
-			first = line
+			first = bytes.Clone(line)
 		}
 		return nil
 	})
@@ -130,27 +131,64 @@ func (b *backup) load() error {
 		return cmp.Or(err, fmt.Errorf(reason, b.path, backupFormat))
 	}
 	b.id, b.end = id, int64(len(first))
-	offset, total, sizes, hasBadLine := b.end, int64(0), map[string]int64{}, false
-	return journal.EachLine(b.path, offset, b.size, func(line []byte) error {
+	return b.loadMoments()
+}
+
+// A tally sums up the records of one journal.
+type tally struct {
+	size int64
+	sum  uint64
+}
+
+var tallySeed = maphash.MakeSeed()
+
+// add counts a record, and returns the bytes of its line in the journal.
+func (t *tally) add(record []byte) int64 {
+	size := int64(len("12345678 \n") + len(record))
+	t.size += size
+	t.sum = 31*t.sum + maphash.Bytes(tallySeed, record) // The order counts too.
+	return size
+}
+
+// loadMoments reads the lines after the first. A bad line is damage if a moment follows, and
+// otherwise an unfinished end.
+func (b *backup) loadMoments() error {
+	type journalTally struct{ now, atMoment tally }
+	byName := map[string]*journalTally{}
+	offset, total, hasBadLine := b.end, int64(0), false
+	err := journal.EachLine(b.path, offset, b.size, func(line []byte) error {
 		offset += int64(len(line))
 		text := journal.Parse(line)
-		name, record, isRecord := bytes.Cut(text, []byte("/journal "))
-		if isRecord && filepath.IsLocal(string(name)) {
-			size := int64(len(line) - len(text) + len(record))
-			sizes[string(name)] += size
-			total += size
-		} else if fields := strings.Fields(string(text)); len(fields) == 3 && fields[0] == "moment" {
-			b.total, _ = strconv.ParseInt(fields[2], 10, 64) // It differs if a line is missing.
+		name, rest, _ := bytes.Cut(text, []byte("/"))
+		record, isRecord := bytes.CutPrefix(rest, []byte("journal "))
+		if isRecord && byName[string(name)] == nil && filepath.IsLocal(string(name)) {
+			byName[string(name)] = &journalTally{}
+		}
+		moment, isMoment := bytes.CutPrefix(text, []byte("moment "))
+		switch t := byName[string(name)]; {
+		case isRecord && t != nil:
+			total += t.now.add(record)
+		case isMoment:
+			at, size, _ := strings.Cut(string(moment), " ")
+			b.total, _ = strconv.ParseInt(size, 10, 64) // It differs if a line is missing.
 			b.isDamaged = b.isDamaged || hasBadLine || b.total != total
 			if !b.isDamaged {
-				b.end, b.moment = offset, fields[1]
-				maps.Copy(b.copied, sizes)
+				b.end, b.moment = offset, at
+				for _, t := range byName {
+					t.atMoment = t.now
+				}
 			}
-		} else {
+		default:
 			hasBadLine = true
 		}
 		return nil
 	})
+	for name, t := range byName {
+		if t.atMoment.size > 0 {
+			b.copied[name], b.sums[name] = t.atMoment.size, t.atMoment.sum
+		}
+	}
+	return err
 }
 
 // eachRecord calls visit for each line that a journal had at the backup's last intact moment.
@@ -175,6 +213,9 @@ func (b *backup) compare() error {
 	sizes, err := b.journalSizes()
 	if err != nil {
 		return err
+	}
+	if !b.isDamaged && b.isIntact(sizes) {
+		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		c, err := b.compareJournal(name, sizes[name])
@@ -201,6 +242,28 @@ func (b *backup) compare() error {
 			"moment, and these intact records: " + strings.Join(losses, ", ")
 	}
 	return fmt.Errorf("%s.\n%s", strings.Join(faults, "; "), advice)
+}
+
+// isIntact reports whether the journals are undamaged, and start with the records of the backup. It
+// spares a start from reading the backup again for each journal, as compareJournal does.
+func (b *backup) isIntact(sizes map[string]int64) bool {
+	for name, size := range sizes {
+		var found tally
+		err := journal.EachLine(b.journalPath(name), 0, size, func(line []byte) error {
+			record := journal.Parse(line)
+			if record == nil {
+				return errors.New("damaged")
+			}
+			if found.size < b.copied[name] {
+				found.add(record)
+			}
+			return nil
+		})
+		if err != nil || found != (tally{b.copied[name], b.sums[name]}) {
+			return false
+		}
+	}
+	return true
 }
 
 // A comparison describes a journal in relation to the backup.
