@@ -22,13 +22,13 @@ import (
 type Client struct {
 	URL string
 
-	t       *testing.T
+	t       testing.TB
 	headers []string
 }
 
 var transport = &http.Transport{MaxIdleConnsPerHost: 64} // It follows no redirect, and uses no proxy.
 
-func newClient(t *testing.T, url string) Client { return Client{URL: url, t: t} }
+func newClient(t testing.TB, url string) Client { return Client{URL: url, t: t} }
 
 func (c Client) With(headers ...string) Client {
 	c.headers = slices.Concat(c.headers, headers)
@@ -118,7 +118,7 @@ type Reply struct {
 	Header http.Header
 	Body   string
 
-	t       *testing.T
+	t       testing.TB
 	request string
 }
 
@@ -180,7 +180,7 @@ func decode[T any](r *Reply) (value T) {
 
 // A Stream is an open stream of Server-Sent Events. It is closed when the test ends.
 type Stream struct {
-	t     *testing.T
+	t     testing.TB
 	body  io.Closer
 	lines *bufio.Scanner
 }
@@ -227,3 +227,12 @@ func (s *Stream) AwaitEnd() {
 }
 
 func (s *Stream) Close() { s.body.Close() }
+
+func payBody(from, to string, amount int64) string {
+	const format = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}}`
+	return fmt.Sprintf(format, from, to, amount)
+}
+
+func payKey(c Client, key any) Client {
+	return c.With("Content-Type", "application/json", "Idempotency-Key", fmt.Sprint(key))
+}

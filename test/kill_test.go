@@ -55,15 +55,6 @@ func killUnderLoad(
 	return acknowledged
 }
 
-func payBody(from, to string, amount int64) string {
-	const format = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}}`
-	return fmt.Sprintf(format, from, to, amount)
-}
-
-func payKey(c Client, key any) Client {
-	return c.With("Content-Type", "application/json", "Idempotency-Key", fmt.Sprint(key))
-}
-
 func TestPaySurvivesKill(t *testing.T) {
 	p := startService(t, "pay")
 	admin := p.Client(t).As("admin")

@@ -75,7 +75,7 @@ var buildPrograms = sync.OnceValue(func() error {
 })
 
 // program returns the path of a service, of "maelstrom", or of the gateway "dongne".
-func program(t *testing.T, name string) string {
+func program(t testing.TB, name string) string {
 	t.Helper()
 	must(t, buildPrograms())
 	return filepath.Join(binDir, name)

@@ -21,7 +21,7 @@ import (
 // timeout is the longest wait for anything. A test that passes never reaches it.
 const timeout = 3 * time.Minute
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func must(t *testing.T, err error) {
 }
 
 // eventually polls until condition is true. It stops the test if that takes too long.
-func eventually(t *testing.T, description string, condition func() bool) {
+func eventually(t testing.TB, description string, condition func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(timeout)
 	for !condition() {
@@ -41,7 +41,7 @@ func eventually(t *testing.T, description string, condition func() bool) {
 }
 
 // receive returns the next value from c, or the zero value once c is closed.
-func receive[T any](t *testing.T, description string, c <-chan T) (value T) {
+func receive[T any](t testing.TB, description string, c <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-c:
@@ -110,7 +110,7 @@ func (e *execution) kill() {
 }
 
 // Launch starts the program, and returns immediately.
-func (p *Process) Launch(t *testing.T) {
+func (p *Process) Launch(t testing.TB) {
 	t.Helper()
 	e := &execution{
 		cmd:     exec.Command(p.Binary, p.Args...),
@@ -137,7 +137,7 @@ func (p *Process) Launch(t *testing.T) {
 }
 
 // Start starts a service or the gateway, and waits until it listens.
-func (p *Process) Start(t *testing.T) {
+func (p *Process) Start(t testing.TB) {
 	t.Helper()
 	p.Launch(t)
 	p.addr.Store(p.AwaitLine(t, `"msg":"listening","addr":"(.*?)"`)[1])
@@ -147,14 +147,14 @@ func (p *Process) Start(t *testing.T) {
 func (p *Process) Addr() string { return p.addr.Load().(string) }
 
 func (p *Process) URL() string                { return "http://" + p.Addr() }
-func (p *Process) Client(t *testing.T) Client { return newClient(t, p.URL()) }
+func (p *Process) Client(t testing.TB) Client { return newClient(t, p.URL()) }
 func (p *Process) Pid() int                   { return p.run.cmd.Process.Pid }
 func (p *Process) Stdout() string             { return p.run.stdout.String() }
 func (p *Process) Stderr() string             { return p.run.stderr.String() }
 
 // AwaitLine waits until the output matches a pattern, and returns the match and its groups. Another
 // call with the same pattern waits for the next match. It stops the test if the process exits first.
-func (p *Process) AwaitLine(t *testing.T, pattern string) []string {
+func (p *Process) AwaitLine(t testing.TB, pattern string) []string {
 	t.Helper()
 	line, skipped := regexp.MustCompile("("+pattern+").*\n"), p.run.awaited[pattern]
 	p.run.awaited[pattern]++
@@ -171,20 +171,20 @@ func (p *Process) AwaitLine(t *testing.T, pattern string) []string {
 }
 
 // Signal sends a signal to the process, but not to its children.
-func (p *Process) Signal(t *testing.T, signal os.Signal) {
+func (p *Process) Signal(t testing.TB, signal os.Signal) {
 	t.Helper()
 	must(t, p.run.cmd.Process.Signal(signal))
 }
 
 // Wait returns the exit code, or -1 if a signal has killed the process.
-func (p *Process) Wait(t *testing.T) int {
+func (p *Process) Wait(t testing.TB) int {
 	t.Helper()
 	receive(t, "the exit of "+p.Binary, p.run.exited)
 	return p.run.cmd.ProcessState.ExitCode()
 }
 
 // End sends SIGTERM, and fails the test unless the exit code is 0.
-func (p *Process) End(t *testing.T) {
+func (p *Process) End(t testing.TB) {
 	t.Helper()
 	p.Signal(t, syscall.SIGTERM)
 	if code := p.Wait(t); code != 0 {
@@ -203,7 +203,7 @@ type Result struct {
 
 // Run runs the program to its end with args instead of p.Args. It is a separate process, so p may be
 // running too. Only the timeout of go test applies, because it can be a slow build.
-func (p *Process) Run(t *testing.T, args ...string) Result {
+func (p *Process) Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	command := &Process{Binary: p.Binary, Args: args, Env: p.Env, Dir: p.Dir}
 	command.Launch(t)
@@ -212,7 +212,7 @@ func (p *Process) Run(t *testing.T, args ...string) Result {
 }
 
 // MustRun is like Run, but stops the test unless the exit code is 0. It returns the standard output.
-func (p *Process) MustRun(t *testing.T, args ...string) string {
+func (p *Process) MustRun(t testing.TB, args ...string) string {
 	t.Helper()
 	result := p.Run(t, args...)
 	if result.Code != 0 {

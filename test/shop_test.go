@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 )
@@ -68,8 +70,69 @@ func TestShopWorksWhileLogsHangs(t *testing.T) {
 	logs := childPids(t, p)["logs"]
 	must(t, syscall.Kill(logs, syscall.SIGSTOP))
 	defer syscall.Kill(logs, syscall.SIGCONT)
-	p.Client(t).Bearer(gatewayToken(p.Client(t), "anna")).Put("/shop/listings/1", shopBike).Want(204)
-	p.AwaitLine(t, "logs did not confirm a line")
+	c := p.Client(t)
+	c.Bearer(gatewayToken(c, "anna")).Put("/shop/listings/1", shopBike).Want(204)
+	p.AwaitLine(t, "logs has not confirmed some lines")
+
+	must(t, syscall.Kill(logs, syscall.SIGCONT))
+	admin := c.Bearer(gatewayToken(c, "admin"))
+	eventually(t, "logs has the line", func() bool {
+		return strings.Contains(admin.Get("/logs/search?q=user:anna").Body, "/shop/listings/1")
+	})
+}
+
+func TestKillLosesNoAuditLine(t *testing.T) {
+	p := startShop(t)
+	token := gatewayToken(p.Client(t), "admin")
+	for round, minWrites := range []int{10, 100, 500} {
+		acknowledged := killUnderLoad(t, p, minWrites, func(c Client, n int) (*Reply, error) {
+			reply, err := c.Bearer(token).Try("PUT", fmt.Sprintf("/shop/listings/r%d-%d", round, n), shopBike)
+			if reply.Status == 502 { // A service was killed just before the gateway.
+				err = io.EOF
+			}
+			return reply, err
+		})
+		for n := range acknowledged {
+			if n <= 10 || n > len(acknowledged)-20 { // The last ones were closest to the kill.
+				path := fmt.Sprintf("/shop/listings/r%d-%d", round, n)
+				p.Client(t).Bearer(token).Get("/logs/search?q=path:" + path).WantText(path + `"`)
+			}
+		}
+	}
+}
+
+// Other requests keep looking the token up, because each refresh makes the gateway ask auth again.
+func TestRevocationAppliesToTheNextRequest(t *testing.T) {
+	p := newGateway(t)
+	p.Start(t)
+	c := p.Client(t)
+	admin := c.Bearer(gatewayToken(c, "admin"))
+	for round := range 10 {
+		anna := c.Bearer(gatewayToken(c, "anna"))
+		anna.Get("/auth/userinfo").Want(200).WantHeader("X-Auth-Valid", "")
+		var readers sync.WaitGroup
+		var isDone atomic.Bool
+		for range 4 {
+			readers.Go(func() {
+				for !isDone.Load() {
+					c.Try("POST", "/auth/oauth2/token", "")
+					anna.Try("GET", "/chat/rooms", nil)
+				}
+			})
+		}
+		anna.Get("/chat/rooms").Want(200)
+		if round%2 == 0 {
+			anna.Post("/auth/logout", nil).Want(204)
+		} else {
+			admin.Put("/auth/users/anna/disabled", nil).Want(204)
+		}
+		for range 50 {
+			anna.Get("/chat/rooms").Want(401)
+		}
+		isDone.Store(true)
+		readers.Wait()
+		admin.Delete("/auth/users/anna/disabled").Want(204)
+	}
 }
 
 func TestShutdownReportsARequestThatItCutsOff(t *testing.T) {
