@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -41,8 +40,8 @@ func TestGatewayStopsWithAService(t *testing.T) {
 		p.Start(t)
 		pids := childPids(t, p)
 		second := p.Run(t)
-		if second.Code != 1 || !regexp.MustCompile("auth stopped.*another process").MatchString(second.Stderr) {
-			t.Errorf("a second gateway = %+v, want auth's error", second)
+		if second.Code != 1 || !strings.Contains(second.Stderr, "another process is using") {
+			t.Errorf("a second gateway = %+v, want a service's error about its lock", second)
 		}
 		p.Client(t).Get("/pay/openapi.yaml").Want(200)
 

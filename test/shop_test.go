@@ -103,9 +103,7 @@ func TestKillLosesNoAuditLine(t *testing.T) {
 
 // Other requests keep looking the token up, because each refresh makes the gateway ask auth again.
 func TestRevocationAppliesToTheNextRequest(t *testing.T) {
-	p := newGateway(t)
-	p.Start(t)
-	c := p.Client(t)
+	c := startShop(t).Client(t)
 	admin := c.Bearer(gatewayToken(c, "admin"))
 	for round := range 10 {
 		anna := c.Bearer(gatewayToken(c, "anna"))

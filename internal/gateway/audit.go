@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	auditDir      = ".audit" // No service or feature can have this name.
+	auditDir      = "logs/queue" // so that a copy of the logs includes it
 	auditInterval = time.Second
 	maxBatchBytes = 256 << 10 // well below what logs accepts
 )
