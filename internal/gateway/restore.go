@@ -214,9 +214,6 @@ func (b *backup) compare() error {
 	if err != nil {
 		return err
 	}
-	if !b.isDamaged && b.isIntact(sizes) {
-		return nil
-	}
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		c, err := b.compareJournal(name, sizes[name])
 		if err != nil {
@@ -244,28 +241,6 @@ func (b *backup) compare() error {
 	return fmt.Errorf("%s.\n%s", strings.Join(faults, "; "), advice)
 }
 
-// isIntact reports whether the journals are undamaged, and start with the records of the backup. It
-// spares a start from reading the backup again for each journal, as compareJournal does.
-func (b *backup) isIntact(sizes map[string]int64) bool {
-	for name, size := range sizes {
-		var found tally
-		err := journal.EachLine(b.journalPath(name), 0, size, func(line []byte) error {
-			record := journal.Parse(line)
-			if record == nil {
-				return errors.New("damaged")
-			}
-			if found.size < b.copied[name] {
-				found.add(record)
-			}
-			return nil
-		})
-		if err != nil || found != (tally{b.copied[name], b.sums[name]}) {
-			return false
-		}
-	}
-	return true
-}
-
 // A comparison describes a journal in relation to the backup.
 type comparison struct {
 	fault string // empty if there is none
@@ -273,27 +248,11 @@ type comparison struct {
 	end   int64  // of its last complete line; a zeroed end has lost its records, but not its size
 }
 
+// compareJournal reads the backup again only to describe a fault, because that is slow.
 func (b *backup) compareJournal(name string, size int64) (c comparison, err error) {
-	file, err := os.Open(b.journalPath(name))
-	if errors.Is(err, os.ErrNotExist) {
-		return comparison{fault: "is missing"}, nil
-	} else if err != nil {
-		return c, err
-	}
-	defer file.Close()
-	reader, previous := bufio.NewReader(file), byte('\n')
-	backupErr := b.eachRecord(name, func(line []byte) {
-		found := make([]byte, len(line))
-		io.ReadFull(reader, found) // The next loop reports a read error.
-		if !bytes.Equal(found, line) {
-			c.fault = "lacks records of the backup"
-		} else if previous == '\n' || previous == 0 {
-			c.newer-- // The next loop counts this record.
-		}
-		previous = found[len(found)-1]
-	})
-	number := 0
-	err = journal.EachLine(file.Name(), 0, size, func(line []byte) error {
+	var start tally // of the part that the backup has too
+	number, shared := 0, 0
+	err = journal.EachLine(b.journalPath(name), 0, size, func(line []byte) error {
 		number++
 		c.end += int64(len(line))
 		record := journal.Parse(line)
@@ -304,7 +263,38 @@ func (b *backup) compareJournal(name string, size int64) (c comparison, err erro
 		if record != nil {
 			c.newer++
 		}
+		if start.size < b.copied[name] {
+			start.add(record)
+			shared++
+		}
 		return nil
 	})
-	return c, errors.Join(backupErr, err)
+	if errors.Is(err, os.ErrNotExist) {
+		return comparison{fault: "is missing"}, nil
+	}
+	if err == nil && (c.fault != "" || start != tally{b.copied[name], b.sums[name]}) {
+		c.fault = cmp.Or(c.fault, "lacks records of the backup")
+		shared, err = b.countShared(name)
+	}
+	c.newer -= shared
+	return c, err
+}
+
+// countShared returns the number of the backup's records that a journal has intact and in place.
+func (b *backup) countShared(name string) (count int, err error) {
+	file, err := os.Open(b.journalPath(name))
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	reader, previous := bufio.NewReader(file), byte('\n')
+	err = b.eachRecord(name, func(line []byte) {
+		found := make([]byte, len(line))
+		io.ReadFull(reader, found) // The caller has read this file, so it can only be too short.
+		if bytes.Equal(found, line) && (previous == '\n' || previous == 0) {
+			count++
+		}
+		previous = found[len(found)-1]
+	})
+	return count, err
 }
