@@ -681,7 +681,8 @@ func TestVerdictEndsWithItsSession(t *testing.T) {
 		time.Sleep(idleLife - time.Minute)
 		s.listener = &net.UnixAddr{}
 		retried := refreshWith(s, anna).want(t, 200) // A retry does not extend the session.
-		if got := send(s, "GET /authz/auth-request", retried.Access, ""); !strings.Contains(got.text, want) {
+		got := send(s, "GET /authz/auth-request", retried.Access, "")
+		if !strings.Contains(got.text, want) {
 			t.Errorf("the verdict is %s, want %s", got.text, want)
 		}
 	})
@@ -954,7 +955,8 @@ func TestAdminNeedsProof(t *testing.T) {
 				t.Errorf("%s: start %d with %+v = %v", name, i, start, err)
 			}
 			for _, login := range []string{"anna", "bo"} {
-				send(testService{service: s, dir: dir}, "POST /signup", "", credentials(login, password)).want(t, 202)
+				running := testService{service: s, dir: dir}
+				send(running, "POST /signup", "", credentials(login, password)).want(t, 202)
 			}
 			dir.Close()
 		}

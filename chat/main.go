@@ -533,7 +533,6 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 	// so that clients that fetch on each heartbeat do not stay in step.
 	nextHeartbeat := time.After(mathrand.N(heartbeat))
 	for {
-		// The loop runs after each heartbeat, so only a client that stops reading reaches the deadline.
 		control.SetWriteDeadline(time.Now().Add(2 * heartbeat))
 		control.Flush() // A failed write cancels the request's context.
 

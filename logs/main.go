@@ -283,8 +283,10 @@ func (q query) matches(e entry) bool {
 	// Splitting a line is slow. Without escapes, its text has each value as it is.
 	if !bytes.Contains(e.Line, []byte(`\`)) {
 		text := normalize(string(e.Line))
-		if slices.ContainsFunc(q.terms, func(t term) bool { return !strings.Contains(text, t.value) }) {
-			return false
+		for _, t := range q.terms {
+			if !strings.Contains(text, t.value) {
+				return false
+			}
 		}
 	}
 	fields := fieldsOf(e.Line)
@@ -429,7 +431,8 @@ func (s *store) loadIndex(content []byte) bool {
 	if x.Source != sourceOf(content) || len(x.Words) != len(filter{}) {
 		return false
 	}
-	s.splits = append(s.splits, &split{path, int64(len(content)), x.Oldest, x.Newest, (*filter)(x.Words)})
+	loaded := &split{path, int64(len(content)), x.Oldest, x.Newest, (*filter)(x.Words)}
+	s.splits = append(s.splits, loaded)
 	s.nextID = x.NextID
 	return true
 }
@@ -443,7 +446,8 @@ func (s *store) closeLast() error {
 	s.journal = nil
 	last := s.splits[len(s.splits)-1]
 	content, _ := os.ReadFile(last.path) // After an error here or below, the index matches nothing.
-	data, _ := json.Marshal(savedIndex{sourceOf(content), s.nextID, last.oldest, last.newest, last.words[:]})
+	x := savedIndex{sourceOf(content), s.nextID, last.oldest, last.newest, last.words[:]}
+	data, _ := json.Marshal(x)
 	os.WriteFile(last.path+".index", journal.Line(data), 0o600)
 	return nil
 }

@@ -147,6 +147,12 @@ func BenchmarkChat(b *testing.B) {
 				map[string]string{"text": anyText(20)}, "Idempotency-Key", fmt.Sprint(rand.Int64()))
 		}
 		sendAll(b, size, post)
+		openStreams := sync.OnceFunc(func() { // in the first trial, whose time is discarded
+			sendAll(b, 1000, func(n int) (*Reply, error) {
+				_, err := c.As(fmt.Sprint("idle", n)).send(b.Context(), "GET", "/stream", nil)
+				return &Reply{}, err
+			})
+		})
 		return []benchmarkRoute{{"history", func(int) (*Reply, error) {
 			room := rooms[rand.N(len(rooms))]
 			return c.As(room.Owner).Try("GET", "/rooms/"+room.ID+"/messages?limit=20", nil)
@@ -154,7 +160,10 @@ func BenchmarkChat(b *testing.B) {
 			return c.As(rooms[rand.N(len(rooms))].Owner).Try("GET", "/rooms", nil)
 		}}, {"sellers-rooms", func(int) (*Reply, error) {
 			return c.As("seller").Try("GET", "/rooms", nil)
-		}}, {"post", post}}
+		}}, {"post", post}, {"post-with-1000-streams", func(n int) (*Reply, error) {
+			openStreams()
+			return post(n)
+		}}}
 	})
 }
 

@@ -114,6 +114,25 @@ func TestLogsSurvivesKill(t *testing.T) {
 	}
 }
 
+func TestArchiveOldLogs(t *testing.T) {
+	p := startService(t, "logs")
+	line := `{"padding":"` + strings.Repeat("x", 60_000) + `"}` + "\n"
+	for range 14 { // Two requests fill a file.
+		p.Client(t).As("admin").Post("/ingest", strings.Repeat(line, 10)).Want(200)
+	}
+	_, command, _ := strings.Cut(readSource(t, "logs/README.md"), "```sh\nmkdir")
+	command, _, _ = strings.Cut("mkdir"+command, "```")
+	for _, step := range []struct{ script, want string }{
+		{command + "test $(ls old | wc -l) = 4", `"splits":5`},
+		{"mv old/* .", `"splits":7`},
+	} {
+		p.End(t)
+		(&Process{Binary: "sh", Dir: p.Dir + "/data"}).MustRun(t, "-ec", step.script)
+		p.Start(t)
+		p.Client(t).As("admin").Get("/search?limit=1").WantText(step.want)
+	}
+}
+
 // Each upload replaces the previous one. All acknowledged runs must survive, and the active regions
 // must not be from an earlier run than any of them.
 func TestGeoSurvivesKill(t *testing.T) {

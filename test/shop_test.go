@@ -86,7 +86,8 @@ func TestKillLosesNoAuditLine(t *testing.T) {
 	token := gatewayToken(p.Client(t), "admin")
 	for round, minWrites := range []int{10, 100, 500} {
 		acknowledged := killUnderLoad(t, p, minWrites, func(c Client, n int) (*Reply, error) {
-			reply, err := c.Bearer(token).Try("PUT", fmt.Sprintf("/shop/listings/r%d-%d", round, n), shopBike)
+			path := fmt.Sprintf("/shop/listings/r%d-%d", round, n)
+			reply, err := c.Bearer(token).Try("PUT", path, shopBike)
 			if reply.Status == 502 { // A service was killed just before the gateway.
 				err = io.EOF
 			}

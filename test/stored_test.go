@@ -31,6 +31,7 @@ const (
 	release0160 = "8e77906b" // the last one without a default backup
 
 	withTransfers = "602b2be3" // added a sale's transfers, and follows auth's record of the administrator
+	withQueue     = "c8722a4f" // added the queue of audit lines, and follows the saved indexes of logs
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -279,4 +280,16 @@ func TestShopStoredOpenSaleKeepsItsFee(t *testing.T) {
 		carol.Get("/pay/accounts/acct_" + user + ":KRW").WantText(balance)
 	}
 	carol.Get("/search/documents/anna:bike").Want(404)
+}
+
+// The shop was killed just after a write, whose line is still queued. Logs has a full file with 20
+// long lines, and its index.
+func TestShopStoredQueueAndIndex(t *testing.T) {
+	c := startShop(t, "DATA_DIR="+unpackStored(t, "gateway", withQueue)).Client(t)
+	admin := c.Bearer(gatewayToken(c, "admin"))
+	for q, want := range map[string]int{"path:/shop/listings/queued": 1, "indexed": 20} {
+		if got := strings.Count(admin.Get("/logs/search?q="+q).Want(200).Body, `"line"`); got != want {
+			t.Errorf("a search for %s returned %d lines, want %d", q, got, want)
+		}
+	}
 }

@@ -151,7 +151,8 @@ func TestServiceBehindTheGatewayLogsOnlyErrors(t *testing.T) {
 		var log strings.Builder
 		r := get("/")
 		r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.UnixAddr{}))
-		WithLog(slog.New(slog.NewJSONHandler(&log, nil)), returning(err)).ServeHTTP(httptest.NewRecorder(), r)
+		handler := WithLog(slog.New(slog.NewJSONHandler(&log, nil)), returning(err))
+		handler.ServeHTTP(httptest.NewRecorder(), r)
 		if got := strings.Count(log.String(), "\n"); got != want {
 			t.Errorf("with the error %v, the log is %q, want %d lines", err, &log, want)
 		}
