@@ -2,16 +2,19 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dongne/full/bench/load"
 	"dongne/full/bench/proc"
@@ -38,18 +41,20 @@ type backend struct {
 
 // BenchmarkPocketBase compares the CPU time per request of the small system, with and without
 // -shop, and of PocketBase. If DONGNE_OLD_SMALL names a directory with the programs of another
-// release, it measures those too.
+// release, whose gateway is named dongne, it measures that shop too.
 // Run it with: go test -run none -bench PocketBase -benchtime 1x -timeout 30m ./gateway
 func BenchmarkPocketBase(b *testing.B) {
 	peer := fill(b, startPocketBase(b))
 	programs := buildSmall(b)
-	users := signUpUsers(b, programs)
+	old := os.Getenv("DONGNE_OLD_SMALL")
+	users := signUpUsers(b, cmp.Or(old, programs)) // An older release may not read newer data.
 	backends := map[string]backend{
 		"PocketBase": peer,
 		"small":      fill(b, startSmall(b, programs, users).backend()),
 	}
-	if old := os.Getenv("DONGNE_OLD_SMALL"); old != "" {
-		backends["old"] = fill(b, startSmall(b, old, users).backend())
+	if old != "" {
+		backup := "BACKUP=" + filepath.Join(b.TempDir(), "backup")
+		backends["old"] = fill(b, startSmall(b, old, users, "-shop", backup).backend())
 	}
 	backends["shop"] = fill(b, startSmall(b, programs, users, "-shop").backend())
 	for name, s := range backends {
@@ -59,16 +64,21 @@ func BenchmarkPocketBase(b *testing.B) {
 	}
 
 	compare := func(request string, send func(s backend, conn *load.HTTP, user int)) {
-		rounds := map[string][]float64{}
-		for range 5 {
-			for name, s := range backends {
-				rounds[name] = append(rounds[name], measureCPU(b.Context(), s, send))
+		for _, connections := range []int{16, 1} {
+			if request == "post" {
+				time.Sleep(time.Minute) // The shop limits a user's writes per minute.
 			}
-		}
-		b.Logf("µs per %s: %v", request, rounds)
-		for name := range backends {
-			slices.Sort(rounds[name])
-			b.ReportMetric(report.Median(rounds[name]), name+"-µs/"+request)
+			rounds := map[string][]float64{}
+			for range 5 {
+				for name, s := range backends {
+					rounds[name] = append(rounds[name], measureCPU(b.Context(), s, connections, send))
+				}
+			}
+			b.Logf("µs per %s with %d connections: %v", request, connections, rounds)
+			for name := range backends {
+				slices.Sort(rounds[name])
+				b.ReportMetric(report.Median(rounds[name]), fmt.Sprint(name, "-µs/", request, connections))
+			}
 		}
 	}
 	compare("read", func(s backend, conn *load.HTTP, user int) { s.read(conn, user) })
@@ -83,10 +93,12 @@ func BenchmarkPocketBase(b *testing.B) {
 	}
 }
 
-// measureCPU returns the microseconds per request. Each connection sends one request for each user,
-// in random order, so five rounds stay within the shop's limit on writes.
-func measureCPU(ctx context.Context, s backend, send func(backend, *load.HTTP, int)) float64 {
-	const connections = 16
+// measureCPU returns the microseconds per request. It sends 16 requests for each user, in random
+// order, so five rounds stay within the shop's limit on writes.
+func measureCPU(
+	ctx context.Context, s backend, connections int, send func(backend, *load.HTTP, int),
+) float64 {
+	const requestsPerUser = 16
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	before := must(s.CPU())
@@ -94,13 +106,16 @@ func measureCPU(ctx context.Context, s backend, send func(backend, *load.HTTP, i
 	for range connections {
 		clients.Go(func() {
 			conn := must(load.DialHTTP(ctx, s.Addr))
-			for _, user := range rand.Perm(shopUsers) {
-				send(s, conn, user)
+			for range requestsPerUser / connections {
+				for _, user := range rand.Perm(shopUsers) {
+					send(s, conn, user)
+				}
 			}
 		})
 	}
 	clients.Wait()
-	return math.Round((must(s.CPU()) - before).Seconds() * 1e6 / (connections * shopUsers))
+	time.Sleep(1500 * time.Millisecond) // The shop's backup and audit lines follow within a second.
+	return math.Round((must(s.CPU()) - before).Seconds() * 1e6 / (requestsPerUser * shopUsers))
 }
 
 func shopRegion(n int) string { return fmt.Sprint("region", n%shopRegions) }
