@@ -3,6 +3,7 @@ package gateway
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -107,9 +108,14 @@ func TestQueueSurvivesAFailureOfLogsAndAKill(t *testing.T) {
 
 func TestRejectedBatchBlocksNoOther(t *testing.T) {
 	g, logs, write := newAuditTest(t)
+	var log strings.Builder
+	g.Log = slog.New(slog.NewJSONHandler(&log, nil))
 	write()
 	logs.status = 400
 	must(t, g.sendAudit())
+	if !strings.Contains(log.String(), "anna") {
+		t.Errorf("the log is %q, want the rejected line", &log)
+	}
 	logs.status = 0
 	write()
 	must(t, g.sendAudit())

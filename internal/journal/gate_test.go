@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 )
@@ -20,6 +21,7 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 		"conflict": {after: respond(409, ""), want: replaced},
 		"flush":    {after: flush, want: replaced},
 		"status":   {respond(201, ""), write, replaced},
+		"twice":    {after: func(w http.ResponseWriter) { write(w); write(w) }, want: replaced},
 		"stream":   {respond(200, "a"), write, "broken 200 a"},
 		"flushed":  {flush, write, "broken 200 "},
 		"complete": {respond(201, "a"), nothing, "complete 201 a"},
@@ -43,9 +45,31 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 		if got := fmt.Sprint(outcome, " ", w.Code, " ", w.Body); got != test.want {
 			t.Errorf("%s: the response is %s, want %s", name, got, test.want)
 		}
-		if w.Code == 503 && w.Header().Get("Content-Length") != "" {
-			t.Errorf("%s: the 503 has the handler's header", name)
+		got := fmt.Sprint(w.Header())
+		if w.Code == 503 && got != "map[Content-Type:[application/problem+json]]" {
+			t.Errorf("%s: the 503 has the header %s, want only a problem's type", name, got)
 		}
+	}
+}
+
+type statusWriter struct {
+	*httptest.ResponseRecorder
+	statuses []int
+}
+
+func (w *statusWriter) WriteHeader(status int) { w.statuses = append(w.statuses, status) }
+
+func TestGateSendsEachStatusOnce(t *testing.T) {
+	w := &statusWriter{ResponseRecorder: httptest.NewRecorder()}
+	NewDir(t.TempDir(), discard).Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(103)
+		w.WriteHeader(201)
+		w.WriteHeader(409)
+		write(w)
+		write(w)
+	})).ServeHTTP(w, nil)
+	if want := []int{103, 201}; !slices.Equal(w.statuses, want) {
+		t.Errorf("the statuses are %v, want %v", w.statuses, want)
 	}
 }
 
