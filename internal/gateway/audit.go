@@ -2,8 +2,8 @@
 // starts, and each second the files go to the logs service, one request for each.
 //
 // The invariant is that an acknowledged write has its line in a file or in logs, because a file is
-// removed only after logs has stored it. So a kill can store a batch twice, but cannot lose one. The
-// files are not synced, so a power failure can.
+// removed only after logs has stored it. So a kill or a timeout can store a batch twice, but cannot
+// lose one. The files are not synced, so a power failure can.
 
 package gateway
 
@@ -122,6 +122,9 @@ func (g *Gateway) sendBatch(path string) error {
 			body = append(body, line...)
 		}
 	}
+	if len(body) < len(data) {
+		g.Log.Error("some queued lines are damaged", "file", path, "dropped_bytes", len(data)-len(body))
+	}
 	header := http.Header{"X-User": {g.Admin}}
 	_, err = g.Call(context.Background(), "logs", "POST /ingest", header, string(body), nil)
 	if p, _ := errors.AsType[serve.Problem](err); p.Status >= 400 && p.Status < 500 {
@@ -136,14 +139,17 @@ func (g *Gateway) sendBatch(path string) error {
 // followAudit sends the lines each second, and once more when ctx ends. The services must hold their
 // locks all that time, or another gateway could be writing to a batch.
 func (g *Gateway) followAudit(ctx context.Context) {
+	wasFailing := false
 	for isLast := false; !isLast; {
 		select {
 		case <-time.After(auditInterval):
 		case <-ctx.Done():
 			isLast = true
 		}
-		if err := g.sendAudit(); err != nil {
+		err := g.sendAudit()
+		if err != nil && !wasFailing {
 			g.Log.Warn("logs has not confirmed some lines, which stay queued", "error", err)
 		}
+		wasFailing = err != nil
 	}
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -99,11 +100,31 @@ func TestQueueSurvivesAFailureOfLogsAndAKill(t *testing.T) {
 
 	next, logs, _ := newAuditTest(t)
 	next.audit.dir = g.audit.dir
+	var log strings.Builder
+	next.Log = slog.New(slog.NewJSONHandler(&log, nil))
 	must(t, next.sendAudit())
+	if !strings.Contains(log.String(), `"dropped_bytes":10}`) {
+		t.Errorf("the log is %q, want the size of the torn line", &log)
+	}
 	got := slices.Sorted(slices.Values(logs.lineCounts()))
 	if !slices.Equal(got, []int{1, 2}) || strings.Contains(strings.Join(logs.batches, ""), "\x00") {
 		t.Errorf("the next start has sent %q, want the three complete lines", logs.batches)
 	}
+}
+
+func TestOutageOfLogsIsReportedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, logs, write := newAuditTest(t)
+		var log strings.Builder
+		g.Log, logs.status = slog.New(slog.NewJSONHandler(&log, nil)), 503
+		write()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		g.followAudit(ctx)
+		if got := strings.Count(log.String(), "stay queued"); got != 1 {
+			t.Errorf("the log has %d warnings, want 1", got)
+		}
+	})
 }
 
 func TestRejectedBatchBlocksNoOther(t *testing.T) {
