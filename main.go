@@ -91,6 +91,7 @@ func run(ctx context.Context, getenv func(string) string, flags mode, out io.Wri
 		DataDir:        cmp.Or(getenv("DATA_DIR"), defaultDir),
 		Backup:         getenv("BACKUP"),
 		Admin:          cmp.Or(getenv("ADMIN"), "admin"),
+		LogLevel:       getenv("LOG_LEVEL"),
 		TrustedProxies: getenv("TRUSTED_PROXIES"),
 		IsGuarded:      flags.isShop,
 	}

@@ -75,6 +75,7 @@ func TestBadSettingsStartNothing(t *testing.T) {
 	_, usedPort, _ := net.SplitHostPort(used.Listener.Addr().String())
 	for _, setting := range [][2]string{
 		{"HOST", "0.0.0.0"}, {"PORT", "65536"}, {"PORT", usedPort}, {"DATA_DIR", "main.go"},
+		{"LOG_LEVEL", "loud"},
 		{"ADMIN", "Bad Name"}, {"TRUSTED_PROXIES", "localhost"}, {"TRUSTED_PROXIES", "10.0.0.1/8"},
 		{"TRUSTED_PROXIES", "::ffff:10.0.0.1"}, {"TRUSTED_PROXIES", "fe80::1%eth0"},
 	} {

@@ -72,8 +72,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	serve.SetUpProcess(ctx, stop, usage)
-	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
@@ -546,6 +545,26 @@ func (s *service) withSession(handle sessionHandler) serve.HandlerFunc {
 	}
 }
 
+// withOperator admits the administrator. Anyone can reach auth through a proxy, which may not show
+// itself. So a local developer is admitted only while there is no administrator.
+func (s *service) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
+	withToken := s.withSession(func(w http.ResponseWriter, r *http.Request, current *session) error {
+		if current.User != s.admin {
+			return serve.ErrNotAdmin
+		}
+		return handle(w, r)
+	})
+	return func(w http.ResponseWriter, r *http.Request) error {
+		s.mu.Lock()
+		hasAdmin := s.users[s.admin] != nil
+		s.mu.Unlock()
+		if serve.IsFromGateway(r) || !hasAdmin && serve.IsLocal(r) {
+			return serve.Access{Admin: s.admin}.WithOperator(handle)(w, r)
+		}
+		return withToken(w, r)
+	}
+}
+
 func (s *service) logOut(w http.ResponseWriter, _ *http.Request, current *session) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -590,7 +609,7 @@ func (s *service) resetPassword(w http.ResponseWriter, r *http.Request) error {
 // findManagedUser returns the user in the path. It fails unless the caller is the administrator.
 func (s *service) findManagedUser(r *http.Request, current *session) (*user, error) {
 	if current.User != s.admin {
-		return nil, serve.Errorf(403, "scope-missing", "only the administrator can manage users")
+		return nil, serve.ErrNotAdmin
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -678,6 +697,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "GET /authz/auth-request", Handle: s.withSession(s.authRequest)},
 		{Pattern: "GET /authz/users/{user}", Handle: internal.WithAdmin(s.getBan)},
 		{Pattern: "GET /.well-known/jwks.json", Handle: s.publicKeys},
+		serve.DebugRoute(s.withOperator),
 	}
 }
 

@@ -312,6 +312,31 @@ func TestManyUsers(t *testing.T) {
 	check(open(t, dir))
 }
 
+// A proxy that does not show itself sends the same request as a local developer.
+func TestProfilesNeedTheAdministratorOnceThereIsOne(t *testing.T) {
+	s := open(t, t.TempDir())
+	wantLocal := func(want int) {
+		t.Helper()
+		r, w := httptest.NewRequest("GET", "http://localhost/debug/vars", nil), httptest.NewRecorder()
+		r.RemoteAddr = "127.0.0.1:1"
+		r.Header.Set("X-User", "admin")
+		serve.Handler(testLog(t), openapi, maxBodyBytes, s.routes()).ServeHTTP(w, r)
+		if w.Code != want {
+			t.Errorf("a local GET /debug/vars = %d, want %d", w.Code, want)
+		}
+	}
+	wantLocal(200)
+	send(s, "GET /debug/vars", "", "").want(t, 401)
+
+	must(t, s.setUpAdmin(password))
+	wantLocal(401)
+	send(s, "GET /debug/vars", logIn(t, s).Access, "").want(t, 403)
+	admin := send(s, "POST /login", "", credentials("admin", password))
+	send(s, "GET /debug/vars", admin.Access, "").want(t, 200)
+	s.listener = &net.UnixAddr{} // The gateway must name the user.
+	send(s, "GET /debug/vars", admin.Access, "").want(t, 401)
+}
+
 func TestReservedLoginsLookTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // The clock is virtual, so nothing waits.
 		s := open(t, t.TempDir())
@@ -1013,6 +1038,7 @@ func send(s testService, route, token, body string) response {
 	if path == "/oauth2/token" {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+	r.Header.Set("X-Request-Id", "1") // so that two responses can be equal
 	r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, s.listener))
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)

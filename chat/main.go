@@ -45,6 +45,7 @@ import (
 var openapi []byte
 
 var usage = serve.Usage(defaultPort, defaultDir) + serve.UserHeaderUsage + `
+  ADMIN            the user who can read the profiles under /debug/ (admin)
   NODE_ID          this node's name (n1)
   PEERS            the other nodes, such as n2=http://127.0.0.1:9082, separated by commas
   PEER_SECRET      the secret that all nodes share, of at least 16 bytes`
@@ -65,8 +66,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	serve.SetUpProcess(ctx, stop, usage)
-	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
@@ -355,6 +355,7 @@ func (a api) routes() []serve.Route {
 			Query: "limit before"},
 		{Pattern: "GET /stream", Handle: a.WithUser(a.stream), Query: "lastEventId"},
 		{Pattern: "POST /gossip", Handle: a.gossip},
+		serve.DebugRoute(a.WithOperator),
 	}
 }
 

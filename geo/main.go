@@ -62,8 +62,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	serve.SetUpProcess(ctx, stop, usage)
-	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
@@ -411,6 +410,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "GET /runs/{id}", Handle: s.getRun},
 		{Pattern: "GET /lookup", Handle: s.lookup, Query: "lon lat"},
 		{Pattern: "GET /regions/{id}", Handle: s.getRegion},
+		serve.DebugRoute(s.WithOperator),
 	}
 }
 

@@ -65,8 +65,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	serve.SetUpProcess(ctx, stop, usage)
-	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
@@ -558,6 +557,7 @@ func (s *service) routes() []serve.Route {
 	return []serve.Route{
 		{Pattern: "POST /ingest", Handle: s.WithAdmin(s.ingest)},
 		{Pattern: "GET /search", Handle: s.WithAdmin(s.search), Query: "q from to limit"},
+		serve.DebugRoute(s.WithOperator),
 	}
 }
 

@@ -57,8 +57,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	serve.SetUpProcess(ctx, stop, usage)
-	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
@@ -419,6 +418,7 @@ func (s api) routes() []serve.Route {
 		{Pattern: "GET /accounts/{account}", Handle: s.WithUser(s.getAccount)},
 		{Pattern: "GET /accounts/{account}/entries", Handle: s.WithUser(s.getEntries),
 			Query: "limit cursor"},
+		serve.DebugRoute(s.WithOperator),
 	}
 }
 

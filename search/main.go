@@ -61,8 +61,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	serve.SetUpProcess(ctx, stop, usage)
-	log := slog.New(slog.NewJSONHandler(os.Stdout, nil))
+	log := serve.SetUpProcess(ctx, stop, usage)
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
@@ -442,6 +441,7 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "DELETE /documents/{id}", Handle: s.withWriter(s.deleteDocument)},
 		{Pattern: "GET /search", Handle: s.WithUser(s.search), Query: "q region sort limit cursor"},
 		{Pattern: "GET /regions", Handle: s.WithAdmin(s.listRegions)},
+		serve.DebugRoute(s.WithOperator),
 	}
 }
 

@@ -4,6 +4,7 @@ package shop
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -34,10 +35,10 @@ var samples = []struct {
 
 // addDemo serves the shop's routes to this machine only, and fills each wallet from the account
 // cash. It uploads the borders, unless you have uploaded your own.
-func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
+func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux, cash string) error {
 	routes := s.userRoutes()
 	routes["POST /shop/wallet"] = func(w http.ResponseWriter, r *http.Request, user string) error {
-		if err := s.depositPlayMoney(cash, user); err != nil {
+		if err := s.depositPlayMoney(r.Context(), cash, user); err != nil {
 			return err
 		}
 		return s.postWallet(w, r, user)
@@ -51,25 +52,26 @@ func (s *shop) addDemo(mux *http.ServeMux, cash string) error {
 		return nil
 	}))
 
-	err := s.callAs(s.admin, "geo", "GET /lookup?lon=0&lat=0", "", "", nil)
+	err := s.callAs(ctx, s.admin, "geo", "GET /lookup?lon=0&lat=0", "", "", nil)
 	if hasCode(err, "no-dataset") {
 		const upload = "POST /datasets?id=id&name=name&activate=true&force=true"
-		return s.callAs(s.admin, "geo", upload, "", borders, nil)
+		return s.callAs(ctx, s.admin, "geo", upload, "", borders, nil)
 	}
 	return err
 }
 
 // depositPlayMoney pays once for each user.
-func (s *shop) depositPlayMoney(cash, user string) error {
-	if err := s.openWallet(user); err != nil {
+func (s *shop) depositPlayMoney(ctx context.Context, cash, user string) error {
+	if err := s.openWallet(ctx, user); err != nil {
 		return err
 	}
 	body := fmt.Sprintf(transferJSON, cash, walletOf(user), 100_000)
-	return s.callAs(s.admin, "pay", "POST /transfers", "demo-deposit:"+user, body, nil)
+	return s.callAs(ctx, s.admin, "pay", "POST /transfers", "demo-deposit:"+user, body, nil)
 }
 
 // postSamples lists the samples in a region, except for those that are listed there or sold.
 func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) error {
+	ctx := r.Context()
 	var place struct{ Region string }
 	body, err := readBody(w, r)
 	if err != nil {
@@ -87,13 +89,13 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 		if _, hasSale := s.sales[id]; hasSale {
 			continue // It is sold or being sold. After a canceled sale, it is still listed.
 		}
-		err := s.callAs(s.admin, "search", "GET /documents/"+id, "", "", nil)
+		err := s.callAs(ctx, s.admin, "search", "GET /documents/"+id, "", "", nil)
 		if hasCode(err, "unknown") {
 			listing := map[string]any{
 				"title": sample.title, "price": sample.price, "region": place.Region,
 			}
 			data, _ := json.Marshal(listing) // Strings and integers cannot fail.
-			err = s.callAs(s.admin, "search", "PUT /documents/"+id, "", string(data), nil)
+			err = s.callAs(ctx, s.admin, "search", "PUT /documents/"+id, "", string(data), nil)
 		}
 		if err != nil {
 			return err

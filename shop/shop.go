@@ -116,12 +116,13 @@ func (s *shop) userRoutes() map[string]serve.UserHandler {
 	}
 }
 
-func (s *shop) postWallet(w http.ResponseWriter, _ *http.Request, user string) error {
-	return serve.NoContent(w, s.openWallet(user))
+func (s *shop) postWallet(w http.ResponseWriter, r *http.Request, user string) error {
+	return serve.NoContent(w, s.openWallet(r.Context(), user))
 }
 
 // changeListing passes a PUT or DELETE of the user's own listing to search, unless it is sold.
 func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string) error {
+	ctx := r.Context()
 	id := user + ":" + r.PathValue("key")
 	if !listingID.MatchString(id) {
 		return invalidRequest(`the key %.50q must match [\w-]{1,40}`, r.PathValue("key"))
@@ -133,14 +134,14 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.finishSale(id); err != nil {
+	if err := s.finishSale(ctx, id); err != nil {
 		return err
 	}
 	if s.sales[id].State == saleSold {
 		return errSold
 	}
 	route := r.Method + " /documents/" + id
-	return serve.NoContent(w, s.callAs(s.admin, "search", route, "", string(body), nil))
+	return serve.NoContent(w, s.callAs(ctx, s.admin, "search", route, "", string(body), nil))
 }
 
 func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string) error {
@@ -163,7 +164,7 @@ func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string)
 	case order.Price < 1:
 		return invalidRequest("the price must be at least 1, but is %d"+advice, order.Price)
 	}
-	return serve.NoContent(w, s.sell(order.Listing, user, order.Price, order.Title))
+	return serve.NoContent(w, s.sell(r.Context(), order.Listing, user, order.Price, order.Title))
 }
 
 // getSales responds with the user's latest sales and purchases. Unlike a chat message or a higher
@@ -182,7 +183,8 @@ func (s *shop) getSales(w http.ResponseWriter, _ *http.Request, user string) err
 func (s *shop) postBorders(w http.ResponseWriter, r *http.Request, user string) error {
 	if query := r.URL.Query(); query.Get("keep") != "none" {
 		var regions struct{ Items []string }
-		if err := s.callAs(user, "search", "GET /regions", "", "", &regions); err != nil {
+		err := s.callAs(r.Context(), user, "search", "GET /regions", "", "", &regions)
+		if err != nil {
 			return err
 		}
 		query.Set("keep", strings.Join(append(regions.Items, query["keep"]...), ","))
@@ -194,10 +196,10 @@ func (s *shop) postBorders(w http.ResponseWriter, r *http.Request, user string) 
 
 // sell returns nil if the buyer has bought the listing at this price, now or earlier. The title is
 // the one that the buyer saw, or nil for any title.
-func (s *shop) sell(id, buyer string, price int64, title *string) error {
+func (s *shop) sell(ctx context.Context, id, buyer string, price int64, title *string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.finishSale(id); err != nil {
+	if err := s.finishSale(ctx, id); err != nil {
 		return err
 	}
 	if earlier := s.sales[id]; earlier.State == saleSold {
@@ -212,7 +214,7 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 		Title string
 		Price int64
 	}
-	err := s.callAs(buyer, "search", "GET /documents/"+id, "", "", &listing)
+	err := s.callAs(ctx, buyer, "search", "GET /documents/"+id, "", "", &listing)
 	switch {
 	case err != nil:
 		return err
@@ -225,11 +227,11 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 		return serve.Errorf(409, "title-changed", "the title has changed; look at the listing again")
 	}
 	for _, user := range []string{buyer, seller} {
-		if err := s.openWallet(user); err != nil {
+		if err := s.openWallet(ctx, user); err != nil {
 			return err
 		}
 	}
-	if err := s.rejectBanned(seller); err != nil {
+	if err := s.rejectBanned(ctx, seller); err != nil {
 		return err
 	}
 
@@ -238,7 +240,7 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 	if err := s.store(opened, saleOpen); err != nil {
 		return err
 	}
-	err = s.finishSale(id)
+	err = s.finishSale(ctx, id)
 	if s.sales[id].State == saleCanceled {
 		return s.sales[id].Rejection
 	}
@@ -246,9 +248,9 @@ func (s *shop) sell(id, buyer string, price int64, title *string) error {
 }
 
 // rejectBanned fails if a seller is banned, because they could not hand the item over.
-func (s *shop) rejectBanned(seller string) error {
+func (s *shop) rejectBanned(ctx context.Context, seller string) error {
 	var user struct{ Disabled bool }
-	err := s.callAs(s.admin, "auth", "GET /authz/users/"+seller, "", "", &user)
+	err := s.callAs(ctx, s.admin, "auth", "GET /authz/users/"+seller, "", "", &user)
 	if user.Disabled {
 		return serve.Errorf(409, "not-for-sale", "the seller is banned")
 	}
@@ -257,13 +259,13 @@ func (s *shop) rejectBanned(seller string) error {
 
 // finishSale completes or cancels a listing's open sale, if it has one. After an error, the sale is
 // still open. The caller holds mu.
-func (s *shop) finishSale(id string) error {
+func (s *shop) finishSale(ctx context.Context, id string) error {
 	open := s.sales[id]
 	if open.State != saleOpen {
 		return nil
 	}
 	for i, t := range open.transfers() {
-		err := s.transfer(t.From, t.To, t.Amount, t.Key)
+		err := s.transfer(ctx, t.From, t.To, t.Amount, t.Key)
 		p, _ := errors.AsType[serve.Problem](err)
 		if i == 0 && (p.Status == 404 || p.Status == 409) {
 			open.Rejection = p // Pay has stored it, so this key can never move money.
@@ -275,7 +277,7 @@ func (s *shop) finishSale(id string) error {
 	}
 
 	// Once the buyer has paid, each step must be safe to repeat, and no user may be able to block it.
-	if err := s.callAs(s.admin, "search", "DELETE /documents/"+id, "", "", nil); err != nil {
+	if err := s.callAs(ctx, s.admin, "search", "DELETE /documents/"+id, "", "", nil); err != nil {
 		return err
 	}
 	return s.store(open, saleSold)
@@ -283,9 +285,9 @@ func (s *shop) finishSale(id string) error {
 
 // transfer moves money between two users' wallets. It acts as the payer, because each user has
 // their own idempotency keys. A 404 or 409 from it is final.
-func (s *shop) transfer(from, to string, amount int64, key string) error {
+func (s *shop) transfer(ctx context.Context, from, to string, amount int64, key string) error {
 	body := fmt.Sprintf(transferJSON, walletOf(from), walletOf(to), amount)
-	err := s.callAs(from, "pay", "POST /transfers", key, body, nil)
+	err := s.callAs(ctx, from, "pay", "POST /transfers", key, body, nil)
 	// The full pay sends these without deciding, so an earlier attempt can still succeed.
 	undecided := []string{"idempotency-key-in-flight", "user-unknown", "not-found"}
 	if p, _ := errors.AsType[serve.Problem](err); slices.Contains(undecided, p.Code) {
@@ -298,18 +300,21 @@ func walletOf(user string) string { return "acct_" + user + ":" + currency }
 
 // openWallet opens a user's wallet, unless it exists. Keep the shop's own money in wallets too,
 // because any user can take any other ID. A name such as "Fees" is safe, as logins are lowercase.
-func (s *shop) openWallet(user string) error {
+func (s *shop) openWallet(ctx context.Context, user string) error {
 	body := fmt.Sprintf(`{"user":%q,"currency":%q}`, user, currency)
-	err := s.callAs(s.admin, "pay", "POST /accounts", "open:"+walletOf(user), body, nil)
+	err := s.callAs(ctx, s.admin, "pay", "POST /accounts", "open:"+walletOf(user), body, nil)
 	if hasCode(err, "account-exists") {
 		return nil
 	}
 	return err
 }
 
-// callAs sends JSON to a service as a user, and continues if the client disconnects. The key is
-// the Idempotency-Key, or empty. Use url.PathEscape for any part of route that a user chose.
-func (s *shop) callAs(user, service, route, key, body string, result any) error {
+// callAs sends JSON to a service as a user. It takes only the request's ID from ctx, so it continues
+// if the client disconnects. The key is the Idempotency-Key, or empty. Use url.PathEscape for any
+// part of route that a user chose.
+func (s *shop) callAs(
+	ctx context.Context, user, service, route, key, body string, result any,
+) error {
 	// After a failed write, the disk may have a sale that memory lacks, so no decision is safe.
 	if err := s.gateway.Journals.Err(); err != nil {
 		return err
@@ -318,7 +323,7 @@ func (s *shop) callAs(user, service, route, key, body string, result any) error 
 	if key != "" {
 		header.Set("Idempotency-Key", key)
 	}
-	_, err := s.gateway.Call(context.Background(), service, route, header, body, result)
+	_, err := s.gateway.Call(context.WithoutCancel(ctx), service, route, header, body, result)
 	return err
 }
 
@@ -349,8 +354,8 @@ func newShop(g *gateway.Gateway) *shop {
 // Add loads the sales, finishes the open ones, and adds the routes and the page to the gateway's
 // mux. The services must be running.
 func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
-	s := newShop(g)
-	cash, err := s.openCash(isDemo)
+	s, ctx := newShop(g), context.Background()
+	cash, err := s.openCash(ctx, isDemo)
 	if err != nil {
 		return err
 	}
@@ -359,7 +364,7 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 		return err
 	}
 	for id := range s.sales {
-		if err := s.finishSale(id); err != nil {
+		if err := s.finishSale(ctx, id); err != nil {
 			s.log.Error("a sale is still open", "listing", id, "error", err)
 		}
 	}
@@ -367,7 +372,7 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 
 	// Add routes that need no login here, such as a front end's files.
 	if isDemo {
-		return s.addDemo(mux, cash)
+		return s.addDemo(ctx, mux, cash)
 	}
 	for pattern, handle := range s.userRoutes() {
 		mux.Handle(pattern, g.WithUser(handle))
@@ -381,18 +386,18 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 
 // openCash returns the asset account from which deposits come. Its name shows whether the ledger's
 // money is real, so openCash fails if the ledger has the other one.
-func (s *shop) openCash(isDemo bool) (id string, err error) {
+func (s *shop) openCash(ctx context.Context, isDemo bool) (id string, err error) {
 	own, other, otherFlag := "shop-cash", "play-money", "-demo"
 	if isDemo {
 		own, other, otherFlag = other, own, "-shop"
 	}
-	id, hasOwn, err := s.findAsset(own, false)
+	id, hasOwn, err := s.findAsset(ctx, own, false)
 	if err != nil {
 		return "", err
 	}
 	// Once this mode has its account, the other mode cannot start. Users could lengthen every later
 	// start by taking the other mode's names, so only the first start checks them all.
-	_, hasOther, err := s.findAsset(other, hasOwn)
+	_, hasOther, err := s.findAsset(ctx, other, hasOwn)
 	if hasOther {
 		return "", fmt.Errorf("%s has used %s, and play money must not become real; "+
 			"choose another DATA_DIR", otherFlag, s.gateway.DataDir)
@@ -401,17 +406,19 @@ func (s *shop) openCash(isDemo bool) (id string, err error) {
 		return id, err
 	}
 	body := fmt.Sprintf(`{"id":%q,"currency":%q,"kind":"asset"}`, id, currency)
-	return id, s.callAs(s.admin, "pay", "POST /accounts", own, body, nil)
+	return id, s.callAs(ctx, s.admin, "pay", "POST /accounts", own, body, nil)
 }
 
 // findAsset returns the first ID of NAME, NAME-2 and so on that no user has taken, or checks only
 // NAME. Users cannot open asset accounts, and no account is ever deleted, so an asset is always
 // found again.
-func (s *shop) findAsset(name string, onlyFirst bool) (id string, exists bool, err error) {
+func (s *shop) findAsset(
+	ctx context.Context, name string, onlyFirst bool,
+) (id string, exists bool, err error) {
 	id = name
 	for n := 2; ; n++ {
 		var account struct{ Kind string }
-		err := s.callAs(s.admin, "pay", "GET /accounts/"+id, "", "", &account)
+		err := s.callAs(ctx, s.admin, "pay", "GET /accounts/"+id, "", "", &account)
 		if hasCode(err, "account-unknown") {
 			return id, false, nil
 		}

@@ -309,7 +309,7 @@ func testDemo(c client) {
 	anna.want("PUT /shop/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
 	anna.want("PUT /shop/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
 	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
-	if id, err := newShop(c.g).openCash(true); !strings.HasPrefix(id, "play-money") || err != nil {
+	if id, err := newShop(c.g).openCash(c.Context(), true); !strings.HasPrefix(id, "play-money") || err != nil {
 		c.Errorf("openCash() = %q, %v, want the account of the play money", id, err)
 	}
 	anna.want("GET /search/search?q=bike", "", 200, `"anna:1"`)
@@ -385,7 +385,7 @@ func TestOnlyFinalRejectionCancelsSale(t *testing.T) {
 			serve.WriteJSON(w, rejection.Status, rejection)
 		})
 		must(t, s.store(sale{Listing: "anna:1", Seller: "anna", Buyer: "bo", Price: 1000}, saleOpen))
-		err := s.finishSale("anna:1")
+		err := s.finishSale(t.Context(), "anna:1")
 		if got := s.sales["anna:1"].State; got != want || hasCode(err, "service-down") != (want == saleOpen) {
 			t.Errorf("after %v, finishSale = %v, and the sale is %s, want %s", rejection, err, got, want)
 		}
@@ -406,9 +406,9 @@ func TestOpenSaleKeepsItsTransfers(t *testing.T) {
 	})
 	transfers := []transfer{{"bo", "Old", 1000, "K1"}, {"Old", "anna", 700, "K2"}}
 	must(t, s.store(sale{Listing: "anna:1", Price: 1000, Transfers: transfers}, saleOpen))
-	wantError(t, s.finishSale("anna:1"), "insufficient-funds")
+	wantError(t, s.finishSale(t.Context(), "anna:1"), "insufficient-funds")
 	isRejecting, sent = false, nil
-	must(t, s.finishSale("anna:1"))
+	must(t, s.finishSale(t.Context(), "anna:1"))
 	want := []string{"K1 acct_Old:KRW", "K2 acct_anna:KRW", " "} // The last request deletes the listing.
 	if !slices.Equal(sent, want) || s.sales["anna:1"].State != saleSold {
 		t.Errorf("the shop sent %q for %+v, want %q and a sold listing", sent, s.sales["anna:1"], want)
@@ -429,7 +429,7 @@ func TestNoServiceIsCalledAfterAFailedWrite(t *testing.T) {
 		fmt.Fprint(w, bike)
 	})
 	must(t, os.Remove(salesPath(s.gateway.DataDir)))
-	wantError(t, s.sell("anna:1", "bo", 1000, nil), "changed while in use")
+	wantError(t, s.sell(t.Context(), "anna:1", "bo", 1000, nil), "changed while in use")
 	if slices.Contains(calls, "POST /transfers") {
 		t.Errorf("the shop sent %q, want no transfer", calls)
 	}
@@ -454,7 +454,7 @@ func TestOldSalesStaySold(t *testing.T) {
 	must(t, journal.CreateFile(salesPath(dataDir), lines))
 	s := openShop(t, dataDir, nil)
 	for n := range total {
-		if err := s.sell(fmt.Sprint("a:", n), "c", 5, nil); !hasCode(err, "listing-sold") {
+		if err := s.sell(t.Context(), fmt.Sprint("a:", n), "c", 5, nil); !hasCode(err, "listing-sold") {
 			t.Fatalf("a second purchase of a:%d = %v, want listing-sold", n, err)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"net/http"
@@ -42,14 +41,19 @@ func (g *Gateway) logWrite(r *http.Request, user string, status int) {
 	}
 	path := url.URL{Path: r.URL.Path} // A needless escape such as %6b would hide it from a search.
 	var line bytes.Buffer
-	log := slog.New(slog.NewJSONHandler(io.MultiWriter(&line, g.Out), nil))
-	log.Info("write", "user", user, "address", g.clientAddr(r).String(), "status", status,
-		"method", fmt.Sprintf("%.10s", r.Method), "path", fmt.Sprintf("%.100s", path.EscapedPath()))
+	id := serve.RequestID(r.Context())
+	log := slog.New(slog.NewJSONHandler(&line, nil))
+	log.Info("write", "request_id", id, "user", user, "address", g.clientAddr(r).String(),
+		"status", status, "method", fmt.Sprintf("%.10s", r.Method),
+		"path", fmt.Sprintf("%.100s", path.EscapedPath()))
+	if g.Log.Enabled(r.Context(), slog.LevelInfo) { // Logs gets the line at any LOG_LEVEL.
+		g.Out.Write(line.Bytes())
+	}
 	if _, hasLogs := g.Services["logs"]; !hasLogs {
 		return
 	}
 	if err := g.audit.add(line.Bytes()); err != nil {
-		g.Log.Error("cannot queue a line for logs, so it is only in this output", "error", err)
+		g.Log.Error("cannot queue a line for logs", "request_id", id, "error", err, "line", line.String())
 	}
 }
 

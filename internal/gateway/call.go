@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"regexp"
@@ -58,7 +59,7 @@ func (g *Gateway) Call(
 	if err != nil || ambiguousPath.MatchString(request.URL.EscapedPath()) {
 		return nil, errors.Join(errPath, err)
 	}
-	request.Header = header
+	maps.Copy(request.Header, header)
 	if _, isHung := g.hung.Load(service); isHung {
 		return nil, fmt.Errorf("%w; %s hangs", ErrServiceDown, service)
 	}
@@ -81,8 +82,9 @@ func (g *Gateway) Call(
 	return response.Header, nil
 }
 
-// send returns the response to a request, and its body.
+// send passes on the ID in a request's context, and returns the response and its body.
 func (g *Gateway) send(request *http.Request) (*http.Response, []byte, error) {
+	request.Header.Set(serve.RequestIDHeader, serve.RequestID(request.Context()))
 	response, err := g.Client.Do(request)
 	if err != nil {
 		return nil, nil, err

@@ -45,6 +45,7 @@ type Config struct {
 	DataDir        string
 	Backup         string // the file's path, or empty
 	Admin          string
+	LogLevel       string
 	TrustedProxies string // a list such as "127.0.0.1, 10.0.0.0/8"
 	IsGuarded      bool   // If so, each user's requests are limited, and their writes are logged.
 }
@@ -90,7 +91,10 @@ func New(config Config) (*Gateway, error) {
 		return nil, fmt.Errorf("the restore into %s is incomplete; run -restore again", config.DataDir)
 	}
 
-	log := slog.New(slog.NewJSONHandler(config.Out, nil))
+	log, err := serve.NewLog(config.Out, config.LogLevel)
+	if err != nil {
+		return nil, err
+	}
 	g := &Gateway{
 		Config:   config,
 		Log:      log,
@@ -152,7 +156,6 @@ func (g *Gateway) serve(listener net.Listener, mux *http.ServeMux) error {
 	defer stopAudit()
 	audit.Go(func() { g.followAudit(serving) })
 
-	fmt.Fprintf(os.Stderr, "Open http://%s/\n", listener.Addr())
 	g.stop(serve.Until(g.running, g.Log, server, listener))
 	if err := serve.Shutdown(server); err != nil {
 		g.Log.Warn("cutting off the requests that are still open", "error", err)

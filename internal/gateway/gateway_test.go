@@ -45,6 +45,30 @@ func TestEachRequestIsLoggedOnce(t *testing.T) {
 }
 
 // newTestGateway returns a gateway without processes, which waits long enough for a busy machine.
+func TestRequestIDIsPassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log, chatLog strings.Builder
+		chat := serve.WithLog(slog.New(slog.NewJSONHandler(&chatLog, nil)), http.HandlerFunc(
+			func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusEarlyHints) // After a 1xx, the proxy clears the header.
+			}))
+		c := startInMemory(t, time.Hour, chat.ServeHTTP, &log).with("Authorization", "anna")
+		response := c.with("X-Request-Id", "not valid").send("POST /chat/rooms", "")
+		response.Body.Close()
+		synctest.Wait()
+		ids := response.Header.Values("X-Request-Id")
+		if len(ids) != 1 || len(ids[0]) != 16 {
+			t.Fatalf("the response has the IDs %q, want one new one", ids)
+		}
+		field := `"request_id":"` + ids[0] + `"`
+		for _, want := range []string{`"write",` + field, `"request",` + field} {
+			if !strings.Contains(log.String(), want) || !strings.Contains(chatLog.String(), field) {
+				t.Errorf("the gateway logs %s, and chat %s, want %s", &log, &chatLog, want)
+			}
+		}
+	})
+}
+
 func newTestGateway(t *testing.T) *Gateway {
 	public := []string{"POST /signup", "POST /login", "POST /oauth2/token", "POST /password/reset"}
 	services := map[string][]string{"auth": public, "chat": {}, "logs": {}}

@@ -31,13 +31,13 @@ func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
 	return err == nil && response.StatusCode < 500
 }
 
-// checkServices returns a problem that names the services that are not healthy.
-func (g *Gateway) checkServices(ctx context.Context) error {
+// getHealth fails with a problem that names the services that are not healthy.
+func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
 	names := slices.Sorted(maps.Keys(g.Services))
 	isHealthy := make([]bool, len(names))
 	var probes sync.WaitGroup
 	for i, name := range names {
-		probes.Go(func() { isHealthy[i] = g.isHealthy(ctx, name) })
+		probes.Go(func() { isHealthy[i] = g.isHealthy(r.Context(), name) })
 	}
 	probes.Wait()
 
@@ -47,10 +47,10 @@ func (g *Gateway) checkServices(ctx context.Context) error {
 			hung = append(hung, name)
 		}
 	}
-	if hung == nil {
-		return nil
+	if hung != nil {
+		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
 	}
-	return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
+	return serve.WriteHealth(w, nil)
 }
 
 // suspect makes each Call of a service fail immediately, until the service is healthy. Otherwise a

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dongne/internal/serve"
 )
 
 // maxSilence is how long a service may take to respond, including the upload, and then to continue
@@ -35,6 +37,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	defer cancel(nil)
 	silence := time.AfterFunc(maxSilence, func() { cancel(os.ErrDeadlineExceeded) })
 	defer silence.Stop()
+	id := serve.RequestID(ctx)
 	var failure error
 	proxy := &httputil.ReverseProxy{
 		// With Director instead of Rewrite, a client could remove the user by sending
@@ -42,6 +45,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		Rewrite: func(request *httputil.ProxyRequest) {
 			request.SetURL(&url.URL{Scheme: "http", Host: g.addrs[service]})
 			request.Out.Header.Set("X-User", user)
+			request.Out.Header.Set(serve.RequestIDHeader, id)
 			// A service that was written for nginx takes the user from this header, so a client
 			// must not be able to send it.
 			request.Out.Header.Del("X-Auth-Request-User")
@@ -72,7 +76,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			failure = errors.Join(err, ErrServiceDown) // A problem in err takes precedence.
 		},
-		ErrorLog:   slog.NewLogLogger(g.Log.Handler(), slog.LevelWarn),
+		ErrorLog:   slog.NewLogLogger(g.Log.With("request_id", id).Handler(), slog.LevelWarn),
 		Transport:  g.Client.Transport,
 		BufferPool: g.buffers,
 	}

@@ -14,7 +14,10 @@ import (
 )
 
 func (g *Gateway) routes() *http.ServeMux {
-	mux := serve.NewMux(g.Spec, g.checkServices)
+	mux := serve.NewMux(g.Spec)
+	mux.Handle("GET /health", serve.HandlerFunc(g.getHealth))
+	debug := serve.DebugRoute(g.withOperator)
+	mux.Handle(debug.Pattern, debug.Handle)
 	for name, public := range g.Services {
 		proxy := func(w http.ResponseWriter, r *http.Request, user string) error {
 			return g.Forward(w, r, name, user)
@@ -22,9 +25,13 @@ func (g *Gateway) routes() *http.ServeMux {
 		anonymous := serve.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 			return proxy(w, r, "")
 		})
+		asAdmin := func(w http.ResponseWriter, r *http.Request) error {
+			return proxy(w, r, g.Admin)
+		}
 		prefix := "/" + name
 		mux.Handle(prefix+"/", g.WithUser(proxy))
 		mux.Handle("GET "+prefix+"/openapi.yaml", anonymous)
+		mux.Handle("GET "+prefix+"/debug/", g.withOperator(asAdmin))
 		for _, route := range public {
 			method, path, _ := strings.Cut(route, " ")
 			mux.Handle(method+" "+prefix+path, anonymous)
@@ -75,6 +82,27 @@ func (g *Gateway) WithUser(handle serve.UserHandler) serve.HandlerFunc {
 		}).ServeHTTP(result, r)
 		result.Start() // An empty response is private too.
 		return nil
+	}
+}
+
+// withAdmin returns a handler that calls handle only for the administrator's token.
+func (g *Gateway) withAdmin(handle serve.HandlerFunc) serve.HandlerFunc {
+	return g.WithUser(func(w http.ResponseWriter, r *http.Request, user string) error {
+		if user != g.Admin {
+			return serve.ErrNotAdmin
+		}
+		return handle(w, r)
+	})
+}
+
+// withOperator also admits a developer on this machine. A proxy may look like one, so the settings
+// must show none either, and a shop with real users always has one.
+func (g *Gateway) withOperator(handle serve.HandlerFunc) serve.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if !g.IsGuarded && len(g.proxies) == 0 && serve.IsLocal(r) {
+			return handle(w, r)
+		}
+		return g.withAdmin(handle)(w, r)
 	}
 }
 

@@ -53,6 +53,28 @@ func TestPublicRoutesAreAnonymousAndThrottled(t *testing.T) {
 	post("192.0.2.1:1", "/chat/rooms", 502) // A 401 would make clients log out.
 }
 
+func TestOnlyOperatorsGetProfiles(t *testing.T) {
+	c, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, "memstats for ", r.Header.Get("X-User"))
+	})
+	check := func(c client, status int) {
+		t.Helper()
+		want := map[int][2]string{200: {`"memstats"`, "memstats for " + c.g.Admin}}[status]
+		c.want("GET /debug/vars", "", status, want[0])
+		c.want("GET /chat/debug/vars", "", status, want[1])
+	}
+	check(c, 200) // as a local developer
+	c.want("GET /chat/debug/%2e%2e/rooms", "", 400, "path-invalid")
+	check(c.with("X-Forwarded-For", "192.0.2.1"), 403) // Any token is anna's.
+	check(c.with("Host", "rebound.example"), 403)
+	c.g.proxies, _ = parsePrefixes("10.0.0.1")
+	check(c, 403)
+	c.g.proxies, c.g.IsGuarded = nil, true
+	check(c, 403)
+	c.g.Admin = "anna"
+	check(c, 200)
+}
+
 func TestProductRoutes(t *testing.T) {
 	c, mux := startFake(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

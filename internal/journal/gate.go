@@ -6,9 +6,12 @@ import (
 	"net/http"
 )
 
-// failedResponse is in the format of package serve.
-const failedResponse = `{"status":503,"code":"outcome-unknown",` +
-	`"detail":"a write has failed, but may still take effect"}` + "\n"
+// These are as in package serve.
+const (
+	requestIDHeader = "X-Request-Id"
+	failedResponse  = `{"status":503,"code":"outcome-unknown",` +
+		`"detail":"a write has failed, but may still take effect"}` + "\n"
+)
 
 // Gate returns a handler that calls [Dir.Sync] before each part of a response. After a failure,
 // memory can have a record that the disk lacks, and a retry would see it as a success. The client
@@ -47,9 +50,11 @@ func (w *gatedWriter) pass() bool {
 	case err != nil && w.hasStarted:
 		panic(http.ErrAbortHandler)
 	case err != nil:
-		w.dir.log.Error("replacing a response with 503", "error", err)
+		id := w.Header().Get(requestIDHeader)
+		w.dir.log.Error("replacing a response with 503", "request_id", id, "error", err)
 		w.isReplaced = true
 		clear(w.Header())
+		w.Header().Set(requestIDHeader, id)
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.ResponseWriter.WriteHeader(503)
 		io.WriteString(w.ResponseWriter, failedResponse)

@@ -30,6 +30,7 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 		dir, w := NewDir(t.TempDir(), discard), httptest.NewRecorder()
 		handler := dir.Gate(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "1")
+			w.Header().Set("X-Request-Id", "r1")
 			if test.before != nil {
 				test.before(w)
 			}
@@ -46,8 +47,8 @@ func TestGateHidesTheStateAfterAFailure(t *testing.T) {
 			t.Errorf("%s: the response is %s, want %s", name, got, test.want)
 		}
 		got := fmt.Sprint(w.Header())
-		if w.Code == 503 && got != "map[Content-Type:[application/problem+json]]" {
-			t.Errorf("%s: the 503 has the header %s, want only a problem's type", name, got)
+		if w.Code == 503 && got != "map[Content-Type:[application/problem+json] X-Request-Id:[r1]]" {
+			t.Errorf("%s: the 503 has the header %s, want only its type and the ID", name, got)
 		}
 	}
 }

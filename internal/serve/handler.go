@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,29 +20,34 @@ type Route struct {
 	Query   string // the names of the allowed query parameters, separated by spaces
 }
 
-// NewMux returns the routes that every program has: /health, spec at /openapi.yaml, and a redirect
-// to that from /. To replace the redirect, add "GET /{$}". If checkHealth fails, /health responds
-// with its error.
-func NewMux(spec []byte, checkHealth func(context.Context) error) *http.ServeMux {
+// NewMux serves spec at /openapi.yaml, and a redirect to that from /. To replace the redirect, add
+// "GET /{$}".
+func NewMux(spec []byte) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "openapi.yaml") // relative, because a proxy may add a prefix
 		w.WriteHeader(302)
 	})
-	mux.Handle("GET /health", healthHandler(checkHealth))
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(spec) // as text/plain, because a browser would download application/yaml
 	})
 	return mux
 }
 
-// Handler adds the routes to [NewMux], and returns a handler that also logs each request.
+// Handler adds the routes to [NewMux], and returns a handler that also logs each request. It adds
+// "GET /health", unless the routes have their own.
 func Handler(log *slog.Logger, spec []byte, maxBodyBytes int64, routes []Route) http.Handler {
 	var stuck stuckHandlers
-	mux := NewMux(spec, stuck.check)
+	mux := NewMux(spec)
+	health := func(w http.ResponseWriter, _ *http.Request) error { return WriteHealth(w, nil) }
 	for _, route := range routes {
-		mux.Handle(route.Pattern, stuck.watch(route.call))
+		if route.Pattern == healthPattern {
+			health = route.Handle
+		} else {
+			mux.Handle(route.Pattern, stuck.watch(route.call))
+		}
 	}
+	mux.Handle(healthPattern, stuck.checkBefore(stuck.watch(health)))
 	// This limits the body in a copy of the request. If Body itself were replaced, net/http would
 	// wait for a rejected upload that a client with "Expect: 100-continue" never sends.
 	return WithLog(log, http.MaxBytesHandler(mux, maxBodyBytes))

@@ -3,29 +3,43 @@ package serve
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net/http"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
 )
 
-// healthHandler responds with check's error, or with the version and commit that go build recorded
-// from Git.
-func healthHandler(check func(context.Context) error) HandlerFunc {
+const healthPattern = "GET /health"
+
+var (
+	started         = time.Now()
+	version, commit = readVersion()
+)
+
+// readVersion returns what go build has recorded from Git.
+func readVersion() (version, commit string) {
 	build, _ := debug.ReadBuildInfo()
-	health := map[string]string{"status": "ok", "version": build.Main.Version, "commit": "unknown"}
 	for _, setting := range build.Settings {
 		if setting.Key == "vcs.revision" {
-			health["commit"] = setting.Value
+			return build.Main.Version, setting.Value
 		}
 	}
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if err := check(r.Context()); err != nil {
-			return err
-		}
-		SetLogLevel(w, slog.LevelDebug) // A monitor would fill the log.
-		return WriteJSON(w, 200, health)
+	return build.Main.Version, "unknown"
+}
+
+// WriteHealth responds to GET /health with 200, the version, the uptime and the details. Those can
+// replace the status "ok".
+func WriteHealth(w http.ResponseWriter, details map[string]any) error {
+	health := map[string]any{
+		"status":         "ok",
+		"version":        version,
+		"commit":         commit,
+		"uptime_seconds": int64(time.Since(started).Seconds()),
 	}
+	maps.Copy(health, details)
+	SetLogLevel(w, slog.LevelDebug) // A monitor would fill the log.
+	return WriteJSON(w, 200, health)
 }
 
 const stuckAfter = 10 * time.Second
@@ -52,9 +66,12 @@ func (s *stuckHandlers) watch(handle HandlerFunc) HandlerFunc {
 	}
 }
 
-func (s *stuckHandlers) check(context.Context) error {
-	if count := s.count.Load(); count > 0 {
-		return Errorf(503, "unhealthy", "requests that are stuck: %d", count)
+// checkBefore returns a handler that calls health only if no handler is stuck.
+func (s *stuckHandlers) checkBefore(health HandlerFunc) HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if count := s.count.Load(); count > 0 {
+			return Errorf(503, "unhealthy", "requests that are stuck: %d", count)
+		}
+		return health(w, r)
 	}
-	return nil
 }

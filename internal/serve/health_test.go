@@ -12,9 +12,34 @@ import (
 
 func TestHealthIsNotLogged(t *testing.T) {
 	w, log := send(get("/health"), nil)
-	const want = `{"commit":"unknown","status":"ok","version":"`
+	const want = `{"commit":"unknown","status":"ok","uptime_seconds":`
 	if w.Code != 200 || !strings.HasPrefix(w.Body.String(), want) || log != "" {
 		t.Errorf("GET /health = %d %s with the log %q, want %s and no log", w.Code, w.Body, log, want)
+	}
+}
+
+func TestHealthHasTheUptime(t *testing.T) {
+	defer func(actual time.Time) { started = actual }(started)
+	synctest.Test(t, func(t *testing.T) {
+		started = time.Now()
+		time.Sleep(90 * time.Second)
+		const want = `"uptime_seconds":90,"version":"`
+		if w, _ := send(get("/health"), nil); !strings.Contains(w.Body.String(), want) {
+			t.Errorf("GET /health = %s, want %s", w.Body, want)
+		}
+	})
+}
+
+func TestServiceAddsToItsHealth(t *testing.T) {
+	own := func(w http.ResponseWriter, _ *http.Request) error {
+		return WriteHealth(w, map[string]any{"status": "degraded", "queue": 7})
+	}
+	w := httptest.NewRecorder()
+	routes := []Route{{Pattern: "GET /health", Handle: own}}
+	Handler(discard, nil, maxBodyBytes, routes).ServeHTTP(w, get("/health?from=monitor"))
+	const want = `{"commit":"unknown","queue":7,"status":"degraded",`
+	if w.Code != 200 || !strings.HasPrefix(w.Body.String(), want) {
+		t.Errorf("GET /health = %d %s, want 200 %s", w.Code, w.Body, want)
 	}
 }
 

@@ -6,34 +6,77 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"regexp"
 	"time"
 )
+
+// NewLog returns a logger that writes JSON lines. It fails unless level, the setting LOG_LEVEL, is
+// empty or names a level.
+func NewLog(out io.Writer, level string) (*slog.Logger, error) {
+	var lowest slog.Level
+	if err := lowest.UnmarshalText([]byte(cmp.Or(level, "info"))); err != nil {
+		return nil, fmt.Errorf("LOG_LEVEL=%q is not debug, info, warn or error", level)
+	}
+	return slog.New(slog.NewJSONHandler(out, &slog.HandlerOptions{Level: lowest})), nil
+}
+
+// RequestIDHeader has a request's ID, both in the request and in its response.
+const RequestIDHeader = "X-Request-Id"
+
+var requestIDPattern = regexp.MustCompile(`^[\w-]{1,64}$`)
+
+type requestIDKey struct{}
+
+// RequestID returns the ID that [WithLog] has put into a request's context, or else "". Log it as
+// request_id in each line about that request.
+func RequestID(ctx context.Context) string {
+	id, _ := ctx.Value(requestIDKey{}).(string)
+	return id
+}
 
 // A logLine is the writer that WithLog passes on. It collects what to log about the request.
 type logLine struct {
 	Recorder
+	id    string
 	level slog.Level // if err is nil
 	err   error
 }
 
+// WriteHeader adds the ID only now, because ReverseProxy would drop it after an interim response,
+// and would otherwise add the service's copy to it.
+func (l *logLine) WriteHeader(status int) {
+	l.Header().Set(RequestIDHeader, l.id)
+	l.Recorder.WriteHeader(status)
+}
+
 // WithLog returns a handler that logs one line for each request, and treats a panic in next as a
-// [HandlerFunc] does. The gateway logs each request that it forwards, so a service
-// behind it omits those without an error.
+// [HandlerFunc] does. A request keeps its ID if it has a valid one, and otherwise gets a new one.
+// The gateway logs each request that it forwards, so a service behind it omits those without an error.
 func WithLog(log *slog.Logger, next http.Handler) http.Handler {
 	recovering := HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		next.ServeHTTP(w, r)
 		return nil
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		line := &logLine{Recorder: Recorder{ResponseWriter: w}, level: slog.LevelInfo}
+		id := r.Header.Get(RequestIDHeader)
+		if !requestIDPattern.MatchString(id) {
+			id = fmt.Sprintf("%016x", rand.Uint64())
+		}
+		r = r.WithContext(context.WithValue(r.Context(), requestIDKey{}, id))
+		line := &logLine{Recorder: Recorder{ResponseWriter: w}, id: id, level: slog.LevelInfo}
 		if IsFromGateway(r) {
 			line.level = slog.LevelDebug
 		}
 		defer line.write(log, r, time.Now()) // deferred, because a broken connection is a panic
 		recovering.ServeHTTP(line, r)
+		if line.Status == 0 {
+			line.WriteHeader(200) // An empty response needs its ID too.
+		}
 	})
 }
 
@@ -65,7 +108,7 @@ func (l *logLine) write(log *slog.Logger, r *http.Request, start time.Time) {
 	if !log.Enabled(r.Context(), level) {
 		return
 	}
-	log.Log(r.Context(), level, "request",
+	log.Log(r.Context(), level, "request", "request_id", l.id,
 		"method", fmt.Sprintf("%.20s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
 		"status", status, "seconds", time.Since(start).Seconds(), "error", cause)
 }

@@ -82,11 +82,14 @@ func (a Access) WithUser(handle UserHandler) HandlerFunc {
 	}
 }
 
+// ErrNotAdmin rejects a user other than the administrator.
+var ErrNotAdmin = Errorf(403, "scope-missing", "only the user in ADMIN can use this route")
+
 // WithAdmin returns a handler that calls handle only for the administrator.
 func (a Access) WithAdmin(handle HandlerFunc) HandlerFunc {
 	return a.WithUser(func(w http.ResponseWriter, r *http.Request, user string) error {
 		if user != a.Admin {
-			return Errorf(403, "scope-missing", "only the user in ADMIN can use this route")
+			return ErrNotAdmin
 		}
 		return handle(w, r)
 	})

@@ -1,0 +1,37 @@
+package serve
+
+import (
+	"expvar"
+	"net/http"
+	"net/http/pprof"
+)
+
+// DebugRoute serves Go's profiles under /debug/pprof/, and its variables at /debug/vars. They show
+// the program's insides and cost CPU time, so guard must admit only operators.
+func DebugRoute(guard func(HandlerFunc) HandlerFunc) Route {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	mux.Handle("/debug/vars", expvar.Handler())
+	handle := func(w http.ResponseWriter, r *http.Request) error {
+		mux.ServeHTTP(w, r)
+		return nil
+	}
+	return Route{Pattern: "GET /debug/", Handle: guard(handle), Query: "debug gc seconds"}
+}
+
+// WithOperator returns a handler that calls handle only for the administrator, or for a developer
+// on this machine if there is no proxy.
+func (a Access) WithOperator(handle HandlerFunc) HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if a.UserHeader == "" && IsLocal(r) {
+			return handle(w, r)
+		}
+		return a.WithAdmin(handle)(w, r)
+	}
+}
+
+// IsLocal reports whether a request is from this machine, and shows no sign of a proxy.
+func IsLocal(r *http.Request) bool { return IsLoopback(r.RemoteAddr) && IsDirect(r) }
