@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -95,10 +96,12 @@ type fault struct {
 
 type faultyTransport struct {
 	http.RoundTripper
-	fault atomic.Pointer[fault]
+	fault      atomic.Pointer[fault]
+	requestIDs sync.Map // by "METHOD /path": the last request's ID
 }
 
 func (t *faultyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	t.requestIDs.Store(r.Method+" "+r.URL.Path, r.Header.Get("X-Request-Id"))
 	f := t.fault.Load()
 	if f == nil || !strings.HasPrefix(r.Method+" "+r.URL.Path, f.route) {
 		return t.RoundTripper.RoundTrip(r)
@@ -111,7 +114,9 @@ func (t *faultyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, errors.New("injected fault")
 }
 
-func (c client) setFault(f *fault) { c.g.Client.Transport.(*faultyTransport).fault.Store(f) }
+func (c client) transport() *faultyTransport { return c.g.Client.Transport.(*faultyTransport) }
+
+func (c client) setFault(f *fault) { c.transport().fault.Store(f) }
 
 type client struct {
 	*testing.T

@@ -62,6 +62,9 @@ func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux, cash string) err
 
 // depositPlayMoney pays once for each user.
 func (s *shop) depositPlayMoney(ctx context.Context, cash, user string) error {
+	if err := s.gateway.CheckOn("pay"); err != nil {
+		return err
+	}
 	if err := s.openWallet(ctx, user); err != nil {
 		return err
 	}
@@ -79,6 +82,9 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 	}
 	if err := serve.DecodeStrictly(body, &place); err != nil {
 		return invalidRequest(`%.200v; send a body like {"region":"riverside"}`, err)
+	}
+	if err := s.gateway.CheckOn("search"); err != nil {
+		return err
 	}
 
 	s.mu.Lock()

@@ -117,6 +117,9 @@ func (s *shop) userRoutes() map[string]serve.UserHandler {
 }
 
 func (s *shop) postWallet(w http.ResponseWriter, r *http.Request, user string) error {
+	if err := s.gateway.CheckOn("pay"); err != nil {
+		return err
+	}
 	return serve.NoContent(w, s.openWallet(r.Context(), user))
 }
 
@@ -139,6 +142,9 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 	}
 	if s.sales[id].State == saleSold {
 		return errSold
+	}
+	if err := s.gateway.CheckOn("search"); err != nil {
+		return err
 	}
 	route := r.Method + " /documents/" + id
 	return serve.NoContent(w, s.callAs(ctx, s.admin, "search", route, "", string(body), nil))
@@ -207,6 +213,10 @@ func (s *shop) sell(ctx context.Context, id, buyer string, price int64, title *s
 			return nil
 		}
 		return errSold
+	}
+	// A kill switch stops only a new sale, so that a buyer who may have paid learns the outcome.
+	if err := s.gateway.CheckOn("pay", "search"); err != nil {
+		return err
 	}
 
 	seller, _, _ := strings.Cut(id, ":")

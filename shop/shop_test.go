@@ -47,6 +47,9 @@ func TestSystem(t *testing.T) {
 	step("recovery", testRecovery)
 	step("log", testWritesAreLogged)
 	step("banned seller", testBannedSeller)
+	step("switches", testSwitches)
+	step("switches after a restart", testSwitchesAfterRestart)
+	step("request ID", testRequestID)
 	step("new borders", testNewBorders)
 	s.admin = "cy"
 	step("new admin", testNewAdmin)
@@ -260,6 +263,61 @@ func testBannedSeller(c client) {
 	c.setFault(nil)
 	buyer.buy("gil:1", 1000, 204, "")
 	admin.wantBalance("gil", sellerGets)
+}
+
+func (c client) setSwitches(mode string, services ...string) {
+	c.Helper()
+	for _, name := range services {
+		c.want("PUT /admin/routes/"+name+"/switch", `{"mode":"`+mode+`"}`, 200, mode)
+	}
+}
+
+// testSwitches leaves two paid sales open when the services go off. The buyer finishes one, and the
+// next start must finish the other.
+func testSwitches(c client) {
+	admin, seller, buyer := c.logIn("admin"), c.logIn("hana"), c.logIn("bo")
+	for _, key := range []string{"new", "retry", "restart"} {
+		seller.want("PUT /shop/listings/"+key, bike, 204, "")
+	}
+	for service, route := range map[string]string{
+		"pay": "POST /shop/wallet", "search": "DELETE /shop/listings/new", "geo": "POST /geo/datasets",
+	} {
+		admin.setSwitches("off", service)
+		admin.want(route, "", 503, "switched-off")
+		if service != "geo" {
+			buyer.buy("hana:new", 1000, 503, "the service "+service+" off")
+		}
+		admin.setSwitches("on", service)
+	}
+	buyer.want("GET /search/documents/hana:new", "", 200, "")
+
+	c.setFault(&fault{route: "POST /transfers", isApplied: true})
+	buyer.buy("hana:retry", 1000, 502, "service-down")
+	buyer.buy("hana:restart", 1000, 502, "service-down")
+	c.setFault(nil)
+	admin.setSwitches("off", "chat", "geo", "logs", "pay", "search")
+	buyer.buy("hana:retry", 1000, 204, "")
+}
+
+func testSwitchesAfterRestart(c client) {
+	admin, seller := c.logIn("admin"), c.logIn("hana")
+	c.want("GET /health", "", 200, `"switched_off":["chat","geo","logs","pay","search"]`)
+	seller.want("GET /chat/rooms", "", 503, "switched-off")
+	seller.want("GET /shop/sales", "", 200, `[{"listing":"hana:restart"`)
+	admin.setSwitches("on", "chat", "geo", "logs", "pay", "search")
+	admin.wantBalance("hana", 2*sellerGets)
+	admin.want("GET /logs/search?q=path:/admin/routes/search/switch", "", 200, `"user":"admin"`)
+}
+
+func testRequestID(c client) {
+	seller, buyer := c.logIn("hana"), c.logIn("bo")
+	seller.want("PUT /shop/listings/traced", bike, 204, "")
+	buyer.with("X-Request-Id", "order-7").buy("hana:traced", 1000, 204, "")
+	for _, route := range []string{"POST /transfers", "DELETE /documents/hana:traced"} {
+		if id, _ := c.transport().requestIDs.Load(route); id != "order-7" {
+			c.Errorf("the purchase's %s has the ID %q, want order-7", route, id)
+		}
+	}
 }
 
 // The listings so far are in the region r.

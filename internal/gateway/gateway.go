@@ -66,6 +66,7 @@ type Gateway struct {
 	throttle throttle
 	verdicts verdicts
 	audit    auditQueue
+	switches switches
 	hung     sync.Map // has the names of the services that hang; see suspect
 
 	transport *http.Transport
@@ -128,6 +129,9 @@ func (g *Gateway) Run(
 	defer g.Journals.Close()
 	g.running, g.stop = context.WithCancelCause(g.Journals.Watch(ctx))
 	err := g.withServices(func() error {
+		if err := g.switches.open(g.Journals); err != nil {
+			return err
+		}
 		mux := g.routes()
 		if err := addRoutes(mux); err != nil {
 			return err

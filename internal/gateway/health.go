@@ -31,26 +31,40 @@ func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
 	return err == nil && response.StatusCode < 500
 }
 
-// getHealth fails with a problem that names the services that are not healthy.
+// getHealth fails with a problem that names the services that are not healthy. One that is switched
+// off is no failure, or a load balancer would take the others away too.
 func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
-	names := slices.Sorted(maps.Keys(g.Services))
+	var on, off []string
+	for _, name := range slices.Sorted(maps.Keys(g.Services)) {
+		if g.CheckOn(name) == nil {
+			on = append(on, name)
+		} else {
+			off = append(off, name)
+		}
+	}
+	if hung := g.findHung(r.Context(), on); hung != nil {
+		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
+	}
+	if off != nil {
+		return serve.WriteHealth(w, map[string]any{"status": "degraded", "switched_off": off})
+	}
+	return serve.WriteHealth(w, nil)
+}
+
+// findHung returns those of the services that are not healthy.
+func (g *Gateway) findHung(ctx context.Context, names []string) (hung []string) {
 	isHealthy := make([]bool, len(names))
 	var probes sync.WaitGroup
 	for i, name := range names {
-		probes.Go(func() { isHealthy[i] = g.isHealthy(r.Context(), name) })
+		probes.Go(func() { isHealthy[i] = g.isHealthy(ctx, name) })
 	}
 	probes.Wait()
-
-	var hung []string
 	for i, name := range names {
 		if !isHealthy[i] {
 			hung = append(hung, name)
 		}
 	}
-	if hung != nil {
-		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
-	}
-	return serve.WriteHealth(w, nil)
+	return hung
 }
 
 // suspect makes each Call of a service fail immediately, until the service is healthy. Otherwise a

@@ -25,6 +25,10 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
 		return errPath
 	}
+	isDebug := strings.HasPrefix(r.URL.Path, "/"+service+"/debug/") // It may show what is wrong.
+	if err := g.CheckOn(service); err != nil && !isDebug {
+		return err
+	}
 	if err := g.limitAttempts(w, r); err != nil {
 		return err
 	}
@@ -64,7 +68,7 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 			silence.Stop()
 			response.Header.Del("X-Auth-Valid") // It would show how often other users log out.
 			if isStream(response.Header) || response.StatusCode == http.StatusSwitchingProtocols {
-				go g.watchStream(r, user, func() { cancel(nil) })
+				go g.watchStream(r, service, user, func() { cancel(nil) })
 			} else {
 				response.Body = timedBody{response.Body, silence}
 			}
@@ -123,8 +127,9 @@ func (b streamBody) Read(data []byte) (int, error) {
 	return n, nil
 }
 
-// watchStream closes a stream when its token is no longer valid, or when the gateway stops.
-func (g *Gateway) watchStream(r *http.Request, user string, closeStream func()) {
+// watchStream closes a stream when its token is no longer valid, when its service is switched off,
+// or when the gateway stops.
+func (g *Gateway) watchStream(r *http.Request, service, user string, closeStream func()) {
 	defer closeStream()
 	for {
 		select {
@@ -132,6 +137,9 @@ func (g *Gateway) watchStream(r *http.Request, user string, closeStream func()) 
 		case <-r.Context().Done():
 			return
 		case <-g.running.Done():
+			return
+		}
+		if g.CheckOn(service) != nil {
 			return
 		}
 		if user == "" { // a public stream

@@ -149,7 +149,7 @@ func TestOnlyPrivateStreamsNeedAToken(t *testing.T) {
 			ctx, leave := context.WithTimeout(t.Context(), time.Minute)
 			defer leave()
 			start := time.Now()
-			g.watchStream(httptest.NewRequestWithContext(ctx, "GET", "/", nil), user, leave)
+			g.watchStream(httptest.NewRequestWithContext(ctx, "GET", "/", nil), "chat", user, leave)
 			if got := time.Since(start); got != want {
 				t.Errorf("the stream of %q ended after %v, want %v", user, got, want)
 			}

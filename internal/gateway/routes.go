@@ -16,6 +16,7 @@ import (
 func (g *Gateway) routes() *http.ServeMux {
 	mux := serve.NewMux(g.Spec)
 	mux.Handle("GET /health", serve.HandlerFunc(g.getHealth))
+	mux.Handle("PUT /admin/routes/{service}/switch", g.withAdmin(g.putSwitch))
 	debug := serve.DebugRoute(g.withOperator)
 	mux.Handle(debug.Pattern, debug.Handle)
 	for name, public := range g.Services {
