@@ -486,13 +486,12 @@ func (s *service) refresh(w http.ResponseWriter, r *http.Request) error {
 	reject := func(code, detail string) error {
 		return serve.WriteJSON(w, 400, map[string]string{"error": code, "error_description": detail})
 	}
-	err := r.ParseForm()
-	grants, tokens := r.PostForm["grant_type"], r.PostForm["refresh_token"]
+	grants, tokens, err := readGrant(r)
 	if len(grants) == 1 && grants[0] != "refresh_token" {
 		return reject("unsupported_grant_type", "grant_type must be refresh_token")
 	}
 	if err != nil || len(grants) != 1 || len(tokens) != 1 {
-		return reject("invalid_request", "send a form with one grant_type and one refresh_token")
+		return reject("invalid_request", "send one grant_type and one refresh_token, as a form or as JSON")
 	}
 
 	rotated, err := s.rotateSession(tokens[0])
@@ -503,6 +502,19 @@ func (s *service) refresh(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return s.writeTokens(w, rotated)
+}
+
+// readGrant reads OAuth's form, or JSON, which is what generated clients send by default.
+func readGrant(r *http.Request) (grants, tokens []string, err error) {
+	if !serve.IsJSON(r) {
+		err := r.ParseForm()
+		return r.PostForm["grant_type"], r.PostForm["refresh_token"], err
+	}
+	var body map[string]string
+	if err := serve.ReadJSON(r, &body); err != nil {
+		return nil, nil, err
+	}
+	return strings.Fields(body["grant_type"]), strings.Fields(body["refresh_token"]), nil
 }
 
 func (s *service) writeTokens(w http.ResponseWriter, current *session) error {

@@ -36,6 +36,7 @@ const (
 
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
 func TestAPI(t *testing.T) {
+	const jsonGrant = `{"grant_type":"refresh_token","refresh_token":"`
 	s := open(t, t.TempDir())
 	anna := logIn(t, s)
 	token, _ := s.verify(accessPrefix, anna.Access)
@@ -83,6 +84,11 @@ func TestAPI(t *testing.T) {
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&refresh_token=a", 400, "invalid_request"},
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&client_id=app", 200, "access_token"},
 		{"POST /oauth2/token", "", grant + anna.Refresh, 200, "X-Auth-Request-User:[anna]"},
+		{"POST /oauth2/token", "", jsonGrant + anna.Refresh + `","client_id":"a"}`, 200, "access_token"},
+		{"POST /oauth2/token", "", jsonGrant + `dead"}`, 400, "invalid_grant"},
+		{"POST /oauth2/token", "", jsonGrant + anna.Refresh, 400, "invalid_request"},
+		{"POST /oauth2/token", "", `{"grant_type":"refresh_token"}`, 400, "invalid_request"},
+		{"POST /oauth2/token", "", `{"grant_type":"password"}`, 400, "unsupported_grant_type"},
 		{"POST /oauth2/token", "", grant + "dead&client_id=app", 400, "invalid_grant"},
 		{"POST /oauth2/token", "", grant + anna.Access, 400, "invalid_grant"},
 		{"POST /oauth2/token", "", grant + forgedRefresh, 400, "invalid_grant"},
@@ -1035,7 +1041,7 @@ func send(s testService, route, token, body string) response {
 	method, path, _ := strings.Cut(route, " ")
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
-	if path == "/oauth2/token" {
+	if path == "/oauth2/token" && !strings.HasPrefix(body, "{") {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	r.Header.Set("X-Request-Id", "1") // so that two responses can be equal

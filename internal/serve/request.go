@@ -119,13 +119,18 @@ func ReadBody(r *http.Request) ([]byte, error) {
 	return body, nil
 }
 
+// IsJSON reports whether a request declares its body as JSON.
+func IsJSON(r *http.Request) bool {
+	return strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json")
+}
+
 // ReadJSON decodes the request's body into value, or returns a Problem that names the cause.
 func ReadJSON(r *http.Request, value any) error {
 	body, err := ReadBody(r)
 	switch {
 	case err != nil:
 		return err
-	case !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json"):
+	case !IsJSON(r):
 		return Errorf(415, "content-type", "Content-Type must be application/json")
 	case !utf8.Valid(body):
 		return Errorf(400, "json-encoding", "the body is not UTF-8")
