@@ -54,10 +54,12 @@ var usage = serve.Usage(defaultPort, defaultDir) + serve.UserHeaderUsage + `
   ADMIN            the user who can upload borders (admin)`
 
 const (
-	defaultPort  = "8083"
-	defaultDir   = "data/geo"
-	maxBodyBytes = 64 << 20
-	degree       = 10_000_000 // in the units of a point; one unit is at most 1.1 cm
+	defaultPort     = "8083"
+	defaultDir      = "data/geo"
+	maxBodyBytes    = 64 << 20
+	defaultPageSize = 100
+	maxPageSize     = 1000
+	degree          = 10_000_000 // in the units of a point; one unit is at most 1.1 cm
 )
 
 func main() {
@@ -148,6 +150,7 @@ func (r *region) measure() {
 type dataset struct {
 	number int64 // counts the uploads, from 1
 	byID   map[string]*region
+	ids    []string  // sorted
 	byArea []*region // smallest first; IDs break ties, so the file's order never matters
 }
 
@@ -271,6 +274,7 @@ func (u upload) parse() (*dataset, error) {
 		r.measure()
 		d.byID[id] = r
 	}
+	d.ids = slices.Sorted(maps.Keys(d.byID))
 	d.byArea = slices.SortedFunc(maps.Values(d.byID), func(a, b *region) int {
 		return cmp.Or(cmp.Compare(a.area, b.area), cmp.Compare(a.ID, b.ID))
 	})
@@ -409,6 +413,7 @@ func (s *service) routes() []serve.Route {
 			Query: "id name activate force keep"},
 		{Pattern: "GET /runs/{id}", Handle: s.getRun},
 		{Pattern: "GET /lookup", Handle: s.lookup, Query: "lon lat"},
+		{Pattern: "GET /regions", Handle: s.listRegions, Query: "limit cursor"},
 		{Pattern: "GET /regions/{id}", Handle: s.getRegion},
 		serve.DebugRoute(s.WithOperator),
 	}
@@ -472,6 +477,30 @@ func (s *service) lookup(w http.ResponseWriter, r *http.Request) error {
 	}
 	body := object{"lon": toDegrees(x), "lat": toDegrees(y), "regions": regions}
 	return serve.WriteJSON(w, 200, body)
+}
+
+// listRegions responds with a page of regions, without their shapes. The cursor is the ID at which
+// the page starts, so it stays valid after an upload.
+func (s *service) listRegions(w http.ResponseWriter, r *http.Request) error {
+	d := s.active.Load()
+	if d == nil {
+		return errNoDataset
+	}
+	limit, err := serve.ReadLimit(r, defaultPageSize, maxPageSize)
+	if err != nil {
+		return err
+	}
+	start, _ := slices.BinarySearch(d.ids, r.URL.Query().Get("cursor"))
+	end := min(start+limit, len(d.ids))
+	items := []*region{}
+	for _, id := range d.ids[start:end] {
+		items = append(items, d.byID[id])
+	}
+	page := object{"items": items}
+	if end < len(d.ids) {
+		page["next"] = d.ids[end]
+	}
+	return serve.WriteJSON(w, 200, page)
 }
 
 func (s *service) getRegion(w http.ResponseWriter, r *http.Request) error {

@@ -103,6 +103,26 @@ func TestAPI(t *testing.T) {
 	}
 }
 
+func TestListRegions(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := start(t)
+	s.check("GET /regions", "", "", 404, "no-dataset")
+	var features []string
+	for i := range defaultPageSize + 1 { // Neither the file's order nor the area's is the IDs'.
+		features = append(features, box(fmt.Sprintf("r%03d", defaultPageSize-i), 0, 0, float64(i+1), 1))
+	}
+	s.check(uploadRoute, "admin", collection(features...), 202)
+	s.beforeAndAfterRestart(func(s testServer) {
+		s.check("GET /regions", "", "", 200, `[{"layer":"neighbourhood","id":"r000"`, `"next":"r100"`)
+		s.check("GET /regions?cursor=r007&limit=2", "", "", 200, `"r007"`, `"r008"`, `"next":"r009"`)
+		s.check("GET /regions?cursor=r0071&limit=1", "", "", 200, `"id":"r008"`)
+		s.check("GET /regions?cursor=z", "", "", 200, `{"items":[]}`)
+		s.check("GET /regions?cursor=r100&limit=1", "", "", 200, `"id":"r100"`, `}]}`)
+		s.check("GET /regions?limit=1000", "", "", 200, `"id":"r100"`, `}]}`)
+		s.check("GET /regions?limit=1001", "", "", 400, "query-invalid")
+	})
+}
+
 func TestInvalidFileChangesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := start(t)
