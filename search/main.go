@@ -1,15 +1,17 @@
 // Command search finds marketplace listings by their words and their region.
 //
-// Each region has an inverted index, which maps a term to the listings that contain it, so a search
-// in one neighborhood never reads the listings of another. An English word is one term. Korean
-// joins nouns and particles without spaces, so its terms are syllables and bigrams, which are pairs
-// of adjacent syllables:
+// Each region has an inverted index, which maps a key to the listings that have it, so a search
+// in one neighborhood never reads the listings of another. An English word's keys are its first two
+// and four letters, so that its beginning finds it. Korean joins nouns and particles without spaces,
+// so its keys are syllables and bigrams, which are pairs of adjacent syllables:
 //
+//	listing  Bookcase                           bo book
+//	query    boo                                bo
 //	listing  전기자전거를 ("electric bicycle")  전기 기자 자전 전거 거를, and each syllable
 //	query    자전거 ("bicycle")                 자전 전거
 //
-// The invariant is that a matching listing has every term of the query. A search therefore reads
-// only the listings of the rarest term, checks their text, and ranks the matches with BM25. The
+// The invariant is that a matching listing has every key of the query. A search therefore reads
+// only the listings of the rarest key, checks their text, and ranks the matches with BM25. The
 // indexes are in memory, and each start rebuilds them from a journal of all changes.
 //
 // Start reading at index.search. To store something new, extend change and index.apply.
@@ -72,6 +74,15 @@ type document struct {
 	Body   string `json:"body,omitempty"`
 	Region string `json:"region"`
 	Price  *int64 `json:"price,omitempty"`
+	Seller string `json:"seller,omitempty"` // never stored; see sellerOf
+}
+
+// sellerOf returns the seller in an ID such as anna:k1, or "" if it has none.
+func sellerOf(id string) string {
+	if seller, _, found := strings.Cut(id, ":"); found {
+		return seller
+	}
+	return ""
 }
 
 func (d document) validate() error {
@@ -80,6 +91,8 @@ func (d document) validate() error {
 		return serve.Errorf(400, "document-invalid", "price must be from 0 to %d", int64(maxPrice))
 	case strings.TrimSpace(d.Title) == "":
 		return serve.Errorf(400, "document-invalid", "title must not be blank")
+	case d.Seller != "" && d.Seller != sellerOf(d.ID):
+		return serve.Errorf(400, "document-invalid", "the ID must start with the seller and a colon")
 	case strings.Contains(d.Region, ","): // A search separates regions with commas.
 		return serve.Errorf(400, "document-invalid", "region must not contain a comma")
 	}
@@ -162,6 +175,45 @@ func termsOf(text string, everySyllable bool) []string {
 	return slices.Compact(terms)
 }
 
+// asPrefix returns a searchable text without the end of its last word, so that "<book" is part of
+// "<bookcase>". Numbers and single letters must match exactly, or 24 would find 240, and usb-c would
+// find a USB cable.
+func asPrefix(text string) string {
+	word := text[strings.LastIndexByte(text, ' ')+1:]
+	if !strings.HasSuffix(word, ">") || utf8.RuneCountInString(word) < len("<ab>") {
+		return text
+	}
+	if '0' <= word[1] && word[1] <= '9' {
+		return text
+	}
+	return strings.TrimSuffix(text, ">")
+}
+
+// keysOf returns the distinct keys of the terms, and of a seller unless that is empty.
+func keysOf(terms []string, seller string) []string {
+	keys := []string{everyListing}
+	if seller != "" {
+		keys = append(keys, "@"+seller)
+	}
+	for _, term := range terms {
+		prefix := asPrefix(term)
+		if prefix == term {
+			keys = append(keys, term)
+			continue
+		}
+		runes := []rune(prefix)
+		keys = append(keys, string(runes[:len("<bo")]))
+		if len(runes) >= len("<book") {
+			keys = append(keys, string(runes[:len("<book")]))
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// everyListing is a key that all listings have, so that the empty query finds them.
+const everyListing = "*"
+
 var (
 	// Spaces, parentheses and list punctuation separate the parts of a query, except in a number
 	// such as 1,000, and in the operator "-(".
@@ -210,14 +262,9 @@ type listing struct {
 	serial int    // higher for a later write
 }
 
-// everyListing is a term that all listings have, so that the empty query finds them.
-const everyListing = "*"
-
-func (l *listing) terms() []string { return append(termsOf(l.text, true), everyListing) }
-
 func compareSerial(l *listing, serial int) int { return cmp.Compare(l.serial, serial) }
 
-// postings is the inverted index of one region. It maps a term to the listings that have it, the
+// postings is the inverted index of one region. It maps a key to the listings that have it, the
 // oldest first.
 type postings map[string][]*listing
 
@@ -260,6 +307,7 @@ func (x *index) add(d document) {
 	title := searchable(d.Title)
 	text := title + "\n" + title + "\n" + searchable(d.Body) // A word in the title counts twice.
 	x.serial++
+	d.Seller = sellerOf(d.ID)
 	l := &listing{document: d, text: text, length: len(strings.Fields(text)), serial: x.serial}
 	x.listings[l.ID] = l
 	x.totalLength += l.length
@@ -268,8 +316,11 @@ func (x *index) add(d document) {
 		x.regions[l.Region] = postings{}
 	}
 	region := x.regions[l.Region]
-	for _, term := range l.terms() {
-		region[term] = append(region[term], l)
+	terms := termsOf(l.text, true)
+	for _, key := range keysOf(terms, l.Seller) {
+		region[key] = append(region[key], l)
+	}
+	for _, term := range terms {
 		x.listingsWith[term]++
 	}
 }
@@ -279,12 +330,15 @@ func (x *index) remove(l *listing) {
 	x.totalLength -= l.length
 
 	region := x.regions[l.Region]
-	for _, term := range l.terms() {
-		i, _ := slices.BinarySearchFunc(region[term], l.serial, compareSerial)
-		region[term] = slices.Delete(region[term], i, i+1)
-		if len(region[term]) == 0 {
-			delete(region, term)
+	terms := termsOf(l.text, true)
+	for _, key := range keysOf(terms, l.Seller) {
+		i, _ := slices.BinarySearchFunc(region[key], l.serial, compareSerial)
+		region[key] = slices.Delete(region[key], i, i+1)
+		if len(region[key]) == 0 {
+			delete(region, key)
 		}
+	}
+	for _, term := range terms {
 		x.listingsWith[term]--
 		if x.listingsWith[term] == 0 {
 			delete(x.listingsWith, term)
@@ -301,53 +355,64 @@ type hit struct {
 	serial   int
 }
 
-// search returns up to limit listings that contain all phrases, the best or the newest first.
-// Without regions, it searches everywhere. It starts after last, whose listing may be gone, unless
-// that is nil.
-func (x *index) search(last *hit, phrases, regions []string, order string, limit int) []hit {
-	if len(regions) == 0 {
-		regions = slices.Collect(maps.Keys(x.regions))
-	}
-	terms := termsOf(strings.Join(phrases, " "), false)
+// A query is a search without its page. Its regions and its seller can be empty, for any.
+type query struct {
+	phrases, regions []string
+	seller, order    string
+}
 
-	compare := func(a, b hit) int {
-		if order == "newest" {
-			return cmp.Compare(b.serial, a.serial)
-		}
-		if a.Score != b.Score {
-			return cmp.Compare(b.Score, a.Score)
-		}
-		return cmp.Compare(a.Document.ID, b.Document.ID)
+// compare sorts the hits, the best or the newest first.
+func (q query) compare(a, b hit) int {
+	if q.order == "newest" {
+		return cmp.Compare(b.serial, a.serial)
+	}
+	if a.Score != b.Score {
+		return cmp.Compare(b.Score, a.Score)
+	}
+	return cmp.Compare(a.Document.ID, b.Document.ID)
+}
+
+// search returns up to limit listings that contain all phrases. It starts after last, whose listing
+// may be gone, unless that is nil.
+func (x *index) search(last *hit, q query, limit int) []hit {
+	if len(q.regions) == 0 {
+		q.regions = slices.Collect(maps.Keys(x.regions))
+	}
+	terms := termsOf(strings.Join(q.phrases, " "), false)
+	keys := keysOf(terms, q.seller)
+	var prefixes []string
+	for _, phrase := range q.phrases {
+		prefixes = append(prefixes, asPrefix(phrase))
 	}
 
 	hits := []hit{} // the first ones so far, in order
-	for _, name := range regions {
+	for _, name := range q.regions {
 		region := x.regions[name]
 		candidates := region[everyListing]
-		for _, term := range terms {
-			if len(region[term]) < len(candidates) {
-				candidates = region[term]
+		for _, key := range keys {
+			if len(region[key]) < len(candidates) {
+				candidates = region[key]
 			}
 		}
-		if order == "newest" && last != nil {
+		if q.order == "newest" && last != nil {
 			older, _ := slices.BinarySearchFunc(candidates, last.serial, compareSerial)
 			candidates = candidates[:older]
 		}
 		for _, l := range slices.Backward(candidates) {
 			isFull := len(hits) == limit
-			if order == "newest" && isFull && l.serial < hits[limit-1].serial {
+			if q.order == "newest" && isFull && l.serial < hits[limit-1].serial {
 				break // The rest of this region is even older.
 			}
 			// Only the text can decide: "자전 충전거치대" has both bigrams of 자전거, but not the word.
-			isMissing := func(phrase string) bool { return !strings.Contains(l.text, phrase) }
-			if slices.ContainsFunc(phrases, isMissing) {
+			isMissing := func(prefix string) bool { return !strings.Contains(l.text, prefix) }
+			if (q.seller != "" && l.Seller != q.seller) || slices.ContainsFunc(prefixes, isMissing) {
 				continue
 			}
 			h := hit{&l.document, x.score(l, terms), l.serial}
-			if (last != nil && compare(h, *last) <= 0) || (isFull && compare(h, hits[limit-1]) > 0) {
+			if (last != nil && q.compare(h, *last) <= 0) || (isFull && q.compare(h, hits[limit-1]) > 0) {
 				continue
 			}
-			i, _ := slices.BinarySearchFunc(hits, h, compare)
+			i, _ := slices.BinarySearchFunc(hits, h, q.compare)
 			hits = slices.Insert(hits, i, h)
 			hits = hits[:min(limit, len(hits))]
 		}
@@ -355,24 +420,31 @@ func (x *index) search(last *hit, phrases, regions []string, order string, limit
 	return hits
 }
 
-// score returns BM25, which favors rare terms, repeated terms and short listings.
+// score returns BM25, which favors rare terms, repeated terms and short listings. It adds a bonus for
+// each word that is more than a beginning, so that exact words rank first.
 func (x *index) score(l *listing, terms []string) float64 {
 	const k1 = 1.2 // how much repeating a term helps
 	const b = 0.75 // how much a long text hurts
 	total := float64(len(x.listings))
 	relativeLength := float64(l.length) / (float64(x.totalLength) / total)
 
-	score := 0.0
+	var score, highestScore, exactWords float64
 	for _, term := range terms {
 		withTerm := float64(x.listingsWith[term])
 		rarity := math.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
+		prefix := asPrefix(term)
+		if prefix != term && strings.Contains(l.text, term) {
+			exactWords++
+			prefix = term
+		}
 		// A long query over long listings would block everyone, so the terms share maxScanBytes.
 		// The title comes first in the text, and a hit has each term at least once.
 		scanned := l.text[:min(len(l.text), maxScanBytes/len(terms))]
-		count := float64(max(1, strings.Count(scanned, term)))
+		count := float64(max(1, strings.Count(scanned, prefix)))
 		score += rarity * count * (k1 + 1) / (count + k1*(1-b+b*relativeLength))
+		highestScore += rarity * (k1 + 1)
 	}
-	return score
+	return score + exactWords*highestScore
 }
 
 type service struct {
@@ -392,7 +464,7 @@ func (s *service) commit(c change) error {
 
 // A cursor has each value by which a page's last hit is sorted. Clients get its JSON in base64.
 type cursor struct {
-	Search          uint32 // a checksum of the phrases, regions and order
+	Search          uint32 // a checksum of the query
 	Version, Serial int
 	Score           float64
 	ID              string
@@ -401,7 +473,7 @@ type cursor struct {
 // find returns the page after a cursor, unless the client has left while it waited for the lock.
 // Otherwise one client could queue any number of searches by disconnecting after each.
 func (s *service) find(
-	ctx context.Context, phrases, regions []string, order, cursorText string, limit int,
+	ctx context.Context, q query, cursorText string, limit int,
 ) (map[string]any, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -409,7 +481,7 @@ func (s *service) find(
 		return nil, serve.Errorf(499, "client-gone", "the client has closed the connection")
 	}
 
-	checksum := crc32.ChecksumIEEE(fmt.Append(nil, phrases, regions, order))
+	checksum := crc32.ChecksumIEEE(fmt.Append(nil, q.phrases, q.regions, q.order, q.seller))
 	var c cursor
 	var after *hit
 	data, err := base64.RawURLEncoding.DecodeString(cursorText)
@@ -417,13 +489,13 @@ func (s *service) find(
 	case cursorText == "": // This is the first page.
 	case err != nil || json.Unmarshal(data, &c) != nil || c.Search != checksum:
 		return nil, serve.Errorf(400, "cursor-invalid", "cursor must be a next from the same search")
-	case order != "newest" && len(phrases) > 0 && c.Version != s.index.version:
+	case q.order != "newest" && len(q.phrases) > 0 && c.Version != s.index.version:
 		return nil, serve.Errorf(410, "cursor-forgotten",
 			"a write has changed the scores; start again")
 	default:
 		after = &hit{&document{ID: c.ID}, c.Score, c.Serial}
 	}
-	hits := s.index.search(after, phrases, regions, order, limit+1) // One more means another page.
+	hits := s.index.search(after, q, limit+1) // One more means another page.
 	if len(hits) <= limit {
 		return map[string]any{"items": hits}, nil
 	}
@@ -439,7 +511,8 @@ func (s *service) routes() []serve.Route {
 		{Pattern: "PUT /documents/{id}", Handle: s.withWriter(s.putDocument)},
 		{Pattern: "GET /documents/{id}", Handle: s.WithUser(s.getDocument)},
 		{Pattern: "DELETE /documents/{id}", Handle: s.withWriter(s.deleteDocument)},
-		{Pattern: "GET /search", Handle: s.WithUser(s.search), Query: "q region sort limit cursor"},
+		{Pattern: "GET /search", Handle: s.WithUser(s.search),
+			Query: "q region seller sort limit cursor"},
 		{Pattern: "GET /regions", Handle: s.WithAdmin(s.listRegions)},
 		serve.DebugRoute(s.WithOperator),
 	}
@@ -468,6 +541,7 @@ func (s *service) putDocument(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
+	d.Seller = ""
 	if err := s.commit(change{ID: d.ID, Document: &d}); err != nil {
 		return err
 	}
@@ -509,7 +583,8 @@ func (s *service) search(w http.ResponseWriter, r *http.Request, _ string) error
 	slices.Sort(regions)
 	regions = slices.Compact(regions)
 
-	page, err := s.find(r.Context(), phrases, regions, order, r.FormValue("cursor"), limit)
+	q := query{phrases, regions, r.FormValue("seller"), order}
+	page, err := s.find(r.Context(), q, r.FormValue("cursor"), limit)
 	if err != nil {
 		return err
 	}

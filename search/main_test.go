@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"net/http"
@@ -60,7 +61,7 @@ func TestSearch(t *testing.T) {
 		{"\u110c\u1161\u110c\u1165\u11ab\u1100\u1165", "bike helmet"}, // decomposed 자전거
 		{"CAFÉ", "lamp"},
 		{"cafe", ""},
-		{"lamp", ""},
+		{"lamp", "lamp"},
 		{"1,000", "lamp"},
 		{"000,1", ""},
 		{"lamps-1", ""}, // A phrase cannot continue from the title into the body.
@@ -94,6 +95,94 @@ func TestNumberIsItsOwnWord(t *testing.T) {
 	} {
 		c.wantIDs("q="+url.QueryEscape(q), want)
 	}
+}
+
+func TestWordIsFoundByItsBeginning(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, _ := start(t)
+	for id, listing := range map[string][2]string{
+		"case":  {"Bookcase", "bookcase bookcase"},
+		"book":  {"Box", strings.Repeat("old ", 1000) + "book"},
+		"end":   {"Shelf", "and a bookend"},
+		"note":  {"Notebook", ""},
+		"phone": {"iPhone7 with USB cable", "6s 240 Größe"},
+	} {
+		d := document{ID: id, Title: listing[0], Body: listing[1], Region: "r"}
+		c.want("PUT /documents/"+id, toJSON(t, d), 200, "")
+	}
+	for q, want := range map[string]string{
+		"book": "book case end", "BOOKC": "case", "bookcases": "", "boo": "case end book", "b": "",
+		"shelf boo": "end", "iphone": "phone", "ip": "phone", "iphone7": "phone", "iphone8": "",
+		"usb-ca": "phone", "usb-c": "", "us-cable": "", "6": "", "24": "", "grö": "phone",
+	} {
+		c.wantIDs("q="+url.QueryEscape(q), want)
+	}
+}
+
+// The three letters give many words that share their keys, but not their beginning.
+func TestBeginningsMatchScan(t *testing.T) {
+	anyWords := rapid.SliceOfN(rapid.StringOfN(rapid.RuneFrom([]rune("aaaé")), 1, 6, -1), 1, 3)
+	rapid.Check(t, func(t *rapid.T) {
+		x, q := newIndex(), anyWords.Draw(t, "query")
+		q = slices.Compact(slices.Sorted(slices.Values(q)))
+		exactWords := map[string]int{} // by the ID of each match
+		for i := range 30 {
+			id, words := fmt.Sprint(i%25), anyWords.Draw(t, "title")
+			x.apply(change{ID: id, Document: &document{ID: id, Title: strings.Join(words, " ")}})
+			exactWords[id] = 0
+			for _, wanted := range q {
+				if slices.Contains(words, wanted) {
+					exactWords[id]++
+					continue
+				}
+				begins := func(word string) bool { return strings.HasPrefix(word, wanted) }
+				if len([]rune(wanted)) == 1 || !slices.ContainsFunc(words, begins) {
+					delete(exactWords, id)
+					break
+				}
+			}
+		}
+		phrases, err := parseQuery(strings.Join(q, " "))
+		must(t, err)
+		var got []int
+		for _, h := range x.search(nil, query{phrases: phrases}, 100) {
+			if _, isMatch := exactWords[h.Document.ID]; !isMatch {
+				t.Errorf("%q finds %q", q, h.Document.Title)
+			}
+			got = slices.Insert(got, 0, exactWords[h.Document.ID])
+		}
+		if want := slices.Sorted(maps.Values(exactWords)); !slices.Equal(got, want) {
+			t.Errorf("from the last hit to the first, the exact words are %v, want %v", got, want)
+		}
+	})
+}
+
+func TestSeller(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, stop := start(t)
+	for id, title := range map[string]string{
+		"anna:1": "bike", "anna:2:x": "desk", "anna:3": "desk", "ann:1": "bike", "anna": "anna",
+	} {
+		c.want("PUT /documents/"+id, `{"title":"`+title+`","region":"r"}`, 200, "")
+	}
+	c.want("PUT /documents/bo:1", `{"title":"lamp","region":"r","seller":"anna"}`, 400, "colon")
+	c.want("PUT /documents/bo:1", `{"title":"lamp","region":"r","seller":"bo"}`, 200, "")
+	stop()
+	editFile(t, "journal", func(text string) string {
+		if strings.Contains(text, "seller") {
+			t.Errorf("the journal has a field that older versions reject:\n%s", text)
+		}
+		return text
+	})
+	c, _ = start(t)
+	c.want("GET /documents/bo:1", "", 200, `"seller":"bo"`)
+	c.want("GET /documents/anna", "", 200, `"region":"r"}`)
+	c.want("GET /search?q=desk", "", 200, `"seller":"anna"`)
+	c.wantIDs("seller=anna", "anna:1 anna:2:x anna:3")
+	c.wantIDs("seller=anna&q=bike", "anna:1")
+	c.wantIDs("seller=anna&q=lamp", "")
+	c.wantIDs("seller=anna&region=other", "")
+	c.wantIDs("seller=an", "")
 }
 
 func TestSizesAndShapes(t *testing.T) {
@@ -409,7 +498,7 @@ func TestIndexMatchesScan(t *testing.T) {
 				}
 				check := func(order string, limit int, options ...cmp.Option) {
 					var got []string
-					for _, hit := range x.search(nil, words, regions, order, limit) {
+					for _, hit := range x.search(nil, query{words, regions, "", order}, limit) {
 						got = append(got, hit.Document.ID)
 					}
 					if diff := cmp.Diff(want[:min(limit, len(want))], got, options...); diff != "" {
@@ -435,8 +524,9 @@ func TestScore(t *testing.T) {
 	x.add(document{ID: "a", Region: "mapo", Title: "desk"})
 	x.add(document{ID: "b", Region: "jung", Title: "old red chair"})
 	// One of two listings has the term. It counts twice there, in a text of half the average length.
-	want := math.Log(2) * 2 * 2.2 / (2 + 1.2*(0.25+0.75*0.5))
-	if got := x.search(nil, []string{"<desk>"}, nil, "relevance", 1)[0].Score; math.Abs(got-want) > 1e-9 {
+	// The bonus for an exact word is the limit of that.
+	want := math.Log(2)*2*2.2/(2+1.2*(0.25+0.75*0.5)) + math.Log(2)*2.2
+	if got := x.search(nil, query{phrases: []string{"<desk>"}}, 1)[0].Score; math.Abs(got-want) > 1e-9 {
 		t.Errorf("the score is %v, want %v", got, want)
 	}
 }
@@ -502,14 +592,15 @@ func TestPages(t *testing.T) {
 		for n := range 200 {
 			put(fmt.Sprint("책 ", n))
 		}
+		q := query{test.phrases, test.regions, "", test.order}
 		var got, want []string
-		for _, h := range s.index.search(nil, test.phrases, test.regions, test.order, 1000) {
+		for _, h := range s.index.search(nil, q, 1000) {
 			want = append(want, h.Document.ID)
 		}
 		changed := map[string]bool{}
 		for next, hasNext := "", true; hasNext && len(got) < 1000; {
 			limit := 1 + random.IntN(9)
-			page, err := s.find(t.Context(), test.phrases, test.regions, test.order, next, limit)
+			page, err := s.find(t.Context(), q, next, limit)
 			must(t, err)
 			next, hasNext = page["next"].(string)
 			for _, h := range page["items"].([]hit) {
@@ -547,7 +638,7 @@ func TestCursors(t *testing.T) {
 	best, newest := next("q=bike&limit=1"), next("sort=newest&limit=1")
 	for _, query := range []string{
 		"cursor=x", "cursor=e30", "cursor=%ff", "q=bike&cursor=" + best[:20], "cursor=" + newest,
-		"q=desk&cursor=" + best, "q=bike&region=mapo&cursor=" + best,
+		"q=desk&cursor=" + best, "q=bike&region=mapo&cursor=" + best, "q=bike&seller=a&cursor=" + best,
 	} {
 		c.want("GET /search?"+query, "", 400, "cursor-invalid")
 	}
