@@ -147,9 +147,10 @@ func (a *adapter) topology(msg maelstrom.Message) error {
 }
 
 func (a *adapter) followPeers() {
-	for _, peer := range a.harness.NodeIDs() {
-		if peer != a.harness.ID() {
-			go a.chat.follow(context.Background(), a.pullFrom(peer), slog.With("peer", peer))
+	for _, id := range a.harness.NodeIDs() {
+		if id != a.harness.ID() {
+			p := &peer{Name: id, pull: a.pullFrom(id)}
+			go a.chat.follow(context.Background(), p, slog.Default())
 		}
 	}
 }
@@ -193,11 +194,11 @@ func (a *adapter) pull(msg maelstrom.Message) error {
 	return a.reply(msg, map[string]any{"type": "pull_ok", "events": events})
 }
 
-func (a *adapter) pullFrom(peer string) pullFunc {
+func (a *adapter) pullFrom(id string) pullFunc {
 	return func(ctx context.Context, have vector) ([]event, error) {
 		ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 		defer cancel()
-		reply, err := a.harness.SyncRPC(ctx, peer, map[string]any{"type": "pull", "have": have})
+		reply, err := a.harness.SyncRPC(ctx, id, map[string]any{"type": "pull", "have": have})
 		if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,7 @@
 //	node A has  a1 b1 a2 c1 a3
 //	node B has  b1 a1 b2         sends {a:1, b:2} to A, and gets a2 c1 a3
 //
-// Start reading at publish, and continue with missing and follow.
+// Start reading at publish, and continue with missing and follow. To add a kind of event, see change.
 package main
 
 import (
@@ -44,6 +44,9 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
+//go:embed index.html
+var indexHTML []byte
+
 var usage = serve.Usage(defaultPort, defaultDir) + serve.UserHeaderUsage + `
   ADMIN            the user who can read the profiles under /debug/ (admin)
   NODE_ID          this node's name (n1)
@@ -70,12 +73,65 @@ func main() {
 	serve.ExitOnError(run(ctx, os.Getenv, log))
 }
 
+// An event has one change. It is never modified after it is stored.
+type event struct {
+	Origin string `json:"origin"`
+	Number int    `json:"number"`
+	Clock  int64  `json:"clock"` // Unix microseconds, raised to exceed every stored Clock
+
+	// Exactly one of these is set. Each needs a case in the method change.
+	Room    *room    `json:"room,omitempty"`
+	Message *message `json:"message,omitempty"`
+
+	Key string `json:"key,omitempty"` // the request's Idempotency-Key
+}
+
+// change is the only code that knows all kinds of events.
+func (e *event) change() change {
+	switch {
+	case e.Room != nil:
+		return e.Room
+	case e.Message != nil:
+		return e.Message
+	}
+	panic("this kind of event needs a case in event.change")
+}
+
+// A change is one kind of event. Its JSON is stored, sent to peers, and returned to its author.
+type change interface {
+	setID(id string)
+	author() string
+	// content returns what a retry of the author's request repeats.
+	content() string
+	// addTo updates the node's state, and returns the users whose streams get the change. Concurrent
+	// changes arrive in any order, and all nodes must end with the same state.
+	addTo(n *node) (audience []string)
+	// announcement returns the name and the data of the event in those streams.
+	announcement() (name string, data any)
+}
+
 type room struct {
 	ID      string   `json:"id"`
 	Kind    string   `json:"kind"`
 	Name    string   `json:"name,omitempty"`
 	Owner   string   `json:"owner"`
 	Members []string `json:"members"`
+}
+
+func (r *room) setID(id string) { r.ID = id }
+func (r *room) author() string  { return r.Owner }
+func (r *room) content() string { return fmt.Sprintf("room %q %q", r.Name, r.Members) }
+
+func (r *room) addTo(n *node) []string {
+	n.rooms[r.ID] = *r
+	for _, member := range r.Members {
+		n.roomsOf[member] = append(n.roomsOf[member], r)
+	}
+	return r.Members
+}
+
+func (r *room) announcement() (string, any) {
+	return "room", map[string]string{"room": r.ID, "kind": r.Kind}
 }
 
 type message struct {
@@ -86,33 +142,23 @@ type message struct {
 	At   time.Time `json:"at"`
 }
 
-// An event adds either a room or a message. It never changes after it is stored.
-type event struct {
-	Origin  string   `json:"origin"`
-	Number  int      `json:"number"`
-	Clock   int64    `json:"clock"` // Unix microseconds, raised to exceed every stored Clock
-	Room    *room    `json:"room,omitempty"`
-	Message *message `json:"message,omitempty"`
-	Key     string   `json:"key,omitempty"` // the request's Idempotency-Key
+func (m *message) setID(id string) { m.ID = id }
+func (m *message) author() string  { return m.From }
+func (m *message) content() string { return fmt.Sprintf("message %q %q", m.Room, m.Text) }
+
+func (m *message) addTo(n *node) []string {
+	m.Room, m.From = n.intern(m.Room), n.intern(m.From)
+	i, _ := slices.BinarySearchFunc(n.messages[m.Room], m.ID, compareID)
+	n.messages[m.Room] = slices.Insert(n.messages[m.Room], i, m)
+	return n.rooms[m.Room].Members
 }
+
+func (m *message) announcement() (string, any) { return "message", m }
 
 // A requestID identifies a request that has an Idempotency-Key.
 type requestID struct{ user, key string }
 
-func (e event) requestID() requestID {
-	if e.Message != nil {
-		return requestID{e.Message.From, e.Key}
-	}
-	return requestID{e.Room.Owner, e.Key}
-}
-
-// content returns what a retry of e's request repeats.
-func (e event) content() string {
-	if m := e.Message; m != nil {
-		return fmt.Sprintf("%q %q", m.Room, m.Text)
-	}
-	return fmt.Sprintf("%q %q", e.Room.Name, e.Room.Members)
-}
+func (e *event) requestID() requestID { return requestID{e.change().author(), e.Key} }
 
 // A feed has the new events of a user who has a stream open. They form a list, in which each stream
 // has its own position. So a slow reader blocks no one, and a link is freed once all have passed it.
@@ -182,7 +228,7 @@ func (n *node) open(dir *journal.Dir) error {
 
 var errKeyReused = serve.Errorf(422, "idempotency-key-reused", "another request has this key")
 
-// publish stores a new event from this node, and sets the ID of its room or message. IDs sort by
+// publish stores a new event from this node, and sets the ID of its change. IDs sort by
 // clock and then by origin, so all nodes show a room's messages in the same order. For a retry, it
 // returns the earlier event instead.
 func (n *node) publish(e event) (stored event, replayed bool, err error) {
@@ -190,7 +236,7 @@ func (n *node) publish(e event) (stored event, replayed bool, err error) {
 	defer n.mu.Unlock()
 	if position, found := n.requests[e.requestID()]; found {
 		earlier := n.events[position]
-		if e.content() != earlier.content() {
+		if e.change().content() != earlier.change().content() {
 			return e, false, errKeyReused
 		}
 		return *earlier, true, nil
@@ -199,13 +245,7 @@ func (n *node) publish(e event) (stored event, replayed bool, err error) {
 	e.Origin = n.origin
 	e.Number = n.have[n.origin] + 1
 	e.Clock = max(time.Now().UnixMicro(), n.clock+1)
-	id := fmt.Sprintf("%014x-%s", e.Clock, e.Origin)
-	if e.Room != nil {
-		e.Room.ID = id
-	}
-	if e.Message != nil {
-		e.Message.ID = id
-	}
+	e.change().setID(fmt.Sprintf("%014x-%s", e.Clock, e.Origin))
 	return e, false, n.store([]event{e})
 }
 
@@ -228,19 +268,8 @@ func (n *node) apply(events []event) {
 		n.events = append(n.events, e)
 		n.have[e.Origin] = e.Number
 		n.clock = max(n.clock, e.Clock)
-		if e.Room != nil {
-			n.rooms[e.Room.ID] = *e.Room
-			for _, member := range e.Room.Members {
-				n.roomsOf[member] = append(n.roomsOf[member], e.Room)
-			}
-			n.notify(e.Room.Members, e)
-		}
-		if m := e.Message; m != nil {
-			m.Room, m.From = n.intern(m.Room), n.intern(m.From)
-			i, _ := slices.BinarySearchFunc(n.messages[m.Room], m.ID, compareID)
-			n.messages[m.Room] = slices.Insert(n.messages[m.Room], i, m)
-			n.notify(n.rooms[m.Room].Members, e)
-		}
+		audience := e.change().addTo(n)
+		n.notify(audience, e)
 		if e.Key != "" {
 			if _, found := n.requests[e.requestID()]; !found {
 				n.requests[e.requestID()] = position
@@ -304,25 +333,63 @@ func (n *node) missing(ctx context.Context, peerHas vector, limit int) []event {
 // A pullFunc calls missing on a peer.
 type pullFunc func(context.Context, vector) ([]event, error)
 
+// A peer is another node, and the state of the copying from it, as /health shows it.
+type peer struct {
+	Name        string    `json:"name"`
+	LastContact time.Time `json:"last_contact,omitzero"` // when a pull last succeeded
+	Error       string    `json:"error,omitempty"`       // of the last pull
+
+	pull pullFunc
+}
+
 // follow copies a peer's events until ctx is canceled. A lost response, a partition and an empty
 // disk need no special handling, because the next vector shows what is still missing.
-func (n *node) follow(ctx context.Context, pull pullFunc, log *slog.Logger) {
-	for ctx.Err() == nil {
+func (n *node) follow(ctx context.Context, p *peer, log *slog.Logger) {
+	for {
 		n.mu.Lock()
 		have := maps.Clone(n.have)
 		n.mu.Unlock()
 
-		events, err := pull(ctx, have)
+		events, err := p.pull(ctx, have)
 		if err == nil {
 			n.mu.Lock()
 			err = n.store(events)
 			n.mu.Unlock()
 		}
-		if err != nil && ctx.Err() == nil {
-			log.Warn("cannot copy events from a peer", "error", err)
+		if ctx.Err() != nil {
+			return
+		}
+		n.report(p, err, log)
+		if err != nil {
 			time.Sleep(time.Second)
 		}
 	}
+}
+
+// report notes the result of a pull. It logs only a change, or an outage would fill the log.
+func (n *node) report(p *peer, err error, log *slog.Logger) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	before := p.Error
+	if err == nil {
+		p.LastContact, p.Error = time.Now().UTC(), ""
+	} else {
+		p.Error = rootCause(err).Error() // Anyone can read /health, so this omits the peer's URL.
+	}
+	switch {
+	case p.Error == before:
+	case err != nil:
+		log.Warn("cannot copy events from a peer", "peer", p.Name, "error", err)
+	default:
+		log.Info("copying events from a peer again", "peer", p.Name)
+	}
+}
+
+func rootCause(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
 }
 
 // checkMember fails unless the room exists and the user is in it.
@@ -344,24 +411,48 @@ type api struct {
 	serve.Access
 	running    context.Context // canceled at shutdown
 	peerSecret string
+	peers      []*peer // guarded by mu
 }
 
 func (a api) routes() []serve.Route {
 	return []serve.Route{
 		{Pattern: "POST /rooms", Handle: a.WithUser(a.createRoom)},
 		{Pattern: "GET /rooms", Handle: a.WithUser(a.listRooms), Query: "limit cursor"},
+		{Pattern: "GET /rooms/{room}", Handle: a.WithUser(a.getRoom)},
 		{Pattern: "POST /rooms/{room}/messages", Handle: a.WithUser(a.postMessage)},
 		{Pattern: "GET /rooms/{room}/messages", Handle: a.WithUser(a.listMessages),
 			Query: "limit before"},
 		{Pattern: "GET /stream", Handle: a.WithUser(a.stream), Query: "lastEventId"},
 		{Pattern: "POST /gossip", Handle: a.gossip},
+		{Pattern: "GET /health", Handle: a.health},
+		{Pattern: "GET /{$}", Handle: servePage},
 		serve.DebugRoute(a.WithOperator),
 	}
 }
 
+func servePage(w http.ResponseWriter, _ *http.Request) error {
+	w.Header().Set("X-Frame-Options", "DENY") // Another site could trick a user into a click.
+	_, err := w.Write(indexHTML)
+	return err
+}
+
+// health responds with 200 even if a peer fails, because this node still serves its users.
+func (a api) health(w http.ResponseWriter, _ *http.Request) error {
+	status, peers := "ok", []peer{}
+	a.mu.Lock()
+	for _, p := range a.peers {
+		peers = append(peers, *p)
+		if p.Error != "" {
+			status = "degraded"
+		}
+	}
+	a.mu.Unlock()
+	return serve.WriteHealth(w, map[string]any{"status": status, "peers": peers})
+}
+
 var keyPattern = regexp.MustCompile(`^[!-~]{0,255}$`)
 
-// create publishes an event with the request's key, and responds with its room or message.
+// create publishes an event with the request's key, and responds with its change.
 func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
 	e.Key = strings.Join(r.Header.Values("Idempotency-Key"), " ")
 	if !keyPattern.MatchString(e.Key) {
@@ -374,10 +465,7 @@ func (a api) create(w http.ResponseWriter, r *http.Request, e event) error {
 	if replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
-	if stored.Room != nil {
-		return serve.WriteJSON(w, 201, stored.Room)
-	}
-	return serve.WriteJSON(w, 201, stored.Message)
+	return serve.WriteJSON(w, 201, stored.change())
 }
 
 // hasCapitals reports whether a name cannot be one of auth's logins, so that no user would see a room
@@ -439,6 +527,26 @@ type listedRoom struct {
 	latestID string   // of Last, or else of the room
 }
 
+// withLast returns a room as clients get it. The caller holds mu.
+func (n *node) withLast(r room) listedRoom {
+	messages := n.messages[r.ID]
+	if len(messages) == 0 {
+		return listedRoom{room: r, latestID: r.ID}
+	}
+	last := messages[len(messages)-1]
+	return listedRoom{room: r, Last: last, latestID: last.ID}
+}
+
+func (a api) getRoom(w http.ResponseWriter, r *http.Request, user string) error {
+	if err := a.checkMember(r.PathValue("room"), user); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	found := a.withLast(a.rooms[r.PathValue("room")])
+	a.mu.Unlock()
+	return serve.WriteJSON(w, 200, found)
+}
+
 // listRooms responds with the user's rooms, the most recently active first.
 func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) error {
 	limit, before, err := readPage(r, "cursor")
@@ -448,12 +556,7 @@ func (a api) listRooms(w http.ResponseWriter, r *http.Request, user string) erro
 	rooms := []listedRoom{}
 	a.mu.Lock()
 	for _, room := range a.roomsOf[user] {
-		listed := listedRoom{room: *room, latestID: room.ID}
-		if messages := a.messages[room.ID]; len(messages) > 0 {
-			listed.Last = messages[len(messages)-1]
-			listed.latestID = listed.Last.ID
-		}
-		if listed.latestID < before {
+		if listed := a.withLast(*room); listed.latestID < before {
 			rooms = append(rooms, listed)
 		}
 	}
@@ -539,11 +642,8 @@ func (a api) stream(w http.ResponseWriter, r *http.Request, user string) error {
 
 		select {
 		case <-position.filled:
-			if e := position.event; e.Room != nil {
-				writeEvent(w, "room", map[string]string{"room": e.Room.ID, "kind": e.Room.Kind})
-			} else {
-				writeEvent(w, "message", e.Message)
-			}
+			name, data := position.event.change().announcement()
+			writeEvent(w, name, data)
 			position = position.next
 		case <-nextHeartbeat:
 			nextHeartbeat = time.After(heartbeat)
@@ -594,6 +694,7 @@ func (a api) gossip(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.ReadJSON(r, &peerHas); err != nil {
 		return err
 	}
+	serve.SetLogLevel(w, slog.LevelDebug) // Peers ask all the time, even without news.
 	ctx, cancel := context.WithTimeout(a.running, heartbeat)
 	defer cancel()
 	return serve.WriteJSON(w, 200, a.missing(ctx, peerHas, maxGossipEvents))
@@ -616,7 +717,7 @@ func (a api) pullFrom(address string) pullFunc {
 		}
 		defer response.Body.Close()
 		if response.StatusCode != 200 {
-			return nil, fmt.Errorf("%s responded with %s", address, response.Status)
+			return nil, fmt.Errorf("the peer responded with %s", response.Status)
 		}
 		data, err := io.ReadAll(response.Body)
 		if err != nil {
@@ -633,9 +734,9 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 	if !serve.UserPattern.MatchString(name) {
 		return fmt.Errorf("NODE_ID must match %s", serve.UserPattern)
 	}
-	peers := strings.Fields(strings.ReplaceAll(getenv("PEERS"), ",", " "))
+	entries := strings.Fields(strings.ReplaceAll(getenv("PEERS"), ",", " "))
 	secret := getenv("PEER_SECRET")
-	if (len(peers) > 0 || secret != "") && len(secret) < 16 {
+	if (len(entries) > 0 || secret != "") && len(secret) < 16 {
 		return errors.New("PEER_SECRET must have at least 16 bytes")
 	}
 	if secret != strings.TrimSpace(secret) {
@@ -654,13 +755,15 @@ func run(ctx context.Context, getenv func(string) string, log *slog.Logger) erro
 
 	ctx = dir.Watch(ctx) // Closing dir cancels it too, which stops follow.
 	a := api{node: n, Access: serve.ReadAccess(getenv), running: ctx, peerSecret: secret}
-	for _, peer := range peers {
-		peerName, address, _ := strings.Cut(peer, "=")
+	for _, entry := range entries {
+		peerName, address, _ := strings.Cut(entry, "=")
 		base, err := url.Parse(address)
 		if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") {
-			return fmt.Errorf("PEERS: %q must have the form n2=http://127.0.0.1:9082", peer)
+			return fmt.Errorf("PEERS: %q must have the form n2=http://127.0.0.1:9082", entry)
 		}
-		go n.follow(ctx, a.pullFrom(base.JoinPath("gossip").String()), log.With("peer", peerName))
+		p := &peer{Name: peerName, pull: a.pullFrom(base.JoinPath("gossip").String())}
+		a.peers = append(a.peers, p)
+		go n.follow(ctx, p, log)
 	}
 
 	handler := serve.Handler(log, openapi, maxBodyBytes, a.routes())

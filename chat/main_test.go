@@ -40,7 +40,8 @@ func TestMain(m *testing.M) {
 // TestAPI sends its requests in order, so later ones see what earlier ones stored.
 func TestAPI(t *testing.T) {
 	a := open(t, t.TempDir())
-	messages := "/rooms/" + addRoom(t, a, "minji", "junho") + "/messages"
+	room := "/rooms/" + addRoom(t, a, "minji", "junho")
+	messages := room + "/messages"
 	text, name := textOfSize(maxTextBytes), textOfSize(maxNameBytes)
 	members := `"u0"`
 	for i := 1; i < maxMembers; i++ {
@@ -68,6 +69,11 @@ func TestAPI(t *testing.T) {
 		{"POST /rooms/x/messages", "minji", `{"text":"a"}`, 404, "room-unknown"},
 		{"POST " + messages, "minji", `{"text":"a","unknown":"b"}`, 400, "json-unknown-field"},
 		{"GET /rooms", "junho", "", 200, `"last":{[^}]*"text":"two"`},
+		{"GET " + room, "junho", "", 200, `^{"id":.*"members":\["minji","junho"\],"last":.*"two"`},
+		{"GET " + room, "sujin", "", 403, "not-a-member"},
+		{"GET /rooms/x", "minji", "", 404, "room-unknown"},
+		{"GET /", "", "", 200, "^<!doctype html>"},
+		{"GET /health", "", "", 200, `"peers":\[\],"status":"ok"`},
 		{"GET " + messages, "junho", "", 200, `"one".*"two"`},
 		{"GET " + messages + "?limit=1", "junho", "", 200, `"two".*"next"`},
 		{"GET " + messages + "?unknown=x", "junho", "", 400, "query-invalid"},
@@ -98,6 +104,25 @@ func TestAPI(t *testing.T) {
 		if got.Code != test.wantStatus || !matches {
 			t.Fatalf("%s %.80s as %q = %d %.500s, want %d with %s",
 				test.route, test.body, test.user, got.Code, got.Body, test.wantStatus, test.wantPattern)
+		}
+	}
+}
+
+// A new kind of event has a field in event. This fails until it also has its case.
+func TestEachKindOfEventHasItsCase(t *testing.T) {
+	for field := range reflect.TypeFor[event]().Fields() {
+		if field.Type.Kind() != reflect.Pointer {
+			continue
+		}
+		var e event
+		value := reflect.New(field.Type.Elem())
+		reflect.ValueOf(&e).Elem().FieldByIndex(field.Index).Set(value)
+		if got := e.change(); got != value.Interface() {
+			t.Errorf("with the field %s, change() returns a %T", field.Name, got)
+		}
+		// Otherwise all events would get the field, and an older node would reject them.
+		if !strings.HasSuffix(field.Tag.Get("json"), ",omitempty") {
+			t.Errorf("the field %s needs the option omitempty", field.Name)
 		}
 	}
 }
@@ -624,7 +649,7 @@ const (
 // startFollowing runs follow until the test ends. It then lets follow finish a pause, because
 // synctest panics if a goroutine is still asleep.
 func startFollowing(t *testing.T, a testAPI, pull pullFunc) {
-	go a.follow(t.Context(), pull, testLog(t))
+	go a.follow(t.Context(), &peer{pull: pull}, testLog(t))
 	t.Cleanup(func() { time.Sleep(time.Hour) })
 }
 
@@ -708,6 +733,49 @@ func testRecovery(t *testing.T, outage transportFunc) {
 	publish(t, peer, event{Key: "a", Message: &message{Text: "hello"}})
 	time.Sleep(maxCopyDelay)
 	wantCopy(fmt.Sprint(maxCopyDelay, " after a new message"))
+}
+
+func TestHealthAndLogShowAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		local, remote := open(t, t.TempDir()), open(t, t.TempDir())
+		local.peerSecret, remote.peerSecret = secret, secret
+		var out strings.Builder // of both nodes
+		log := slog.New(slog.NewJSONHandler(&out, nil))
+		var isDown atomic.Bool
+		replaceNetwork(t, func(r *http.Request) (*http.Response, error) {
+			if isDown.Load() {
+				return nil, fmt.Errorf("dial %s: %w", r.URL.Host, errors.New("refused"))
+			}
+			response := httptest.NewRecorder()
+			serve.Handler(log, nil, maxBodyBytes, remote.routes()).ServeHTTP(response, r)
+			return response.Result(), nil
+		})
+		local.peers = []*peer{{Name: "n2", pull: local.pullFrom("http://private/gossip")}, {Name: "n3"}}
+		go local.follow(t.Context(), local.peers[0], log)
+
+		want := func(status, cause string, lastContact time.Time, lines int) {
+			t.Helper()
+			time.Sleep(time.Hour)
+			synctest.Wait()
+			got := call[struct {
+				Status string
+				Peers  []peer
+			}](t, local, "GET /health", "")
+			p := got.Peers[0]
+			isOnTime := p.LastContact.Sub(lastContact).Abs() <= heartbeat
+			if got.Status != status || p.Name != "n2" || p.Error != cause || !isOnTime {
+				t.Errorf("the health is %+v, want %s, %q and %v", got, status, cause, lastContact)
+			}
+			if strings.Count(out.String(), "\n") != lines {
+				t.Errorf("the log is %.1000s, want %d lines", &out, lines)
+			}
+		}
+		want("ok", "", time.Now().Add(time.Hour), 0)
+		isDown.Store(true)
+		want("degraded", "refused", time.Now(), 1)
+		isDown.Store(false)
+		want("ok", "", time.Now().Add(time.Hour), 2)
+	})
 }
 
 func TestRunFollowsEveryPeer(t *testing.T) {
