@@ -40,6 +40,9 @@ var services = map[string][]string{
 	"search": {},
 }
 
+// openapi is merged from the specs of the gateway, the shop and the services.
+//
+//go:generate go test . -run TestSpecIsCurrent -update
 //go:embed openapi.yaml
 var openapi []byte
 

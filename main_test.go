@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"net"
 	"net/http/httptest"
 	"os"
@@ -14,37 +13,6 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// The paths that a service has for other services and for operators are not in the gateway's spec.
-var internalPaths = regexp.MustCompile(`/(health|openapi.yaml|gossip|authz/.*|search/regions)$`)
-
-// TestSpec checks that openapi.yaml refers to each path that a service has for clients, and that
-// the operation IDs are unique.
-func TestSpec(t *testing.T) {
-	escape := strings.NewReplacer("/", "~1", "{", "%7B", "}", "%7D").Replace
-	root := readFile(t, "openapi.yaml")
-	var operations []string
-	for name := range services {
-		spec := readFile(t, name+"/openapi.yaml")
-		for _, id := range findAll(`operationId: (\w+)`, spec) {
-			if slices.Contains(operations, id) && id != "getHealth" && id != "getOpenAPI" {
-				t.Errorf("the operation ID %s in %s is not unique", id, name)
-			}
-			operations = append(operations, id)
-		}
-		for _, path := range findAll(`(?m)^  (/\S*):`, spec) {
-			target := name + "/openapi.yaml#/paths/" + escape(path)
-			entry := fmt.Sprintf("  /%s%s:\n    $ref: %q\n", name, path, target)
-			if !strings.Contains(root, entry) && !internalPaths.MatchString("/"+name+path) {
-				t.Errorf("openapi.yaml lacks:\n%s", entry)
-			}
-			root = strings.Replace(root, entry, "", 1)
-		}
-	}
-	for _, target := range findAll(`(\S+#/paths/\S+)`, root) {
-		t.Errorf("openapi.yaml refers to %s, which does not exist", target)
-	}
-}
-
 // The standard library has no YAML parser, but paths and methods are easy to find by line.
 func TestSpecsHaveTheRoutes(t *testing.T) {
 	for name := range services {
@@ -52,7 +20,10 @@ func TestSpecsHaveTheRoutes(t *testing.T) {
 		if !strings.Contains(source, "serve.Route") {
 			continue // This service has its own server.
 		}
-		served := findAll(`Pattern: +"(.*?)"`, source)
+		// Every service has /health, and a home page is not part of the API.
+		served := slices.DeleteFunc(findAll(`Pattern: +"(.*?)"`, source), func(route string) bool {
+			return route == "GET /health" || route == "GET /{$}"
+		})
 		var documented []string
 		var path string
 		const keys = `(?m)^ +(/\S*|get|post|put|patch|delete):`

@@ -26,13 +26,14 @@ import (
 
 const password = "sunny day in seoul"
 
-// services has each directory with a spec. The tests need only two public routes.
+// services has each program with a spec. The tests need only two public routes.
 func services() map[string][]string {
 	found := map[string][]string{}
 	specs, _ := filepath.Glob("../*/openapi.yaml")
 	for _, spec := range specs {
 		dir := filepath.Dir(spec)
-		if _, err := os.Stat(dir + "/go.mod"); err != nil { // A nested module is no service.
+		_, err := os.Stat(dir + "/go.mod") // A nested module is no service.
+		if err != nil && filepath.Base(dir) != "shop" {
 			found[filepath.Base(dir)] = nil
 		}
 	}

@@ -86,6 +86,9 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 	if err := s.gateway.CheckOn("search"); err != nil {
 		return err
 	}
+	if err := s.checkRegion(ctx, place.Region); err != nil {
+		return err
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

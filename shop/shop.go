@@ -19,10 +19,12 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -130,7 +132,7 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 	if !listingID.MatchString(id) {
 		return invalidRequest(`the key %.50q must match [\w-]{1,40}`, r.PathValue("key"))
 	}
-	body, err := readBody(w, r)
+	body, err := s.readListing(w, r)
 	if err != nil {
 		return err
 	}
@@ -148,6 +150,37 @@ func (s *shop) changeListing(w http.ResponseWriter, r *http.Request, user string
 	}
 	route := r.Method + " /documents/" + id
 	return serve.NoContent(w, s.callAs(ctx, s.admin, "search", route, "", string(body), nil))
+}
+
+// readListing returns the body of a PUT, unless its description is too long or its region does not
+// exist. Search checks the rest.
+func (s *shop) readListing(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	// JSON can take six bytes to write one, and the other fields need some space too.
+	body, err := readBodyUpTo(w, r, 8*maxBodyBytes)
+	var listing struct{ Body, Region string }
+	if err != nil || r.Method != "PUT" || json.Unmarshal(body, &listing) != nil {
+		return body, err
+	}
+	if len(listing.Body) > maxBodyBytes {
+		const format = "the field body has %d bytes, but the limit is %d"
+		return nil, invalidRequest(format, len(listing.Body), maxBodyBytes)
+	}
+	return body, s.checkRegion(r.Context(), listing.Region)
+}
+
+// checkRegion fails if geo has borders, but not this region, because no neighbor would find a
+// listing there. It asks for the page that starts at the ID, because a path cannot have every ID.
+func (s *shop) checkRegion(ctx context.Context, id string) error {
+	var page struct{ Items []struct{ ID string } }
+	route := "GET /regions?limit=1&cursor=" + url.QueryEscape(id)
+	err := s.callAs(ctx, s.admin, "geo", route, "", "", &page)
+	switch {
+	case hasCode(err, "no-dataset"):
+		return nil
+	case err == nil && (len(page.Items) == 0 || page.Items[0].ID != id):
+		return serve.Errorf(400, "region-unknown", "the region %.100q is not in GET /geo/regions", id)
+	}
+	return err
 }
 
 func (s *shop) postPurchase(w http.ResponseWriter, r *http.Request, user string) error {
@@ -339,7 +372,11 @@ func (s *shop) callAs(
 
 // readBody returns the request's body, or a problem if it is too large or incomplete.
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+	return readBodyUpTo(w, r, maxBodyBytes)
+}
+
+func readBodyUpTo(w http.ResponseWriter, r *http.Request, maxBytes int64) ([]byte, error) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxBytes)
 	body, err := serve.ReadBody(r)
 	if p, _ := errors.AsType[serve.Problem](err); strings.HasPrefix(p.Code, "body-") {
 		return nil, invalidRequest("%s", p.Detail)

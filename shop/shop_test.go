@@ -100,7 +100,14 @@ func testSales(c client) {
 			c.Errorf("the purchase %.60s got %s, want the cause %q", body, got, cause)
 		}
 	}
-	bo.want("PUT /shop/listings/1", tooLong, 400, fmt.Sprint(maxBodyBytes))
+	described := func(text string) string { return `{"title":"a","region":"r","body":"` + text + `"}` }
+	bo.want("PUT /shop/listings/1", described(tooLong), 400, fmt.Sprint("the limit is ", maxBodyBytes))
+	bo.want("PUT /shop/listings/1", bike+strings.Repeat(tooLong, 8), 400, "request-invalid")
+	bo.want("PUT /shop/listings/1", `{"title":"a","region":1}`, 400, "json-type")
+	bo.want("PUT /shop/listings/1", `{"title":"a","region":"r","seller":"anna"}`, 400, "seller")
+	// Go's encoder writes each < in this way.
+	bo.want("PUT /shop/listings/1", described(strings.Repeat(`\u003c`, maxBodyBytes)), 204, "")
+	anna.want("GET /search/search?seller=bo", "", 200, `"seller":"bo"`)
 
 	const titled = `{"listing":"anna:1","price":1000,"title":%q}`
 	bo.want("POST /shop/purchases", fmt.Sprintf(titled, "car"), 409, "title-changed")
@@ -320,21 +327,31 @@ func testRequestID(c client) {
 	}
 }
 
+const uploadBorders = "POST /geo/datasets?id=id&name=name&activate=true&force=true"
+
 // The listings so far are in the region r.
 func testNewBorders(c client) {
-	const upload = "POST /geo/datasets?id=id&name=name&activate=true&force=true"
 	admin, anna := c.logIn("admin"), c.logIn("anna")
+	anna.want("PUT /shop/listings/early", `{"title":"a","region":"no & where"}`, 204, "")
 	withR := strings.Replace(borders, "riverside", "r", 1)
-	anna.want(upload, withR, 403, "scope-missing")
-	anna.want(upload+"&keep=none", withR, 403, "scope-missing")
-	admin.want(upload, withR, 202, "")
-	anna.want("PUT /shop/listings/lost", `{"title":"a","region":"no & where"}`, 204, "")
+	anna.want(uploadBorders, withR, 403, "scope-missing")
+	anna.want(uploadBorders+"&keep=none", withR, 403, "scope-missing")
+	admin.want(uploadBorders, withR, 202, "")
+	for _, region := range []string{"nowhere", "old", "R", "r&limit=1", "z", ""} {
+		body := fmt.Sprintf(`{"title":"a","region":%q}`, region)
+		anna.want("PUT /shop/listings/lost", body, 400, "region-unknown")
+	}
+	anna.want("PUT /shop/listings/found", bike, 204, "")
+	anna.want("DELETE /shop/listings/early", "", 204, "")
+	c.setFault(&fault{route: "GET /regions"})
+	anna.want("PUT /shop/listings/found", bike, 502, "service-down")
+	c.setFault(nil)
 	for _, keep := range []string{"", "&keep=", "&keep=riverside"} {
-		admin.want(upload+keep, borders, 409, `[\"r\"] (1 in all)`)
+		admin.want(uploadBorders+keep, borders, 409, `[\"r\"] (1 in all)`)
 	}
 	anna.want("GET /geo/regions/r", "", 200, "")
-	admin.want(upload, strings.Replace(withR, "old-town", "new-town", 1), 202, "")
-	admin.want(upload+"&keep=none", borders, 202, "")
+	admin.want(uploadBorders, strings.Replace(withR, "old-town", "new-town", 1), 202, "")
+	admin.want(uploadBorders+"&keep=none", borders, 202, "")
 }
 
 // takeAccountIDs gives a user the IDs of both cash accounts. That must neither stop the demo, nor
@@ -364,7 +381,7 @@ func testDemo(c client) {
 	anna.want("GET /pay/accounts/acct_anna:KRW", "", 200, `"100000"`)
 	anna.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 200, "riverside")
 	anna.want("PUT /shop/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
-	anna.want("PUT /shop/listings/1", `{"title":"a","region":"a","id":"bo:1"}`, 400, "differ")
+	anna.want("PUT /shop/listings/1", `{"title":"a","region":"r","id":"bo:1"}`, 400, "differ")
 	anna.want("PUT /shop/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
 	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
 	if id, err := newShop(c.g).openCash(c.Context(), true); !strings.HasPrefix(id, "play-money") || err != nil {
@@ -380,6 +397,9 @@ func testSamples(c client) {
 	c.want("POST /auth/signup", `{"login":"`+sampleSeller+`","password":"`+password+`"}`, 400, "login-invalid")
 	bo := c.logIn("bo")
 	bo.want("POST /shop/wallet", "", 204, "")
+	renamed := strings.NewReplacer("old-town", "솔 언덕/1", "pine-hill", "r").Replace(borders)
+	c.logIn("admin").want(uploadBorders, renamed, 202, "")
+	bo.want(add, `{"region":"nowhere"}`, 400, "region-unknown")
 	bo.want(add, `{"place":"a"}`, 400, "request-invalid")
 	bo.want(add, `{}`, 400, "region")
 	bo.want(list, "", 200, `"items":[]`)

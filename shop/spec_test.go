@@ -20,17 +20,17 @@ func TestSpecHasTheUserRoutes(t *testing.T) {
 		if strings.HasSuffix(path, "/") { // This route also matches the paths under it.
 			found += keys["/"+path+"{}"]
 		}
-		if !strings.Contains(found, method+":") && !strings.Contains(found, "$ref:") {
-			t.Errorf("openapi.yaml lacks the route %s", route)
+		if !strings.Contains(found, method+":") {
+			t.Errorf("openapi.yaml lacks the route %s\nAdd it to shop/openapi.yaml, and run go generate.", route)
 		}
 	}
 }
 
-// specKeysByPath returns text such as "parameters: put: delete:" or "$ref:" for each path. The
+// specKeysByPath returns text such as "parameters: put: delete:" for each path. The
 // standard library cannot parse YAML, so this goes by the indentation.
 func specKeysByPath(spec string) map[string]string {
 	pathLine := regexp.MustCompile(`^  (/\S*):(.*)`)
-	keyLine := regexp.MustCompile(`^( *)([$\w]+:)`)
+	keyLine := regexp.MustCompile(`^( *)(\w+:)`)
 	keys := map[string]string{}
 	var path, indent string // The indent is that of the path's first key.
 	for line := range strings.Lines(strings.NewReplacer(`"`, "", "'", "").Replace(spec)) {

@@ -1,0 +1,121 @@
+# The shop's part of the API. After a change, run "go generate" in the top directory, which merges it
+# into openapi.yaml. It can refer to any service's components.
+info:
+  description: |
+    Listings and sales. These paths exist with the flag `-shop` or `-demo`, and are all safe to repeat.
+    A listing's ID is `LOGIN:KEY`. To find listings, use `GET /search/search`.
+paths:
+  /shop/wallet:
+    post:
+      operationId: openWallet
+      summary: Open your wallet
+      description: Its ID is `acct_LOGIN:KRW`. Only the demo puts money in it, once.
+      responses:
+        "204": {description: The wallet exists.}
+        default: {$ref: "#/components/responses/Problem"}
+  /shop/listings/{key}:
+    parameters:
+      - name: key
+        in: path
+        required: true
+        description: The listing's ID is `LOGIN:KEY`.
+        schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,40}$"}
+    put:
+      operationId: putListing
+      summary: Create or replace your listing
+      description: The request has at most 32 KiB. A sold listing's key gets 409 `listing-sold`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Listing"}
+      responses:
+        "204": {description: The listing is on disk and searchable.}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: deleteListing
+      summary: Delete your listing
+      description: If a buyer was faster, the response is 409 `listing-sold`.
+      responses:
+        "204": {description: The listing is deleted or did not exist.}
+        default: {$ref: "#/components/responses/Problem"}
+  /shop/purchases:
+    post:
+      operationId: buyListing
+      summary: Buy a listing
+      description: |
+        Pays the seller from your wallet, and removes the listing. These errors move no money:
+
+        - 400 `request-invalid`: the body does not match the schema.
+        - 404 `unknown`: the listing is deleted or never existed.
+        - 409 `listing-sold`: it was sold to another buyer, or at another price.
+        - 409 `price-changed`: the listing has another price.
+        - 409 `title-changed`: you sent a title, and the listing has another one.
+        - 409 `not-for-sale`: it is your own, its price is missing or 0, or its seller is banned.
+        - 409 `insufficient-funds` or `balance-overflow`: it stays for sale, and you can try again.
+        - 503 `switched-off`: pay or search is switched off, so no new sale starts.
+
+        After any other 5xx or a lost response, send the same request again to learn the outcome.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [listing, price]
+              properties:
+                listing: {type: string, description: "The listing's ID, such as anna:k1."}
+                price: {type: integer, format: int64, minimum: 1, description: The price that the buyer saw.}
+                title: {type: string, description: The title that the buyer saw.}
+      responses:
+        "204": {description: "You have bought the listing, now or earlier."}
+        default: {$ref: "#/components/responses/Problem"}
+  /shop/sales:
+    get:
+      operationId: listSales
+      summary: List your completed sales and purchases
+      responses:
+        "200":
+          description: The latest 200, newest first. Sales that an older version stored have no title or time.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [listing, price, seller, buyer]
+                      properties:
+                        listing: {type: string}
+                        title: {type: string}
+                        price: {type: integer, format: int64}
+                        seller: {type: string}
+                        buyer: {type: string}
+                        time: {type: string, format: date-time, description: When the buyer ordered it.}
+        default: {$ref: "#/components/responses/Problem"}
+components:
+  schemas:
+    Listing:
+      type: object
+      required: [title, region]
+      additionalProperties: false
+      properties:
+        title: {type: string, minLength: 1, maxLength: 500, description: "One line of up to 500 bytes in UTF-8, and not blank."}
+        body: {type: string, maxLength: 4096, description: "The description, of up to 4096 bytes in UTF-8."}
+        region:
+          type: string
+          description: |
+            An ID from `GET /geo/lookup` or `GET /geo/regions`. Once the administrator has uploaded
+            borders, any other gets 400 `region-unknown`.
+        price:
+          type: integer
+          format: int64
+          minimum: 0
+          maximum: 9007199254740991
+          description: In KRW. Without a price above 0, no one can buy the listing.
+        id: {type: string, description: "If you send it, it must be `LOGIN:KEY`."}
+        seller: {type: string, description: "If you send it, it must be your login."}
