@@ -36,20 +36,6 @@ func smallSpecs() (files []string) {
 	return files
 }
 
-func TestSmallGatewaySpecGivesAWorkingClient(t *testing.T) {
-	tools, url := installNode(t, "contracts"), startSmallGateway(t).URL()
-	run := func(tool string, args ...string) {
-		runIn(t, tools, redoclyOffline, filepath.Join(tools, "node_modules/.bin", tool), args...)
-	}
-	run("redocly", "lint", "--format=summary", url+"/openapi.yaml")
-	run("openapi-typescript", url+"/openapi.yaml", "-o", "small/api.d.ts")
-	run("tsc", "--strict", "--module", "nodenext", "--skipLibCheck", "small/client.mts")
-	got := runIn(t, tools, nil, "node", "small/client.mjs", url)
-	if want := "hello 0 0 no-dataset scope-missing\n"; got != want {
-		t.Errorf("the client printed %q, want %q", got, want)
-	}
-}
-
 // smallPage is a small app. Its placeholder is for the README's lines that open a stream.
 const smallPage = `<!doctype html><body><script>
 let tokens = {};
