@@ -32,6 +32,7 @@ const (
 
 	withTransfers = "602b2be3" // added a sale's transfers, and follows auth's record of the administrator
 	withQueue     = "c8722a4f" // added the queue of audit lines, and follows the saved indexes of logs
+	withSwitches  = "a35f3dc5" // added the journal of the kill switches
 )
 
 func unpackStored(t *testing.T, service, commit string) (dir string) {
@@ -291,5 +292,14 @@ func TestShopStoredQueueAndIndex(t *testing.T) {
 		if got := strings.Count(admin.Get("/logs/search?q="+q).Want(200).Body, `"line"`); got != want {
 			t.Errorf("a search for %s returned %d lines, want %d", q, got, want)
 		}
+	}
+}
+
+// The administrator switched chat and pay off, and chat on again.
+func TestShopStoredSwitches(t *testing.T) {
+	dir := unpackStored(t, "gateway", withSwitches)
+	newGateway(t, "DATA_DIR="+dir+"/restored").MustRun(t, "-restore", dir+"/backup")
+	for _, name := range []string{"/data", "/restored"} {
+		startShop(t, "DATA_DIR="+dir+name).Client(t).Get("/health").WantText(`"switched_off":["pay"]`)
 	}
 }
