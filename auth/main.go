@@ -510,11 +510,11 @@ func readGrant(r *http.Request) (grants, tokens []string, err error) {
 		err := r.ParseForm()
 		return r.PostForm["grant_type"], r.PostForm["refresh_token"], err
 	}
-	var body map[string]string
-	if err := serve.ReadJSON(r, &body); err != nil {
-		return nil, nil, err
-	}
-	return strings.Fields(body["grant_type"]), strings.Fields(body["refresh_token"]), nil
+	var body map[string]any // OAuth ignores other parameters.
+	err = serve.ReadJSON(r, &body)
+	grant, _ := body["grant_type"].(string)
+	token, _ := body["refresh_token"].(string)
+	return strings.Fields(grant), strings.Fields(token), err
 }
 
 func (s *service) writeTokens(w http.ResponseWriter, current *session) error {

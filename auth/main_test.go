@@ -84,7 +84,7 @@ func TestAPI(t *testing.T) {
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&refresh_token=a", 400, "invalid_request"},
 		{"POST /oauth2/token", "", grant + anna.Refresh + "&client_id=app", 200, "access_token"},
 		{"POST /oauth2/token", "", grant + anna.Refresh, 200, "X-Auth-Request-User:[anna]"},
-		{"POST /oauth2/token", "", jsonGrant + anna.Refresh + `","client_id":"a"}`, 200, "access_token"},
+		{"POST /oauth2/token", "", jsonGrant + anna.Refresh + `","client_id":5}`, 200, "access_token"},
 		{"POST /oauth2/token", "", jsonGrant + `dead"}`, 400, "invalid_grant"},
 		{"POST /oauth2/token", "", jsonGrant + anna.Refresh, 400, "invalid_request"},
 		{"POST /oauth2/token", "", `{"grant_type":"refresh_token"}`, 400, "invalid_request"},

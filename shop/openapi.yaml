@@ -23,7 +23,10 @@ paths:
     put:
       operationId: putListing
       summary: Create or replace your listing
-      description: The request has at most 32 KiB. A sold listing's key gets 409 `listing-sold`.
+      description: |
+        A sold listing's key gets 409 `listing-sold`. An invalid listing gets 400 `request-invalid`,
+        `document-invalid` or `region-unknown`, whose detail names the field. The request has at most
+        32 KiB. Text must have no control characters, except for line breaks and tabs in `body`.
       requestBody:
         required: true
         content:
@@ -105,7 +108,7 @@ components:
       additionalProperties: false
       properties:
         title: {type: string, minLength: 1, maxLength: 500, description: "One line of up to 500 bytes in UTF-8, and not blank."}
-        body: {type: string, maxLength: 4096, description: "The description, of up to 4096 bytes in UTF-8."}
+        body: {type: string, maxLength: 4096, description: "The description, of up to 4096 bytes in UTF-8, or 1365 Korean characters."}
         region:
           type: string
           description: |

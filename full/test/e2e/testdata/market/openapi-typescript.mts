@@ -31,7 +31,7 @@ async function signUp(login: string) {
   wantStatus(202, await anonymous.POST('/auth/signup', { body }));
   const first = dataOf(await anonymous.POST('/auth/login', { body }));
   const second = dataOf(await anonymous.POST('/auth/oauth2/token', {
-    body: { grant_type: 'refresh_token', refresh_token: first.refresh_token ?? '' },
+    body: { grant_type: 'refresh_token', refresh_token: first.refresh_token },
   }));
   const headers = { Authorization: `Bearer ${second.access_token}` };
   const api = createClient<paths>({ baseUrl, headers });

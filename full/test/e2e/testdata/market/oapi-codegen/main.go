@@ -79,7 +79,7 @@ func signUp(login string) user {
 }
 
 func grantOf(tokens *api.Tokens) api.RefreshGrant {
-	return api.RefreshGrant{GrantType: "refresh_token", RefreshToken: *tokens.RefreshToken}
+	return api.RefreshGrant{GrantType: "refresh_token", RefreshToken: tokens.RefreshToken}
 }
 
 func (u user) balance() api.Amount {
