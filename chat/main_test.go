@@ -926,6 +926,7 @@ func TestClockExceedsStoredEvents(t *testing.T) {
 		{Origin: "fast", Number: 1, Clock: future, Message: &message{}},
 		{Origin: "slow", Number: 1, Clock: 1, Message: &message{}},
 	}))
+	must(t, a.dir.Sync())
 	for _, a := range []testAPI{a, open(t, dir)} {
 		reply := publish(t, a, event{Message: &message{}})
 		if reply.Clock <= future {

@@ -381,7 +381,7 @@ func testDemo(c client) {
 	anna.want("GET /pay/accounts/acct_anna:KRW", "", 200, `"100000"`)
 	anna.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 200, "riverside")
 	anna.want("PUT /shop/listings/1", `{"title":"bike","region":"riverside"}`, 204, "")
-	anna.want("PUT /shop/listings/1", `{"title":"a","region":"r","id":"bo:1"}`, 400, "differ")
+	anna.want("PUT /shop/listings/1", `{"title":"a","region":"riverside","id":"bo:1"}`, 400, "differ")
 	anna.want("PUT /shop/listings/%2f..%2fbo:1", `{"title":"a","region":"a"}`, 400, "key")
 	c.setFault(&fault{route: "GET /accounts/shop-cash-2"}) // Only the first start needs this one.
 	if id, err := newShop(c.g).openCash(c.Context(), true); !strings.HasPrefix(id, "play-money") || err != nil {

@@ -65,7 +65,10 @@ func TestGeneratedShopIsPorted(t *testing.T) {
 	m.write("shop/shop.go", conflict.ReplaceAllString(m.read("shop/shop.go"), "$1"))
 	m.editWithDiff("shop/shop.go", m.find("docs/shop.md", "(?s)@@ transfers\n(.*?)```"))
 	m.do("go run" + fixImports)
-	m.do(blocks[2][1])
+	// The archive has only the files that differ, so this adds an edited page.
+	m.do("cp shop/index.html ../base && (cat shop/index.html; echo '<!-- own -->') >../old/index.html")
+	m.do(blocks[2][1] + "grep -q 'own -->' shop/index.html")
+	m.addPaths("shop", favoritesBlock(t, "yaml")+pinsBlock(t, pinsHeading, "yaml"))
 	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "ok")
 
 	m.do("cp -R ../old/data ../old/backup .")

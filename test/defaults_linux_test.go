@@ -113,7 +113,12 @@ func TestShopWorksWhilePayHangs(t *testing.T) {
 	must(t, syscall.Kill(pay, syscall.SIGSTOP))
 	defer syscall.Kill(pay, syscall.SIGCONT)
 
-	c.Get("/health").WantProblem(503, "unhealthy").WantText("pay")
+	var health *Reply
+	eventually(t, "the signal has stopped all threads", func() bool {
+		health = c.Get("/health")
+		return health.Status != 200
+	})
+	health.WantProblem(503, "unhealthy").WantText("pay")
 	for range 3 { // Only the first one waits for a timeout.
 		buyBike(bo, "anna:1").WantProblem(502, "service-down")
 	}

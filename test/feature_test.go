@@ -22,7 +22,13 @@ func favoritesBlock(t *testing.T, language string) string {
 func (m ownedModule) addFavorites() {
 	m.write("shop/favorites.go", favoritesBlock(m.t, "go"))
 	m.editWithDiff("shop/shop.go", favoritesBlock(m.t, "diff"))
-	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + favoritesBlock(m.t, "yaml")})
+	m.addPaths("shop", favoritesBlock(m.t, "yaml"))
+}
+
+// addPaths adds to the spec in a directory, and merges that into the gateway's.
+func (m ownedModule) addPaths(dir, paths string) {
+	m.edit(dir+"/openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + paths})
+	m.do("go generate")
 }
 
 // startWithBackup builds the module, and starts its shop on data/live.
@@ -119,13 +125,8 @@ func TestShopTestNamesRoutesThatTheSpecLacks(t *testing.T) {
         properties:
           delete: {}
   /shop/flow: {get: {}, post: {}}
-  /shop/elsewhere:
-    $ref: elsewhere.yaml
   /shop/last:
     post: {}
-components:
-  schemas:
-    Budget: {}
 `
 	want := map[string]bool{ // whether the test must name the route
 		"GET /shop/photos/{name...}": false,
@@ -133,7 +134,6 @@ components:
 		"PUT /shop/files/":           false,
 		"POST /shop/flow":            false,
 		"/shop/flow":                 false,
-		"PATCH /shop/elsewhere":      false,
 		"GET /pay/accounts/{id}":     false,
 		"GET /shop/offers":           true,
 		"/shop/anything":             true,
@@ -144,7 +144,7 @@ components:
 		"GET /shop/last":             true,
 	}
 	m := newOwnedModule(t)
-	m.edit("openapi.yaml", sourceEdit{"\ncomponents:\n", "\n" + paths})
+	m.addPaths("shop", paths)
 	m.write("openapi.yaml", strings.ReplaceAll(m.read("openapi.yaml"), "\n", "\r\n"))
 	const table = "return map[string]serve.UserHandler{\n"
 	for route := range want {

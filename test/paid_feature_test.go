@@ -22,7 +22,7 @@ const pinsHeading = "Add a paid feature to the shop"
 func (m ownedModule) addPins() {
 	m.write("shop/pins.go", pinsBlock(m.t, pinsHeading, "go"))
 	m.editWithDiff("shop/shop.go", pinsBlock(m.t, pinsHeading, "diff"))
-	m.edit("openapi.yaml", sourceEdit{"\npaths:\n", "\npaths:\n" + pinsBlock(m.t, pinsHeading, "yaml")})
+	m.addPaths("shop", pinsBlock(m.t, pinsHeading, "yaml"))
 }
 
 // A pinUser has the listings LOGIN:1 and LOGIN:2. Their token survives a restart.

@@ -99,7 +99,11 @@ func TestOneServiceIsAModule(t *testing.T) {
 				m.do("git init -q; git add -A\n" + m.recipe("go mod edit"))
 			}
 			recipe := strings.NewReplacer("chat/", service+"/", "../talk", t.TempDir()+"/talk")
-			m.do("export GOPROXY=off\n" + recipe.Replace(m.recipe("mkdir")) + "go mod tidy -diff")
+			steps := m.recipe("mkdir")
+			if service != "chat" {
+				steps = strings.Replace(steps, " chat/index.html", "", 1)
+			}
+			m.do("export GOPROXY=off\n" + recipe.Replace(steps) + "go mod tidy -diff")
 		})
 	}
 }
@@ -155,10 +159,9 @@ func TestAddedServiceInManual(t *testing.T) {
 	m := newOwnedModule(t)
 	m.write("profiles/main.go", block("go"))
 	m.write("profiles/openapi.yaml", block("yaml"))
-	table, paths, _ := strings.Cut(block("diff"), " paths:\n")
-	m.editWithDiff("main.go", table)
-	m.run("go test .", 1, "openapi.yaml lacks")
-	m.editWithDiff("openapi.yaml", " paths:\n"+paths)
+	m.editWithDiff("main.go", block("diff"))
+	m.run("go test .", 1, "openapi.yaml is stale")
+	m.run("go generate && grep /profiles/me: openapi.yaml", 0, "")
 	m.run(`test -z "$(gofmt -l .)" && go vet ./profiles && go test .`, 0, "ok")
 
 	p := m.startWithBackup()
@@ -181,4 +184,41 @@ func TestAddedServiceInManual(t *testing.T) {
 	if want := `{"text":"I fix bikes."}` + "\n"; got != want {
 		t.Errorf("the commands printed %q, want %q", got, want)
 	}
+}
+
+func TestAddedChatEventInManual(t *testing.T) {
+	t.Parallel()
+	block := func(language string) string {
+		return pageBlocks(t, "../chat/README.md", "Add a kind of event", language)
+	}
+	m := newOwnedModule(t)
+	m.write("chat/topic.go", block("go"))
+	m.editWithDiff("chat/main.go", block("diff"))
+	m.addPaths("chat", block("yaml"))
+	m.run(`test -z "$(gofmt -l .)" && go test . ./chat && go build -o bin/ ./chat`, 0, "ok")
+
+	const secret = "PEER_SECRET=0123456789abcdef"
+	first := &Process{Binary: m.dir + "/bin/chat", Dir: t.TempDir(), Env: []string{secret}}
+	first.Start(t)
+	anna := first.Client(t).As("anna")
+	room := decode[struct{ ID string }](anna.Post("/rooms", `{"kind":"group"}`).Want(201))
+	path := "/rooms/" + room.ID + "/topic"
+	anna.Post(path, `{"text":"bikes"}`, "Idempotency-Key", "1").Want(201)
+	anna.Post(path, `{"text":"lamps"}`).Want(201)
+	anna.Post(path, `{"text":"bikes"}`, "Idempotency-Key", "1").WantHeader("Idempotency-Replayed", "true")
+	first.Client(t).As("bo").Get(path).Want(403)
+	first.Kill()
+	first.Start(t)
+
+	second := &Process{Binary: first.Binary, Dir: t.TempDir()}
+	second.Env = []string{secret, "NODE_ID=n2", "PEERS=n1=" + first.URL()}
+	second.Start(t)
+	for _, p := range []*Process{first, second} {
+		eventually(t, "the last topic", func() bool {
+			return strings.Contains(p.Client(t).As("anna").Get(path).Body, "lamps")
+		})
+	}
+
+	m.edit("chat/main.go", sourceEdit{"\tcase e.Topic != nil:\n\t\treturn e.Topic\n", ""})
+	m.run("go test -run EachKind ./chat", 1, "needs a case in event.change")
 }

@@ -86,8 +86,41 @@ func TestArgumentsAndHomePage(t *testing.T) {
 		response, err := http.Get(p.URL())
 		must(t, err)
 		response.Body.Close()
-		if got := response.Request.URL.Path; got != "/openapi.yaml" {
-			t.Errorf("%s: / leads to %s, want /openapi.yaml", service, got)
+		want := "/openapi.yaml"
+		if service == "chat" {
+			want = "" // It serves its page without a redirect.
 		}
+		if got := response.Request.URL.Path; got != want || response.StatusCode != 200 {
+			t.Errorf("%s: / leads to %s with %s, want %s", service, got, response.Status, want)
+		}
+	}
+}
+
+func TestEachProgramCanBeOperated(t *testing.T) {
+	for _, name := range append([]string{"dongne"}, services...) {
+		p := &Process{Binary: program(t, name), Dir: t.TempDir(), Env: []string{"LOG_LEVEL=error"}}
+		p.Start(t)
+		p.AwaitLine(t, "Open "+p.URL()+"/")
+		c := p.Client(t)
+		c.Get("/health", "X-Request-Id", "r1").WantText(`"uptime_seconds"`).WantHeader("X-Request-Id", "r1")
+		paths := []string{"/debug/vars", "/debug/pprof/heap"}
+		if name == "dongne" {
+			for _, service := range services {
+				paths = append(paths, "/"+service+"/debug/vars")
+			}
+		}
+		for _, path := range paths {
+			c.Get(path).Want(200)
+			if reply := c.Get(path, "X-Forwarded-For", "192.0.2.1"); reply.Status < 400 {
+				t.Errorf("%s serves %s through a proxy", name, path)
+			}
+		}
+		p.End(t)
+		if got := strings.Count(p.Stdout(), "\n"); got != 1 {
+			t.Errorf("with LOG_LEVEL=error, %s prints %s, want only its address", name, p.Stdout())
+		}
+
+		p.Env = []string{"LOG_LEVEL=loud"}
+		wantExit(t, p.Run(t), `LOG_LEVEL="loud"`)
 	}
 }

@@ -72,6 +72,10 @@ func TestChatMatchesFullService(t *testing.T) {
 		streamed = append(streamed,
 			"["+nextChatEvent(stream, "room").Data+","+nextChatEvent(stream, "").Data+"]")
 
+		room := strings.TrimSuffix(path, "/messages")
+		c.Get(room).Want(200)
+		c.As("sujin").Get(room)
+		c.Get("/rooms/missing")
 		chatHistory(c.As("junho"), path, 1)
 		chatHistory(c, path, 2)
 		first := servetest.Decode[chatPage](c.Get("/rooms?limit=1"))

@@ -86,12 +86,19 @@ func TestGatewayMatchesFullGateway(t *testing.T) {
 		anna.Get(lookup).WantText("West")
 		anna.Put("/search/documents/a:b%20c", `{"title":"bike","region":"w"}`).Want(403)
 		admin.Put("/search/documents/a:b%20c", `{"title":"bike","region":"w"}`).Want(200)
-		anna.Get("/search/search?q=bike&region=w").WantText(`"a:b c"`)
+		unrecorded(anna).Get("/search/search?q=bike&region=w").WantText(`"a:b c"`) // The seller differs.
 		for id := range strings.FieldsSeq("a%2Fb a%5cb %2e%2E .%2e a%2541") {
 			unrecorded(anna).Get("/search/documents/" + id).Want(400)
 		}
 		admin.Post("/logs/ingest", `{"msg":"hello"}`).Want(200)
 		anna.Get("/logs/search").Want(403)
+
+		const switchChat = "/admin/routes/chat/switch"
+		anna.Put(switchChat, `{"mode":"off"}`).Want(403)
+		unrecorded(admin).Put(switchChat, `{"mode":"off"}`).Want(200)
+		anna.Get("/chat/rooms").WantProblem(503, "switched-off")
+		unrecorded(admin).Put(switchChat, `{"mode":"on"}`).Want(200)
+		anna.Get(messages).Want(200)
 
 		tokens := c.Post("/auth/login", authCredentials("anna", authPassword))
 		authForm(c).Post("/auth/oauth2/token", servetest.Decode[authTokens](tokens).grant()).Want(200)

@@ -4,6 +4,7 @@ package small
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -37,6 +38,7 @@ func TestGeoMatchesFullService(t *testing.T) {
 		}
 		c.Get("/lookup?lon=0&lat=0").Want(404)
 		c.Get("/regions/t").Want(404)
+		c.Get("/regions").Want(404)
 		c.Get("/runs/1").Want(404)
 		c.As("admin").Post(geoUpload+"&color=red", geoBorders).Want(400)
 		upload(geoBorders)
@@ -56,8 +58,13 @@ func TestGeoMatchesFullService(t *testing.T) {
 			c.Get(path)
 		}
 
+		c.Get("/regions").Want(200)
+		c.Get("/regions?limit=1001").Want(400)
+		next := servetest.Decode[struct{ Next string }](c.Get("/regions?limit=1")).Next
+		c.Get("/regions?limit=1&cursor=" + url.QueryEscape(next)).Want(200)
+
 		upload(strings.Replace(geoBorders, `"t"`, `"city"`, 1))
 		c.Get("/lookup?lon=1&lat=-1").WantText("city")
 		c.Get("/regions/t").Want(404)
-	}, "state", "coordinates") // The full service builds in the background, and redraws the rings.
+	}, "state", "coordinates", "next") // The full service builds in the background, and redraws the rings.
 }

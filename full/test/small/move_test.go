@@ -224,7 +224,7 @@ func fillChat(c servetest.Client) func(movedSystem) {
 func fillSearch(c servetest.Client) func(movedSystem) {
 	c = c.As("admin")
 	listings := map[string]*servetest.Reply{}
-	for id, price := range map[string]int64{"a": 1<<53 - 1, "b": 1e15, "%20%22c": 0, "sold": 1} {
+	for id, price := range map[string]int64{"a": 1<<53 - 1, "b": 1e15, "%20%22c": 0, "sold": 1, "j:1": 5, ":2": 5} {
 		path := "/documents/" + id
 		c.Put(path, map[string]any{"title": "draft", "region": "seocho"}).Want(200)
 		c.Put(path, map[string]any{"title": " bike ", "body": movedText, "region": "w", "price": price})
@@ -239,6 +239,7 @@ func fillSearch(c servetest.Client) func(movedSystem) {
 			wantMoved[struct{ ID, Title, Body, Region, Price any }](c.T, before, j.Get("/search"+path))
 		}
 		j.Get("/search/documents/sold").Want(404)
+		j.Get("/search/search?filter=fields.seller:j").WantText(`[{"document":{"id":"j:1"`)
 		j.Get("/search/search?q=bike&region=w").WantText(`"id":"a"`)
 	}
 }

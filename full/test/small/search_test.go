@@ -26,7 +26,7 @@ func TestSearchMatchesFullService(t *testing.T) {
 		}
 		for _, q := range []string{
 			"자전거", "책", "\u110e\u1162\u11a8", "ＧＡＬＡＸＹ, cable", "usb-c", "cable (galaxy)",
-			"자전거(삼천리)", "ㄱ자 선반", "120*60", `27"`,
+			"자전거(삼천리)", "ㄱ자 선반", "120*60", `27"`, "gala",
 		} {
 			c.As("kim").Get("/search?q=" + url.QueryEscape(q)).WantText(`"document"`)
 		}
