@@ -34,37 +34,31 @@ func (g *Gateway) isHealthy(ctx context.Context, service string) bool {
 // getHealth fails with a problem that names the services that are not healthy. One that is switched
 // off is no failure, or a load balancer would take the others away too.
 func (g *Gateway) getHealth(w http.ResponseWriter, r *http.Request) error {
-	var on, off []string
-	for _, name := range slices.Sorted(maps.Keys(g.Services)) {
-		if g.CheckOn(name) == nil {
-			on = append(on, name)
-		} else {
-			off = append(off, name)
-		}
-	}
-	if hung := g.findHung(r.Context(), on); hung != nil {
-		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
-	}
-	if off != nil {
-		return serve.WriteHealth(w, map[string]any{"status": "degraded", "switched_off": off})
-	}
-	return serve.WriteHealth(w, nil)
-}
-
-// findHung returns those of the services that are not healthy.
-func (g *Gateway) findHung(ctx context.Context, names []string) (hung []string) {
-	isHealthy := make([]bool, len(names))
+	names := slices.Sorted(maps.Keys(g.Services))
+	isHung := make([]bool, len(names))
+	var off, hung []string
 	var probes sync.WaitGroup
 	for i, name := range names {
-		probes.Go(func() { isHealthy[i] = g.isHealthy(ctx, name) })
+		if g.CheckOn(name) != nil {
+			off = append(off, name)
+			continue
+		}
+		probes.Go(func() { isHung[i] = !g.isHealthy(r.Context(), name) })
 	}
 	probes.Wait()
+
 	for i, name := range names {
-		if !isHealthy[i] {
+		if isHung[i] {
 			hung = append(hung, name)
 		}
 	}
-	return hung
+	switch {
+	case hung != nil:
+		return serve.Errorf(503, "unhealthy", "these services hang: %s", strings.Join(hung, ", "))
+	case off != nil:
+		return serve.WriteHealth(w, map[string]any{"status": "degraded", "switched_off": off})
+	}
+	return serve.WriteHealth(w, nil)
 }
 
 // suspect makes each Call of a service fail immediately, until the service is healthy. Otherwise a
