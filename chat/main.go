@@ -694,6 +694,7 @@ func (a api) gossip(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.ReadJSON(r, &peerHas); err != nil {
 		return err
 	}
+	w.Header().Set("X-Origin", a.origin)
 	serve.SetLogLevel(w, slog.LevelDebug) // Peers ask all the time, even without news.
 	ctx, cancel := context.WithTimeout(a.running, heartbeat)
 	defer cancel()
@@ -716,8 +717,13 @@ func (a api) pullFrom(address string) pullFunc {
 			return nil, err
 		}
 		defer response.Body.Close()
-		if response.StatusCode != 200 {
+		switch {
+		case response.StatusCode == 401:
+			return nil, errors.New("the peer has rejected PEER_SECRET")
+		case response.StatusCode != 200:
 			return nil, fmt.Errorf("the peer responded with %s", response.Status)
+		case response.Header.Get("X-Origin") == a.origin: // This would look like a healthy replica.
+			return nil, errors.New("the URL in PEERS leads to this node itself")
 		}
 		data, err := io.ReadAll(response.Body)
 		if err != nil {

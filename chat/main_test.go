@@ -778,6 +778,23 @@ func TestHealthAndLogShowAnOutage(t *testing.T) {
 	})
 }
 
+func TestPullNamesAWrongSetting(t *testing.T) {
+	local, remote := open(t, t.TempDir()), open(t, t.TempDir())
+	local.peerSecret, remote.peerSecret = secret, "another secret"
+	addRoom(t, local, "minji")
+	for want, target := range map[string]testAPI{"PEER_SECRET": remote, "this node itself": local} {
+		replaceNetwork(t, func(r *http.Request) (*http.Response, error) {
+			response := httptest.NewRecorder()
+			target.handler(t).ServeHTTP(response, r)
+			return response.Result(), nil
+		})
+		_, err := local.pullFrom("http://peer/gossip")(t.Context(), vector{})
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("the pull fails with %v, want %q", err, want)
+		}
+	}
+}
+
 func TestRunFollowsEveryPeer(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -912,7 +929,8 @@ func TestPullsTheLargestBatch(t *testing.T) {
 	}
 	server := httptest.NewServer(a.handler(t))
 	defer server.Close()
-	got, err := a.pullFrom(server.URL+"/gossip")(t.Context(), vector{})
+	puller := api{node: newNode("n3"), peerSecret: secret}
+	got, err := puller.pullFrom(server.URL+"/gossip")(t.Context(), vector{})
 	if len(got) != maxGossipEvents {
 		t.Errorf("the pull returned %d events and %v, want %d", len(got), err, maxGossipEvents)
 	}
