@@ -10,6 +10,7 @@ import (
 // the program's insides and cost CPU time, so guard must admit only operators.
 func DebugRoute(guard func(HandlerFunc) HandlerFunc) Route {
 	mux := http.NewServeMux()
+	mux.Handle("/debug/pprof", redirectTo("pprof/"))
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)

@@ -32,6 +32,15 @@ func TestProfilesAndVariables(t *testing.T) {
 	}
 }
 
+// Behind the gateway, an absolute path would lead to the gateway's own profiles.
+func TestRedirectToTheProfilesIsRelative(t *testing.T) {
+	r := get("http://localhost/debug/pprof")
+	r.RemoteAddr = "127.0.0.1:1"
+	if got := sendDebug(Access{}, r).Header().Get("Location"); got != "pprof/" {
+		t.Errorf("GET /debug/pprof leads to %q, want pprof/", got)
+	}
+}
+
 func TestOnlyOperatorsGetProfiles(t *testing.T) {
 	for _, test := range []struct {
 		userHeader, from, host, header string

@@ -24,14 +24,19 @@ type Route struct {
 // "GET /{$}".
 func NewMux(spec []byte) *http.ServeMux {
 	mux := http.NewServeMux()
-	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Location", "openapi.yaml") // relative, because a proxy may add a prefix
-		w.WriteHeader(302)
-	})
+	mux.Handle("/{$}", redirectTo("openapi.yaml"))
 	mux.HandleFunc("GET /openapi.yaml", func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(spec) // as text/plain, because a browser would download application/yaml
 	})
 	return mux
+}
+
+// redirectTo keeps a path relative, unlike http.Redirect, because a proxy may add a prefix.
+func redirectTo(path string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", path)
+		w.WriteHeader(302)
+	}
 }
 
 // Handler adds the routes to [NewMux], and returns a handler that also logs each request. It adds
