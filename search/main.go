@@ -92,7 +92,8 @@ func (d document) validate() error {
 	case strings.TrimSpace(d.Title) == "":
 		return serve.Errorf(400, "document-invalid", "title must not be blank")
 	case d.Seller != "" && d.Seller != sellerOf(d.ID):
-		return serve.Errorf(400, "document-invalid", "the ID must start with the seller and a colon")
+		return serve.Errorf(400, "document-invalid",
+			"seller must be %.128q, which is the ID's part before a colon", sellerOf(d.ID))
 	case strings.Contains(d.Region, ","): // A search separates regions with commas.
 		return serve.Errorf(400, "document-invalid", "region must not contain a comma")
 	}
@@ -239,7 +240,7 @@ func parseQuery(q string) ([]string, error) {
 	for _, part := range queryPart.FindAllString(normalize(q), -1) {
 		// A digit takes the place of each size or shape, so that -ㄱ자 is still an operator.
 		if unsupported.MatchString(sizeOrShape.ReplaceAllString(part, "0")) {
-			return nil, fmt.Errorf("%q is not supported; use plain, complete words", part)
+			return nil, fmt.Errorf("%q is not supported; use plain words", part)
 		}
 		if phrase := searchable(part); phrase != "" {
 			phrases = append(phrases, phrase)

@@ -119,6 +119,15 @@ func TestWordIsFoundByItsBeginning(t *testing.T) {
 	}
 }
 
+// With fewer keys, a search would still be correct, but would read more listings.
+func TestKeys(t *testing.T) {
+	got := keysOf(termsOf(searchable("Bookcase box a 270 자전거"), false), "anna")
+	want := []string{everyListing, "<270>", "<a>", "<bo", "<book", "@anna", "자전", "전거"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the keys (-want +got):\n%s", diff)
+	}
+}
+
 // The three letters give many words that share their keys, but not their beginning.
 func TestBeginningsMatchScan(t *testing.T) {
 	anyWords := rapid.SliceOfN(rapid.StringOfN(rapid.RuneFrom([]rune("aaaé")), 1, 6, -1), 1, 3)

@@ -18,7 +18,7 @@ paths:
       - name: key
         in: path
         required: true
-        description: The listing's ID is `LOGIN:KEY`.
+        description: Choose any key, such as `k1`. The listing's ID is then your login, a colon and this key.
         schema: {type: string, pattern: "^[A-Za-z0-9_-]{1,40}$"}
     put:
       operationId: putListing

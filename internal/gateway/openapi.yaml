@@ -23,9 +23,9 @@ info:
 
     An error is a `Problem`, as in `{"status":404,"code":"unknown","detail":"no such listing"}`. Let your
     program check `code`, because `detail` is for people, and can change. Only the refresh's 400 has
-    OAuth's format instead, and a service responds to an unknown path or method in plain text. A
-    service rejects unknown fields and query parameters with 400. A password's length counts
-    characters, and every other limit on text counts its bytes in UTF-8.
+    OAuth's format instead, and a service responds to an unknown path or method in plain text. Unknown
+    fields get 400, and so do unknown query parameters, except in the shop and the gateway.
+    A password's length counts characters, and every other limit on text counts bytes in UTF-8.
 
     Any route can respond with these:
 
@@ -64,7 +64,7 @@ info:
 
     Pay's writes need a key, and chat's accept one. Pay also repeats a rejection, such as
     `insufficient-funds`, so use a new key after you have corrected its cause. The shop's writes are safe
-    to repeat without a key. Send none to search or logs, which reject it.
+    to repeat without a key. The writes of search and logs reject one.
 servers:
   - url: /
 security:
