@@ -50,6 +50,7 @@ func buildServices(t *testing.T) (binDir string) {
 		os.ReadDir("../" + name)
 	}
 	t.Setenv("NODE_ID", "")
+	t.Setenv("LOG_LEVEL", "")
 	t.Setenv("ADMIN_PASSWORD", password)
 	return binDir
 }

@@ -26,7 +26,7 @@ var binDir string
 
 func TestMain(m *testing.M) {
 	const settings = "ADMIN ADMIN_PASSWORD BACKUP DATA_DIR HOST NODE_ID PEERS PEER_SECRET " +
-		"TRUSTED_PROXIES USER_HEADER"
+		"LOG_LEVEL TRUSTED_PROXIES USER_HEADER"
 	for name := range strings.FieldsSeq(settings) {
 		os.Unsetenv(name) // A developer's exported BACKUP must not get the tests' records.
 	}
