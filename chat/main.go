@@ -345,7 +345,7 @@ type peer struct {
 // follow copies a peer's events until ctx is canceled. A lost response, a partition and an empty
 // disk need no special handling, because the next vector shows what is still missing.
 func (n *node) follow(ctx context.Context, p *peer, log *slog.Logger) {
-	for {
+	for ctx.Err() == nil {
 		n.mu.Lock()
 		have := maps.Clone(n.have)
 		n.mu.Unlock()
@@ -357,7 +357,7 @@ func (n *node) follow(ctx context.Context, p *peer, log *slog.Logger) {
 			n.mu.Unlock()
 		}
 		if ctx.Err() != nil {
-			return
+			return // A shutdown is no outage.
 		}
 		n.report(p, err, log)
 		if err != nil {

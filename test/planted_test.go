@@ -22,8 +22,8 @@ var chatBugs = []plantedBug{{
 	test: "TestFollow",
 }, {
 	name: "error path keeps the lock",
-	old:  "if err == nil {\n\t\t\tn.mu.Lock()",
-	new:  "n.mu.Lock()\nif err == nil {",
+	old:  "time.Sleep(time.Second)",
+	new:  "n.mu.Lock()\ntime.Sleep(time.Second)",
 	test: "TestFollow",
 }, {
 	name:      "no duplicate filter",
