@@ -504,7 +504,8 @@ func (s *service) refresh(w http.ResponseWriter, r *http.Request) error {
 	return s.writeTokens(w, rotated)
 }
 
-// readGrant reads OAuth's form, or JSON, which is what generated clients send by default.
+// readGrant returns all values of grant_type and of refresh_token. It reads OAuth's form, or JSON,
+// which generated clients send by default.
 func readGrant(r *http.Request) (grants, tokens []string, err error) {
 	if !serve.IsJSON(r) {
 		err := r.ParseForm()

@@ -86,7 +86,7 @@ type event struct {
 	Key string `json:"key,omitempty"` // the request's Idempotency-Key
 }
 
-// change is the only code that knows all kinds of events.
+// change returns the field that is set. It is the only code that lists all kinds of events.
 func (e *event) change() change {
 	switch {
 	case e.Room != nil:
@@ -333,7 +333,7 @@ func (n *node) missing(ctx context.Context, peerHas vector, limit int) []event {
 // A pullFunc calls missing on a peer.
 type pullFunc func(context.Context, vector) ([]event, error)
 
-// A peer is another node, and the state of the copying from it, as /health shows it.
+// A peer is another node. Its JSON is what /health shows about it.
 type peer struct {
 	Name        string    `json:"name"`
 	LastContact time.Time `json:"last_contact,omitzero"` // when a pull last succeeded

@@ -25,7 +25,8 @@ func (g *Gateway) Forward(w http.ResponseWriter, r *http.Request, service, user 
 	if ambiguousPath.MatchString(r.URL.EscapedPath()) {
 		return errPath
 	}
-	isDebug := strings.HasPrefix(r.URL.Path, "/"+service+"/debug/") // It may show what is wrong.
+	// The profiles stay available, because they may show why a service had to be switched off.
+	isDebug := strings.HasPrefix(r.URL.Path, "/"+service+"/debug/")
 	if err := g.CheckOn(service); err != nil && !isDebug {
 		return err
 	}
