@@ -78,18 +78,18 @@ reject_note() {
 	! grep -iE "^  Note: .*$1" "$scratch"/run*
 }
 
-# The Go examples run the Gossip Glomers challenges with the official command lines. A data race
+# The root's examples run the Gossip Glomers challenges with the official command lines. A data race
 # makes a node exit, which fails its run. The latency targets of 3d and 3e depend on the machine's
-# load, so they are not asserted here. The example's own test asserts them in virtual time.
+# load, so they are not asserted here. A test in test/small asserts them in virtual time.
 challenges() {
 	local go=$scratch/examples broadcast=(test -w broadcast --time-limit 20)
 	local busy=(--concurrency 2n --time-limit 20 --rate 1000)
 	local txn=(test -w txn-rw-register "${busy[@]}" --availability total --bin "$go/6-txn")
 	local -x GORACE="halt_on_error=1 atexit_sleep_ms=0"
-	CGO_ENABLED=1 go build -race -o "$go/" ./maelstrom/examples/go/...
+	CGO_ENABLED=1 go -C .. build -tags maelstrom -race -o "$go/" ./maelstrom/examples/...
 	# With the race detector on a busy machine, the hub of 25 nodes falls behind, and the retries keep
 	# it behind. So that run uses a plain build, and a smaller one looks for races.
-	go build -o "$go/3d-plain" ./maelstrom/examples/go/3d-efficient-broadcast
+	go -C .. build -tags maelstrom -o "$go/3d-plain" ./maelstrom/examples/3d-efficient-broadcast
 	harness 0 test -w echo --node-count 1 --time-limit 10 --bin "$go/1-echo"
 	harness 0 "${broadcast[@]}" --node-count 1 --rate 10 --bin "$go/3b-naive-broadcast"
 	harness 0 "${broadcast[@]}" --node-count 5 --rate 10 --bin "$go/3b-naive-broadcast"

@@ -170,7 +170,7 @@ func TestTutorial(t *testing.T) {
 	}
 	var want []string
 	for _, name := range []string{"1-echo", "3b-naive-broadcast", "3c-broadcast", "4-naive-counter", "4-counter"} {
-		source := readText(t, examples, "go", name, "main.go")
+		source := readText(t, root, "../maelstrom/examples", name, "main.go")
 		want = append(want, source[strings.Index(source, "package main"):])
 	}
 	if diff := cmp.Diff(want, built); diff != "" {

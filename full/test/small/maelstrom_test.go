@@ -3,12 +3,16 @@
 package small
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // The first four counters are correct in different ways, so the stale final read must not hurt them.
@@ -56,4 +60,18 @@ func TestFullHarnessRunsTheSmallOnesCommands(t *testing.T) {
 			t.Errorf("%s: got %+v, want VALID", command, got)
 		}
 	}
+}
+
+// The tests in testdata/targets need this module's maelstromtest, and the root's solution of 3d. An
+// overlay puts that solution into their package.
+func TestBroadcastExampleMeetsItsTargets(t *testing.T) {
+	t.Parallel()
+	here, err := os.Getwd()
+	testcheck.NoError(t, err)
+	solution := filepath.Join(here, repository, "maelstrom/examples/3d-efficient-broadcast/main.go")
+	overlay := filepath.Join(t.TempDir(), "overlay.json")
+	text := fmt.Sprintf(`{"Replace": {"testdata/targets/main.go": %q}}`, solution)
+	testcheck.NoError(t, os.WriteFile(overlay, []byte(text), 0o600))
+	goTool := servetest.Process{Binary: "go", Dir: here}
+	goTool.MustRun(t, "test", "-tags=maelstrom", "-vet=off", "-overlay", overlay, "./testdata/targets")
 }

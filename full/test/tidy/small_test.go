@@ -23,7 +23,7 @@ func allowedImports(name string) (allowed []string) {
 	default:
 		allowed = shared
 	}
-	if path.Base(name) == "maelstrom.go" {
+	if path.Base(name) == "maelstrom.go" || path.Dir(dir) == "maelstrom/examples" {
 		allowed = append(allowed, "github.com/jepsen-io/maelstrom/demo/go")
 	}
 	if strings.HasSuffix(name, "_test.go") {

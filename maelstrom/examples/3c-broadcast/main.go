@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenge 3c. It is 3b-naive-broadcast with anti-entropy: twice a
 // second, it sends all of its values to its neighbors. A lost message needs no special handling,
 // because the next round replaces it.

@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenges 6a to 6c: read-committed transactions that stay
 // available during a partition.
 //

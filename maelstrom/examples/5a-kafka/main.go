@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenge 5a, a Kafka-style log on a single node.
 //
 // Each key has a slice of messages, and a message's offset is its index. Consumers commit the offset

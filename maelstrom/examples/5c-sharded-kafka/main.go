@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenge 5c, a Kafka-style log that needs few messages.
 //
 // A hash assigns each key to one node, its owner, which holds the key's log and committed offset in

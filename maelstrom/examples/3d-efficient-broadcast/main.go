@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenges 3d and 3e, which limit messages and latency.
 //
 // It ignores the suggested topology and forms a star with the first node as its hub, so every value

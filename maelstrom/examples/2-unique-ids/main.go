@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenge 2. It generates IDs that are unique in the cluster.
 //
 // An ID consists of the node's name, a random prefix and a counter. The name distinguishes the

@@ -1,13 +1,13 @@
-// This node solves Gossip Glomers challenge 4. It is 4-naive-counter with one change: it writes to
-// seq-kv before each read.
+//go:build maelstrom
+
+// This node is a first attempt at Gossip Glomers challenge 4. It stores the counter in one key of
+// seq-kv, and updates the key with compare-and-swap.
 //
-// seq-kv applies a write to its newest state, and never shows a node a state that is older than
-// that node's last write. The read therefore includes every add that was acknowledged before it.
+// It fails because seq-kv may return a stale value for a read. 4-counter fixes that.
 package main
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"log"
 	"time"
@@ -58,10 +58,6 @@ func (s *server) handleAdd(msg maelstrom.Message) error {
 func (s *server) handleRead(msg maelstrom.Message) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	// The value must be new, because seq-kv ignores a write that changes nothing.
-	if err := s.kv.Write(ctx, "barrier", rand.Text()); err != nil {
-		return err
-	}
 	sum, err := s.readSum(ctx)
 	if err != nil {
 		return err

@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenges 3a and 3b. When it learns a new value, it sends the
 // value to its neighbors, which do the same.
 //

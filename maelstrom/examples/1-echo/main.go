@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenge 1. It replies to each echo request with the same text.
 package main
 

@@ -1,3 +1,5 @@
+//go:build maelstrom
+
 // This node solves Gossip Glomers challenge 5b, a Kafka-style log on several nodes.
 //
 // The nodes hold no state. Each log and each committed offset is a key in lin-kv, whose reads are
