@@ -17,7 +17,7 @@ var checks = []checkEntry{
 		rule:    "Every message reaches every node once, after its causes, and stays there.",
 		// These are six rounds of faults, so one of the five nodes restarts twice.
 		options: "-w broadcast --causal --concurrency 2n --latency 10 --time-limit 6 " +
-			"--nemesis partition,kill",
+			"--rate 300 --nemesis partition,kill",
 	},
 	{
 		service: "pay",

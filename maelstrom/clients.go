@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 )
@@ -24,8 +25,31 @@ const (
 	open         outcome = "open"         // It may take effect, even much later.
 )
 
-// call sends a request once. Silence is never INVALID, because a busy machine can cause it. After a
-// fault it leaves the outcome open, and otherwise it makes the verdict UNKNOWN.
+// runClient repeats a workload's step until the faults are over. A step counts as two operations.
+func (h *harness) runClient(w workload, client int) {
+	meanSeconds := 2 * float64(h.clients) / h.rate // from the start of a step to the next start
+	for next := h.now; ; {
+		next += 2 * meanSeconds * rand.Float64()
+		next = max(next, h.now-tick.Seconds()) // After a slow reply, do not make up for lost steps.
+		if !h.sleep(next-h.now) || h.faultsOver {
+			return
+		}
+		before := h.finished[client]
+		w.step(client, h.nodes[client%len(h.nodes)])
+		if h.finished[client] == before { // Without requests, injectFaults would wait forever.
+			h.finished[client]++
+		}
+	}
+}
+
+// inPair runs a task twice concurrently, because requests that arrive together expose a missing
+// lock. The second one has another address, because Maelstrom's clients send one request at a time.
+func (h *harness) inPair(client int, task func(client int)) {
+	h.together(2, func(i int) { task(client + i*h.clients) })
+}
+
+// call sends a request once. Silence is INVALID only with --availability, because a busy machine can
+// cause it. After a fault it leaves the outcome open, and otherwise it makes the verdict UNKNOWN.
 func (h *harness) call(client int, node string, request object) (body, outcome) {
 	p := h.processes[node]
 	if p == nil {
@@ -35,7 +59,8 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	sent := h.now
 	givesUp := func() bool {
 		waited := h.now - sent
-		return p.exited || waited > silenceSeconds || (waited > timeoutSeconds && h.hadFault(sent))
+		hasTimeout := h.alwaysAvailable || h.hadFault(sent)
+		return p.exited || waited > silenceSeconds || (hasTimeout && waited > timeoutSeconds)
 	}
 	h.lastMsgID++
 	request["msg_id"] = h.lastMsgID
@@ -62,9 +87,12 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	case reply == nil && h.now-sent > silenceSeconds:
 		h.stop(silence(src, node, kind))
 	case reply.kind() == kind+"_ok":
+		h.checkFields(node, reply)
 		return reply, acknowledged
 	case reply != nil && reply.kind() != "error":
 		h.stop(wrongReply(node, kind, reply))
+	case h.alwaysAvailable:
+		h.stop(unavailable(src, node, request, reply))
 	case slices.Contains(definiteCodes, reply.code()):
 		return reply, rejected
 	}
@@ -74,6 +102,29 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 func wrongReply(node, kind string, reply body) *failure {
 	f := invalid("The reply to %s must be %[1]s_ok, but %s sent %.200v.", kind, node, reply)
 	return f.showStderr(node)
+}
+
+// checkFields checks that a reply has no field that Maelstrom would reject.
+func (h *harness) checkFields(node string, reply body) {
+	allowed, isKnown := replyFields[h.workloadName+" "+reply.kind()]
+	for name := range reply {
+		if isKnown && !slices.Contains([]string{allowed, "type", "msg_id", "in_reply_to"}, name) {
+			f := invalid("A reply must have only the fields of its type, but %s sent %s with %q.",
+				node, reply.kind(), name)
+			h.stop(f.showReply(node, reply))
+		}
+	}
+}
+
+// unavailable returns the failure for a request that got an error or no reply.
+func unavailable(client, node string, request object, reply body) *failure {
+	result := fmt.Sprintf("sent no reply within %d seconds", timeoutSeconds)
+	if reply != nil {
+		result = fmt.Sprintf("replied with %.200v", reply)
+	}
+	f := invalid("With --availability total, every request must succeed, but %s %s to %s's %.200s.",
+		node, result, client, encode(request))
+	return f.show(messages(client, node), messages(node, anyone)).showStderr(node)
 }
 
 // silence returns the failure for a node that has not replied to a client's request.
@@ -108,20 +159,43 @@ func (h *harness) retry(client int, node string, request object) (reply body, re
 	return nil, open
 }
 
+// eventually repeats a check until it returns no failure. "Eventually" needs a deadline, but this
+// one counts only the checks in a row that showed no progress.
+func (h *harness) eventually(check func() (f *failure, progressed bool)) {
+	const pauseSeconds = 0.1
+	for idle := 0.0; h.ctx.Err() == nil; {
+		f, progressed := check()
+		switch {
+		case f == nil:
+			return
+		case progressed:
+			idle = 0
+		case idle >= h.recoverySeconds:
+			h.stop(f)
+		default:
+			h.sleep(pauseSeconds)
+			h.log.Sync() // If the disk is stalling the nodes, it stalls the harness too.
+			idle += pauseSeconds
+		}
+	}
+}
+
 // A sender is call or retry.
 type sender func(client int, node string, request object) (body, outcome)
 
 // read stores one field of a node's reply in value, and reports whether the read succeeded.
 func (h *harness) read(send sender, client int, node, field string, value any) bool {
 	reply, result := send(client, node, object{"type": "read"})
-	if result != acknowledged {
-		return false
-	}
+	return result == acknowledged && h.decode(node, reply, field, value)
+}
+
+// decode stores one field of a reply in value, or ends the run and returns false.
+func (h *harness) decode(node string, reply body, field string, value any) bool {
 	if err := json.Unmarshal(reply[field], value); err != nil {
 		goType := strings.TrimPrefix(fmt.Sprintf("%T", value), "*")
-		f := invalid("A read must have the field %q, of the Go type %s, but %s sent %.200v.",
+		f := invalid("The reply must have the field %q, of the Go type %s, but %s sent %.200v.",
 			field, goType, node, reply)
-		h.stop(f.show(messages(node, anyClient), messages(node, anyone).with("FAULT")))
+		h.stop(f.showReply(node, reply).show(messages(node, anyone).with("FAULT")))
 		return false
 	}
 	return true

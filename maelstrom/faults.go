@@ -61,7 +61,7 @@ func (h *harness) injectFaults() {
 }
 
 // letClientsWork waits until some time has passed, and each client has finished four requests. A
-// client can have two in progress, which leaves at least a new read and a new write.
+// client can have two in progress, which leaves at least two new ones.
 func (h *harness) letClientsWork(seconds float64) {
 	before := h.finished
 	h.sleep(seconds)
@@ -109,6 +109,7 @@ func (h *harness) callStore(from *process, m message) {
 		title += " STALE"
 	}
 	h.logf("%s %s %s", title, encode(reply), encode(request))
+	h.countMessage()
 	reply["in_reply_to"] = request["msg_id"]
 	h.transmit(message{Src: m.Dest, Dest: m.Src, Body: reply.toBody()})
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -56,6 +55,11 @@ type harness struct {
 	faultsOver bool
 	calmSince  float64        // the time just after the latest fault
 	counts     map[string]int // of the faults and replies
+
+	operations    int // the requests of the clients' steps
+	nodeMessages  int // between nodes, and between nodes and stores
+	lastMessageAt float64
+	latencies     []time.Duration // how long each broadcast value took to reach every node
 }
 
 func newHarness(ctx context.Context, o options) *harness {
@@ -92,18 +96,14 @@ func (h *harness) run(entry workloadEntry) {
 	h.together(len(h.nodes), func(i int) { w.setup(h.nodes[i]) }) // One may wait for another.
 
 	h.running.Go(func() { h.inTurn(h.injectFaults) })
-	// A step counts as two operations, and a random pause is half of maxPause on average.
-	maxPause := 4 * float64(h.clients) / h.rate
-	h.together(h.clients, func(client int) {
-		for h.sleep(maxPause*rand.Float64()) && !h.faultsOver {
-			before := h.finished[client]
-			w.step(client, h.nodes[client%len(h.nodes)])
-			if h.finished[client] == before { // Without requests, injectFaults would wait forever.
-				h.finished[client]++
-			}
-		}
-	})
+	firstMsgID := h.lastMsgID
+	h.together(h.clients, func(client int) { h.runClient(w, client) })
+	h.operations = h.lastMsgID - firstMsgID
+	recoveryEnd := h.now + h.recoverySeconds
 	w.finish()
+	if h.hasTargets() {
+		h.countIdleMessages(recoveryEnd)
+	}
 
 	if h.counts[entry.proof] == 0 {
 		f := unknown("The run tested nothing, because no reply had the type %q.", entry.proof)

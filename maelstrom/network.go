@@ -27,6 +27,9 @@ func (h *harness) route(from *process, line []byte) {
 		h.stop(err)
 		return
 	}
+	if !isClient(m.Dest) {
+		h.countMessage()
+	}
 	isCut := slices.Contains(h.cutOff, from.node) != slices.Contains(h.cutOff, m.Dest)
 	switch {
 	case h.stores[m.Dest] != nil:
@@ -47,6 +50,12 @@ func (h *harness) route(from *process, line []byte) {
 	}
 }
 
+// countMessage counts a message that is not for a client, even if it will be lost, as Maelstrom does.
+func (h *harness) countMessage() {
+	h.nodeMessages++
+	h.lastMessageAt = h.now
+}
+
 // parseMessage returns a failure unless the line is a message between existing addresses. The src
 // need not be the node itself, as in Maelstrom's net.clj, so a node can forward a request.
 func (h *harness) parseMessage(node string, line []byte) (message, error) {
@@ -64,7 +73,7 @@ func (h *harness) parseMessage(node string, line []byte) (message, error) {
 			"it had the node_id from init? %.200s", node, m.Src, line)
 		return m, f.show(messages(anyone, node))
 	case m.Dest == "lww-kv" || m.Dest == "lin-tso":
-		return m, usageError("%s uses %s, but the only stores are seq-kv and lin-kv", node, m.Dest)
+		return m, unsupported("%s uses %s, but the only stores are seq-kv and lin-kv", node, m.Dest)
 	case !exists(m.Dest):
 		return m, invalid("%s sent a message to %q, which does not exist: %.200s", node, m.Dest, line)
 	}
@@ -75,14 +84,22 @@ func isClient(address string) bool { return strings.HasPrefix(address, "c") }
 
 // transmit passes a message to a node after the latency, or to a client immediately.
 func (h *harness) transmit(m message) {
-	if to := h.processes[m.Dest]; to != nil {
-		h.after(h.latencyMillis/1000, func() { h.deliver(m.Src, to, m.Body) })
-		return
-	}
-	id := m.Dest + " " + string(m.Body["in_reply_to"])
-	if h.replies[id] == nil { // Only the first reply counts, as in Maelstrom's client.clj.
-		h.replies[id] = m.Body
-		h.changed.Broadcast()
+	to := h.processes[m.Dest]
+	switch {
+	case to == nil:
+		id := m.Dest + " " + string(m.Body["in_reply_to"])
+		if h.replies[id] == nil { // Only the first reply counts, as in Maelstrom's client.clj.
+			h.replies[id] = m.Body
+			h.changed.Broadcast()
+		}
+	case h.latency == 0: // A timer would reorder the messages.
+		h.deliver(m.Src, to, m.Body)
+	default:
+		// This is real time, like the nodes' timeouts. On the run's clock, a busy machine would
+		// delay the message until its sender retries, and the retries would slow the clock further.
+		time.AfterFunc(h.latency, func() {
+			h.inTurn(func() { h.deliver(m.Src, to, m.Body) })
+		})
 	}
 }
 

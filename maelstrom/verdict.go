@@ -24,6 +24,8 @@ type failure struct {
 	exitCode int
 	patterns []pattern // for the lines of the message log that concern it
 	node     string    // the node whose stderr concerns it, if any
+
+	isUnsupported bool // whether the command needs the full harness
 }
 
 func (f *failure) Error() string { return f.text }
@@ -40,6 +42,10 @@ func usageError(format string, args ...any) *failure {
 	return &failure{text: fmt.Sprintf(format, args...) + "\n" + usage, exitCode: exitArguments}
 }
 
+func unsupported(format string, args ...any) *failure {
+	return &failure{text: fmt.Sprintf(format, args...), exitCode: exitArguments, isUnsupported: true}
+}
+
 // showStderr adds the end of a node's stderr to the explanation.
 func (f *failure) showStderr(node string) *failure {
 	f.node = node
@@ -50,6 +56,18 @@ func (f *failure) showStderr(node string) *failure {
 func (f *failure) show(patterns ...pattern) *failure {
 	f.patterns = append(f.patterns, patterns...)
 	return f
+}
+
+// showReply adds a node's reply to a client, and the request.
+func (f *failure) showReply(node string, reply body) *failure {
+	id := string(reply["in_reply_to"])
+	request := messages(anyClient, node).with(`"msg_id":` + id)
+	return f.show(request, messages(node, anyClient).with(`"in_reply_to":`+id))
+}
+
+// traceSend adds the request that wrote a value, and a node's last messages with that value.
+func (f *failure) traceSend(node string, value int) *failure {
+	return f.show(messages(anyClient, anyNode).with(value), messages(node, anyone).with(value))
 }
 
 // trace adds a value's broadcast, and the messages that carried it to a node.

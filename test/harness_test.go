@@ -38,6 +38,28 @@ func (m ownedModule) writeFiles(section string) {
 	}
 }
 
+// TestGossipGlomers runs each row of the README's table with its solution.
+func TestGossipGlomers(t *testing.T) {
+	m := newOwnedModule(t)
+	m.run(regexp.MustCompile(`go build .*`).FindString(m.section("maelstrom")), 0, "")
+	row := regexp.MustCompile("(?m)^\\| (.+) \\| `(-w .+)` \\| \\[(.+)\\]")
+	rows := row.FindAllStringSubmatch(m.section("Gossip Glomers"), -1)
+	if len(rows) != 13 {
+		t.Fatalf("the table has %d rows, want 13", len(rows))
+	}
+	for _, row := range rows {
+		t.Run(row[1], func(t *testing.T) {
+			t.Parallel()
+			harness := Process{Binary: program(t, "maelstrom"), Dir: t.TempDir()}
+			args := []string{"test", "--bin", filepath.Join(m.dir, "bin", row[3])}
+			got := harness.Run(t, append(args, strings.Fields(row[2])...)...)
+			if got.Code != 0 || !strings.Contains(got.Stdout, "Messages per operation") {
+				t.Errorf("%s %s: got %+v, want VALID and its figures", row[3], row[2], got)
+			}
+		})
+	}
+}
+
 func TestHarnessExercises(t *testing.T) {
 	for i, want := range []string{
 		"A value must reach every node", "A node must keep", "INVALID: A ", "must happen exactly once",
@@ -67,17 +89,16 @@ func TestHarnessWorkloadExercise(t *testing.T) {
 	}
 	m.run(commands[0], 0, "")
 	m.run(commands[1], 0, "VALID, with")
-	m.run(commands[2], 1, "INVALID: An ID must be unique")
+	m.run(commands[2], 1, "INVALID: A seat must keep its owner")
 
-	m.edit("maelstrom/idnode/main.go", sourceEdit{`"generate_ok"`, `"error"`})
+	m.edit("maelstrom/seatnode/main.go", sourceEdit{`"reserve_ok"`, `"error"`})
 	m.run(commands[0], 0, "")
-	m.run(commands[1], 1, `no reply had the type "generate_ok"`)
-
-	checkSeventhService(m)
+	m.run(commands[1], 1, `no reply had the type "reserve_ok"`)
 }
 
-// checkSeventhService continues exercise 5. It adds a service to check, and then gives it a bug.
-func checkSeventhService(m ownedModule) {
+func TestHarnessChecksASeventhService(t *testing.T) {
+	t.Parallel()
+	m := newOwnedModule(t)
 	guide := m.section("Check your own service")
 	m.run("cp -r search orders", 0, "")
 	m.write("orders/id.go", `package main
@@ -95,9 +116,9 @@ func newOrderID() string { return rand.Text() }
 
 	command := regexp.MustCompile(`(?m)^go .*`).FindString(guide)
 	m.run(command+" >output", 0, "")
-	want := regexp.MustCompile(`^orders: No two orders get the same ID.\n\$ .*\nVALID, with .*\n$`)
+	want := regexp.MustCompile(`^orders: No two orders get the same ID.\n\$ .*\nVALID, with .*\n.*\n$`)
 	if got := m.read("output"); !want.MatchString(got) {
-		m.t.Errorf("%s printed %q, want a match of %s", command, got, want)
+		t.Errorf("%s printed %q, want a match of %s", command, got, want)
 	}
 
 	m.edit("orders/id.go", sourceEdit{"rand.Text()", "rand.Text()[:1]"}) // There are only 32 such IDs.
