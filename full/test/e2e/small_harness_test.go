@@ -102,7 +102,7 @@ var challengeWorkloads = map[string][]string{
 	"unique-ids": {"--rate 300"},
 	"broadcast":  {"--node-count 5"},
 	"g-counter":  {"--node-count 5"},
-	"kafka":      {"--rate 200 --time-limit 12"}, // A commit may take 10 seconds to appear.
+	"kafka":      {"--rate 200"},
 	"txn-rw-register": {
 		"--rate 200 --concurrency 20n --consistency-models read-uncommitted",
 		"--rate 200 --concurrency 20n --consistency-models read-committed",
@@ -115,6 +115,7 @@ var verdicts = map[string]struct{ full, small int }{
 	"broadcast-forgetful": {invalid, valid},
 	"broadcast-impostor":  {invalid, valid},
 	"echo-silent":         {invalid, unknown},
+	"kafka-drops-commits": {valid, invalid}, // The full harness reports it in a note.
 	"kafka-reticent":      {invalid, unknown},
 
 	// These break only rules that Maelstrom lacks, or those of a stronger model.
