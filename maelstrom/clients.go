@@ -62,10 +62,13 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 		hasTimeout := h.alwaysAvailable || h.hadFault(sent)
 		return p.exited || waited > silenceSeconds || (hasTimeout && waited > timeoutSeconds)
 	}
-	h.lastMsgID++
-	request["msg_id"] = h.lastMsgID
+	// Each client numbers its own requests, as in Maelstrom, so a msg_id is not unique among clients.
 	src := fmt.Sprint("c", client)
-	id := fmt.Sprint(src, " ", h.lastMsgID)
+	client %= h.clients // A pair has two addresses, but is one client.
+	h.started[client]++
+	msgID := initMsgID + h.started[client]
+	request["msg_id"] = msgID
+	id := fmt.Sprint(src, " ", msgID)
 	// A restarted node gets no request before its reply to init, so wait for that reply first.
 	kind := "init"
 	h.wait(func() bool { return p.ready || givesUp() })
@@ -77,7 +80,9 @@ func (h *harness) call(client int, node string, request object) (body, outcome) 
 	h.wait(func() bool { return h.replies[id] != nil || givesUp() })
 	reply := h.replies[id]
 	delete(h.replies, id)
-	h.finished[client%h.clients]++ // A step may use client+h.clients as a second name.
+	h.exchange = messages(src, node).with(fmt.Sprint(`"msg_id":`, msgID)).
+		or(messages(anyNode, src).with(fmt.Sprint(`"in_reply_to":`, msgID)))
+	h.finished[client]++
 	h.counts[cmp.Or(reply.kind(), "no reply")]++
 	if reply != nil {
 		h.lastReply[kind] = reply
@@ -109,9 +114,9 @@ func (h *harness) checkFields(node string, reply body) {
 	allowed, isKnown := replyFields[h.workloadName+" "+reply.kind()]
 	for name := range reply {
 		if isKnown && !slices.Contains([]string{allowed, "type", "msg_id", "in_reply_to"}, name) {
-			f := invalid("A reply must have only the fields of its type, but %s sent %s with %q.",
-				node, reply.kind(), name)
-			h.stop(f.showReply(node, reply))
+			f := invalid("A reply must have only the fields of its type, but %s sent %s with %q. "+
+				"Its fields are: type msg_id in_reply_to %s", node, reply.kind(), name, allowed)
+			h.stop(f.show(h.exchange))
 		}
 	}
 }
@@ -129,8 +134,9 @@ func unavailable(client, node string, request object, reply body) *failure {
 
 // silence returns the failure for a node that has not replied to a client's request.
 func silence(client, node, kind string) *failure {
-	f := unknown("%s has not replied to %s's %s for %d seconds without faults. Is it stuck, did "+
-		"it omit in_reply_to or a flush of stdout, or did it leave a line in its buffer for stdin?",
+	f := unknown("%s has not replied to %s's %s for %d seconds without faults. Check that it "+
+		"handles that type, sets dest and in_reply_to, flushes stdout, and leaves no line in its "+
+		"buffer for stdin.",
 		node, client, kind, silenceSeconds)
 	f.show(messages(node, anyone), messages(client, node).or(messages(node, client)))
 	return f.showStderr(node)
@@ -195,7 +201,7 @@ func (h *harness) decode(node string, reply body, field string, value any) bool 
 		goType := strings.TrimPrefix(fmt.Sprintf("%T", value), "*")
 		f := invalid("The reply must have the field %q, of the Go type %s, but %s sent %.200v.",
 			field, goType, node, reply)
-		h.stop(f.showReply(node, reply).show(messages(node, anyone).with("FAULT")))
+		h.stop(f.show(h.exchange, messages(node, anyone).with("FAULT")))
 		return false
 	}
 	return true

@@ -22,7 +22,7 @@ func (e echo) step(client int, node string) {
 		if result != acknowledged || canonical(reply["echo"]) != encode(text) {
 			f := invalid("An echo must return its text, but %s replied to %q with %.200v.",
 				node, text, reply)
-			e.stop(f.show(anyLine.with(text)).showReply(node, reply))
+			e.stop(f.show(anyLine.with(text), e.exchange))
 		}
 	})
 }

@@ -64,7 +64,7 @@ func (c cost) grade(target cost) string {
 	if c.maximum >= target.maximum {
 		missed = append(missed, "maximum")
 	}
-	limits := fmt.Sprintf("(below %g messages, median %v, maximum %v)",
+	limits := fmt.Sprintf("(targets: below %g messages, median %v, maximum %v)",
 		target.messagesPerOperation, target.median, target.maximum)
 	if missed == nil {
 		return "all targets met " + limits

@@ -46,8 +46,9 @@ type harness struct {
 	stores    map[string]*store   // by address
 	replies   map[string]body     // by client and msg_id, until the client picks them up
 	lastReply map[string]body     // by the request's type
-	lastMsgID int                 // of the clients' requests
+	exchange  pattern             // for the request and the reply of the call that returned last
 	delivered int                 // the id of the last message to a node
+	started   [maxClients]int     // by client: how many requests it has made
 	finished  [maxClients]int     // by client: how many of its requests have ended
 
 	cutOff     []string // the nodes on one side of the partition, if there is one
@@ -70,7 +71,6 @@ func newHarness(ctx context.Context, o options) *harness {
 		replies:   map[string]body{},
 		lastReply: map[string]body{},
 		counts:    map[string]int{},
-		lastMsgID: initMsgID,
 	}
 	if slices.Contains(o.faults, "partition") {
 		h.counts["lost between nodes"] = 0 // A 0 reveals a useless partition.
@@ -96,9 +96,11 @@ func (h *harness) run(entry workloadEntry) {
 	h.together(len(h.nodes), func(i int) { w.setup(h.nodes[i]) }) // One may wait for another.
 
 	h.running.Go(func() { h.inTurn(h.injectFaults) })
-	firstMsgID := h.lastMsgID
+	before := h.started
 	h.together(h.clients, func(client int) { h.runClient(w, client) })
-	h.operations = h.lastMsgID - firstMsgID
+	for client := range h.clients {
+		h.operations += h.started[client] - before[client]
+	}
 	recoveryEnd := h.now + h.recoverySeconds
 	w.finish()
 	if h.hasTargets() {

@@ -36,7 +36,20 @@ type kafkaLog struct {
 // A logEntry is a message with the offset that a node has reported for it.
 type logEntry struct {
 	offset, message int
-	node            string
+	node, replyType string
+	exchange        pattern // for that reply and its request
+}
+
+func (e logEntry) String() string {
+	return fmt.Sprintf("%s's %s has %d at the offset %d", e.node, e.replyType, e.message, e.offset)
+}
+
+// traceEntries adds the send of each entry's message, and the reply that reported its offset.
+func (f *failure) traceEntries(entries ...logEntry) *failure {
+	for _, e := range entries {
+		f.show(e.exchange).traceSend(e.node, e.message)
+	}
+	return f
 }
 
 // A gap has the offsets that a poll passed over, from an offset up to the entry that it returned.
@@ -75,12 +88,12 @@ func (k *kafka) send(client int, node string, log *kafkaLog) {
 	log.outcomes[message] = result
 	var offset int
 	if result == acknowledged && k.decode(node, reply, "offset", &offset) {
-		k.addEntry(log, logEntry{offset, message, node})
+		k.addEntry(log, logEntry{offset, message, node, reply.kind(), k.exchange})
 		if least := log.nextSend[client]; offset < least {
 			f := invalid("A client's messages must get increasing offsets from 0 on, but %s gave %d the "+
 				"offset %d of the key %q instead of at least %d.", node, message, offset, log.key, least)
 			sends := messages(fmt.Sprint("c", client), node).with(`"key":` + encode(log.key))
-			k.stop(f.traceSend(node, message).showReply(node, reply).show(sends))
+			k.stop(f.traceSend(node, message).show(k.exchange, sends))
 		}
 		log.nextSend[client] = offset + 1
 	}
@@ -120,11 +133,11 @@ func (k *kafka) poll(send sender, client int, node string, from map[string]int) 
 	for key, next := range from {
 		log := k.logs[key]
 		for _, pair := range pairs[key] {
-			e := logEntry{offset: pair[0], message: pair[1], node: node}
+			e := logEntry{pair[0], pair[1], node, reply.kind(), k.exchange}
 			if e.offset < next {
 				f := invalid("A poll must return each offset once and in order, but %s returned "+
 					"%.100s for the key %q from the offset %d.", node, encode(pairs[key]), key, from[key])
-				k.stop(f.showReply(node, reply))
+				k.stop(f.show(k.exchange))
 			}
 			if e.offset > next {
 				log.gaps = append(log.gaps, gap{next, e})
@@ -149,13 +162,11 @@ func (k *kafka) addEntry(log *kafkaLog, e logEntry) {
 	}
 	switch old := log.entries[i]; {
 	case old.message != e.message:
-		f := invalid("An offset must have one message, but the key %q has %d at the offset %d on %s, "+
-			"and %d on %s.", log.key, old.message, e.offset, old.node, e.message, e.node)
-		k.stop(f.traceSend(old.node, old.message).traceSend(e.node, e.message))
+		f := invalid("An offset must have one message, but for the key %q, %v, and %v.", log.key, old, e)
+		k.stop(f.traceEntries(old, e))
 	case old.offset != e.offset:
-		f := invalid("A message must have one offset, but the key %q has %d at the offset %d on %s, "+
-			"and at %d on %s.", log.key, e.message, old.offset, old.node, e.offset, e.node)
-		k.stop(f.traceSend(e.node, e.message))
+		f := invalid("A message must have one offset, but for the key %q, %v, and %v.", log.key, old, e)
+		k.stop(f.traceEntries(old, e))
 	}
 }
 
@@ -164,20 +175,19 @@ func (k *kafka) checkLog(log *kafkaLog) {
 	for _, e := range log.entries {
 		switch log.outcomes[e.message] {
 		case "":
-			f := invalid("A message must come from a client, but %s returned %d at the offset %d of "+
-				"the key %q, and no client had sent it there.", e.node, e.message, e.offset, log.key)
-			k.stop(f.traceSend(e.node, e.message))
+			f := invalid("A message must come from a client, but for the key %q, %v, and no client "+
+				"had sent it there.", log.key, e)
+			k.stop(f.traceEntries(e))
 		case rejected:
 			f := invalid("A definite error means that a request had no effect, but %s returned %d, "+
 				"which was rejected.", e.node, e.message)
-			k.stop(f.traceSend(e.node, e.message))
+			k.stop(f.traceEntries(e))
 		}
 		for _, g := range log.gaps {
 			if g.from <= e.offset && e.offset < g.next.offset {
 				f := invalid("A poll must skip no message, but %s returned the offset %d of the key %q "+
-					"when %d was next, and %s has %d at the offset %d.",
-					g.next.node, g.next.offset, log.key, g.from, e.node, e.message, e.offset)
-				k.stop(f.traceSend(e.node, e.message).traceSend(g.next.node, g.next.message))
+					"when %d was next, and %v.", g.next.node, g.next.offset, log.key, g.from, e)
+				k.stop(f.traceEntries(e, g.next))
 			}
 		}
 	}
@@ -196,7 +206,7 @@ func (k *kafka) listCommit(send sender, client int, node string, log *kafkaLog) 
 	if offset > log.committed+1 {
 		f := invalid("A committed offset must come from a client, but %s returned %d for the key %q, "+
 			"and no client has committed more than %d.", node, offset, log.key, log.committed)
-		k.stop(f.showReply(node, reply))
+		k.stop(f.show(k.exchange))
 	}
 	k.listedACommit = k.listedACommit || offset > 0
 	return offset
@@ -230,9 +240,8 @@ func (k *kafka) awaitMessages(node string, logs []*kafkaLog) {
 			}
 			behind[log.key] = next
 			e := log.entries[i]
-			f = invalid("A message must reach every node, but %s does not return %d, which %s has at "+
-				"the offset %d of the key %q.", node, e.message, e.node, e.offset, log.key)
-			f.traceSend(e.node, e.message).show(messages(anyClient, node), messages(node, anyClient))
+			f = invalid("Polls on every node must return every message, but %s returns none for the "+
+				"key %q from the offset %d, although %v.", node, log.key, next, e).traceEntries(e)
 		}
 		if f == nil {
 			return nil, false
@@ -241,7 +250,7 @@ func (k *kafka) awaitMessages(node string, logs []*kafkaLog) {
 		for key, offset := range polled {
 			positions[key] = offset + 1
 		}
-		return f, len(polled) > 0
+		return f.show(k.exchange), len(polled) > 0
 	})
 }
 

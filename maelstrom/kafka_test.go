@@ -39,6 +39,8 @@ func (k *fakeKafka) handle(h *harness, m message) object {
 		offset += 2
 	case k.trait == "drops commits", k.trait == "lists commits late" && h.now < 2.5:
 		offset = -1
+	case k.trait == "lists no commit on n0" && m.Dest == "n0":
+		offset = 0
 	case k.trait == "cannot list a new key" && offset == 0:
 		return errorReply(codeKeyMissing, "no such key")
 	}
@@ -110,18 +112,19 @@ func TestKafka(t *testing.T) {
 		"stores and crashes":    {valid},
 		"lists the next offset": {valid},
 		"lists commits late":    {valid},
+		"lists no commit on n0": {valid},
 		"cannot list a new key": {valid},
 
 		"omits the offset":     {`must have the field "offset"`, request},
 		"reuses offsets":       {"INVALID: A", request},
-		"stores twice":         {"A message must have one offset", request},
+		"stores twice":         {"A message must have one offset", request, ` send_ok {`, ` poll_ok {`},
 		"stores but rejects":   {"which was rejected", request},
 		"counts down":          {"must get increasing offsets", request},
 		"invents":              {"A message must come from a client"},
 		"repeats":              {"each offset once and in order", ` poll {`},
 		"reverses":             {"INVALID: A poll must"},
-		"skips":                {"A poll must skip no message", "at the offset 2.", request},
-		"holds back on n4":     {"A message must reach every node, but n4", request},
+		"skips":                {"A poll must skip no message", "at the offset 2.", request, ` poll {`},
+		"holds back on n4":     {"must return every message, but n4", request, ` poll {`},
 		"has negative offsets": {"offset -1000", "instead of at least 0"},
 		"lists too much":       {"A committed offset must come from a client", ` list_committed_offsets {`},
 		"drops commits":        {"A node must keep committed offsets", ` commit_offsets {`},
@@ -155,9 +158,18 @@ func TestKafkaLaterReplyContradictsAPoll(t *testing.T) {
 		k.logs["0"] = log
 		k.poll(replying("msgs", `{"0":`+c.poll+`}`), 0, "n0", map[string]int{"0": 0})
 		if err := context.Cause(h.ctx); err == nil {
-			k.addEntry(log, logEntry{c.offset, 2, "n1"})
+			k.addEntry(log, logEntry{offset: c.offset, message: 2})
 			k.checkLog(log)
 		}
 		wantFailure(t, h, c, c.want)
 	}
+}
+
+// No send follows a final poll, so the poll itself must check the log.
+func TestKafkaLastPollIsChecked(t *testing.T) {
+	h, w := newTestHarness(t, "-w kafka")
+	k := w.(*kafka)
+	k.logs["0"] = &kafkaLog{key: "0"}
+	k.poll(replying("msgs", `{"0":[[0,7]]}`), 0, "n0", map[string]int{"0": 0})
+	wantFailure(t, h, "a poll with the message 7", "A message must come from a client")
 }

@@ -81,7 +81,7 @@ func run(args []string, out io.Writer) int {
 	return f.exitCode
 }
 
-const fullHarnessHint = `If that is no typo, use the full harness. Run this in the root of dongne's repository:
+const fullHarnessHint = `If that is not a typo, use the full harness. Run this in the root of dongne's repository:
 go -C full build -o ../bin/full-maelstrom ./maelstrom && bin/full-maelstrom %s
 `
 

@@ -38,6 +38,7 @@ type options struct {
 func parseOptions(args []string, out io.Writer) (options, error) {
 	var o options
 	names := strings.Join(slices.Sorted(maps.Keys(workloads)), ", ")
+	const models = readUncommitted + " or " + readCommitted
 	flags := flag.NewFlagSet("test", flag.ContinueOnError)
 	flags.SetOutput(io.Discard) // The list of options would bury an error.
 	flags.StringVar(&o.workloadName, "w", "", "the `workload`: "+names)
@@ -49,8 +50,7 @@ func parseOptions(args []string, out io.Writer) (options, error) {
 	flags.Float64Var(&o.intervalSeconds, "nemesis-interval", 10, "the `seconds` per partition")
 	flags.Float64Var(&o.recoverySeconds, "recovery", 10, "the `seconds` in which nodes must converge")
 	flags.Float64Var(&o.stalenessSeconds, "staleness", forever, "the `seconds` that a counter may lag")
-	flags.StringVar(&o.model, "consistency-models", "strict-serializable",
-		"the `model` for transactions; set it to "+readUncommitted+" or "+readCommitted)
+	flags.StringVar(&o.model, "consistency-models", "", "the `model` for transactions: "+models)
 	availability := flags.String("availability", "", "`total` requires every request to succeed")
 	latencyMillis := flags.Float64("latency", 0, "the network's delay, in `milliseconds`")
 	nodeCount := flags.Int("node-count", 5, "the `number` of nodes")
@@ -70,12 +70,14 @@ func parseOptions(args []string, out io.Writer) (options, error) {
 	if len(o.args) > 0 && slices.Index(args, "--") != len(args)-len(o.args)-1 {
 		return o, usageError("unexpected %q; put the node's arguments after --", o.args[0])
 	}
+	if o.workloadName == "" || o.bin == "" {
+		return o, usageError("-w and --bin are required, as in: test -w echo --bin bin/1-echo")
+	}
 	if _, exists := workloads[o.workloadName]; !exists {
 		return o, unsupported("-w %q: the only workloads are %s", o.workloadName, names)
 	}
 	if o.workloadName == "txn-rw-register" && o.model != readUncommitted && o.model != readCommitted {
-		return o, unsupported("--consistency-models is %q, but the only models are %s and %s",
-			o.model, readUncommitted, readCommitted)
+		return o, unsupported("txn-rw-register needs --consistency-models %s, not %q", models, o.model)
 	}
 	o.alwaysAvailable = *availability == "total"
 	if *availability != "" && !o.alwaysAvailable {
@@ -108,7 +110,7 @@ func parseOptions(args []string, out io.Writer) (options, error) {
 		return o, usageError("--bin: %v", err)
 	}
 	if _, err := exec.LookPath(o.bin); err != nil {
-		return o, usageError("--bin must be the path of the node's program: %v", err)
+		return o, usageError("--bin must be the path of an executable file (see chmod +x): %v", err)
 	}
 	return o, nil
 }

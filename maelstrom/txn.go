@@ -27,6 +27,7 @@ type registers struct {
 	*harness
 	txns    []*txn
 	writers map[int]*txn // by value
+	hasRead bool         // whether any transaction has read a value of another one
 }
 
 type txn struct {
@@ -70,11 +71,15 @@ func lastWrite(ops []microOp, key int) int {
 	return 0
 }
 
-const remoteReads = "reads of another node's write"
+// These counts reveal bugs that break no rule.
+const (
+	remoteReads = "reads of another node's write"
+	blindReads  = "reads that miss their transaction's write"
+)
 
 func newRegisters(h *harness) workload {
 	if len(h.nodes) > 1 {
-		h.counts[remoteReads] = 0 // A 0 reveals nodes that do not replicate, which breaks no rule.
+		h.counts[remoteReads] = 0 // A 0 reveals nodes that do not replicate.
 	}
 	return &registers{harness: h, writers: map[int]*txn{}}
 }
@@ -118,10 +123,15 @@ func (r *registers) transact(send sender, client int, node string, ops []microOp
 		f := invalid("A reply must repeat the request's operations, and a read must have a written value, "+
 			"or null if there is none. But %s returned %.200s instead of %s.",
 			node, reply["txn"], encode(t.encoded()))
-		r.stop(f.showReply(node, reply))
+		r.stop(f.show(r.exchange))
 	}
 	for _, op := range ops {
-		if writer := r.writers[op.value]; writer != nil && writer.node != node {
+		writer := r.writers[op.value]
+		if writer == nil || writer == t {
+			continue
+		}
+		r.hasRead = true
+		if writer.node != node {
 			r.counts[remoteReads]++
 		}
 	}
@@ -167,6 +177,10 @@ func (r *registers) finish() {
 			r.stop(explainCycle(cycle))
 			return
 		}
+	}
+	if r.counts["txn_ok"] > 0 && !r.hasRead {
+		r.stop(unknown("The run tested nothing, because no transaction read a value that another " +
+			"one had written. Do the nodes store their writes?"))
 	}
 }
 
@@ -215,12 +229,12 @@ func (r *registers) readsOwnWrites() bool {
 			}
 			writer := r.writers[op.value]
 			if writer == nil || writer.endedAt <= t.number {
-				return false // The value is older than the transaction.
+				r.counts[blindReads]++ // The value is older than the transaction.
 			}
 			observed = observed || writer == t
 		}
 	}
-	return observed
+	return observed && r.counts[blindReads] == 0
 }
 
 // findCycle returns a shortest cycle whose first transaction is start, or nil. Every cycle has a

@@ -21,6 +21,9 @@ func (r *fakeRegisters) handle(h *harness, m message) object {
 			h.sleep(pick(0, 0.01))
 		}
 		key := op[1]
+		if r.trait == "does not replicate" {
+			key = [2]any{m.Dest, key}
+		}
 		switch {
 		case op[0] == "w" && r.trait == "interleaves writes":
 			r.values[key] = op[2]
@@ -57,11 +60,12 @@ func (r *fakeRegisters) handle(h *harness, m message) object {
 func TestRegisters(t *testing.T) {
 	for trait, want := range map[string]struct{ uncommitted, committed string }{
 		"correct":                          {valid, valid},
-		"forgets":                          {`write":0`, valid},
+		"does not replicate":               {`another node's write":0`, valid},
 		"commits and crashes":              {valid, valid},
 		"interleaves reads":                {valid, valid},
-		"interleaves and hides its writes": {valid, valid},
+		"interleaves and hides its writes": {blindReads, valid},
 
+		"forgets":             {"UNKNOWN: The run tested nothing", "UNKNOWN"},
 		"interleaves writes":  {"must have an order (G0)", "INVALID: "},
 		"keeps first writes":  {valid, "(G1b)"},
 		"commits but rejects": {valid, "(G1a)"},
@@ -123,6 +127,7 @@ func TestAnomalies(t *testing.T) {
 		{"w1=1 r2=2, w2=2 r1=1", "", "(G1c)"},
 		{"w1=1 r3=3, w2=2 r1=1 w1=4, w3=3 r2=2", "", `T3 [["w",2,2],["r",1,1],["w",1,4]] on n0 overwrote T1's 1`},
 		{"r1=2 w1=1, r1=1 w1=2", "(G0)", "(G0)"},
+		{"r1=1 w1=3, r1=2 w1=1, r1=1 w1=2", "(G0)", "(G0)"}, // The first one only leads to the cycle.
 		{"r1=2 w1=1, r1=1 w1=2 ?", "", ""},
 		{"r1=0, r2=3 w2=4 w1=1, r1=1 w1=2 w2=3", "(G0)", "(G0)"},
 

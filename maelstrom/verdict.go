@@ -58,13 +58,6 @@ func (f *failure) show(patterns ...pattern) *failure {
 	return f
 }
 
-// showReply adds a node's reply to a client, and the request.
-func (f *failure) showReply(node string, reply body) *failure {
-	id := string(reply["in_reply_to"])
-	request := messages(anyClient, node).with(`"msg_id":` + id)
-	return f.show(request, messages(node, anyClient).with(`"in_reply_to":`+id))
-}
-
 // traceSend adds the request that wrote a value, and a node's last messages with that value.
 func (f *failure) traceSend(node string, value int) *failure {
 	return f.show(messages(anyClient, anyNode).with(value), messages(node, anyone).with(value))

@@ -96,6 +96,16 @@ func TestUniqueIDs(t *testing.T) {
 	}
 }
 
+// With challenge 2's command, Maelstrom has one client per node, and each counts its own requests.
+func TestMsgIDIsUniqueOnlyForItsClient(t *testing.T) {
+	wantVerdict(t, "-w unique-ids", func(_ *harness, m message) object {
+		return object{"id": m.Body["msg_id"]}
+	}, "An ID must be unique")
+	wantVerdict(t, "-w unique-ids", func(_ *harness, m message) object {
+		return object{"id": []any{m.Dest, m.Body["msg_id"]}}
+	}, valid)
+}
+
 // Each broadcast costs some messages, and reaches the other nodes after a delay.
 func TestBroadcastTargets(t *testing.T) {
 	const challenge = "-w broadcast --node-count 25 --rate 100 --latency 100 --time-limit 10 --recovery 10"
@@ -160,8 +170,8 @@ func TestFigures(t *testing.T) {
 Messages per operation: 20.00
 Latency until every node has a value: median 400ms, maximum 600ms
 `
-	const grades = `Challenge 3d: MISSED median, maximum (below 30 messages, median 400ms, maximum 600ms)
-Challenge 3e: MISSED messages (below 20 messages, median 1s, maximum 2s)
+	const grades = `Challenge 3d: MISSED median, maximum (targets: below 30 messages, median 400ms, maximum 600ms)
+Challenge 3e: MISSED messages (targets: below 20 messages, median 1s, maximum 2s)
 `
 	for _, c := range []struct {
 		options string
