@@ -78,10 +78,16 @@ func TestEcho(t *testing.T) {
 
 func TestUniqueIDs(t *testing.T) {
 	count := 0
+	repeatOnN3 := func(node string) any {
+		if node == "n3" {
+			return node
+		}
+		return count
+	}
 	for want, newID := range map[string]func(node string) any{
 		valid:                      func(node string) any { return []any{node, count} },
 		"An ID must be unique":     func(string) any { return count / 2 },
-		`generate_ok {"id":"n3"`:   func(node string) any { return map[bool]any{true: node, false: count}[node == "n3"] },
+		`generate_ok {"id":"n3"`:   repeatOnN3,
 		"such an ID as a string":   func(string) any { return float64(1<<60 + count) },
 		`"generate_ok":`:           func(string) any { return 1<<60 + count },
 		`must have the field "id"`: nil,
@@ -173,13 +179,14 @@ Latency until every node has a value: median 400ms, maximum 600ms
 	const grades = `Challenge 3d: MISSED median, maximum (targets: below 30 messages, median 400ms, maximum 600ms)
 Challenge 3e: MISSED messages (targets: below 20 messages, median 1s, maximum 2s)
 `
+	const tooBusy = "The machine was too busy to keep the rate, so the figures may be too high.\n"
 	for _, c := range []struct {
 		options string
 		elapsed time.Duration
 		want    string
 	}{
 		{"", 22 * time.Second, figures + grades},
-		{"", 24 * time.Second, figures + grades + "The machine was too busy to keep the rate, so the figures may be too high.\n"},
+		{"", 24 * time.Second, figures + grades + tooBusy},
 		{"--node-count 24", 0, figures},
 		{"--rate 10", 0, figures},
 		{"--latency 0", 0, figures},
