@@ -55,8 +55,6 @@ install_for() {
 		install -D /usr/sbin/rsyslogd "$scratch/bin/rsyslogd"
 		install_with_conda traefik=3.7.1
 		install_with_conda oauth2-proxy=7.15.1
-		create_conda_prefix nodejs=22 # for eventsource 5
-		export DONGNE_NODE_CURRENT=$scratch/nodejs/bin/node
 		;;
 	opensearch)
 		install_opensearch
@@ -109,12 +107,13 @@ install_with_conda() {
 }
 
 install_versitygw() {
-	install_with_go github.com/versity/versitygw/cmd/versitygw@v1.8.0
+	install_with_go github.com/versity/versitygw/cmd/versitygw@v1.12.0
 }
 
 install_node() {
-	command -v node >/dev/null || install_with_apt nodejs
-	command -v npm >/dev/null || install_with_apt npm # some Node.js packages already include npm
+	[[ $(node --version 2>/dev/null) != v26.* ]] || return 0
+	create_conda_prefix nodejs=26
+	PATH=$scratch/nodejs/bin:$PATH
 }
 
 install_dynalite() {

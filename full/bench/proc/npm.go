@@ -14,7 +14,7 @@ import (
 func InstallNodePackages(ctx context.Context, files fs.FS, dir string) error {
 	for _, program := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
-			return fmt.Errorf("run apt-get install nodejs npm: %w", err)
+			return fmt.Errorf("install Node.js 26: %w", err)
 		}
 	}
 	if err := os.CopyFS(dir, files); err != nil {

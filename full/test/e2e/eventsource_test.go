@@ -1,12 +1,10 @@
 package e2e
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 
@@ -96,7 +94,6 @@ func TestEventSource(t *testing.T) {
 func TestNodeEventSource(t *testing.T) {
 	t.Parallel()
 	dir := installNode(t, "eventsource")
-	node := cmp.Or(os.Getenv("DONGNE_NODE_CURRENT"), "node")
 	for _, c := range []struct{ service, stream, path, body, want string }{
 		{"small chat", "/stream", "/rooms", `{"kind":"group"}`, "^reset "},
 		{"chat", "/stream", "/rooms", `{"kind":"group","name":"missed"}`, "^room .*missed"},
@@ -114,7 +111,7 @@ func TestNodeEventSource(t *testing.T) {
 			front.forwardTo(service.Addr)
 			var followers []*servetest.Process
 			for _, version := range []string{"3", "4", "5"} {
-				p := &servetest.Process{Binary: node, Dir: dir}
+				p := &servetest.Process{Binary: "node", Dir: dir}
 				p.Args = []string{"follow.mjs", version, front.url() + c.stream}
 				p.Launch(t)
 				p.AwaitLine(t, "^ready ")

@@ -6,7 +6,7 @@
 // DONGNE_EXCHANGES names a directory of recorded requests and responses, in files named
 // SERVICE.jsonl. If it is unset, the tests first run the root module's tests to record them.
 //
-// DONGNE_NODE_CURRENT names a Node.js of version 22.12 or later, if the one on the PATH is older.
+// The tests that run JavaScript need Node.js 26.
 //
 // DONGNE_SCREENSHOTS names a directory for screenshots. If it is unset, none are taken.
 package e2e

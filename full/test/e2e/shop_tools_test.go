@@ -3,7 +3,6 @@ package e2e
 // These tests use the small services through the tools of a front-end developer.
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,8 +18,7 @@ import (
 // startDevServer runs a script in a copy of the directory frontend, and returns its server's URL.
 func startDevServer(t *testing.T, dir string, args ...string) string {
 	t.Helper()
-	node := cmp.Or(os.Getenv("DONGNE_NODE_CURRENT"), "node")
-	p := &servetest.Process{Binary: node, Dir: dir, Args: args}
+	p := &servetest.Process{Binary: "node", Dir: dir, Args: args}
 	p.Launch(t)
 	return "http://127.0.0.1:" + p.AwaitLine(t, `^port (\d+)`)[1]
 }

@@ -44,7 +44,7 @@ func Find() (string, error) {
 		}
 	}
 	return "", errors.New("s3test: versitygw is not installed " +
-		"(go install github.com/versity/versitygw/cmd/versitygw@v1.8.0)")
+		"(go install github.com/versity/versitygw/cmd/versitygw@v1.12.0)")
 }
 
 // Server is a running S3 server and its proxy. It is safe for concurrent use.

@@ -5,10 +5,7 @@
 //	node verify.mjs <issuer> <audience>
 
 import { createInterface } from 'node:readline';
-import { webcrypto } from 'node:crypto';
-
-globalThis.crypto ??= webcrypto; // not a global before Node.js 20
-const { createRemoteJWKSet, jwtVerify } = await import('jose');
+import { createRemoteJWKSet, jwtVerify } from 'jose';
 
 const [issuer, audience] = process.argv.slice(2);
 const discovery = await (await fetch(issuer + '/.well-known/openid-configuration')).json();
