@@ -1,6 +1,6 @@
 module dongne
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/google/go-cmp v0.7.0

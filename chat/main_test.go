@@ -628,8 +628,7 @@ func TestFollow(t *testing.T) {
 
 		stream := openStream(t, local, "minji", "")
 		roomID := addRoom(t, peer, "minji")
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute)
 		for i := range 5 { // A heartbeat also wakes the stream, but not for each of these messages.
 			publish(t, peer, event{Message: &message{Room: roomID, Text: "hello"}})
 			time.Sleep(maxCopyDelay)
@@ -755,8 +754,7 @@ func TestHealthAndLogShowAnOutage(t *testing.T) {
 
 		want := func(status, cause string, lastContact time.Time, lines int) {
 			t.Helper()
-			time.Sleep(time.Hour)
-			synctest.Wait()
+			synctest.Sleep(time.Hour)
 			got := call[struct {
 				Status string
 				Peers  []peer

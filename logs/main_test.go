@@ -215,7 +215,7 @@ func TestIndexHoldsManyWords(t *testing.T) {
 func openService(t *testing.T, dir string) *service {
 	s := &store{dir: openDir(t, dir), fileBytes: 500}
 	must(t, s.load())
-	return &service{Access: serve.Access{Admin: "admin"}, store: s}
+	return &service{Admin: "admin", store: s}
 }
 
 func findLines(t *testing.T, s *service, query string) []entry {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -68,9 +69,7 @@ func TestEcho(t *testing.T) {
 		wantVerdict(t, "-w echo "+c.options, func(h *harness, m message) object {
 			h.sleep(c.delaySeconds)
 			reply := object{"echo": m.Body["echo"]}
-			for name, value := range c.change {
-				reply[name] = value
-			}
+			maps.Copy(reply, c.change)
 			return reply
 		}, c.want)
 	}

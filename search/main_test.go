@@ -429,7 +429,7 @@ func openService(t *testing.T, path string) testService {
 	x, dir := newIndex(), openDir(t, path)
 	j, err := journal.Open(dir, "journal", x.apply)
 	must(t, err)
-	return testService{&service{Access: serve.Access{Admin: "admin"}, index: x, journal: j}, dir}
+	return testService{&service{Admin: "admin", index: x, journal: j}, dir}
 }
 
 // TestConcurrentWrites reopens the journal without a shutdown, as after a crash.

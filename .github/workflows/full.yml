@@ -24,7 +24,7 @@ jobs:
           fetch-depth: 0 # Some tests build the last release.
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           check-latest: true
           cache-dependency-path: '**/go.sum'
       - run: bash .ci/run
@@ -37,7 +37,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           check-latest: true
           cache-dependency-path: full/go.sum
       - run: go test ./...
@@ -54,7 +54,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120 # Each job starts with empty caches.
     container:
-      image: golang:1.26-bookworm # The steps install Debian 12's packages, as root.
+      image: golang:1.27-bookworm # The steps install Debian 12's packages, as root.
       # Tests mount small disks and create network namespaces. Others wait until an orphaned process
       # is gone, so the container needs an init process that reaps it.
       options: --privileged --init --shm-size=2g
@@ -66,7 +66,7 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -13,16 +13,8 @@ step_crossvet() {
 }
 
 step_othergo() {
-	local other=$newest_go
-	if [[ $(go env GOVERSION) == "${newest_go%.*}".* ]]; then other=$oldest_go; fi
 	export_invalid_settings
-	DONGNE_OTHER_GO=$other go_test -tags=system,toolchains -timeout=20m -run=AcrossGo ./test/system
-	local -x GOTOOLCHAIN=$other
-	go version
-	check_format
-	go_test -vet= ./... # with the default checks, which lint runs only with one version
-	cd ..
-	go_test -vet= ./...
+	go_test -tags=system,toolchains -timeout=20m -run=AcrossGo ./test/system
 }
 
 # The tag system adds tests, and gives some tests of the step test a real engine instead of a fake.

@@ -2,7 +2,7 @@
 # The version comes from git, so the context is the entire repository. In the directory full, run:
 # docker build -f deploy/Dockerfile -t dongne ..
 # Only BuildKit sets BUILDPLATFORM and TARGETARCH. The classic builder builds for its own machine.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS build
 ARG TARGETARCH
 # Pass --build-arg FLAGS=-dirty to include uncommitted changes.
 ARG FLAGS=

@@ -108,8 +108,7 @@ func TestCallsFailImmediatelyWhileAServiceHangs(t *testing.T) {
 		time.Sleep(time.Minute)
 		wantDuration(t, "a later call", 0, func() { wantError(t, call(), "service-down.*chat hangs") })
 		close(resume)
-		time.Sleep(probeInterval)
-		synctest.Wait()
+		synctest.Sleep(probeInterval)
 		must(t, call())
 	})
 }

@@ -63,8 +63,7 @@ func TestManyStreamsBlockNoOne(t *testing.T) {
 			t.Errorf("the requests waited for %v, want no wait", waited)
 		}
 
-		time.Sleep(recheckInterval) // All streams have their tokens checked at the same moment.
-		synctest.Wait()
+		synctest.Sleep(recheckInterval) // All streams have their tokens checked at the same moment.
 		for user, slots := range c.g.slots.Range {
 			if len(slots.(chan bool)) > 0 {
 				t.Fatalf("the stream of %s keeps a slot", user)

@@ -68,7 +68,7 @@ func WithLog(log *slog.Logger, next http.Handler) http.Handler {
 			id = fmt.Sprintf("%016x", rand.Uint64())
 		}
 		r = r.WithContext(context.WithValue(r.Context(), requestIDKey{}, id))
-		line := &logLine{Recorder: Recorder{ResponseWriter: w}, id: id, level: slog.LevelInfo}
+		line := &logLine{ResponseWriter: w, id: id, level: slog.LevelInfo}
 		if IsFromGateway(r) {
 			line.level = slog.LevelDebug
 		}

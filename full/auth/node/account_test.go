@@ -56,8 +56,7 @@ func TestDeletedUserIsErasedAfterClockWasAhead(t *testing.T) {
 		s.restart() // This takes a snapshot with the wrong time.
 		ahead.Store(0)
 		wantError(t, "DeleteAccount", s.DeleteAccount(t.Context(), ana, testPassword, fromIP(1)), nil)
-		time.Sleep(25 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(25 * time.Minute)
 		if bytes.Contains(readAllFiles(t, s.config.Dir), []byte(ana+"@example.com")) {
 			t.Error("the address of a deleted user is on the disk")
 		}

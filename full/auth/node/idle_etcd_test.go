@@ -31,8 +31,7 @@ func TestRevocationDelay(t *testing.T) {
 			t.Helper()
 			b.wantValid("before the revocation", p.Access, true)
 			a.revoke(p.Refresh)
-			time.Sleep(delay)
-			synctest.Wait()
+			synctest.Sleep(delay)
 			b.wantValid(delay.String()+" after the revocation", p.Access, false)
 		}
 		revoke(first, 250*time.Millisecond)

@@ -12,7 +12,7 @@ import (
 	"dongne/full/bench/proc"
 )
 
-// This is the program in PocketBase's releases. It needs Go 1.27.
+// This is the program in PocketBase's releases.
 const pocketBase = "github.com/pocketbase/pocketbase/examples/base@v0.40.4"
 
 // pocketBaseCollection needs a login, but unlike the small chat, it checks no membership.

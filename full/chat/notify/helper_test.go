@@ -273,8 +273,7 @@ func (c *cluster) subscribeInSession(n *Notifier, user, session string, browser 
 
 // advance lets d of virtual time pass, and then waits until all goroutines are blocked.
 func advance(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // openFiles starts a notifier whose logs are files in dir.

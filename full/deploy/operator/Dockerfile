@@ -1,6 +1,6 @@
 # Build it in the directory full: docker build -t dongne-operator deploy/operator
 # Only BuildKit sets BUILDPLATFORM and TARGETARCH. The classic builder builds for its own machine.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS build
 ARG TARGETARCH
 WORKDIR /src
 COPY . .

@@ -196,8 +196,7 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 		check()
 		time.Sleep(2*24*time.Hour - time.Second)
 		wantActive(t, a, "", third.Version)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		wantActive(t, a, "", future.Version)
 	})
 }

@@ -55,8 +55,7 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		}
 		intact := flipBit(t, a.path(present))
 		wantActive(t, a, "", present)
-		time.Sleep(24 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(24 * time.Hour)
 		wantActive(t, a, "", present)
 		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, intact) ||
 			len(a.Damaged()) != 2 {

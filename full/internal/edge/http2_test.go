@@ -124,25 +124,25 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 	}
 }
 
-// Since Go 1.27, net/http handles these requests before the checks can see the mistake.
+// net/http handles these requests before the checks can see the mistake.
 func TestHTTP2ChecksSharedWithNetHTTP(t *testing.T) {
 	const served = `{"Method":"POST","Target":"/","Host":"a","Body":""}` + "\n"
 	for _, c := range []struct {
-		target          string
-		fields          []string
-		code, byNetHTTP string
+		target string
+		fields []string
+		want   string
 	}{
-		{"http://b/", nil, "host-mismatch", streamReset},
-		{"/", []string{"content-length: 0", "content-length: 5"}, "duplicate-content-length", streamReset},
+		{"http://b/", nil, streamReset},
+		{"/", []string{"content-length: 0", "content-length: 5"}, streamReset},
 		// Equal lengths are merged, which RFC 9110, section 8.6, allows.
-		{"/", []string{"content-length: 0", "content-length: 0"}, "duplicate-content-length", served},
+		{"/", []string{"content-length: 0", "content-length: 0"}, served},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute) // wait until the rejected connections stop lingering
 			request := encodeHTTP2("POST", c.target, "a", c.fields...)
 			got := readHTTP2Body(t, startHTTP2Server(t).dial(t, request))
-			if got != c.code+"\n" && got != c.byNetHTTP {
-				t.Errorf("POST %s with %q gets %q, want %q or %q", c.target, c.fields, got, c.code, c.byNetHTTP)
+			if got != c.want {
+				t.Errorf("POST %s with %q gets %q, want %q", c.target, c.fields, got, c.want)
 			}
 		})
 	}

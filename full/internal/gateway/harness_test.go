@@ -59,8 +59,7 @@ func simulate(t *testing.T, test func(t *testWorld)) {
 
 // advanceTime advances the virtual time, and waits until all goroutines are blocked.
 func advanceTime(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // unreachableURL is an address on the test network at which nothing listens.

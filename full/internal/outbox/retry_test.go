@@ -24,8 +24,7 @@ func alwaysRespond(status int) func(http.ResponseWriter, *http.Request, string) 
 
 // advance moves the fake clock forward and waits until all goroutines are idle.
 func advance(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // An endpoint that keeps failing is retried for about three days, and is then disabled.

@@ -45,7 +45,7 @@ func wantError(t *testing.T, call string, err error, want string) {
 
 func TestRequireCheckout(t *testing.T) {
 	for gomod, want := range map[string]string{
-		"module " + module + "\n\ngo 1.26\n": "",
+		"module " + module + "\n\ngo 1.27\n": "",
 		"module " + module + "x\n":           "another module",
 	} {
 		chdirToCheckout(t, map[string]string{"go.mod": gomod})

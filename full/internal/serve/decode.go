@@ -11,7 +11,6 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 )
 
@@ -99,7 +98,6 @@ func Unmarshal(data []byte, v any) error {
 	if err := walker.checkValue(target, nil, 0); err != nil {
 		return err
 	}
-	data = unescapeTimes(data, walker.escapedTimes)
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields() // with embedded structs, the walker can miss an unknown field
 	err := dec.Decode(v)
@@ -116,26 +114,6 @@ func Unmarshal(data []byte, v any) error {
 		return located
 	}
 	return valueProblem("", target, data, err)
-}
-
-// unescapeTimes returns data without escapes in the given strings, each of which is for a
-// time.Time. Go 1.26 rejects a time with an escape, such as the \u002B that some encoders write for
-// a plus sign, whereas Go 1.27 accepts it. All other values keep their offsets.
-func unescapeTimes(data []byte, times []byteRange) []byte {
-	if len(times) == 0 {
-		return data
-	}
-	data = bytes.Clone(data)
-	for _, r := range times {
-		raw := data[r.start:r.end]
-		text := unquote(raw, true)
-		if new(time.Time).UnmarshalText(text) != nil {
-			continue // it may need its escapes, and decoding fails anyway
-		}
-		copy(raw, bytes.Repeat([]byte(" "), len(raw)))
-		copy(raw, `"`+string(text)+`"`)
-	}
-	return data
 }
 
 // syntaxProblem returns the problem for data that is not valid JSON, with the offset of the error.

@@ -32,14 +32,10 @@ type jsonWalker struct {
 
 	listObjects int // the elements so far that count toward maxJSONListObjects
 
-	escapedTimes []byteRange // the strings so far that are for a time.Time and contain an escape
-
 	// decodeValues makes the walker also decode each value separately, to find the first one that
 	// does not match its type.
 	decodeValues bool
 }
-
-type byteRange struct{ start, end int }
 
 // skipToToken skips white space and at most one delimiter, and returns the next byte without
 // consuming it. A delimiter of 0 skips only white space.
@@ -99,11 +95,7 @@ func (j *jsonWalker) scanValue(firstByte byte, t *jsonType, path *jsonPath, dept
 	case '[':
 		return j.scanArray(t, path, depth)
 	case '"':
-		start := j.pos
-		_, escaped, err := j.scanString()
-		if escaped && t.isTime {
-			j.escapedTimes = append(j.escapedTimes, byteRange{start, j.pos})
-		}
+		_, _, err := j.scanString()
 		return err
 	}
 	for ; j.pos < len(j.data); j.pos++ { // a number, true, false or null
@@ -283,7 +275,6 @@ type jsonType struct {
 	fields map[string]*jsonField // the fields of a struct by JSON key; nil allows any key
 	elem   reflect.Type          // the element type of a map, slice or array
 	isMap  bool
-	isTime bool
 
 	isObjectList bool // whether it is a list of structs or maps, or of pointers to them
 }
@@ -314,7 +305,7 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 	if cached, ok := jsonTypes.Load(t); ok {
 		return cached.(*jsonType)
 	}
-	result := &jsonType{isTime: dereference(t) == timeType}
+	result := &jsonType{}
 	if inner := inspectableType(t); inner != nil {
 		switch inner.Kind() {
 		case reflect.Struct:

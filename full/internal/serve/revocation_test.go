@@ -74,8 +74,7 @@ func TestSessionOver(t *testing.T) {
 					synctest.Wait()
 					tt.later(f, c.server)
 				}
-				time.Sleep(2 * maxSessionIdle)
-				synctest.Wait()
+				synctest.Sleep(2 * maxSessionIdle)
 				if took != tt.wantClosedAfter || f.watchCount() != 0 {
 					t.Errorf("the stream closed after %v, want %v; %d watches are left, want 0",
 						took, tt.wantClosedAfter, f.watchCount())

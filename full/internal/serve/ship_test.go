@@ -122,8 +122,7 @@ func TestShipperLabelsAndFiltersLines(t *testing.T) {
 			if requests, _ := f.counts(); requests != 0 {
 				t.Errorf("%d requests were sent immediately, want 0 until shipInterval has passed", requests)
 			}
-			time.Sleep(shipInterval)
-			synctest.Wait()
+			synctest.Sleep(shipInterval)
 			want := []string{
 				`{"service":"chat","process":"a/1","msg":"a"}`, `{"service":"geo","msg":"b"}`,
 				`{"service":"chat","process":"a/1","msg":"services"}`,
@@ -209,8 +208,7 @@ func TestShipperDropsRejectedBatches(t *testing.T) {
 	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
 		for range 4 {
 			s.Write([]byte(`{"msg":"a"}` + "\n"))
-			time.Sleep(shipInterval)
-			synctest.Wait()
+			synctest.Sleep(shipInterval)
 		}
 		wantCounts(t, s, 1, 3)
 		if n := strings.Count(out.String(), "401 Unauthorized"); n != 1 {
@@ -251,8 +249,7 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 			t.Error("the output has no warning about lost lines")
 		}
 		available.Store(true)
-		time.Sleep(maxShipBackoff)
-		synctest.Wait()
+		synctest.Sleep(maxShipBackoff)
 		_, delivered := f.counts()
 		minLines := maxShipBatches * (maxShipBatchBytes/size - 1)
 		if delivered < minLines || delivered > minLines+2*initialLines {

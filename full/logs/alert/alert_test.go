@@ -109,8 +109,7 @@ func put(t *testing.T, a *Alerts, name, count, within string) View {
 }
 
 func advance(d time.Duration) {
-	time.Sleep(d) // on the fake clock
-	synctest.Wait()
+	synctest.Sleep(d) // on the fake clock
 }
 
 // An alert sends one event when it fires and one when it is resolved, even across restarts. A

@@ -12,7 +12,7 @@ import (
 
 // CheckStorable is like CheckRanges, for a query that will be stored, such as a deletion or an alert.
 // It also returns an *Error if a regular expression names a script that Go 1.26 cannot parse, because
-// a build with that version could not read the query.
+// after a rollback, a release built with that version could not read the query.
 func (n *Node) CheckStorable() error { return cmp.Or(n.CheckRanges(), n.checkScripts()) }
 
 // regexpEscape matches an escape in a regular expression, and captures the name of a Unicode class.

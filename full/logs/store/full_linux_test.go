@@ -156,8 +156,7 @@ func TestRetentionFreesAFullDiskAfterDowntime(t *testing.T) {
 
 		logs = open(t, dir, options)
 		s.fill(logs, ErrDiskFull)
-		time.Sleep(35 * time.Minute) // the pause, the files' grace period, and the next collection
-		synctest.Wait()
+		synctest.Sleep(35 * time.Minute) // the pause, the files' grace period, and the next collection
 		for range 10 {
 			testcheck.NoError(t, s.send(logs))
 		}

@@ -201,8 +201,7 @@ func TestExpiryDelay(t *testing.T) {
 			deadline := time.Now().Add(lifetime)
 			hold := &ledger.Hold{Move: newMove("a", "cash", 60), Expires: deadline.UnixNano()}
 			id := c.do(ledger.Request{Action: hold}).Transfer.ID
-			time.Sleep(lifetime + 250*time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(lifetime + 250*time.Millisecond)
 			got, err := c.Transfer(t.Context(), id)
 			must(t, err)
 			if got.Status != "expired" {

@@ -95,8 +95,7 @@ func TestFollow(t *testing.T) {
 		wantAfter := func(pause time.Duration, step string, wantRequests, wantSets int) {
 			t.Helper()
 			geo.Unlock()
-			time.Sleep(pause)
-			synctest.Wait()
+			synctest.Sleep(pause)
 			geo.Lock()
 			if geo.requests != wantRequests || search.setRegionsCalls != wantSets {
 				t.Errorf("%s: got %d requests and %d calls of SetRegions, want %d and %d",

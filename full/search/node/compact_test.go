@@ -40,11 +40,9 @@ func TestCompactionLosesNoListings(t *testing.T) {
 			_, cursor := page(t, n, "", 10)
 			want, _ := page(t, n, cursor, 1000)
 			m.writeTimes(t, n, 100)
-			time.Sleep(2 * time.Minute)
-			synctest.Wait()
+			synctest.Sleep(2 * time.Minute)
 			tornDir, untrimmedDir := copyDir(t, dir), copyDir(t, dir)
-			time.Sleep(150 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(150 * time.Second)
 			staleIndexDir := copyDir(t, dir) // gets the indexes of the previous round
 			if compactedDir != "" {
 				copyShards(t, compactedDir, staleIndexDir)

@@ -153,7 +153,7 @@ func TestDependentModuleMovesToThisOne(t *testing.T) {
 		writeConfig(t, dir, name, strings.ReplaceAll(text, "dongne/full/", "dongne/"))
 	}
 	writeConfig(t, dir, "go.mod", `module example.test/mine
-go 1.26.0
+go 1.27.0
 require dongne v0.0.0-00010101000000-000000000000
 replace dongne => github.com/you/dongne v0.16.0
 `)

@@ -4,7 +4,6 @@ package system
 
 import (
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,30 +18,20 @@ import (
 // JSON encoders may escape.
 const awkward = "order\U0002EBF0alpha \ua7cbamma \U0001FAE9 <\u2028\ufffd>"
 
-// TestDataAcrossGoVersions writes data with one build, and reads it with another. The builds are the
-// current code with the test's Go version and with DONGNE_OTHER_GO, and the last release.
+// releaseGo is of the oldest Go series that the last release supports. The go command downloads it.
+const releaseGo = "go1.26.8"
+
+// TestDataAcrossGoVersions upgrades from the last release as built with an older Go, and rolls back.
 func TestDataAcrossGoVersions(t *testing.T) {
-	other := os.Getenv("DONGNE_OTHER_GO")
-	if other == "" {
-		t.Fatal("set DONGNE_OTHER_GO to a value for GOTOOLCHAIN, such as go1.27.3")
-	}
 	var packages []string
 	for _, dir := range serviceDirs() {
 		packages = append(packages, "./"+dir)
 	}
-	release := testrelease.Last(t, ".")
-	builds := map[string]builtGateway{
-		"current":      buildWith(t, ".", packages),
-		other:          buildWith(t, ".", packages, "GOTOOLCHAIN="+other),
-		release.Number: buildWith(t, checkOutRelease(t, release.Commit, "."), packages),
-	}
-	for _, pair := range [][2]string{
-		{"current", other}, {other, "current"}, {release.Number, other}, {other, release.Number},
-	} {
-		t.Run(pair[0]+" to "+pair[1], func(t *testing.T) {
-			checkDataAcrossBuilds(t, builds[pair[0]], builds[pair[1]])
-		})
-	}
+	source := checkOutRelease(t, testrelease.Last(t, ".").Commit, ".")
+	release := buildWith(t, source, packages, "GOTOOLCHAIN="+releaseGo)
+	current := buildWith(t, ".", packages)
+	t.Run("upgrade", func(t *testing.T) { checkDataAcrossBuilds(t, release, current) })
+	t.Run("rollback", func(t *testing.T) { checkDataAcrossBuilds(t, current, release) })
 }
 
 type builtGateway struct{ binary, source string }

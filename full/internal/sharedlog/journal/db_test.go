@@ -426,8 +426,7 @@ func TestDeletedDataLeavesTheDisk(t *testing.T) {
 			if !e.diskContains(t, text) {
 				t.Fatalf("%q is not on disk before the compaction", text)
 			}
-			time.Sleep(5*time.Minute + 2*time.Second)
-			synctest.Wait()
+			synctest.Sleep(5*time.Minute + 2*time.Second)
 			if e.diskContains(t, text) {
 				t.Errorf("%q is still on disk", text)
 			}
@@ -582,8 +581,7 @@ func TestFailingSnapshotsDoNotFillTheDisk(t *testing.T) {
 		if _, err := db.Propose(t.Context(), edit{Delete: 1}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Minute)
 		if e.diskContains(t, "secret") {
 			t.Error("the deleted note is still on disk, although snapshots work again")
 		}

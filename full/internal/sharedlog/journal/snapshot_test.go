@@ -141,8 +141,7 @@ func TestDataDeletedDuringAnEncodingLeavesTheDisk(t *testing.T) {
 		time.Sleep(untilSnapshot)
 		mustEdit(t, db, edit{Delete: 1})
 		close(g)
-		time.Sleep(untilSnapshot)
-		synctest.Wait()
+		synctest.Sleep(untilSnapshot)
 		if e.diskContains(t, "secret") {
 			t.Error("the deleted note is still on disk")
 		}

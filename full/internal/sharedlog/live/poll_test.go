@@ -176,8 +176,7 @@ func (f *follower) wantReads(t *testing.T, d time.Duration, want int64) {
 	t.Helper()
 	synctest.Wait()
 	before := f.reads.Load()
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	if got := f.reads.Load() - before; got != want {
 		t.Errorf("%d reads in %v, want %d", got, d, want)
 	}

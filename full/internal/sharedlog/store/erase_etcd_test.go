@@ -64,8 +64,7 @@ func TestSharedLogErasesOldData(t *testing.T) {
 			time.Sleep(3 * time.Minute) // until it is in a shared snapshot
 			write("public")
 			for range 10 {
-				time.Sleep(270 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(270 * time.Second)
 				switch scenario {
 				case "busy":
 					write("public")

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"dongne/full/internal/disk"
 	"dongne/full/internal/sharedlog"
@@ -67,8 +66,7 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 					wantCheckLosses(t, dir, "a", nil)
 					switch event {
 					case "delay":
-						time.Sleep(recordDelay)
-						synctest.Wait()
+						synctest.Sleep(recordDelay)
 					case "close":
 						testcheck.NoError(t, r.Close())
 					case "loss":
@@ -97,15 +95,13 @@ func TestRecorderTiming(t *testing.T) {
 		const slots, slotsPerDelay = 25, 10
 		for slot := uint64(1); slot <= slots; slot++ {
 			enginetest.MustCreate(t, r, slot, []byte{byte(slot)})
-			time.Sleep(recordDelay / slotsPerDelay)
-			synctest.Wait()
+			synctest.Sleep(recordDelay / slotsPerDelay)
 			want := slot - slot%slotsPerDelay
 			if record, _ := s.readRecord("log"); record.Slot != want {
 				t.Errorf("after slot %d, the record has slot %d, want %d", slot, record.Slot, want)
 			}
 		}
-		time.Sleep(recordDelay)
-		synctest.Wait()
+		synctest.Sleep(recordDelay)
 		r.Get(t.Context(), slots+1) // polling for a missing slot must not start the timer
 		if record, _ := s.readRecord("log"); record.Slot != slots || r.timer != nil {
 			t.Errorf("when idle, the record has slot %d and the timer is %v, want %d and nil",

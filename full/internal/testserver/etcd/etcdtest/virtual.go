@@ -41,11 +41,9 @@ func StartVirtual(t testing.TB) *Virtual {
 // requests per second. Call it inside the bubble.
 func (v *Virtual) WantIdleRate(t testing.TB, perSecond float64) {
 	t.Helper()
-	time.Sleep(2*time.Minute + 5*time.Second)
-	synctest.Wait()
+	synctest.Sleep(2*time.Minute + 5*time.Second)
 	before := v.requests.Load()
-	time.Sleep(time.Minute)
-	synctest.Wait()
+	synctest.Sleep(time.Minute)
 	got := float64(v.requests.Load()-before) / 60
 	t.Logf("%.2f requests per second", got)
 	if got > perSecond {
