@@ -87,8 +87,8 @@ func (s *Server) logListening(ctx context.Context, addr string) {
 //
 // net/http rejects some requests before it calls a handler, so they cannot get a problem response.
 // It sends a plain-text 400 for a malformed request and a plain-text 431 for a header far over the
-// limit, and it closes the connection if the header times out. It also sends that
-// 431 for a header with more than 500 fields.
+// limit, and it closes the connection if the header times out. It also sends that 431 for a header
+// with more than 500 fields.
 func (s *Server) newHTTPServer() *http.Server {
 	srv := &http.Server{
 		Handler:           s,
