@@ -18,7 +18,7 @@ import (
 // JSON encoders may escape.
 const awkward = "order\U0002EBF0alpha \ua7cbamma \U0001FAE9 <\u2028\ufffd>"
 
-// releaseGo is of the oldest Go series that the last release supports. The go command downloads it.
+// releaseGo is an older Go that can build the last release. The go command downloads it.
 const releaseGo = "go1.26.8"
 
 // TestDataAcrossGoVersions upgrades from the last release as built with an older Go, and rolls back.
