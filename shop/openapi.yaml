@@ -42,6 +42,34 @@ paths:
       responses:
         "204": {description: The listing is deleted or did not exist.}
         default: {$ref: "#/components/responses/Problem"}
+  /shop/rooms:
+    post:
+      operationId: openListingRoom
+      summary: Open your conversation about a listing
+      description: |
+        A listing has one room in chat for each buyer, even if its title changes. After the sale, its
+        seller and its buyer both get that buyer's room. Before it, the seller gets 400
+        `request-invalid`. A deleted listing, or one that is sold to another user, gets 404 `unknown`.
+
+        The shop creates the room as the buyer, with the idempotency key `room:` and the listing's ID.
+        If the buyer has used that key for anything else, the response is 422 `idempotency-key-reused`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [listing]
+              properties:
+                listing: {type: string, description: "The listing's ID, such as anna:k1."}
+      responses:
+        "200":
+          description: The room, without `last`. Its name is the start of the title at its creation.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Room"}
+        default: {$ref: "#/components/responses/Problem"}
   /shop/purchases:
     post:
       operationId: buyListing

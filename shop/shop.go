@@ -113,6 +113,7 @@ func (s *shop) userRoutes() map[string]serve.UserHandler {
 		"POST /shop/wallet":           s.postWallet,
 		"PUT /shop/listings/{key}":    s.changeListing,
 		"DELETE /shop/listings/{key}": s.changeListing,
+		"POST /shop/rooms":            s.postRoom,
 		"POST /shop/purchases":        s.postPurchase,
 		"GET /shop/sales":             s.getSales,
 	}

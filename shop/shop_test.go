@@ -50,6 +50,7 @@ func TestSystem(t *testing.T) {
 	step("switches", testSwitches)
 	step("switches after a restart", testSwitchesAfterRestart)
 	step("request ID", testRequestID)
+	step("rooms", testRooms)
 	step("new borders", testNewBorders)
 	s.admin = "cy"
 	step("new admin", testNewAdmin)
