@@ -13,7 +13,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// borders has three invented neighborhoods. The places in index.html are inside them.
+// borders has three invented neighborhoods. The places in page/index.html are inside them.
 const borders = `{"type": "FeatureCollection", "features": [
   {"type": "Feature", "id": "riverside", "properties": {"name": "Riverside"},
    "geometry": {"type": "Polygon", "coordinates":
@@ -28,17 +28,25 @@ const borders = `{"type": "FeatureCollection", "features": [
 // No one can sign up as sampleSeller, so no user gets the samples' messages and money.
 const sampleSeller = "_sample"
 
+// A sample's ID contains its index, so add new ones at the end.
 var samples = []struct {
-	title string
-	price int
-}{{"Rice cooker", 25_000}, {"Oak bookshelf", 15_000}, {"Desk lamp", 8_000}, {"City bike", 30_000}}
+	title, body string
+	price       int
+}{
+	{"Rice cooker", "", 25_000},
+	{"Oak bookshelf", "", 15_000},
+	{"Desk lamp", "", 8_000},
+	{"City bike", "Seven gears, and new tires.", 30_000},
+	{"전기자전거", "배터리는 작년에 교체했어요.", 90_000},
+	{"동화책 20권", "", 10_000},
+}
 
-// addDemo serves the shop's routes to this machine only, and fills each wallet from the account
-// cash. It uploads the borders, unless you have uploaded your own.
-func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux, cash string) error {
+// addDemo serves the shop's routes to this machine only, and fills each wallet. It uploads the
+// borders, unless you have uploaded your own.
+func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux) error {
 	routes := s.userRoutes()
 	routes["POST /shop/wallet"] = func(w http.ResponseWriter, r *http.Request, user string) error {
-		if err := s.depositPlayMoney(r.Context(), cash, user); err != nil {
+		if err := s.depositPlayMoney(r.Context(), user); err != nil {
 			return err
 		}
 		return s.postWallet(w, r, user)
@@ -47,10 +55,8 @@ func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux, cash string) err
 	for pattern, handle := range routes {
 		mux.Handle(pattern, onlyDirect(s.gateway.WithUser(handle)))
 	}
-	mux.Handle("GET /{$}", onlyDirect(func(w http.ResponseWriter, _ *http.Request) error {
-		w.Write(bytes.Replace(page, []byte("<html"), []byte("<html data-demo"), 1))
-		return nil
-	}))
+	html := bytes.Replace(indexHTML, []byte("<html"), []byte("<html data-demo"), 1)
+	mux.Handle("GET /{$}", onlyDirect(pageHandler(html)))
 
 	err := s.callAs(ctx, s.admin, "geo", "GET /lookup?lon=0&lat=0", "", "", nil)
 	if hasCode(err, "no-dataset") {
@@ -61,14 +67,14 @@ func (s *shop) addDemo(ctx context.Context, mux *http.ServeMux, cash string) err
 }
 
 // depositPlayMoney pays once for each user.
-func (s *shop) depositPlayMoney(ctx context.Context, cash, user string) error {
+func (s *shop) depositPlayMoney(ctx context.Context, user string) error {
 	if err := s.gateway.CheckOn("pay"); err != nil {
 		return err
 	}
 	if err := s.openWallet(ctx, user); err != nil {
 		return err
 	}
-	body := fmt.Sprintf(transferJSON, cash, walletOf(user), 100_000)
+	body := fmt.Sprintf(transferJSON, s.cash, walletOf(user), 100_000)
 	return s.callAs(ctx, s.admin, "pay", "POST /transfers", "demo-deposit:"+user, body, nil)
 }
 
@@ -101,7 +107,8 @@ func (s *shop) postSamples(w http.ResponseWriter, r *http.Request, _ string) err
 		err := s.callAs(ctx, s.admin, "search", "GET /documents/"+id, "", "", nil)
 		if hasCode(err, "unknown") {
 			listing := map[string]any{
-				"title": sample.title, "price": sample.price, "region": place.Region,
+				"title": sample.title, "body": sample.body,
+				"price": sample.price, "region": place.Region,
 			}
 			data, _ := json.Marshal(listing) // Strings and integers cannot fail.
 			err = s.callAs(ctx, s.admin, "search", "PUT /documents/"+id, "", string(data), nil)

@@ -5,6 +5,22 @@ info:
     Listings and sales. These paths exist with the flag `-shop` or `-demo`, and are all safe to repeat.
     A listing's ID is `LOGIN:KEY`. To find listings, use `GET /search/search`.
 paths:
+  /shop/me:
+    get:
+      operationId: getMe
+      summary: Find out whether you are the administrator
+      responses:
+        "200":
+          description: Your role.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [is_admin]
+                properties:
+                  is_admin: {type: boolean}
+                  cash_account: {type: string, description: The source of deposits. Only the administrator gets it.}
+        default: {$ref: "#/components/responses/Problem"}
   /shop/wallet:
     post:
       operationId: openWallet

@@ -1,4 +1,4 @@
-// Package shop is the product, so change it and index.html to make the shop your own.
+// Package shop is the product, so change it and the files in page to make the shop your own.
 //
 // The invariant is that a listing is sold once, at the price that the buyer saw. No transaction
 // spans search and pay, so one lock covers all changes of listings, and a sale has four steps:
@@ -18,7 +18,6 @@ package shop
 import (
 	"context"
 	"crypto/rand"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,13 +35,10 @@ import (
 	"dongne/internal/serve"
 )
 
-//go:embed index.html
-var page []byte
-
 const (
 	maxBodyBytes = 4 << 10
 	maxSales     = 200   // in the response to GET /shop/sales
-	currency     = "KRW" // also in index.html
+	currency     = "KRW" // also in page/money.js
 	transferJSON = `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"` + currency + `"}}`
 
 	saleOpen     = "open"
@@ -98,6 +94,7 @@ type receipt struct {
 type shop struct {
 	gateway *gateway.Gateway
 	admin   string
+	cash    string // the account from which deposits come
 	log     *slog.Logger
 
 	mu       sync.Mutex // guards the fields below, and the listings in search
@@ -110,6 +107,7 @@ type shop struct {
 func (s *shop) userRoutes() map[string]serve.UserHandler {
 	return map[string]serve.UserHandler{
 		"POST /geo/datasets":          s.postBorders,
+		"GET /shop/me":                s.getMe,
 		"POST /shop/wallet":           s.postWallet,
 		"PUT /shop/listings/{key}":    s.changeListing,
 		"DELETE /shop/listings/{key}": s.changeListing,
@@ -117,6 +115,14 @@ func (s *shop) userRoutes() map[string]serve.UserHandler {
 		"POST /shop/purchases":        s.postPurchase,
 		"GET /shop/sales":             s.getSales,
 	}
+}
+
+// getMe tells the page whether to show the administrator's forms.
+func (s *shop) getMe(w http.ResponseWriter, _ *http.Request, user string) error {
+	if user != s.admin {
+		return serve.WriteJSON(w, 200, map[string]any{"is_admin": false})
+	}
+	return serve.WriteJSON(w, 200, map[string]any{"is_admin": true, "cash_account": s.cash})
 }
 
 func (s *shop) postWallet(w http.ResponseWriter, r *http.Request, user string) error {
@@ -407,6 +413,7 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	if err != nil {
 		return err
 	}
+	s.cash = cash
 	s.journal, err = openFeatureJournal(g, "shop", s.apply)
 	if err != nil {
 		return err
@@ -419,16 +426,14 @@ func Add(mux *http.ServeMux, g *gateway.Gateway, isDemo bool) error {
 	s.log.Info("the shop is open", "cash_account", cash)
 
 	// Add routes that need no login here, such as a front end's files.
+	mux.Handle("GET /shop/page/", serve.HandlerFunc(getPageFile))
 	if isDemo {
-		return s.addDemo(ctx, mux, cash)
+		return s.addDemo(ctx, mux)
 	}
 	for pattern, handle := range s.userRoutes() {
 		mux.Handle(pattern, g.WithUser(handle))
 	}
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("X-Frame-Options", "DENY") // Another site could trick a user into a click.
-		w.Write(page)
-	})
+	mux.Handle("GET /{$}", pageHandler(indexHTML))
 	return nil
 }
 

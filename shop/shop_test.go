@@ -61,8 +61,12 @@ func TestSystem(t *testing.T) {
 func testSales(c client) {
 	c.with("Host", "shop.example").want("GET /", "", 200, "<html")
 	c.wantHeader("GET /", "X-Frame-Options", "DENY")
+	c.wantHeader("GET /shop/page/", "X-Frame-Options", "DENY") // This is index.html too.
+	c.wantHeader("GET /shop/page/", "Cache-Control", "no-cache")
 	c.buy("anna:1", 1000, 401, "unauthenticated")
 	admin, anna, bo, cy := c.logIn("admin"), c.logIn("anna"), c.logIn("bo"), c.logIn("cy")
+	admin.want("GET /shop/me", "", 200, `{"cash_account":"shop-cash","is_admin":true}`)
+	anna.want("GET /shop/me", "", 200, `{"is_admin":false}`)
 	bo.want("POST /demo/samples", "", 404, "")
 	bo.want("POST /demo/samples", `{"region":"r"}`, 404, "")
 	bo.want("GET /geo/lookup?lon=126.91&lat=37.55", "", 404, "no-dataset")
@@ -368,6 +372,7 @@ func takeAccountIDs(t *testing.T, dataDir string) {
 func testDemo(c client) {
 	c.want("GET /", "", 200, "<html data-demo")
 	c.want("POST /shop/wallet", "", 401, "unauthenticated")
+	c.logIn("admin").want("GET /shop/me", "", 200, `"play-money-2"`)
 	anna := c.logIn("anna")
 	for _, name := range []string{"Host", "Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"} {
 		for _, route := range []string{"GET /", "POST /demo/samples", "POST /shop/wallet"} {
@@ -406,7 +411,7 @@ func testSamples(c client) {
 	bo.want(list, "", 200, `"items":[]`)
 
 	bo.want(add, hill, 204, "")
-	first := regexp.MustCompile(sampleSeller + `:[\w-]+`).FindString(bo.want(list, "", 200, "City bike"))
+	first := regexp.MustCompile(sampleSeller + `:[\w-]+`).FindString(bo.want(list+"&q=bike", "", 200, "City"))
 	bo.want(add, `{"region":"r"}`, 204, "")
 	bo.want(list+"&region=r", "", 200, "City bike")
 	bo.buy(first, 30_000, 204, "")

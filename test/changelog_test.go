@@ -65,9 +65,9 @@ func TestGeneratedShopIsPorted(t *testing.T) {
 	m.write("shop/shop.go", conflict.ReplaceAllString(m.read("shop/shop.go"), "$1"))
 	m.editWithDiff("shop/shop.go", m.find("docs/shop.md", "(?s)@@ transfers\n(.*?)```"))
 	m.do("go run" + fixImports)
-	// The archive has only the files that differ, so this adds an edited page.
-	m.do("cp shop/index.html ../base && (cat shop/index.html; echo '<!-- own -->') >../old/index.html")
-	m.do(blocks[2][1] + "grep -q 'own -->' shop/index.html")
+	// The archive has only the files that differ, so this adds an edited demo.
+	m.do("cp shop/demo.go ../base && (cat shop/demo.go; echo; echo '// own') >../old/demo.go")
+	m.do(blocks[2][1] + "grep -q '// own' shop/demo.go")
 	m.addPaths("shop", favoritesBlock(t, "yaml")+pinsBlock(t, pinsHeading, "yaml"))
 	m.run(`test -z "$(gofmt -l .)" && go vet ./shop && go test -run TestSpec . ./shop`, 0, "ok")
 

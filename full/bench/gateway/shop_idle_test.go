@@ -35,6 +35,9 @@ func BenchmarkIdlePages(b *testing.B) {
 				s.backend().post(conn, user, shopText(10*user+n, 8))
 			}
 		}
+		for n := range shopListings {
+			s.backend().list(conn, n, shopText(n, 4), shopRegion(n))
+		}
 		shops[rooms] = s
 	}
 
@@ -67,16 +70,25 @@ func measureIdlePages(ctx context.Context, s *smallSystem) (cores float64) {
 	return (must(s.CPU()) - before).Seconds() / time.Since(start).Seconds()
 }
 
-// showPage sends the request that index.html sends after each heartbeat, until ctx is canceled.
+// showPage sends an idle page's requests until ctx is canceled. Its clock is the stream's heartbeat,
+// which arrives every five seconds.
 func showPage(ctx context.Context, s *smallSystem, conn *load.HTTP, user int) {
 	request := must(http.NewRequestWithContext(ctx, "GET", "http://"+s.Addr+"/chat/stream", nil))
 	name, value, _ := strings.Cut(strings.TrimSpace(s.token(conn, user)), ": ")
 	request.Header.Set(name, value)
 	stream := must(http.DefaultClient.Do(request))
 	defer stream.Body.Close()
+	beats := user // Pages do not stay in step.
 	for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
-		if lines.Text() == ": heartbeat" {
-			s.get(conn, user, fmt.Sprintf("/pay/accounts/acct_user%d:KRW", user))
+		if lines.Text() != ": heartbeat" {
+			continue
+		}
+		s.get(conn, user, fmt.Sprintf("/pay/accounts/acct_user%d:KRW", user))
+		beats++
+		if beats%3 == 0 {
+			s.get(conn, user, "/shop/sales")
+			s.get(conn, user, "/chat/rooms?limit=200")
+			s.get(conn, user, "/search/search?sort=newest&limit=100&region="+shopRegion(user)+",everywhere")
 		}
 	}
 	if ctx.Err() == nil {

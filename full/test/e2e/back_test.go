@@ -141,28 +141,3 @@ func TestBackInDevelopmentMode(t *testing.T) {
 	p.goBack()
 	p.waitFor("the same page", isKeptJS)
 }
-
-func TestBackInSmallShop(t *testing.T) {
-	t.Parallel()
-	shop := startSmallShop(t)
-	for _, login := range []string{"anna", "bo"} {
-		shop.Client(t).Post("/auth/signup", shopCredentials(login)).Want(202)
-	}
-	p := demoTab{newTab(t, newCachingBrowser(t), "anna", shop.URL()+"/health")}
-	p.openCacheable(shop.URL())
-	// With a stored position, the page does not ask the browser for one.
-	p.runJS(`localStorage['position anna'] = localStorage['position bo'] = 'lon=3&lat=1'`)
-	p.logIn("anna")
-	p.runJS(`sell.item.value = 'Lamp'`)
-	p.leavePage()
-	p.goBack()
-	p.waitFor("the draft", `window.isOld && sell.item.value === 'Lamp'`)
-
-	p.leavePage()
-	other := demoTab{p.openSiblingTab("bo", shop.URL())}
-	other.shows("#balance", "anna")
-	other.runJS(`logout.click()`)
-	other.logIn("bo")
-	p.goBack()
-	p.waitFor("bo's page", `!window.isOld && balance.innerText.includes('bo') && !sell.item.value`)
-}

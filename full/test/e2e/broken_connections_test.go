@@ -210,17 +210,17 @@ func TestBrokenConnectionListsOnceInMarket(t *testing.T) {
 	p.wantJS("(await api('GET', 'listings?mine')).items.map((listing) => listing.price)", "50000")
 }
 
-func TestBrokenConnectionWarnsSellerInMinigateway(t *testing.T) {
+func TestBrokenConnectionListsOnceInSmallShop(t *testing.T) {
 	t.Parallel()
 	shop := startSmallShop(t)
-	proxy := startBreakingProxy(t, shop.serveEditedPage("onlyRegion = ''", "onlyRegion = 'w'"))
+	proxy := startBreakingProxy(t, shop.URL())
 	anna := demoTab{newTab(t, newBrowser(t), "anna", proxy.url)}
 	anna.submit("#login", "login", "anna", "password", shopPassword)
 	anna.waitFor("the listings", `listings.className === 'loaded'`)
 	proxy.breakWrite(anna.tab, "/shop/listings", 429, func() {
 		anna.submit("#sell", "item", "Sofa", "price", "7")
 	})
-	anna.shows("#delayed", "Sofa for ₩7 may be listed")
+	anna.shows("#status", "Sofa is for sale")
 	anna.shows("#listings li", "Sofa")
 }
 

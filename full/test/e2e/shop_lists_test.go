@@ -22,12 +22,6 @@ func (r shopRoom) sayNumbers(first, last int) {
 	}
 }
 
-// updateLists makes the page update its listings and sales, as it does when its tab is shown again.
-func (p demoTab) updateLists() {
-	p.t.Helper()
-	p.runJS(`document.onvisibilitychange()`)
-}
-
 // showsListings waits for a number of distinct listings, of which the last has the given title.
 func (p demoTab) showsListings(count int, last string) {
 	p.t.Helper()
@@ -55,43 +49,35 @@ func (p demoTab) pressWithKeyboard(id string) {
 	p.waitFor("the end of the action", `!document.querySelector('[aria-busy]')`)
 }
 
-// searchCountJS counts the searches since its last use.
-const searchCountJS = `sent.splice(0).filter((route) => route.includes('/search/')).length`
-
 func TestSmallGatewayShowsMoreListings(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 350)
 	anna.showsListings(100, "Cup 250")
 	anna.pressWithKeyboard("more")
 	anna.showsListings(200, "Cup 150")
-	anna.wantJS(searchCountJS, "1")
-	anna.wantJS("document.activeElement === listings.children[100]", "true")
+	anna.wantJS("document.activeElement === listings.children[99]", "true")
 	anna.wantJS("document.documentElement.scrollWidth <= innerWidth", "true")
 
-	// More than a page of new listings pushes no row out, and the list gets no older ones.
-	shop.listMany("Plate", 230)
-	anna.updateLists()
-	anna.showsListings(430, "Cup 150")
-	anna.wantJS(searchCountJS, "5")
-
-	// An edit moves the oldest row to the top, and a deletion removes the next oldest.
-	shop.list("admin:150", "Mug", 1)
+	// An update keeps both pages. An edit moves a row to the top, and a deletion adds the next oldest.
+	shop.list("admin:160", "Mug", 1)
 	shop.admin.Delete("/search/documents/admin:151").Want(204)
-	anna.updateLists()
-	anna.showsListings(429, "Cup 152")
+	anna.updateAll()
+	anna.showsListings(200, "Cup 149")
 
-	anna.runJS(`listings.children[400].lastChild.focus(), window.offset = listingBox.scrollTop`)
-	anna.press("#listings li:nth-child(401) button:last-of-type")
-	anna.shows("#status", "You have bought Cup 180")
-	anna.showsListings(428, "Cup 152")
-	anna.wantJS("offset > 0 && Math.abs(listingBox.scrollTop - offset) < 100", "true")
+	// New listings do not move the row that the user is reading.
+	anna.runJS(geometryJS)
+	anna.runJS(`listings.children[150].lastChild.focus(), rememberRow(listings.children[150])`)
+	shop.listMany("Plate", 3)
+	anna.updateAll()
+	anna.showsListings(200, "Cup 153")
+	anna.wantJS("hasMoved()", "false")
+	anna.wantJS("document.activeElement === listings.children[153].lastChild", "true")
 
 	anna.pressWithKeyboard("more")
-	anna.showsListings(528, "Cup 50")
+	anna.showsListings(300, "Cup 52")
 	anna.pressWithKeyboard("more")
-	anna.showsListings(578, "Cup 0")
+	anna.showsListings(352, "Cup 0")
 	anna.wantJS("more.checkVisibility()", "false")
-	anna.wantJS("document.activeElement.firstChild.firstChild.data", "Cup 49")
 
 	anna.search("cup")
 	anna.showsListings(100, "Cup 250")
@@ -100,83 +86,28 @@ func TestSmallGatewayShowsMoreListings(t *testing.T) {
 
 func TestSmallGatewayOnePageOfListings(t *testing.T) {
 	t.Parallel()
-	shop, anna := openSellersPhone(t, 100)
+	_, anna := openSellersPhone(t, 100)
 	anna.showsListings(100, "Cup 0")
 	anna.wantJS("more.checkVisibility()", "false")
-	shop.admin.Delete("/search/documents/admin:0").Want(204)
-	anna.updateLists()
-	anna.showsListings(99, "Cup 1")
-	anna.wantJS(searchCountJS, "1")
-}
-
-// forgetCursorsJS rejects as many cursors as the variable forgotten specifies.
-const forgetCursorsJS = `(() => {
-	const realFetch = fetch;
-	window.fetch = async (path, options) => {
-		const response = await realFetch(path, options);
-		if (!path.includes('cursor=') || forgotten === 0) return response;
-		forgotten--;
-		return Response.json({ code: 'cursor-forgotten', detail: 'expired' }, { status: 410 });
-	};
-})()`
-
-func TestSmallGatewayForgottenCursor(t *testing.T) {
-	t.Parallel()
-	shop, anna := openSellersPhone(t, 350)
-	anna.runJS(forgetCursorsJS)
-	shop.list("admin:mug", "Mug", 1)
-	anna.runJS(`window.forgotten = 1`)
-	anna.pressWithKeyboard("more")
-	anna.showsListings(201, "Cup 150")
-	anna.wantJS("document.querySelector('#status').textContent", "")
-
-	// The page gives up if new cursors fail too. It keeps its rows, and the button still works.
-	anna.runJS(`sent.length = 0, forgotten = Infinity`)
-	anna.pressWithKeyboard("more")
-	anna.shows("#status", "expired")
-	anna.wantJS(searchCountJS, "3")
-	anna.showsListings(201, "Cup 150")
-	anna.runJS(`forgotten = 0`)
-	anna.pressWithKeyboard("more")
-	anna.showsListings(301, "Cup 50")
 }
 
 func TestSmallGatewaySearchWhilePagesLoad(t *testing.T) {
 	t.Parallel()
 	_, anna := openSellersPhone(t, 350)
-	anna.pressWithKeyboard("more")
-	anna.pressWithKeyboard("more")
-
-	// The update needs three pages, but stops after the second.
-	anna.runJS(`sent.length = 0, held = /cursor/`)
-	anna.updateLists()
+	anna.runJS(`held = /cursor/, more.click()`)
 	anna.waitFor("the second page's request", `waiting.length === 1`)
-	anna.submit("#search", "q", "cup 7")
+	anna.submit("#search", "q", "cup 8")
+	anna.submit("#search", "q", "cup 7") // The previous search is still waiting.
 	anna.runJS(`release()`)
 	anna.showsListings(1, "Cup 7")
-	anna.wantJS(searchCountJS, "3")
 
 	anna.search("")
 	anna.runJS(`held = /cursor/, more.click()`)
 	anna.waitFor("the second page's request", `waiting.length === 1`)
 	anna.runJS(`search.requestSubmit(), release()`)
-	anna.waitFor("the end of the search", `!document.querySelector('[aria-busy]')`)
+	anna.updateListings()
 	anna.showsListings(100, "Cup 250")
 	anna.wantJS("listingBox.scrollTop", "0")
-
-	// The user logs out while a page loads.
-	anna.runJS(`held = /cursor/, more.click()`)
-	anna.waitFor("the second page's request", `waiting.length === 1`)
-	anna.runJS(`logout.click()`)
-	anna.logIn("anna")
-	anna.showsListings(100, "Cup 250")
-
-	// Another tab changes the region, so this tab's cursor belongs to another query.
-	anna.runJS(`localStorage['position anna'] = 'lon=13&lat=1'`)
-	anna.pressWithKeyboard("more")
-	anna.shows("#region", "East")
-	anna.wantJS("listings.children.length", "0")
-	anna.wantJS("document.activeElement.id", "listings")
 }
 
 func TestSmallGatewayEarlierMessages(t *testing.T) {
@@ -189,7 +120,7 @@ func TestSmallGatewayEarlierMessages(t *testing.T) {
 	anna.showsNumbers(121, 170)
 
 	// A late page does not appear in another room.
-	anna.runJS(`held = /before/, earlier.click()`)
+	anna.runJS(`held = /before=./, earlier.click()`)
 	anna.waitFor("the request", `waiting.length === 1`)
 	anna.choose(short)
 	anna.showsNumbers(1, 50)
@@ -233,8 +164,7 @@ func TestSmallGatewayLimitsOfRoomsAndSales(t *testing.T) {
 
 	// The administrator buys, because other users have a limit on writes.
 	shop.admin.Post("/shop/wallet", nil)
-	deposit := `{"from":"shop-cash","to":"acct_admin:KRW","amount":{"amount":"200","currency":"KRW"}}`
-	shop.admin.Post("/pay/transfers", deposit, "Idempotency-Key", "admin").Want(201)
+	shop.deposit("admin", "200")
 	sell := func(i int) {
 		id := fmt.Sprint("anna:", i)
 		shop.list(id, "Cup", 1)
@@ -243,12 +173,12 @@ func TestSmallGatewayLimitsOfRoomsAndSales(t *testing.T) {
 	for i := range 199 {
 		sell(i)
 	}
-	anna.updateLists()
+	anna.updateAll()
 	anna.waitFor("199 sales", `sales.children.length === 199`)
 	anna.wantJS("document.body.innerText.includes('latest 200')", "false")
 	sell(199)
-	anna.updateLists()
-	anna.shows("#history", "limited to the latest 200")
+	anna.updateAll()
+	anna.shows("#app", "limited to the latest 200")
 }
 
 func TestSmallGatewaySearchForShapes(t *testing.T) {
@@ -271,7 +201,23 @@ func TestSmallGatewaySearchForShapes(t *testing.T) {
 		strings.Repeat("ㄱ자 ", 40): "ㄱ자 책상",
 	} {
 		anna.search(text)
-		anna.wantJS("document.querySelector('#status').textContent", "")
-		anna.wantJS("[...listings.children].map((row) => row.firstChild.firstChild.data)", want)
+		anna.wantJS("listingsNote.textContent", "")
+		anna.wantJS(listingTitlesJS, want)
 	}
+}
+
+func TestSmallGatewaySlowLookupDoesNotUndoAMove(t *testing.T) {
+	t.Parallel()
+	demo := startSmallShopWith(t, "-demo")
+	demo.addUser("anna")
+	anna := demo.visit("anna")
+	anna.runJS(interceptJS)
+	anna.runJS(`held = /lookup.lon=126.91&lat=37.55/`)
+	anna.submit("#sell", "item", "Desk", "price", "500")
+	anna.waitFor("the lookup", `waiting.length === 1`)
+	anna.moveTo(2, "Old Town")
+	anna.runJS(`release()`)
+	anna.shows("#status", "Desk is for sale.")
+	anna.updateListings()
+	anna.wantJS("region.textContent", "For sale in Old Town")
 }

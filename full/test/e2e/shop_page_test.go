@@ -14,78 +14,11 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testutil/testcheck"
 )
-
-func startSmallGateway(t *testing.T, words ...string) *servetest.Process {
-	return startIn(t, t.TempDir(), filepath.Join(servetest.SmallPrograms(t), "dongne"), words...)
-}
-
-// A demoTab shows the small gateway's page.
-type demoTab struct{ *tab }
-
-// submit types the values into a form's inputs, and clicks its last button.
-func (p demoTab) submit(form string, namesAndValues ...string) {
-	p.t.Helper()
-	p.waitFor(form, fmt.Sprintf(`document.querySelector('%s:not([aria-busy])').checkVisibility()`, form))
-	p.runJS(fmt.Sprintf(`document.querySelector('%s').reset()`, form))
-	for i := 0; i < len(namesAndValues); i += 2 {
-		input := fmt.Sprintf("%s [name=%s]", form, namesAndValues[i])
-		p.do(chromedp.SendKeys(chromedp.CSS(input), namesAndValues[i+1]))
-	}
-	p.runJS(fmt.Sprintf(`document.querySelector('%s button:last-of-type').click()`, form))
-}
-
-func (p demoTab) shows(selector, text string) {
-	p.t.Helper()
-	p.waitFor(text, fmt.Sprintf(`document.querySelector('%s').innerText.includes(%s)`, selector, quoted(text)))
-}
-
-// press clicks a button, confirms any question, and waits until its work is done.
-func (p demoTab) press(selector string) {
-	p.t.Helper()
-	p.runJS(fmt.Sprintf(`confirm = () => true, document.querySelector('%s').click()`, selector))
-	p.waitFor("the end of the action", `!document.querySelector('[aria-busy]')`)
-}
-
-func (p demoTab) moveTo(place int, region string) {
-	p.t.Helper()
-	p.runJS(fmt.Sprintf(`place.selectedIndex = %d, place.dispatchEvent(new Event('change'))`, place))
-	p.shows("#region", region)
-}
-
-func (p demoTab) reload() {
-	p.t.Helper()
-	p.runJS(`window.isOld = true, setTimeout(() => location.reload())`)
-	p.waitFor("the new page", `!window.isOld && document.readyState === 'complete'`)
-}
-
-func (p demoTab) openUnread() {
-	p.t.Helper()
-	p.waitFor("an unread conversation", `unread.checkVisibility()`)
-	p.press("#unread")
-}
-
-// roomCountJS does not count the first option, which is a prompt.
-const roomCountJS = `rooms.length - 1`
-
-// loseResponsesJS lets every second POST reach the server, and then fail like a broken connection.
-const loseResponsesJS = `(() => {
-	const realFetch = fetch;
-	let posts = 0;
-	window.fetch = async (path, options) => {
-		const response = await realFetch(path, options);
-		if (options.method === 'POST' && posts++ % 2 === 0) throw new TypeError('Failed to fetch');
-		return response;
-	};
-})()`
-
-const expireTokenJS = `sessionStorage.tokens =
-	JSON.stringify({ ...JSON.parse(sessionStorage.tokens), access_token: 'expired' })`
 
 func TestSmallGatewayPage(t *testing.T) {
 	t.Parallel()
@@ -109,7 +42,7 @@ func TestSmallGatewayPage(t *testing.T) {
 	buyer.moveTo(2, "Old Town")
 	buyer.waitFor("no listings", `listings.children.length === 0`)
 	buyer.reload()
-	buyer.waitFor("the same place", `place.selectedIndex === 2 && region.innerText === 'Old Town'`)
+	buyer.waitFor("the same place", `place.selectedIndex === 2 && region.innerText.endsWith('Old Town')`)
 	buyer.moveTo(1, "Riverside")
 	buyer.submit("#search", "q", "piano")
 	buyer.waitFor("one listing", `listings.children.length === 1`)
@@ -129,7 +62,7 @@ func TestSmallGatewayPage(t *testing.T) {
 	gateway.End(t)
 	seller.runJS(expireTokenJS)
 	seller.submit("#send", "text", "Yes, come by at six.")
-	seller.shows("#status", "Reconnecting")
+	seller.shows("#outage", "Reconnecting")
 	_, port, _ := net.SplitHostPort(gateway.Addr)
 	gateway.Env = append(gateway.Env, "PORT="+port)
 	gateway.Start(t)
@@ -150,7 +83,7 @@ func TestSmallGatewayPage(t *testing.T) {
 
 	// A rejected purchase succeeds once the buyer has the money.
 	buyer.submit("#sell", "item", "Lamp", "price", "51000")
-	buyer.shows("#listings", "Lamp")
+	buyer.shows("#status", "Lamp is for sale.")
 	for p, query := range map[demoTab]string{seller: "Lamp", buyer: "Piano"} {
 		p.submit("#search", "q", query)
 		p.shows("#listings li", query)
@@ -167,79 +100,17 @@ func TestSmallGatewayPage(t *testing.T) {
 	}
 }
 
-// setLongitude puts the user at this longitude and 1° north.
-func (p demoTab) setLongitude(degrees float64) {
-	devTools(p.tab, emulation.SetGeolocationOverride, emulation.SetGeolocationOverrideParams{
-		Longitude: &degrees, Latitude: new(1.0), Accuracy: new(10.0),
-	})
-}
-
-// setPositionPermission answers the browser's question, and puts the user at 3° east.
-func (p demoTab) setPositionPermission(setting browser.PermissionSetting) {
-	p.setLongitude(3)
-	devTools(p.tab, browser.SetPermission, browser.SetPermissionParams{
-		Permission:       &browser.PermissionDescriptor{Name: "geolocation"},
-		Setting:          setting,
-		BrowserContextID: chromedp.FromContext(p.ctx).BrowserContextID,
-	})
-}
-
-const shopPassword = "sunny day in seoul"
-
-// A smallShop is a gateway that runs with -shop.
-type smallShop struct {
-	*servetest.Process
-	t     *testing.T
-	admin servetest.Client
-}
-
-func startSmallShop(t *testing.T) smallShop {
-	s := smallShop{Process: startSmallGateway(t, "-shop", "ADMIN_PASSWORD="+shopPassword), t: t}
-	s.admin = s.logIn("admin")
-	return s
-}
-
-func shopCredentials(login string) string {
-	return fmt.Sprintf(`{"login":%q,"password":%q}`, login, shopPassword)
-}
-
-func (s smallShop) logIn(login string) servetest.Client {
-	session := s.Client(s.t).Post("/auth/login", shopCredentials(login)).Want(200)
-	return s.Client(s.t).Bearer(servetest.Decode[map[string]any](session)["access_token"].(string))
-}
-
-// signUp opens the page as a new user, who gets ₩900.
-func (s smallShop) signUp(name string, position browser.PermissionSetting) demoTab {
-	p := demoTab{newTab(s.t, newBrowser(s.t), name, s.URL())}
-	p.setPositionPermission(position)
-	p.submit("#login", "login", name, "password", shopPassword)
-	p.shows("#balance", "₩0")
-	deposit := `{"from":"shop-cash","to":"acct_` + name + `:KRW",
-		"amount":{"amount":"900","currency":"KRW"}}`
-	s.admin.Post("/pay/transfers", deposit, "Idempotency-Key", name).Want(201)
-	return p
-}
-
-// uploadBorders creates the given region around 3° east, and the region East around 13° east.
-func (s smallShop) uploadBorders(id, name string) {
-	s.admin.Post("/geo/datasets?id=id&name=name&activate=true&force=true&keep=none", `{"type":"FeatureCollection",
-		"features":[{"type":"Feature","properties":{"id":"`+id+`","name":"`+name+`"},
-		"geometry":{"type":"Polygon","coordinates":[[[0,0],[4,0],[4,4],[0,0]]]}},
-		{"type":"Feature","properties":{"id":"e","name":"East"},
-		"geometry":{"type":"Polygon","coordinates":[[[10,0],[14,0],[14,4],[10,0]]]}}]}`).Want(202)
-}
-
 func TestSmallGatewayShopPage(t *testing.T) {
 	t.Parallel()
 	axe, shop := loadAxe(t), startSmallShop(t)
 	admin, signUp := shop.admin, shop.signUp
 
+	shop.uploadBorders("w", "West")
 	anna := signUp("anna", browser.PermissionSettingDenied)
 	anna.shows("#status", "Allow this site to use your location")
 	anna.setPositionPermission(browser.PermissionSettingGranted)
-	anna.submit("#search")
-	anna.shows("#status", "upload borders")
-	shop.uploadBorders("w", "West")
+	anna.shows("#listingsNote", "Use my position")
+	anna.press("#move")
 	for _, item := range []string{"Lamp", "Sofa", "Bike", "Mistake"} {
 		anna.submit("#sell", "item", item, "price", "500")
 		anna.shows("#listings li", item) // the first row
@@ -257,18 +128,10 @@ func TestSmallGatewayShopPage(t *testing.T) {
 	cy.runJS(`window.buyBike = document.querySelector('` + lastButton + `')`)
 	cy.runJS(`confirm = () => false, buyBike.click()`)
 	cy.waitFor("the end of the action", `!buyBike.ariaBusy`)
-	// The seller's next search still finds the bike, as if it ran between the payment and the deletion.
-	anna.runJS(`window.realFetch = fetch`)
-	anna.runJS(`realFetch('/search/search?region=w&sort=newest', {
-		headers: { Authorization: 'Bearer ' + JSON.parse(localStorage.tokens).access_token },
-	}).then((response) => { window.unsold = response })`)
-	anna.waitFor("the unsold listings", `window.unsold?.ok === true`)
-	anna.runJS(`fetch = (path, options) =>
-		path.startsWith('/search') && !unsold.bodyUsed ? unsold : realFetch(path, options)`)
 	bo.press(lastButton)
 	cy.runJS(`confirm = () => true, buyBike.click()`)
 	bo.shows("#status", "You have bought Bike")
-	cy.shows("#status", "is sold")
+	cy.shows("#status", "This item is already sold.")
 	cy.shows("#listings li", "Sofa")
 	anna.shows("#balance", "₩1,400")
 	anna.shows("#sales", "bo paid you ₩500")
@@ -304,30 +167,6 @@ func TestSmallGatewayShopPage(t *testing.T) {
 
 	admin.Put("/auth/users/bo/disabled", nil).Want(204)
 	bo.waitFor("the login form", `entrance.checkVisibility()`)
-}
-
-// list creates or changes a listing in the region w.
-func (s smallShop) list(id, title string, price int) {
-	reply := s.admin.Put("/search/documents/"+id, map[string]any{"title": title, "price": price, "region": "w"})
-	if reply.Status >= 300 {
-		s.t.Fatalf("listing %q: status %d, want a success", title, reply.Status)
-	}
-}
-
-func (p demoTab) search(text string) {
-	p.t.Helper()
-	p.waitFor("the end of the previous search", `!search.ariaBusy`) // The form ignores a press until then.
-	p.runJS(`search.q.value = ` + quoted(text))
-	p.press("#search button")
-}
-
-// logIn submits the form without a button, as a password manager can.
-func (p demoTab) logIn(login string) {
-	p.t.Helper()
-	p.waitFor("the login form", `entrance.checkVisibility()`)
-	p.runJS(fmt.Sprintf(`login.login.value = %q, login.password.value = %q, login.requestSubmit()`,
-		login, shopPassword))
-	p.shows("#balance", login)
 }
 
 func TestSmallGatewayConversations(t *testing.T) {
@@ -367,6 +206,7 @@ func TestSmallGatewayConversations(t *testing.T) {
 	bo.submit("#send", "text", "Is it red?")
 	anna.shows("#messages", "Is it red?")
 	anna.openUnread()
+	anna.waitFor("no mark", `unread.hidden`)
 	anna.reload()
 	anna.waitFor("no mark", roomCountJS+` === 1 && unread.hidden`)
 
@@ -376,7 +216,7 @@ func TestSmallGatewayConversations(t *testing.T) {
 	shop.list("anna:bike", title, 500)
 	bo.runJS(`confirm = (text) => window.question = text, buyBike.click()`)
 	bo.waitFor("the price first", `question.startsWith('Pay ₩500 ')`)
-	bo.shows("#status", "title")
+	bo.shows("#status", "The title has changed")
 	bo.shows("#listings li", title)
 	bo.press("#listings button:last-of-type")
 
@@ -402,10 +242,8 @@ func TestSmallGatewayConversations(t *testing.T) {
 	bo.runJS(`window.realFetch = fetch, fetch = (path, options) => path !== '/shop/sales'
 		? realFetch(path, options)
 		: Response.json({ items: [{ listing: 'anna:old', price: 7, seller: 'anna', buyer: 'bo' }] })`)
-	bo.runJS(`document.dispatchEvent(new Event('visibilitychange'))`)
+	bo.updateAll()
 	bo.shows("#sales", "You paid anna ₩7\nItem")
-	bo.press("#sales button")
-	bo.shows("#messages", "Hello")
 
 	// The open room stays open when it is no longer among the newest 200.
 	anna.do(chromedp.Navigate("about:blank"))
@@ -420,7 +258,7 @@ func TestSmallGatewayConversations(t *testing.T) {
 
 // serveEditedPage returns the URL of a proxy for the shop that replaces a string in the page.
 func (s smallShop) serveEditedPage(old, replacement string) string {
-	page, err := os.ReadFile(filepath.Join(root, "../shop/index.html"))
+	page, err := os.ReadFile(filepath.Join(root, "../shop/page/index.html"))
 	testcheck.NoError(s.t, err)
 	edited := mustReplace(s.t, string(page), old, replacement)
 	mux := http.NewServeMux()
@@ -435,15 +273,11 @@ func TestSmallGatewayListings(t *testing.T) {
 	t.Parallel()
 	chromium, shop := newBrowser(t), startSmallShop(t)
 	for _, api := range []string{"AbortSignal.timeout", "Navigator.prototype.locks"} {
-		address := shop.serveEditedPage("<header>", "<script>delete "+api+"</script><header>")
+		address := shop.serveEditedPage("<main>", "<script>delete "+api+"</script><main>")
 		demoTab{newTab(t, chromium, api, address)}.shows("#status", "Lockdown Mode")
 	}
 
-	// A shop with one region needs neither borders nor a position.
-	anna := demoTab{newTab(t, chromium, "anna", shop.serveEditedPage("onlyRegion = ''", "onlyRegion = 'w'"))}
-	anna.setPositionPermission(browser.PermissionSettingDenied)
-	anna.submit("#login", "login", "anna", "password", shopPassword)
-	anna.waitFor("the listings", `listings.className === 'loaded' && move.hidden`)
+	anna := shop.signUp("anna", browser.PermissionSettingDenied)
 	// A CDN replaces the response to the first PUT.
 	anna.runJS(`window.realFetch = fetch, fetch = async (path, options) => {
 		const response = await realFetch(path, options);

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/chromedp"
 )
 
 // One sign-up is enough to search, chat and buy in a new demo.
@@ -17,36 +18,33 @@ func TestSmallGatewaySamples(t *testing.T) {
 	p.checkAccessibility(axe, "empty")
 
 	p.runJS(loseResponsesJS)
-	p.runJS(`samples.firstChild.focus()`)
-	p.press("#samples button")
-	p.waitFor("the samples", `listings.children.length === 4 && !samples.checkVisibility()`)
-	p.waitFor("the focus on the list", `document.activeElement === listings`)
+	p.press("#samples")
+	p.waitFor("the samples", `listings.children.length === 6`)
 	p.checkAccessibility(axe, "samples")
-	p.submit("#search", "q", "piano")
-	p.waitFor("an empty result", `listings.children.length === 0 && !samples.checkVisibility()`)
+	p.search("자전거")
+	p.showsTitles("전기자전거")
 	p.submit("#search", "q", "lamp")
 	p.shows("#listings li", "Desk lamp")
 	p.press("#listings button:first-of-type")
 	p.submit("#send", "text", "Is it bright?")
 	p.shows("#messages", "Is it bright?")
 
-	p.submit("#search")
-	p.shows("#listings li", "City bike")
-	for _, balance := range []string{"₩70,000", "₩62,000", "₩47,000", "₩22,000"} {
-		p.runJS(`window.firstRow = listings.firstChild`)
-		p.press("#listings button:last-of-type")
-		p.shows("#balance", balance)
-		p.waitFor("the next listing", `!firstRow.isConnected`)
-	}
-	p.press("#samples button")
-	p.shows("#status", "are sold")
+	p.pressInRow("listings", "Desk lamp", "Buy")
+	p.shows("#balance", "₩92,000")
+	p.press("#samples")
+	p.shows("#status", "sold once")
+	p.showsTitles("동화책 20권", "전기자전거", "City bike", "Oak bookshelf", "Rice cooker")
+}
 
-	p.moveTo(2, "Old Town")
-	p.submit("#sell", "item", "Piano", "price", "1000")
-	p.shows("#listings li", "Piano")
-	p.waitFor("the button, because bo cannot buy that", `samples.checkVisibility()`)
-	p.press("#samples button")
-	p.shows("#listings li", "City bike")
+func TestSmallGatewaySamplesNextToOtherListings(t *testing.T) {
+	t.Parallel()
+	demo := startSmallShopWith(t, "-demo")
+	demo.addUser("bo")
+	demo.list("anna:piano", "Piano", 1000)
+	p := demo.visit("bo")
+	p.showsTitles("Piano")
+	p.do(chromedp.Click(chromedp.CSS("#samples")))
+	p.waitFor("the samples", `listings.children.length === 7`)
 }
 
 func TestSmallGatewayShopHasNoSamples(t *testing.T) {

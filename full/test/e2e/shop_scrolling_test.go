@@ -60,9 +60,9 @@ func TestSmallGatewayRowsStayStill(t *testing.T) {
 		anna.runJS(fmt.Sprintf(`document.styleSheets[0].insertRule('* { overflow-anchor: %s }')`,
 			c.anchoring))
 
-		for _, firstAdded := range []string{"listings.children[100]", "listings.children[200]"} {
+		for _, lastOld := range []string{"listings.children[99]", "listings.children[199]"} {
 			anna.pressInPlace("more", "listings.lastChild", c.useKeyboard)
-			anna.wantJS("document.activeElement === "+firstAdded, "true")
+			anna.wantJS("document.activeElement === "+lastOld, "true")
 			anna.wantJS("isInSight(document.activeElement)", "true")
 		}
 		anna.showsListings(250, "Cup 0")
@@ -109,16 +109,4 @@ func TestSmallGatewayTabThroughMessages(t *testing.T) {
 	anna.waitFor("the top of the box", `messageBox.scrollTop === 0 && earlier.tabIndex === 0`)
 	anna.do(chromedp.KeyEvent(kb.Tab), enter)
 	anna.showsNumbers(1, 60)
-}
-
-func TestSmallGatewayUpdateHidesTheFocusedButton(t *testing.T) {
-	t.Parallel()
-	shop, anna := openSellersPhone(t, 101)
-	anna.runJS(geometryJS)
-	anna.runJS(`more.focus()`)
-	shop.admin.Delete("/search/documents/admin:0").Want(204)
-	anna.updateLists()
-	anna.waitFor("no button", `more.hidden`)
-	anna.wantJS("document.activeElement === listings.lastChild", "true")
-	anna.wantJS("isInSight(document.activeElement)", "true")
 }

@@ -24,14 +24,13 @@ func TestSmallGatewayDoesNotBuyAfterPayIsSwitchedOn(t *testing.T) {
 	bo.runJS(countPurchasesJS)
 
 	const buy = "#listings button:last-of-type"
-	shop.admin.Put("/admin/routes/pay/switch", `{"mode":"off"}`).Want(200)
+	shop.setSwitch("pay", "off")
 	bo.press(buy) // This would wait forever if the page kept trying.
-	bo.shows("#status", "the administrator has switched the service pay off; try again later")
+	bo.shows("#status", "The administrator had switched this part of the shop off.")
 
 	// The new balance shows that the page has reached pay again.
-	shop.admin.Put("/admin/routes/pay/switch", `{"mode":"on"}`).Want(200)
-	deposit := `{"from":"shop-cash","to":"acct_bo:KRW","amount":{"amount":"50","currency":"KRW"}}`
-	shop.admin.Post("/pay/transfers", deposit, "Idempotency-Key", "more").Want(201)
+	shop.setSwitch("pay", "on")
+	shop.deposit("bo", "50")
 	bo.shows("#balance", "₩950")
 	shop.logIn("bo").Get("/shop/sales").Want(200).WantText(`"items":[]`)
 	if got := eval[int](bo.tab, "purchases"); got != 1 {
@@ -41,4 +40,26 @@ func TestSmallGatewayDoesNotBuyAfterPayIsSwitchedOn(t *testing.T) {
 	bo.press(buy)
 	bo.shows("#status", "You have bought Bike")
 	bo.shows("#balance", "₩450")
+}
+
+func TestSmallGatewayUpdatesWhileAServiceIsOff(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, shop smallShop) {
+		shop.addUser("bo")
+		shop.list("anna:bike", "Bike", 500)
+		bo := shop.visit("bo")
+		notes := map[string]string{"chat": "chatNote", "pay": "balanceNote", "search": "listingsNote"}
+		for service, note := range notes {
+			shop.setSwitch(service, "off")
+			bo.updateAll()
+			bo.shows("#"+note, "switched this part")
+			shop.setSwitch(service, "on")
+			bo.updateAll()
+			bo.waitFor("no error about "+service, `!app.innerText.includes('switched')`)
+		}
+
+		shop.setSwitch("geo", "off")
+		bo.pressInRow("listings", "Bike", "Buy")
+		bo.showsTitles()
+	})
 }

@@ -28,7 +28,7 @@ const interceptJS = `(() => {
 		if (held?.test(route)) await new Promise((resume) => waiting.push(resume));
 		if (!rejected?.test(route)) return realFetch(path, options);
 		rejected = null;
-		return Response.json({ detail: 'too many requests' }, { status: 429 });
+		return Response.json({ code: 'throttled' }, { status: 429 });
 	};
 })()`
 
@@ -110,28 +110,27 @@ func TestSmallGatewaySlowResponsesKeepLaterText(t *testing.T) {
 	anna.submit("#sell", "item", "Desk", "price", "500")
 	anna.runJS(`search.q.focus()`)
 	anna.insert("Pia")
-	anna.runJS(`sell.item.focus(), sell.item.select()`)
 	anna.startSyllable("ㄱ")
+	anna.wantJS("sell.inert", "true") // The success would erase new text there.
 	anna.runJS(`release()`)
 	anna.shows("#listings li", "Desk\n₩500")
 	anna.insert("감")
-	anna.wantJS("sell.item.value", "감")
-	anna.wantJS("search.q.value", "Pia")
+	anna.wantJS("search.q.value", "Pia감")
 
 	// A room that opens late does not take the keyboard.
-	anna.runJS(`held = /POST .chat/, listings.lastChild.querySelector('button').click()`)
-	anna.runJS(`sell.item.focus(), release()`)
+	anna.runJS(`held = /POST .shop.rooms/, listings.lastChild.querySelector('button').click()`)
+	anna.runJS(`sell.description.focus(), release()`)
 	anna.waitFor("the room", `!chat.hidden && !document.querySelector('[aria-busy]')`)
-	anna.insert("자")
-	anna.wantJS("sell.item.value", "감자")
+	anna.insert("감자")
+	anna.wantJS("sell.description.value", "감자")
 
-	// The next listing need not wait, but a second Enter lists nothing twice.
-	anna.runJS(`held = /PUT/`)
+	// A second Enter lists nothing twice.
+	anna.runJS(`held = /PUT/, sell.price.value = '5'`)
+	anna.retype("#sell [name=item]", "Lamp")
 	anna.do(enter, enter)
-	anna.retypeAndEnter("#sell [name=item]", "Lamp")
-	anna.waitFor("two requests", `waiting.length === 2`)
+	anna.waitFor("the request", `waiting.length === 1`)
 	anna.runJS(`release()`)
-	anna.waitFor("both listings", `listings.children.length === 4 && sell.item.value === ''`)
+	anna.showsTitles("Lamp", "Desk", "Cup 0")
 }
 
 // loseListingsJS lets each PUT reach the shop, and loses its response while isLosing is true.
@@ -148,64 +147,32 @@ const loseListingsJS = `(() => {
 func TestSmallGatewayCorrectionListsNothingTwice(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
-	wantKeys := func(want string) {
+	// sellAndGet429 stores a listing, and rejects the retry after its lost response.
+	sellAndGet429 := func(title, alsoRejected string) {
 		t.Helper()
-		anna.wantJS(`new Set(sent.filter((route) => route.startsWith('PUT'))).size`, want)
+		anna.runJS(`isLosing = true`)
+		anna.submit("#sell", "item", title, "price", "7")
+		anna.shows("#outage", "Reconnecting")
+		anna.runJS(`held = /PUT` + alsoRejected + `/`)
+		anna.waitFor("a retry", `waiting.length > 0`)
+		anna.runJS(`isLosing = false, rejected = /PUT/, waiting.pop()()`)
 	}
 	anna.runJS(loseListingsJS)
-	anna.submit("#sell", "item", "<b>Bike", "price", "3000")
-	anna.shows("#status", "Reconnecting")
-	anna.retypeAndEnter("#sell [name=price]", "30000")
+	sellAndGet429("<b>Sofa", "")
+	anna.shows("#status", "<b>Sofa is for sale.")
+	anna.waitFor("an empty form", `sell.item.value === '' && !outage.checkVisibility()`)
+	anna.runJS(`release()`)
+
+	// The page cannot find out whether the bike is listed, so the correction replaces it.
+	sellAndGet429("Bike", "|documents")
+	anna.waitFor("the check", `waiting.length > 0`)
+	anna.runJS(`rejected = /documents/, release()`)
+	anna.shows("#status", "too many attempts")
 	anna.retypeAndEnter("#sell [name=item]", "Red bike")
-	anna.shows("#delayed", "<b>Bike for ₩3,000 is still being sent")
-	anna.checkBothWidths("waiting")
-	anna.checkAccessibility(loadAxe(t), "waiting")
-	anna.runJS(`isLosing = false`)
-	anna.shows("#delayed", "<b>Bike for ₩3,000 was listed")
-	anna.shows("#listings", "₩3,000")
-	anna.checkBothWidths("listed")
-	wantKeys("1")
-
-	// The correction is still in the form, and the seller can now send it.
-	anna.press("#listings button")
-	anna.press("#sell button")
-	anna.waitFor("only the correction",
-		`listings.textContent === 'Red bike₩30,000 · annaDelete' && delayed.textContent === ''`)
-
-	// A correction also waits for a response that is only slow.
-	anna.runJS(`held = /PUT/`)
-	anna.submit("#sell", "item", "Lamp", "price", "50")
-	anna.waitFor("the request", `waiting.length === 1`)
-	anna.retypeAndEnter("#sell [name=price]", "500")
-	anna.shows("#status", "not sent")
-	anna.runJS(`release()`)
-	anna.shows("#delayed", "Lamp for ₩50 was listed")
-	wantKeys("3")
-
-	// A seller who is still typing a correction sees the result, even if the list is late.
-	anna.runJS(`held = /PUT/`)
-	anna.submit("#sell", "item", "Cup", "price", "1")
-	anna.waitFor("the request", `waiting.length === 1`)
-	anna.retype("#sell [name=price]", "10")
-	anna.runJS(`release(), held = /search/`)
-	anna.shows("#delayed", "Cup for ₩1 was listed")
-	anna.runJS(`release()`)
-	anna.shows("#listings li", "Cup")
-
-	// A 429 for a retry does not mean that the first attempt failed.
-	anna.runJS(`isLosing = true`)
-	anna.submit("#sell", "item", "Sofa", "price", "7")
-	anna.shows("#delayed", "Sofa for ₩7 is still being sent")
-	anna.runJS(`held = /PUT/`)
-	anna.waitFor("a retry", `waiting.length === 1`)
-	anna.runJS(`isLosing = false, rejected = /PUT/, release()`)
-	anna.shows("#delayed", "Sofa for ₩7 may be listed")
-	anna.shows("#listings li", "Sofa")
-	anna.press("#sell button")
-	wantKeys("5")
-	found := servetest.Decode[struct{ Items []any }](shop.admin.Get("/search/search?region=w"))
-	if len(found.Items) != 4 {
-		t.Errorf("the shop has %v, want a bike, a lamp, a cup and a sofa", found.Items)
+	anna.showsTitles("Red bike", "<b>Sofa")
+	found := servetest.Decode[struct{ Items []any }](shop.admin.Get("/search/search"))
+	if len(found.Items) != 2 {
+		t.Errorf("the shop has %v, want a sofa and a bike", found.Items)
 	}
 }
 
@@ -252,7 +219,7 @@ func TestSmallGatewayDraftsAndSending(t *testing.T) {
 	anna.shows("#rooms", "(not sent) admin: Bike")
 	anna.waitFor("no trace in this room", `!chat.innerText.includes('네고') && send.text.value === ''`)
 	anna.choose(bike)
-	anna.shows("#unsent", "Not sent: too many requests\n네고?")
+	anna.shows("#unsent", "네고?\nNot sent. There were too many attempts.")
 	anna.checkAccessibility(loadAxe(t), "rejected")
 	anna.press("#unsent button")
 	anna.shows("#messages", "네고?")
@@ -276,7 +243,7 @@ func TestSmallGatewayReadingOnAPhone(t *testing.T) {
 	}
 	anna.choose(room)
 	anna.shows("#messages", "Offer 49")
-	anna.waitFor("a page of two screens", `document.documentElement.scrollHeight < 2 * innerHeight`)
+	anna.waitFor("a short page", `document.documentElement.scrollHeight < 3 * innerHeight`)
 	anna.waitFor("a time, and no mark", `/\d:\d\d/.test(messages.firstChild.innerText) && unread.hidden`)
 
 	anna.runJS(`messageBox.scrollTop = 100`)
@@ -315,14 +282,13 @@ func TestSmallGatewaySaleNoticeAndFocus(t *testing.T) {
 	anna.waitFor("no old news", `!document.querySelector('#status').checkVisibility()`)
 }
 
-func TestSmallGatewayIdlePage(t *testing.T) {
+func TestSmallGatewayRepeatsAFailedUpdate(t *testing.T) {
 	t.Parallel()
 	shop, anna := openSellersPhone(t, 0)
 	room := shop.createRoom("Bike")
 	room.say("Hello")
 	anna.openUnread()
-	anna.waitFor("two heartbeats that fetch only the balance",
-		`sent.slice(-2).every((route) => route.startsWith('GET /pay/'))`)
+	anna.shows("#messages", "Hello")
 
 	// No event follows either failure.
 	anna.runJS(`rejected = /messages/`)

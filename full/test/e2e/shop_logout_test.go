@@ -1,0 +1,196 @@
+package e2e
+
+// These tests check that the shop's page forgets a user who has left.
+
+import (
+	"context"
+	"strconv"
+	"testing"
+
+	"github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/chromedp"
+
+	"dongne/full/internal/testutil/testwait"
+)
+
+// fieldsJS is the text of all fields, including hidden ones.
+const fieldsJS = `[...document.querySelectorAll('input, textarea')].map((f) => f.value).join('')`
+
+// typeSecrets puts text into the search and into the form for a listing.
+func (p demoTab) typeSecrets() {
+	p.t.Helper()
+	for _, name := range []string{"q", "item", "price", "description"} {
+		p.retype("[name="+name+"]", "secret")
+	}
+}
+
+// wantForgotten checks that the page and the browser's storage have nothing of a user.
+func (p demoTab) wantForgotten(login string) {
+	p.t.Helper()
+	p.waitFor("the login form", `entrance.checkVisibility()`)
+	p.wantJS(`localStorage.length + sessionStorage.length`, "0")
+	p.wantJS(`/`+login+`|secret|₩/.test(document.body.textContent + `+fieldsJS+`)`, "false")
+	p.wantJS(`document.title`, "Neighborhood market")
+}
+
+func TestSmallGatewayBackShowsNoPreviousUser(t *testing.T) {
+	t.Parallel()
+	for name, open := range map[string]func(*testing.T) context.Context{
+		"without cache": newBrowser, "with cache": newCachingBrowser,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inBothModes(t, func(t *testing.T, shop smallShop) {
+				testBack(shop, open(t), name == "with cache")
+			})
+		})
+	}
+}
+
+func testBack(shop smallShop, chromium context.Context, hasCache bool) {
+	shop.addUser("anna")
+	shop.addUser("bo")
+	p := demoTab{newTab(shop.t, chromium, "anna", shop.URL()+"/health")}
+	p.setPositionPermission(browser.PermissionSettingGranted)
+	p.openCacheable(shop.URL())
+	p.logIn("anna")
+	p.waitFor("the listings", `listings.className === 'loaded'`)
+	firstRegion := eval[string](p.tab, `region.textContent`)
+	shop.moveEast(p)
+	if hasCache { // The same user keeps their draft.
+		p.typeSecrets()
+		p.leavePage()
+		p.goBack()
+		p.waitFor("the draft", `window.isOld && sell.item.value === 'secret'`)
+	}
+	p.typeSecrets()
+	p.chooseScope("own")
+	p.leavePage()
+
+	p.setLongitude(3)
+	p.do(chromedp.Navigate(shop.URL()))
+	p.shows("#balance", "anna")
+	p.runJS(`logout.click()`)
+	p.logIn("bo")
+	p.runJS(`window.isOld = true, setTimeout(() => history.go(-2))`)
+	p.waitFor("bo's page", `!window.isOld && listings.className === 'loaded'`)
+	p.wantJS(`sessionStorage.restored === 'yes'`, strconv.FormatBool(hasCache))
+	p.wantJS(fieldsJS, "bo") // The form for the password has the login.
+	p.wantJS(`[place.selectedIndex, scope.value]`, "0,nearby")
+	p.wantJS(`region.textContent`, firstRegion)
+}
+
+func TestSmallGatewayLogoutWhileOffline(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, shop smallShop) {
+		shop.addUser("anna")
+		read, unread := shop.createRoom("Bike"), shop.createRoom("Lamp")
+		read.say("secret")
+		network := newRelay(t)
+		network.forwardTo(shop.Addr)
+		anna := shop.visitAt(network.url(), "anna")
+		shop.moveEast(anna)
+		anna.openUnread()
+		anna.waitFor("a read mark", `messages.children.length === 1 && unread.hidden`)
+		unread.say("Hello")
+		anna.shows("#unread", "1 unread")
+		anna.typeSecrets()
+		session := eval[tokens](anna.tab, `JSON.parse(`+storageJS+`.tokens)`)
+
+		network.forwardTo("")
+		anna.submit("#send", "text", "secret address")
+		anna.shows("#outage", "Reconnecting")
+		anna.runJS(expireTokenJS) // The revocation then needs a refresh.
+		anna.press("#logout")
+		anna.wantForgotten("anna")
+		anna.shows("#status", "You have logged out.")
+
+		network.forwardTo(shop.Addr)
+		shop.awaitRevocation(session)
+		anna.waitFor("the end of all retries", `!outage.checkVisibility()`)
+		anna.wantForgotten("anna")
+		read.wantTexts(t, "secret")
+	})
+}
+
+func (s smallShop) awaitRevocation(session tokens) {
+	s.t.Helper()
+	testwait.Eventually(s.t, "the session is revoked", func() bool {
+		return s.Client(s.t).Bearer(session.Access).Get("/shop/sales").Status == 401
+	})
+}
+
+func TestSmallGatewayLateResponsesAfterLogout(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, shop smallShop) {
+		shop.addUser("anna")
+		shop.list("bo:1", "secret", 500)
+		anna := shop.visit("anna")
+		session := eval[tokens](anna.tab, `JSON.parse(`+storageJS+`.tokens)`)
+		anna.runJS(`window.realFetch = fetch, window.late = [], fetch = async (path, options) => {
+			const response = await realFetch(path, options);
+			if (/purchases|lookup/.test(path)) await new Promise((resume) => late.push(resume));
+			return response;
+		}`)
+		anna.runJS(`confirm = () => true, listings.querySelector('button:last-of-type').click()`)
+		anna.runJS(`move.click()`)
+		anna.waitFor("both responses", `late.length === 2`)
+		anna.runJS(`window.pressed = [...document.querySelectorAll('[aria-busy]')]`)
+		anna.runJS(`logout.click(), late.forEach((resume) => resume())`)
+		anna.waitFor("the end of both actions", `pressed.every((button) => !button.ariaBusy)`)
+		anna.wantForgotten("anna")
+		shop.awaitRevocation(session)
+	})
+}
+
+// The demo's tabs share no user.
+func TestSmallGatewayOldTabDoesNotActAsNextUser(t *testing.T) {
+	t.Parallel()
+	shop := startSmallShop(t)
+	shop.addUser("anna")
+	bo := shop.addUser("bo")
+	shop.list("cy:1", "Bike", 500)
+	old := shop.visit("anna")
+	old.openCacheable(shop.URL()) // It gets no storage events, like a frozen tab.
+	old.showsTitles("Bike")
+	old.runJS(`Object.defineProperty(document, 'hidden', { value: true }),
+		navigator.locks.request = () => new Promise(() => {}),
+		window.buyBike = listings.querySelector('button:last-of-type')`)
+	next := demoTab{old.openSiblingTab("bo", shop.URL())}
+	next.shows("#balance", "anna")
+	next.runJS(`logout.click()`)
+	next.logIn("bo")
+
+	old.waitFor("bo's tokens", `JSON.parse(localStorage.tokens).user === 'bo'`)
+	old.runJS(`confirm = () => true, buyBike.click()`)
+	old.waitFor("no market", `!buyBike.ariaBusy && !buyBike.isConnected`)
+	bo.Get("/shop/sales").Want(200).WantText(`"items":[]`)
+	next.wantJS(`JSON.parse(localStorage.tokens).user`, "bo")
+}
+
+func TestSmallGatewayChangePassword(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, shop smallShop) {
+		const newPassword = "rainy night in busan"
+		shop.addUser("anna")
+		anna, otherDevice := shop.visit("anna"), shop.visit("anna")
+		otherDevice.typeSecrets()
+		anna.press("details:has(#changePassword) summary")
+		anna.submit("#changePassword", "current", "wrong", "password", newPassword)
+		anna.shows("#status", "The current password is wrong.")
+		anna.submit("#changePassword", "current", shopPassword, "password", "short")
+		anna.shows("#status", "A password needs at least 15 characters.")
+		anna.runJS(loseResponsesJS)
+		anna.submit("#changePassword", "current", shopPassword, "password", newPassword)
+		anna.shows("#status", "Your password is changed")
+		anna.wantJS(fieldsJS, "anna")
+
+		otherDevice.shows("#status", "Your session has ended.")
+		otherDevice.wantForgotten("anna")
+		visitor := shop.Client(t)
+		visitor.Post("/auth/login", shopCredentials("anna")).Want(401)
+		visitor.Post("/auth/login", `{"login":"anna","password":"`+newPassword+`"}`).Want(200)
+		anna.reload()
+		anna.shows("#balance", "anna · ₩100,000")
+	})
+}

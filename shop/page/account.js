@@ -1,0 +1,67 @@
+// This file logs users in and out, and changes their password.
+
+import {
+  hasLeft, logIn, logOut, onCode, postAsVisitor, request, signal, tokens, user,
+} from './api.js';
+import { hasUnsentMessages } from './chat.js';
+import { action, showOutage, showStatus, ui } from './ui.js';
+
+// Removing the user's part of the page needs no network, unlike a reload.
+signal.addEventListener('abort', () => {
+  ui.account.remove();
+  ui.app.remove();
+  document.title = ui.shopName.textContent;
+  ui.login.reset(); // Firefox keeps the text of fields across the reload after a login.
+  ui.recover.reset();
+  ui.entrance.hidden = false;
+  showOutage(false);
+  if (!user) return;
+  showStatus('Your session has ended. This happens after a logout in another window, a change of ' +
+    'your password, a ban, or 30 days without a visit.');
+});
+
+function followOtherTabs() {
+  if (hasLeft() && tokens().user) location.reload();
+}
+addEventListener('storage', followOtherTabs);
+addEventListener('pageshow', followOtherTabs); // A page in the back/forward cache misses events.
+
+ui.logout.onclick = action(() => {
+  if (hasUnsentMessages() && !confirm('Log out, and lose your unsent messages?')) return;
+  logOut().catch(console.warn);
+  showStatus('You have logged out.');
+});
+
+ui.login.onsubmit = action(async (form, event) => {
+  const login = form.login.value;
+  const password = form.password.value;
+  if (event.submitter?.value !== 'signup') return logIn(login, password);
+  await postAsVisitor('/auth/signup', { login, password });
+  await logIn(login, password).catch(onCode('credentials-wrong', () => {
+    throw new Error('This login is taken.');
+  }));
+});
+
+// A code works once, so the retry after a lost response fails although the password has changed.
+ui.recover.onsubmit = action(async (form) => {
+  const login = form.login.value;
+  const password = form.password.value;
+  const reset = { login, code: form.code.value, new_password: password };
+  const failure = await postAsVisitor('/auth/password/reset', reset).then(() => null, (e) => e);
+  await logIn(login, password).catch((error) => {
+    throw failure ?? error;
+  });
+});
+
+// After a lost response, the new password is already the current one.
+ui.changePassword.onsubmit = action(async (form) => {
+  const new_password = form.password.value;
+  const change = (password) => request('POST', '/auth/password', { password, new_password });
+  await change(form.current.value)
+    .catch(onCode('credentials-wrong', () => change(new_password)))
+    .catch(onCode('credentials-wrong', () => {
+      throw new Error('The current password is wrong.');
+    }));
+  form.reset();
+  showStatus('Your password is changed, and your other devices are logged out.');
+});

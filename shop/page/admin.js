@@ -1,0 +1,51 @@
+// This file has the administrator's forms. The services reject anyone else's requests.
+
+import { onCode, request } from './api.js';
+import { currency, parseAmount, walletOf, won } from './money.js';
+import { action, showStatus, ui } from './ui.js';
+
+export function enableAdmin(cashAccount) {
+  ui.admin.hidden = false;
+  ui.scope.append(new Option('All neighborhoods', 'all', true, true));
+  ui.deposit.onsubmit = action((form) => deposit(form, cashAccount));
+  ui.resetCode.onsubmit = action(createResetCode);
+}
+
+// A login becomes part of a path, so it must not have a slash.
+function readLogin(form) {
+  const login = form.login.value.trim().toLowerCase();
+  if (!/^[a-z0-9][\w.-]*$/.test(login)) throw new Error('There is no user with this login.');
+  return login;
+}
+
+// The receipt is the idempotency key, so it pays once, even if it is entered again on another day.
+async function deposit(form, from) {
+  const login = readLogin(form);
+  const amount = parseAmount(form.amount.value);
+  const receipt = form.receipt.value.trim();
+  if (amount === 0) throw new Error(`The amount must be at least ${won(1)}.`);
+  if (!/^[!-~]{1,255}$/.test(receipt)) {
+    throw new Error("Use only A-Z, digits and punctuation in the receipt's number.");
+  }
+  // Pay would store a rejection under the key, so a mistyped login must fail before the transfer.
+  const to = walletOf(login);
+  await request('GET', `/pay/accounts/${to}`);
+  if (!confirm(`Deposit ${won(amount)} for ${login}?`)) return;
+
+  const transfer = { from, to, amount: { amount: String(amount), currency } };
+  const { isReplayed } = await request('POST', '/pay/transfers', transfer, receipt)
+    .catch(onCode('idempotency-key-reused', () => {
+      throw new Error('Nothing was deposited, because another transfer has used this receipt.');
+    }));
+  form.reset();
+  if (isReplayed) showStatus(`The receipt ${receipt} was already deposited. It pays only once.`);
+  else showStatus(`You have deposited ${won(amount)} for ${login}.`);
+}
+
+async function createResetCode(form) {
+  form.code.value = '';
+  const login = readLogin(form);
+  const { code } = await request('POST', `/auth/users/${login}/reset-code`, {});
+  form.code.value = code;
+  showStatus(`Give this code only to ${login}. It opens their account and wallet for an hour.`);
+}

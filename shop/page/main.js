@@ -1,0 +1,42 @@
+// This file starts the page. Start reading here, and continue with api.js.
+
+import './account.js';
+import { enableAdmin } from './admin.js';
+import { followStream, hasLeft, pause, request, signal, user } from './api.js';
+import { updateChat } from './chat.js';
+import { updateListings } from './listings.js';
+import { showError, showStatus, ui } from './ui.js';
+import { updateBalance, updateSales } from './wallet.js';
+
+// Each part has its own loop, so a service that hangs delays only its own part.
+async function keepCurrent(update, seconds) {
+  const updateIfVisible = () => document.hidden || update();
+  document.addEventListener('visibilitychange', updateIfVisible, { signal });
+  while (!hasLeft()) {
+    await updateIfVisible();
+    await pause(seconds);
+  }
+}
+
+async function showMarket() {
+  ui.balance.textContent = user;
+  ui.changePassword.login.defaultValue = user; // for password managers
+  ui.account.hidden = false;
+  ui.app.hidden = false;
+  keepCurrent(updateBalance, 5);
+  keepCurrent(updateSales, 15);
+  keepCurrent(updateChat, 15); // in case an update fails, or the stream is dead
+  followStream(updateChat);
+
+  const me = await request('GET', '/shop/me').catch(showError);
+  if (me?.is_admin) enableAdmin(me.cash_account);
+  keepCurrent(updateListings, 15);
+}
+
+if (!navigator.locks || !AbortSignal.timeout) {
+  showStatus('Open this page with https, in a current browser, and without Lockdown Mode.');
+} else if (user) {
+  showMarket();
+} else {
+  ui.entrance.hidden = false;
+}
