@@ -11,8 +11,6 @@ signal.addEventListener('abort', () => {
   ui.account.remove();
   ui.app.remove();
   document.title = ui.shopName.textContent;
-  ui.login.reset(); // Firefox keeps the text of fields across the reload after a login.
-  ui.recover.reset();
   ui.entrance.hidden = false;
   showOutage(false);
   if (!user) return;
@@ -25,6 +23,9 @@ function followOtherTabs() {
 }
 addEventListener('storage', followOtherTabs);
 addEventListener('pageshow', followOtherTabs); // A page in the back/forward cache misses events.
+
+// Password managers need these forms' autocomplete, with which Back would restore their text.
+addEventListener('pagehide', () => [ui.login, ui.recover].forEach((form) => form.reset()));
 
 ui.logout.onclick = action(() => {
   if (hasUnsentMessages() && !confirm('Log out, and lose your unsent messages?')) return;

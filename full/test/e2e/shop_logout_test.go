@@ -53,6 +53,14 @@ func testBack(shop smallShop, chromium context.Context, hasCache bool) {
 	p := demoTab{newTab(shop.t, chromium, "anna", shop.URL()+"/health")}
 	p.setPositionPermission(browser.PermissionSettingGranted)
 	p.openCacheable(shop.URL())
+	p.waitFor("the login form", `entrance.checkVisibility()`)
+	p.retype("#login [name=login]", "secret")
+	p.retype("#login [name=password]", "secret")
+	p.leavePage()
+	p.runJS(`setTimeout(() => history.back())`)
+	p.waitFor("the login form", `entrance.checkVisibility() && document.readyState === 'complete'`)
+	p.wantJS(fieldsJS, "")
+
 	p.logIn("anna")
 	p.waitFor("the listings", `listings.className === 'loaded'`)
 	firstRegion := eval[string](p.tab, `region.textContent`)
