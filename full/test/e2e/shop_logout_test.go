@@ -112,6 +112,9 @@ func TestSmallGatewayLogoutWhileOffline(t *testing.T) {
 		anna.press("#logout")
 		anna.wantForgotten("anna")
 		anna.shows("#status", "You have logged out.")
+		anna.runJS(interceptJS)
+		anna.waitFor("longer than any pause between retries", `sent.length >= 5`)
+		anna.wantJS(`[...new Set(sent)]`, "POST /auth/logout")
 
 		network.forwardTo(shop.Addr)
 		shop.awaitRevocation(session)
