@@ -25,7 +25,7 @@ async function deposit(form, from) {
   const receipt = form.receipt.value.trim();
   if (amount === 0) throw new Error(`The amount must be at least ${won(1)}.`);
   if (!/^[!-~]{1,255}$/.test(receipt)) {
-    throw new Error("Use only A-Z, digits and punctuation in the receipt's number.");
+    throw new Error("A receipt's number can have up to 255 ASCII characters, but no spaces.");
   }
   // Pay would store a rejection under the key, so a mistyped login must fail before the transfer.
   const to = walletOf(login);

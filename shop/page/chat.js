@@ -1,7 +1,7 @@
 // This file lists the user's conversations, shows the open one, and sends its messages.
 
 import { hasLeft, request, storage, user } from './api.js';
-import { explain } from './errors.js';
+import { checkLength, explain } from './errors.js';
 import { action, button, dateAndTime, element, inTurns, showRows, showStatus, ui } from './ui.js';
 
 const drafts = new Map(); // by room ID
@@ -157,6 +157,7 @@ async function post(message) {
 ui.send.onsubmit = action((form) => {
   const text = form.text.value;
   if (text.trim() === '') return;
+  checkLength('message', text, 8192); // as in chat/main.go
   form.reset();
   ui.messageBox.scrollTop = ui.messageBox.scrollHeight;
   send({ roomID: open.room.id, text, key: crypto.randomUUID() });

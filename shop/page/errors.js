@@ -3,15 +3,14 @@
 const explanations = {
   'account-unknown': 'There is no such wallet. A user gets one at their first visit.',
   'credentials-wrong': 'The login or the password is wrong, or this user is banned.',
-  'document-invalid': 'The title is blank, or the text has a control character, such as a tab.',
+  'document-invalid': "The item's name is blank, or the text has a control character.",
   'insufficient-funds': "You have insufficient funds. Ask the shop's administrator for a deposit.",
   'listing-sold': 'This item is already sold.',
-  'login-invalid': 'Use only a-z and digits in the login.',
+  'login-invalid': 'A login can have only a-z and digits, and at most 64 of them.',
   'not-for-sale': 'This item cannot be bought at the moment. You have paid nothing.',
   'password-long': 'A password can have at most 256 characters.',
   'password-short': 'A password needs at least 15 characters.',
   'price-changed': 'The price has changed, so you have paid nothing. Check the listing again.',
-  'request-invalid': 'The text is too long.', // The page checks all other causes.
   'reset-code-wrong': 'The login or the reset code is wrong, or the code is used or expired.',
   'switched-off': 'The administrator had switched this part of the shop off. Try again later.',
   'throttled': 'There were too many attempts. Wait a few minutes, and try again.',
@@ -24,4 +23,9 @@ export function explain({ status, code, message }) {
   if (!status) return message; // The page has written it.
   if (status === 403 && !code) return message; // A proxy admits only invited users.
   return explanations[code] ?? `The shop could not do that (${code ?? status}). Try again later.`;
+}
+
+export function checkLength(name, text, maxBytes) {
+  const excess = 1 - maxBytes / new Blob([text]).size;
+  if (excess > 0) throw new Error(`Shorten the ${name} by at least ${Math.ceil(100 * excess)}%.`);
 }

@@ -47,9 +47,9 @@ function createRow(listing) {
     const key = encodeURIComponent(id.slice(user.length + 1));
     add('Edit', () => editListing(key, listing));
     add('Delete', () => remove(title, `/shop/listings/${key}`));
+  } else if (!ui.admin.hidden) { // A chat or a purchase would reveal the administrator's login.
+    add('Remove', () => remove(title, `/search/documents/${encodeURIComponent(id)}`));
   } else {
-    const isAdmin = !ui.admin.hidden;
-    if (isAdmin) add('Remove', () => remove(title, `/search/documents/${encodeURIComponent(id)}`));
     add('Chat', () => chatAbout(id));
     if (price) add('Buy', () => buy(listing).finally(updateListings));
   }
@@ -59,7 +59,7 @@ function createRow(listing) {
 }
 
 async function remove(title, path) {
-  if (!confirm(`Delete this listing?\n\n${title}`)) return;
+  if (!confirm(`Take this listing off the market?\n\n${title}`)) return;
   await request('DELETE', path).finally(updateListings);
 }
 

@@ -11,7 +11,7 @@ export function parseAmount(text) {
   const digits = text.trim().replace(/^[₩￦]\s*|\s*원$/, '');
   const amount = Number(digits.replaceAll(',', ''));
   if (!/^(\d+|[1-9]\d{0,2}(,\d{3})+)$/.test(digits) || amount > maxAmount) {
-    throw new Error(`Write the amount in digits, such as 30000 or 30,000, up to ${won(maxAmount)}.`);
+    throw new Error(`Write the amount in digits, as in 30000 or 30,000, up to ${won(maxAmount)}.`);
   }
   return amount;
 }

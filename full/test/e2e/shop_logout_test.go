@@ -107,7 +107,7 @@ func TestSmallGatewayLogoutWhileOffline(t *testing.T) {
 
 		network.forwardTo("")
 		anna.submit("#send", "text", "secret address")
-		anna.shows("#outage", "Reconnecting")
+		anna.waitFor("the outage", `outage.checkVisibility()`)
 		anna.runJS(expireTokenJS) // The revocation then needs a refresh.
 		anna.press("#logout")
 		anna.wantForgotten("anna")

@@ -62,7 +62,7 @@ func TestSmallGatewayPage(t *testing.T) {
 	gateway.End(t)
 	seller.runJS(expireTokenJS)
 	seller.submit("#send", "text", "Yes, come by at six.")
-	seller.shows("#outage", "Reconnecting")
+	seller.waitFor("the outage", `outage.checkVisibility()`)
 	_, port, _ := net.SplitHostPort(gateway.Addr)
 	gateway.Env = append(gateway.Env, "PORT="+port)
 	gateway.Start(t)

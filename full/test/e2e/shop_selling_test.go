@@ -58,14 +58,22 @@ func TestSmallGatewayEditOwnListings(t *testing.T) {
 		anna.pressInRow("listings", "Red bike", "Edit")
 		anna.runJS(`sell.description.value = ` + quoted(strings.Repeat("가", 1366)))
 		anna.press("#save")
-		anna.shows("#status", "The text is too long.")
+		anna.shows("#status", "Shorten the description by at least 1%.")
 		anna.wantJS(`sell.description.value.length`, "1366")
 		bo.pressInRow("listings", "Red bike", "Buy")
 		anna.shows("#status", "bo paid you")
 		anna.retype("#sell [name=description]", "Cheap")
 		anna.press("#save")
-		anna.shows("#status", "This item is already sold.")
-		anna.showsTitles("Lamp")
+		anna.shows("#status", "This item is no longer for sale.")
+		anna.press("#cancel")
+
+		// An edit does not undo the administrator's removal.
+		anna.pressInRow("listings", "Lamp", "Edit")
+		shop.visit("admin").pressInRow("listings", "Lamp", "Remove")
+		anna.press("#save")
+		anna.shows("#status", "This item is no longer for sale.")
+		anna.updateListings()
+		anna.showsTitles()
 	})
 }
 
@@ -170,6 +178,7 @@ func TestSmallGatewayAdministrator(t *testing.T) {
 
 		admin := shop.visit("admin")
 		admin.showsTitles("Spam", "Cup")
+		admin.wantJS(`/Chat|Buy/.test(listings.textContent)`, "false")
 		admin.pressInRow("listings", "Spam", "Remove")
 		admin.showsTitles("Cup")
 		anna.updateAll()
@@ -182,7 +191,7 @@ func TestSmallGatewayAdministrator(t *testing.T) {
 			{"../anna", "5000", "r-1", "There is no user with this login."},
 			{"anna", "5만", "r-1", "in digits"},
 			{"anna", "0", "r-1", "at least ₩1"},
-			{"anna", "5000", "영수증 1", "Use only A-Z"},
+			{"anna", "5000", "영수증 1", "ASCII characters"},
 			{" Anna", "5,000", "r-1 ", "You have deposited ₩5,000 for anna."},
 			{"anna", "5000", "r-1", "already deposited"},
 			{"anna", "6000", "r-1", "Nothing was deposited"},

@@ -89,7 +89,7 @@ func TestSmallGatewayPrices(t *testing.T) {
 		"3만", "3만5천", "30k", "30.000", "3,0", "0,300", "30 000", "3e4", "-1", "₩", " ", "1,000,000,001",
 	} {
 		anna.submit("#sell", "item", "Desk", "price", price)
-		anna.shows("#status", "such as 30000")
+		anna.shows("#status", "as in 30000")
 		anna.wantJS("sell.price.value", price)
 	}
 	anna.waitFor("no listing", `!sent.some((route) => route.startsWith('PUT'))`)
@@ -152,7 +152,7 @@ func TestSmallGatewayCorrectionListsNothingTwice(t *testing.T) {
 		t.Helper()
 		anna.runJS(`isLosing = true`)
 		anna.submit("#sell", "item", title, "price", "7")
-		anna.shows("#outage", "Reconnecting")
+		anna.waitFor("the outage", `outage.checkVisibility()`)
 		anna.runJS(`held = /PUT` + alsoRejected + `/`)
 		anna.waitFor("a retry", `waiting.length > 0`)
 		anna.runJS(`isLosing = false, rejected = /PUT/, waiting.pop()()`)

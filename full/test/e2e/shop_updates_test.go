@@ -116,7 +116,11 @@ func TestSmallGatewayErrorsOnAPhone(t *testing.T) {
 
 		anna.choose(room)
 		anna.retypeAndEnter("#send input", strings.Repeat("long ", 2000))
-		anna.shows("#unsent", "Not sent. The text is too long.")
+		anna.shows("#status", "Shorten the message by at least 19%.")
+		anna.wantJS("send.text.value.length", "10000")
+		shop.setSwitch("chat", "off")
+		anna.retypeAndEnter("#send input", strings.Repeat("long ", 1000))
+		anna.shows("#unsent", "Not sent. The administrator had switched")
 		anna.wantJS(`[...unsent.querySelectorAll('small, button')].map(isInSight)`, "true,true,true")
 		anna.screenshot("rejected")
 
