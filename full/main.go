@@ -6,9 +6,9 @@
 // it builds the services first. Otherwise it runs the executables in the same directory as its own,
 // which is where "go install ./..." puts them. Go names this one full, after the module.
 //
-//	go run .             run all services
-//	go run . chat pay    run these services and the ones that they need
-//	go run . -h          list the variables and commands
+//	go run . -demo             run all services on this machine, with sample users and data
+//	go run . -demo chat pay    run these services and the ones that they need
+//	go run . -h                list the variables and commands
 //
 // The comment of package internal/gateway traces a request through the code.
 package main
@@ -21,11 +21,13 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/full/internal/authsetup"
 	"dongne/full/internal/backup"
 	"dongne/full/internal/chatlayout"
 	"dongne/full/internal/gateway"
 	"dongne/full/internal/project"
 	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // specs holds the OpenAPI specs. Each top-level directory with an openapi.yaml is a service.
@@ -34,8 +36,6 @@ import (
 var specs embed.FS
 
 var vars = []serve.Var{
-	{Name: "HOST", Default: "127.0.0.1",
-		Help: "address to listen on; without auth or AUTH_URL, it must be a loopback address"},
 	{Name: "PORT", Default: "8080"},
 	{Name: "DATA_DIR", Default: "data",
 		Help: "data directory; the gateway and each service that it starts get a subdirectory"},
@@ -43,8 +43,8 @@ var vars = []serve.Var{
 		Help: "JSON file that adds routes and configures timeouts, rate limits and access; " +
 			"if unset, every service gets a route with the defaults"},
 	{Name: "ADMIN_ADDR", Default: "127.0.0.1:8079",
-		Help: "host:port of a separate listener for the admin API, or off; " +
-			"if HOST is a loopback address, the main port serves the admin API too"},
+		Help: "host:port of a private listener for the admin API and for metrics, or off; " +
+			"with -demo, the main port serves the admin API too"},
 	{Name: "GATEWAY_ID", Default: "g1", Help: "unique name of this gateway among its peers"},
 	{Name: "PEERS",
 		Help: "other gateways that share kill switches and releases, as g2=http://host:port,…"},
@@ -61,7 +61,7 @@ var vars = []serve.Var{
 			"if unset, each host has its own session"},
 	{Name: "ISSUER",
 		Help: "URL at which browsers and apps reach auth, such as https://dongne.example/auth; " +
-			"if unset, http://HOST:PORT/auth is used, which works only on this machine"},
+			"if unset, HOST must be a loopback address, and http://HOST:PORT/auth is used"},
 	{Name: "GATEWAY_URL",
 		Help: "base URL at which the services that the gateway starts can reach it; " +
 			"if unset, the address that it listens on is used; " +
@@ -70,7 +70,7 @@ var vars = []serve.Var{
 
 func main() {
 	catalog := gateway.Discover(specs, os.DirFS("."))
-	allVars := slices.Concat(vars, catalog.Vars())
+	allVars := slices.Concat(vars, authsetup.Vars, store.Vars, catalog.Vars())
 	console := gateway.NewConsole(os.Stdout, os.Stderr)
 	serve.Program{
 		About: "gateway: serves all services at one URL, and starts the ones that have no URL set\n\n" +
@@ -85,8 +85,6 @@ func main() {
 		},
 		AcceptsArgs: true,
 		Log:         console,
-		// Only the services mark their development data, each in its own subdirectory.
-		IsDevelopment: func(func(string) string) bool { return false },
 		Run: func(ctx context.Context, getenv func(string) string, _ io.Writer) error {
 			return run(ctx, getenv, catalog, console)
 		},
@@ -96,7 +94,8 @@ func main() {
 // run builds and starts the services, and serves requests until ctx is canceled.
 func run(ctx context.Context, getenv func(string) string, catalog gateway.Catalog,
 	console *gateway.Console) error {
-	config, err := gateway.ReadConfig(getenv, catalog, os.Args[1:])
+	requested := slices.DeleteFunc(slices.Clone(os.Args[1:]), serve.IsDemoFlag)
+	config, err := gateway.ReadConfig(getenv, catalog, requested)
 	if err != nil {
 		return err
 	}

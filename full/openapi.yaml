@@ -17,7 +17,7 @@ info:
 
     Send the response's `access_token` to any service as `Authorization: Bearer TOKEN`. It expires after five minutes
     by default. To get the next one, post the form `grant_type=refresh_token&refresh_token=…` to `/auth/oauth2/token`,
-    and store the new `refresh_token` too. If the gateway runs without auth, send `X-User: minji` instead of a token.
+    and store the new `refresh_token` too. In a demo without auth, send `X-User: minji` instead of a token.
 
     ## Errors
 
@@ -269,6 +269,7 @@ paths:
                   user: { type: string }
                   scope: { type: array, items: { type: string } }
                   open: { type: boolean, const: false }
+                  demo: { type: boolean, description: Whether the gateway runs with `-demo`. }
                   expires_at: { type: string, format: date-time }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Problem" }
@@ -301,7 +302,7 @@ paths:
       summary: List routes with their settings and statistics
       description: |
         All operations under `/admin` require a token with the scope `admin`, and reject upstream tokens. They are
-        served at `ADMIN_ADDR`. The main port serves them too if it listens on a loopback address.
+        served at `ADMIN_ADDR`. With `-demo`, the main port serves them too.
       responses:
         "200":
           description: The routes.
@@ -482,8 +483,8 @@ paths:
       summary: Get process details
       description: |
         Returns the version and settings of the gateway's process. Every service has this operation too, and requires
-        the scope `admin` for it. If the gateway's main port is reachable from other machines, that port neither serves
-        this operation nor forwards it to the services. Use `ADMIN_ADDR` in that case.
+        the scope `admin` for it. Without `-demo`, the gateway's main port neither serves this operation
+        nor forwards it to the services, so use `ADMIN_ADDR`.
       responses:
         "200":
           description: The process.
@@ -529,12 +530,18 @@ paths:
       tags: [Probes]
       x-internal: true
       summary: Get Prometheus metrics
+      security: [{ token: [admin] }, {}]
+      description: |
+        The main port requires the scope `admin`, or `METRICS_KEY` as the bearer token. `ADMIN_ADDR` requires neither,
+        and also serves each service's metrics, as in `/chat/metrics`.
       responses:
         "200":
           description: The gateway's metrics in the Prometheus text format.
           content:
             text/plain:
               schema: { type: string }
+        "401": { $ref: "#/components/responses/Problem" }
+        "403": { $ref: "#/components/responses/Problem" }
   /openapi.yaml:
     get:
       operationId: specification

@@ -29,8 +29,6 @@ func main() {
 		Vars:     service.Vars,
 		Run:      run,
 		Commands: []serve.Command{backup.Command("auth", service.Vars, node.NewCounter())},
-		// Auth has no AUTH_URL. The gateway and every production setup give it an ISSUER.
-		IsDevelopment: func(getenv func(string) string) bool { return getenv("ISSUER") == "" },
 	}.Main()
 }
 

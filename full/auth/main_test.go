@@ -21,6 +21,7 @@ func TestContract(t *testing.T) {
 		"/authz/traefik":                       {"GET"},
 		"/authz/caddy":                         {"GET"},
 		"/authz/groups/{groups}/{endpoint...}": {"GET"},
+		"/authz/pass-token/{endpoint...}":      {"GET"},
 	} {
 		if routes[pattern] == nil {
 			t.Errorf("%s is not served", pattern)

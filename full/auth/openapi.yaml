@@ -149,9 +149,10 @@ paths:
         The response is the same whether or not the login is already taken. Log in to find out whether the account was
         created.
 
-        The new user's ID (`sub`) is their login. If the login cannot be used as an ID, auth generates one. This
-        happens, for example, if the login is an e-mail address, a client's ID or the ID of a deleted user. It always
-        happens with `USER_IDS=generated` or after auth may have lost users, so read the ID from the login's response.
+        By default, this route is closed, and users need an invitation. `SIGNUP=open` and `-demo` open it.
+
+        Auth generates the new user's ID (`sub`), so read it from the login's response. Only with `-demo`, the ID is the
+        login, if that is suitable and has never identified anyone else.
 
         If the login is an e-mail address and `email` is empty, the login is used as `email`.
 
@@ -1165,7 +1166,7 @@ paths:
       tags: [Invitations]
       summary: Create an invitation
       description: |
-        Returns a link that lets one person sign up, even with `SIGNUP=invited`. Requires the scope `admin`. The link
+        Returns a link that lets one person sign up, unless `SIGNUP` is `off`. Requires the scope `admin`. The link
         stops working if its creator loses that scope or is disabled.
 
         Errors: 400 `days-invalid` or `groups-invalid`.
@@ -2176,6 +2177,29 @@ paths:
           $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
+  /authz/pass-token/{endpoint}:
+    get:
+      operationId: authorizeWithToken
+      tags: [Proxy hooks]
+      x-internal: true
+      summary: Authorize a request, and give the app a token
+      description: |
+        Like `/authz/{endpoint}`, but the app gets an upstream token in place of the caller's access token or API key.
+        With that token, it can read the caller's chats and spend their money. Every method is accepted.
+      parameters:
+        - name: endpoint
+          in: path
+          required: true
+          description: The rest of any other endpoint's path after `/authz/`, such as `caddy` or `groups/staff/caddy`.
+          schema:
+            type: string
+      responses:
+        "200":
+          $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
+        default:
+          $ref: "#/components/responses/Denied"
   /users:
     get:
       operationId: listUsers
@@ -2744,8 +2768,8 @@ components:
             type: string
         Authorization:
           description: |
-            The header to forward, if the request had one. An access token or API key from auth is replaced by an
-            upstream token.
+            The header to forward, if the request had one. It is empty in place of an access token or API key from auth,
+            or has an upstream token if the path starts with `/authz/pass-token/`.
           schema:
             type: string
         Cookie:
@@ -3096,6 +3120,7 @@ components:
         - cross-origin
         - cut
         - days-invalid
+        - demo-proxied
         - dialect-unknown
         - draining
         - email-invalid

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"dongne/full/chat/service"
-	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
@@ -35,7 +34,7 @@ func TestInvalidSettings(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		values := map[string]string{test.name: test.value, "DATA_DIR": dir}
-		getenv := serve.Env(service.Vars, func(name string) string { return values[name] })
+		getenv := servetest.Env(service.Vars, func(name string) string { return values[name] })
 		err := run(t.Context(), getenv, io.Discard)
 		files, _ := os.ReadDir(dir)
 		if err == nil || !strings.Contains(err.Error(), test.name) || len(files) > 0 {

@@ -1438,7 +1438,7 @@ components:
       type: apiKey
       in: header
       name: X-User
-      description: The caller's user ID. It is trusted only in development mode, when `AUTH_URL` is unset.
+      description: The caller's user ID. It is trusted only with `-demo` and without `AUTH_URL`.
   headers:
     IdempotencyReplayed:
       description: Set to `true` if this is the result of an earlier request with the same key.
@@ -1721,6 +1721,7 @@ components:
         - content-type
         - cross-origin
         - cut
+        - demo-proxied
         - disk-full
         - draining
         - event-not-failing

@@ -19,6 +19,7 @@ import (
 
 	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/store"
 	"dongne/full/internal/testutil/testcheck"
 	"dongne/full/internal/testutil/testwait"
 	"dongne/full/internal/version"
@@ -26,6 +27,8 @@ import (
 
 // nobodyID is the user and group ID of the user nobody.
 const nobodyID = 65534
+
+const password = "four lanterns by the river"
 
 // runCommand runs a command and returns its output. It fails the test if the exit code is nonzero.
 func runCommand(t *testing.T, name string, args ...string) string {
@@ -73,8 +76,46 @@ func TestInstalled(t *testing.T) {
 	t.Run("package", func(t *testing.T) { checkPackage(t, pkg, installed) })
 	t.Run("units", func(t *testing.T) { checkUnits(t, installed) })
 	t.Run("settings", func(t *testing.T) { checkSettingsFile(t, filepath.Join(installed, programsDir)) })
-	t.Run("from the package", func(t *testing.T) { checkRunsInChroot(t, installed, "/usr/bin/dongne") })
-	t.Run("from the archive", func(t *testing.T) { checkRunsInChroot(t, unpacked, "/dongne") })
+	t.Run("from the package", func(t *testing.T) {
+		checkRunsInChroot(t, installed, "/usr/bin/dongne", packageSettings(t, pkg))
+	})
+	t.Run("from the archive, as in the image", func(t *testing.T) {
+		checkRunsInChroot(t, unpacked, "/dongne", imageSettings(t))
+	})
+}
+
+// example returns the first code block of a page in docs/ that contains the given text.
+func example(t *testing.T, page, text string) string {
+	t.Helper()
+	content, err := os.ReadFile("../docs/" + page)
+	testcheck.NoError(t, err)
+	for _, block := range regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(string(content), -1) {
+		if strings.Contains(block[1], text) {
+			return block[1]
+		}
+	}
+	t.Fatalf("docs/%s has no example with %q", page, text)
+	return ""
+}
+
+// packageSettings returns the key that an installation of pkg creates, and the guide's settings.
+func packageSettings(t *testing.T, pkg string) []string {
+	r := newDpkgRoot(t)
+	r.dpkg("--install", pkg)
+	text := r.key() + example(t, "operate.md", "SEED=")
+	text = strings.NewReplacer("'", "", "…", password).Replace(text)
+	return strings.Split(strings.TrimSpace(text), "\n")
+}
+
+// imageSettings returns the image's HOST, and the file of settings that the guide creates.
+func imageSettings(t *testing.T) []string {
+	dockerfile, err := os.ReadFile("Dockerfile")
+	testcheck.NoError(t, err)
+	home := t.TempDir()
+	runCommand(t, "env", "HOME="+home, "sh", "-ec", example(t, "operate-containers.md", "dongne.env"))
+	text, err := os.ReadFile(filepath.Join(home, "dongne.env"))
+	testcheck.NoError(t, err)
+	return append(strings.Fields(string(text)), string(regexp.MustCompile(`HOST=\S+`).Find(dockerfile)))
 }
 
 // checkPackage checks that dpkg can read the package, that its checksums and scripts are valid, and
@@ -122,7 +163,8 @@ func helpDefaults(t *testing.T, program string) map[string]string {
 func checkSettingsFile(t *testing.T, programs string) {
 	text, err := debianFiles.ReadFile("debian/default")
 	testcheck.NoError(t, err)
-	documented := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": ""} // systemd sets these
+	// systemd sets the first two, and a server is not a demo.
+	documented := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": "", "DEMO": ""}
 	for _, m := range regexp.MustCompile(`(?m)^#?([A-Z_]+)=(.*)$`).FindAllStringSubmatch(string(text), -1) {
 		documented[m[1]] = m[2]
 	}
@@ -136,12 +178,15 @@ func checkSettingsFile(t *testing.T, programs string) {
 			delete(gateway, serve.VariablePrefix(program.Name())+"URL")
 		}
 	}
+	for _, v := range store.Vars { // the file has only the usual ones, and refers to -h
+		delete(gateway, v.Name)
+	}
 	for name := range gateway {
 		if _, ok := documented[name]; !ok {
 			t.Errorf("debian/default does not list the gateway's %s", name)
 		}
 	}
-	programDefaults := map[string][]string{"DEMO": {"true"}} // the gateway sets this for geo
+	programDefaults := map[string][]string{}
 	for _, program := range builtIn {
 		for name, value := range helpDefaults(t, filepath.Join(programs, program)) {
 			programDefaults[name] = append(programDefaults[name], value)
@@ -158,9 +203,9 @@ func checkSettingsFile(t *testing.T, programs string) {
 }
 
 // checkRunsInChroot starts the gateway as the user nobody, in a chroot that contains only the
-// unpacked files. path is the gateway's binary inside the chroot. The check then uses the services,
-// stops the gateway, and verifies that no process is left.
-func checkRunsInChroot(t *testing.T, root, path string) {
+// unpacked files. path is the gateway's binary inside the chroot, and settings are its variables.
+// The check then uses the services, stops the gateway, and verifies that no process is left.
+func checkRunsInChroot(t *testing.T, root, path string, settings []string) {
 	data := filepath.Join(root, "data")
 	for _, dir := range []string{data, filepath.Join(root, "proc"), filepath.Join(root, "dev")} {
 		testcheck.NoError(t, os.Mkdir(dir, 0o755))
@@ -175,14 +220,18 @@ func checkRunsInChroot(t *testing.T, root, path string) {
 	manager.SetReadDeadline(time.Now().Add(testwait.Timeout))
 	// The mounts are in their own namespace, so they disappear when the processes exit.
 	const enter = `mount --rbind /proc "$1/proc" && mount --rbind /dev "$1/dev" && exec chroot --userspec=65534:65534 "$1" "$2"`
-	p := &servetest.Process{Binary: "env", Args: []string{
-		"-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "PORT=0", "ADMIN_ADDR=off", "DATA_DIR=/data",
+	p := &servetest.Process{Binary: "env", Args: slices.Concat([]string{"-i"}, settings, []string{
+		"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "PORT=0", "ADMIN_ADDR=off", "DATA_DIR=/data",
 		"NOTIFY_SOCKET=@" + root, "unshare", "--mount", "sh", "-c", enter, "sh", root, path,
-	}}
+	})}
 	p.Launch(t)
-	url := p.AwaitLine(t, `^dongne is up: (\S+) `)[1]
+	port := p.AwaitLine(t, `^dongne is up: \S+:(\d+) `)[1]
 	expectNotification(t, manager, "READY=1")
-	useServices(t, p, servetest.NewClient(t, url))
+	rootPassword := regexp.MustCompile(`"password":"(.*?)"`).FindStringSubmatch(strings.Join(settings, " "))[1]
+	useServices(t, servetest.NewClient(t, "http://127.0.0.1:"+port), rootPassword)
+	if output := p.Stdout() + p.Stderr(); strings.Contains(output, "log in as") {
+		t.Errorf("the gateway has printed a password:\n%s", output)
+	}
 	p.End(t)
 	expectNotification(t, manager, "STOPPING=1")
 	processRoots, err := filepath.Glob("/proc/[0-9]*/root")
@@ -204,17 +253,23 @@ func expectNotification(t *testing.T, manager *net.UnixConn, want string) {
 	}
 }
 
-// useServices follows the example in docs/services.md. It logs in, creates a room and makes a
-// payment.
-func useServices(t *testing.T, p *servetest.Process, c servetest.Client) {
-	logIn := func(user string) servetest.Client {
-		password := p.AwaitLine(t, `^  log in as `+user+` +with (\S+)$`)[1]
+// useServices invites a user, creates a room and makes a payment. It also checks that a stranger can
+// neither sign up nor read the metrics.
+func useServices(t *testing.T, c servetest.Client, rootPassword string) {
+	logIn := func(user, password string) servetest.Client {
 		reply := c.Post("/auth/login", map[string]string{"login": user, "password": password}).Want(200)
 		return c.Bearer(fmt.Sprint(servetest.Decode[map[string]any](reply)["access_token"]))
 	}
-	logIn("minji").Post("/chat/rooms", `{"kind":"group","name":"market","members":["junho"]}`).Want(201)
+	admin := logIn("root", rootPassword)
+	account := map[string]string{"login": "minji", "password": password}
+	c.Post("/auth/signup", account).WantProblem(403, "sign-up-closed")
+	c.Get("/metrics").Want(401)
+	c.Get("/pay/metrics").Want(401)
+	invitation := admin.Post("/auth/invitations", "{}").Want(201)
+	account["code"] = servetest.Decode[struct{ Code string }](invitation).Code
+	c.Post("/auth/invitations/accept", account).Want(201)
+	logIn("minji", password).Post("/chat/rooms", `{"kind":"group","name":"market","members":["root"]}`).Want(201)
 	const key = "Idempotency-Key"
-	admin := logIn("admin")
 	admin.Post("/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`, key, "k1").Want(201)
 	admin.Post("/pay/accounts", `{"id":"u1","currency":"KRW"}`, key, "k2").Want(201)
 	admin.Post("/pay/transfers",

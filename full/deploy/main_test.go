@@ -179,6 +179,14 @@ func TestDebianPackageContents(t *testing.T) {
 			t.Errorf("%s is %q, want it to start after the clock is set", name, data[name])
 		}
 	}
+	for unit, want := range map[string]string{
+		"dongne":  "\nEnvironmentFile=-/etc/dongne/auth-key\nEnvironmentFile=-/etc/default/dongne\n",
+		"dongne@": "\nEnvironmentFile=-/etc/dongne/%i-key\nEnvironmentFile=-/etc/default/dongne-%i\n",
+	} {
+		if text := data[unitsDir+"/"+unit+".service"]; !strings.Contains(text, want) {
+			t.Errorf("%s.service is %q, want the lines %q", unit, text, want)
+		}
+	}
 	if data["usr/lib/dongne/dongne"] != "program" {
 		t.Errorf("usr/lib/dongne/dongne contains %q, want \"program\"", data["usr/lib/dongne/dongne"])
 	}

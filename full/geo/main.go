@@ -55,7 +55,7 @@ func main() {
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	env := serve.NewSettings(getenv)
 	config := service.ReadConfig(env, stdout)
-	demo := env.OneOf("DEMO", "true", "false") == "true"
+	wantsSample := env.Demo() && config.Source == ""
 	if err := env.Err(); err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	if err != nil {
 		return err
 	}
-	if demo && len(a.Versions()) == 0 && len(a.Runs()) == 0 {
+	if wantsSample && len(a.Versions()) == 0 && len(a.Runs()) == 0 {
 		if _, err := api.Demo(a); err != nil {
 			return errors.Join(err, a.Close())
 		}

@@ -1053,7 +1053,9 @@ paths:
       operationId: demo
       tags: [Datasets]
       summary: Build and activate the demo dataset
-      description: Builds a synthetic country. The request is rejected if a dataset exists or is being built.
+      description: |
+        Builds a synthetic country. The request is rejected if a dataset exists or is being built, and with 403
+        `demo-off` unless geo runs with `-demo`.
       security:
         - token: []
         - {}
@@ -1069,7 +1071,7 @@ components:
       scheme: bearer
       bearerFormat: JWT
       description: |
-        An access token from the auth service. It is checked only if `AUTH_URL` is set. In development mode, any caller
+        An access token from the auth service. With `-demo` and without `AUTH_URL`, it is not checked, and any caller
         can change datasets.
   headers:
     ETag:
@@ -1624,6 +1626,8 @@ components:
         - cut
         - damaged
         - day-invalid
+        - demo-off
+        - demo-proxied
         - digest-invalid
         - disk-full
         - draining

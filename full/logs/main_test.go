@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 	"dongne/full/logs/service"
@@ -28,7 +27,7 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 		"SYSLOG_ADDR":      "5514",
 		"WEBHOOKS_PRIVATE": "x",
 	} {
-		getenv := serve.Env(service.Vars, func(n string) string {
+		getenv := servetest.Env(service.Vars, func(n string) string {
 			return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n]
 		})
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {

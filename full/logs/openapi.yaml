@@ -2254,6 +2254,7 @@ components:
         - csv-header
         - cursor-invalid
         - cut
+        - demo-proxied
         - disk-full
         - draining
         - format-unknown

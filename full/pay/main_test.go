@@ -48,5 +48,5 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 }
 
 func environment(values map[string]string) func(string) string {
-	return serve.Env(service.Vars, func(name string) string { return values[name] })
+	return servetest.Env(service.Vars, func(name string) string { return values[name] })
 }

@@ -954,8 +954,7 @@ paths:
         Transfers up to 1,000,000 minor units from the asset account `play-money:CURRENCY` to your account
         `acct_USER:CURRENCY`. Both accounts are opened if necessary.
 
-        This route is for development. Unless `PLAY_MONEY` is true, it returns 403 `play-money-off`. It does the
-        same for a request that is not local if the gateway has turned play money on. It returns 409
+        Unless pay runs with `-demo`, this route returns 403 `play-money-off`. It returns 409
         `account-exists` if a user owns an account with the ID of the paying account.
 
         Final rejections:
@@ -1291,7 +1290,7 @@ components:
       in: header
       name: X-User
       description: |
-        The caller's user ID. It is trusted only in development mode, when `AUTH_URL` is unset. In this mode, every user
+        The caller's user ID. It is trusted only with `-demo` and without `AUTH_URL`. In this mode, every user
         has all permissions.
   headers:
     IdempotencyReplayed:
@@ -1959,6 +1958,7 @@ components:
         - currency-mismatch
         - cursor-invalid
         - cut
+        - demo-proxied
         - disk-full
         - draining
         - event-not-failing

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 	"dongne/full/search/node"
@@ -23,7 +22,7 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 		"SHARDS": "0", "REPLICAS": "many", "PEERS": "n2", "STORE": "tape",
 		"ENGINE": "http://host/index", "GEO_URL": "geo:8083",
 	} {
-		getenv := serve.Env(service.Vars, func(n string) string {
+		getenv := servetest.Env(service.Vars, func(n string) string {
 			return map[string]string{"DATA_DIR": t.TempDir(), name: value}[n]
 		})
 		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), name) {
@@ -33,7 +32,7 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 	peersWithoutStore := map[string]string{
 		"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef",
 	}
-	getenv := serve.Env(service.Vars, func(n string) string { return peersWithoutStore[n] })
+	getenv := servetest.Env(service.Vars, func(n string) string { return peersWithoutStore[n] })
 	err := run(t.Context(), getenv, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "multiple nodes require a shared store") {
 		t.Errorf("run with PEERS but no shared store = %v, want an error that says so", err)

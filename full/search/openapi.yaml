@@ -843,6 +843,7 @@ paths:
       summary: Load sample listings
       description: |
         Loads 20,000 sample listings into an empty index. If no regions are defined, it also loads sample regions.
+        Unless search runs with `-demo`, it returns 403 `demo-off`.
       responses:
         "200":
           description: The progress, as a stream of JSON lines. Loading is complete when `loaded` equals `of`.
@@ -885,7 +886,7 @@ components:
       scheme: bearer
       bearerFormat: JWT
       description: |
-        An access token from the auth service. It is checked only if `AUTH_URL` is set. In development mode, every
+        An access token from the auth service. With `-demo` and without `AUTH_URL`, it is not checked, and every
         caller has full access.
   headers:
     IdempotencyReplayed:
@@ -1510,6 +1511,8 @@ components:
         - cursor-invalid
         - cut
         - demo-loading
+        - demo-off
+        - demo-proxied
         - disk-full
         - document-invalid
         - draining

@@ -107,6 +107,7 @@ var accessRules = map[string]rule{
 	"/authz/caddy":                     public,
 
 	"/authz/groups/{groups}/{endpoint...}": public,
+	"/authz/pass-token/{endpoint...}":      public,
 
 	"GET /authorize":   browser,
 	"POST /authorize":  browser,

@@ -143,6 +143,11 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 	if err := caller.Admit(original.Groups, f.Node.Issuer()+"/logout"); err != nil {
 		return err
 	}
+	if credentials.Bearer != "" && !e.PassToken {
+		// Envoy would keep the client's header if the response had none.
+		r.Header.Set("Authorization", "")
+		credentials.Bearer = ""
+	}
 	return f.allow(w, r, caller, credentials.Bearer, audience)
 }
 

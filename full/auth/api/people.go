@@ -88,12 +88,6 @@ func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
 	}
 	last := r.Header.Get("Last-Event-ID")
 	resumed, ok := parsePosition(last)
-	if c := callerOf(r); ok && c.kind == serviceToken {
-		// This must succeed before the event "reset" makes the service forget its position.
-		if err := h.Node.CheckFollower(r.Context(), c.user, resumed); err != nil {
-			return err
-		}
-	}
 	if err := startStream(w, r); err != nil {
 		return err
 	}

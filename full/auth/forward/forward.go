@@ -4,7 +4,8 @@
 // Each dialect has an endpoint, /authz/DIALECT. To require membership in one of several groups, the
 // proxy calls /authz/groups/GROUP,GROUP/DIALECT instead. The groups are in the path, not in the
 // query, for two reasons. First, Caddy passes the client's query on to auth. Second, an older
-// release of auth would ignore groups in a query and admit everyone.
+// release of auth would ignore groups in a query and admit everyone. If the app needs an upstream
+// token, either path starts with /authz/pass-token/ instead of /authz/.
 //
 // The table shows where each dialect puts the parts of the client's request:
 //
@@ -47,17 +48,18 @@ const maxTargetBytes = 16 << 10
 
 var (
 	endpointPattern = regexp.MustCompile(
-		`^/authz(?:/groups/([^/?]*))?/(ext-authz|auth-request|traefik|caddy)`)
+		`^/authz(/pass-token)?(?:/groups/([^/?]*))?/(ext-authz|auth-request|traefik|caddy)`)
 	methodPattern = regexp.MustCompile(`^[A-Z_-]{1,32}$`) // the methods that the gateway and nginx accept
 	hostPattern   = regexp.MustCompile(`^([a-z0-9._-]{1,253}|\[[0-9a-f.]*:[0-9a-f:.]+\])(:\d{1,5})?$`)
 )
 
 // An Endpoint is the part of a request's URI that the operator has configured in the proxy.
 type Endpoint struct {
-	Dialect Dialect
-	Path    string
-	groups  string // comma-separated and percent-encoded
-	rest    string // the part of the URI after Path
+	Dialect   Dialect
+	PassToken bool // the app gets an upstream token for the caller's credential
+	Path      string
+	groups    string // comma-separated and percent-encoded
+	rest      string // the part of the URI after Path
 }
 
 // FindEndpoint returns the endpoint of a request, and false if it is not for one of the endpoints.
@@ -69,7 +71,7 @@ func FindEndpoint(r *http.Request) (Endpoint, bool) {
 	if match == nil {
 		return Endpoint{}, false
 	}
-	e := Endpoint{Path: match[0], groups: match[1], Dialect: Dialect(match[2])}
+	e := Endpoint{Path: match[0], PassToken: match[1] != "", groups: match[2], Dialect: Dialect(match[3])}
 	e.rest = r.RequestURI[len(e.Path):]
 	// The endpoint's path must be followed by a query or by nothing. The exception is Envoy, which
 	// appends the client's path.
@@ -206,7 +208,7 @@ func (e Endpoint) parseGroups(r *http.Request, target string) ([]string, error) 
 	if isOperatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {
 		return nil, badRequest("groups must be in the path, as in /authz/groups/staff/%s", e.Dialect)
 	}
-	if !strings.HasPrefix(e.Path, "/authz/groups/") {
+	if !strings.Contains(e.Path, "/groups/") {
 		return nil, nil
 	}
 	list, err := url.PathUnescape(e.groups)

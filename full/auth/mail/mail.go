@@ -53,7 +53,7 @@ type Config struct {
 	SMTP        *Server // if nil, e-mail also goes to the webhook
 	Webhook     string  // URL of the webhook, or "" for none
 	Secret      string  // signs the requests to the webhook
-	Log         bool    // in development, log messages if there is no way to send them
+	Log         bool    // in a demo, log messages if there is no way to send them
 	Logger      *slog.Logger
 	Now         func() time.Time
 	RetryDelays []time.Duration // delays between attempts; nil selects defaultRetryDelays

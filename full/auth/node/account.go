@@ -144,14 +144,10 @@ func (n *Node) AcceptInvitation(
 		attempt.failed()
 		return "", &RejectedError{realm.InviteUnknown}
 	}
-	id, err := n.userID(ctx, login)
-	if err != nil {
-		return "", err
-	}
 	accept := &realm.AcceptInvite{
 		Code: password.HashCode(code),
 		SignUp: realm.SignUp{
-			User:    id,
+			User:    n.userID(login),
 			Login:   login,
 			Name:    req.Name,
 			Email:   req.Email,

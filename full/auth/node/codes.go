@@ -176,7 +176,7 @@ func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (
 	case owner.addressTaken && !req.New:
 		err = ErrAddressInUse
 	default:
-		err = n.prepareSignUp(ctx, login, owner.profile, req.Invitation)
+		err = n.prepareSignUp(login, owner.profile, req.Invitation)
 	}
 	if err != nil {
 		return Pair{}, err
@@ -270,16 +270,11 @@ func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
 
 // prepareSignUp fills in the fields of the login request that describe the new account. It fails if
 // sign-up is closed or the invitation is not valid.
-func (n *Node) prepareSignUp(
-	ctx context.Context, login *realm.LogInByCode, profile provider.Profile, invitation string,
-) error {
+func (n *Node) prepareSignUp(login *realm.LogInByCode, profile provider.Profile, invitation string) error {
 	if err := n.maySignUp(invitation); err != nil {
 		return err
 	}
-	id, err := n.userID(ctx, profile.Username)
-	if err != nil {
-		return err
-	}
+	id := n.userID(profile.Username)
 	if n.User(id).ID != "" {
 		id = n.newUserID() // the realm checks only that no user has the ID as their login
 	}

@@ -57,8 +57,7 @@ func (n *Node) wakeSubscribers(batch *sharedlog.Batch) {
 func (n *Node) confirmComplete(ctx context.Context) {
 	start := n.config.Now()
 	if err := n.CatchUp(ctx); err != nil {
-		_ = n.recordLostWrites(n.log.Stats().Stopped) // the next call or Close retries it
-		return                                        // subscribers notice that the confirmation is missing
+		return // subscribers notice that the confirmation is missing
 	}
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()

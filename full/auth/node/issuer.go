@@ -8,6 +8,7 @@ import (
 
 	"dongne/full/auth/provider"
 	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // checkIssuer fails if users have linked their accounts to a provider, and its issuer has changed
@@ -18,17 +19,9 @@ import (
 func (n *Node) checkIssuer(ctx context.Context, p *provider.Provider) error {
 	userInfoURL, _, _ := strings.Cut(p.UserInfoURL, "?")
 	issuer := cmp.Or(p.Issuer, userInfoURL) // a plain OAuth 2 provider has no issuer
-	var last, nextName string
-	for number := 1; ; number++ {
-		nextName = fmt.Sprintf("issuer-%s-%d", p.ID, number)
-		stored, err := n.store.ReadSetting(ctx, nextName)
-		if err != nil {
-			return err
-		}
-		if stored == "" {
-			break
-		}
-		last = stored
+	last, nextName, err := serve.LastSetting(ctx, n.store, "issuer-"+p.ID)
+	if err != nil {
+		return err
 	}
 	if last == issuer {
 		return nil

@@ -9,15 +9,20 @@ import (
 	"dongne/full/internal/token"
 )
 
-// ensureSigningKey checks that the published keys can be decrypted. It creates a key if there is
-// none, or if the newest one does not use the configured algorithm.
-func (n *Node) ensureSigningKey(ctx context.Context) error {
-	keys := n.publishedKeys()
-	for _, k := range keys {
+// checkKeys fails unless the published keys can be decrypted.
+func (n *Node) checkKeys() error {
+	for _, k := range n.publishedKeys() {
 		if _, err := n.loadSigner(k); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// ensureSigningKey creates a key if there is none, or if the newest one does not use the configured
+// algorithm.
+func (n *Node) ensureSigningKey(ctx context.Context) error {
+	keys := n.publishedKeys()
 	if len(keys) > 0 && keys[len(keys)-1].Alg == string(n.config.Alg) {
 		return nil
 	}

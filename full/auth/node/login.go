@@ -81,12 +81,8 @@ func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	if err != nil {
 		return err
 	}
-	id, err := n.userID(ctx, login)
-	if err != nil {
-		return err
-	}
 	signUp := &realm.SignUp{
-		User:     id,
+		User:     n.userID(login),
 		Login:    login,
 		Name:     req.Name,
 		Email:    req.Email,

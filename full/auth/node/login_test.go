@@ -16,7 +16,10 @@ import (
 // A sign-up with a taken login gives the same result, and writes as many log entries, as one with a
 // free login. A sign-up with an invalid field returns an error and writes nothing.
 func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
-	s := openTestNode(t, withMailer)
+	s := openTestNode(t, func(c *Config) {
+		withMailer(c)
+		c.Demo = true
+	})
 	for i, test := range []struct {
 		req  SignUp
 		code string // the expected error code, or "" for success

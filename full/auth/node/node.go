@@ -12,7 +12,8 @@
 // The log contains the hashes of passwords and refresh tokens, never their plaintext. So that a
 // client can retry a refresh, the new refresh token is also stored encrypted with the token that it
 // replaces. The state drops that ciphertext after ten seconds. Private keys and TOTP secrets are
-// encrypted with AUTH_KEY. If AUTH_KEY is unset, they are stored unencrypted.
+// encrypted with AUTH_KEY, which only a demo may lack. The first start with a key encrypts the
+// secrets that were stored without one (seal.go).
 package node
 
 import (
@@ -27,7 +28,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"dongne/full/auth/mail"
@@ -46,6 +46,7 @@ import (
 
 // Config holds a node's settings and dependencies.
 type Config struct {
+	Demo             bool   // logins become user IDs, and the sample users keep their passwords
 	Store            string // the value of STORE, such as "file"
 	Dir              string
 	Issuer           string
@@ -59,7 +60,6 @@ type Config struct {
 	KeyCache         time.Duration // how long verifiers cache the key set
 	Policy           password.Policy
 	SignUps          SignUps
-	UserIDs          UserIDs
 	Country          string        // the default country calling code, such as "82"
 	Sender           *mail.Sender  // if nil, no messages are sent
 	LoginReservation time.Duration // how long a deleted or renamed user's login stays reserved
@@ -125,8 +125,6 @@ type Node struct {
 	stop        context.CancelFunc
 	loops       sync.WaitGroup
 
-	lostWritesRecorded atomic.Bool
-
 	state *realm.State // access it only through Read
 
 	throttleMu   sync.Mutex
@@ -185,7 +183,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		n.clients[c.ID] = c
 	}
 	if err := n.start(ctx); err != nil {
-		return nil, errors.Join(err, n.recordLostWrites(err), n.Close())
+		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
 }
@@ -241,9 +239,6 @@ func (n *Node) applyConfig(ctx context.Context) error {
 	if err := n.checkClients(); err != nil {
 		return err
 	}
-	if err := n.checkHistory(ctx); err != nil {
-		return err
-	}
 	if err := n.rememberClients(ctx); err != nil {
 		return err
 	}
@@ -251,6 +246,12 @@ func (n *Node) applyConfig(ctx context.Context) error {
 		if err := n.checkIssuer(ctx, p); err != nil {
 			return err
 		}
+	}
+	if err := n.checkKeys(); err != nil {
+		return err
+	}
+	if err := n.sealSecrets(ctx); err != nil {
+		return err
 	}
 	if err := n.ensureSigningKey(ctx); err != nil {
 		return err
@@ -269,6 +270,9 @@ func (n *Node) applyConfig(ctx context.Context) error {
 	if err := n.createSeedUsers(ctx); err != nil {
 		return fmt.Errorf("SEED: %w", err)
 	}
+	if err := n.removeSamplePasswords(ctx); err != nil {
+		return fmt.Errorf("remove the passwords of the sample users: %w", err)
+	}
 	return nil
 }
 
@@ -284,8 +288,7 @@ func (n *Node) Close() error {
 	if n.log == nil {
 		return nil
 	}
-	err := n.log.Close()
-	return errors.Join(err, n.recordLostWrites(err))
+	return n.log.Close()
 }
 
 // Read calls f with the state, which does not change during the call. f must be quick, and must not

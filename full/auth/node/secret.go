@@ -53,9 +53,11 @@ func (s sealer) seal(label string, secret []byte) []byte {
 	return s.aead.Seal([]byte{sealedMark}, nil, secret, []byte(label))
 }
 
+func isPlaintext(stored []byte) bool { return len(stored) > 0 && stored[0] == plaintextMark }
+
 func (s sealer) open(label string, sealed []byte) ([]byte, error) {
 	switch {
-	case len(sealed) > 0 && sealed[0] == plaintextMark:
+	case isPlaintext(sealed):
 		return sealed[1:], nil
 	case len(sealed) < 1 || sealed[0] != sealedMark:
 		return nil, fmt.Errorf("auth: %s: the stored secret is malformed", label)

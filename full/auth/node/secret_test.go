@@ -125,18 +125,6 @@ func TestOpenFailsWithWrongAuthKey(t *testing.T) {
 	s.wantValid("with the right key", p.Access, true)
 }
 
-// Keys that were stored unencrypted stay usable, and new keys are encrypted.
-func TestAuthKeyCanBeSetLater(t *testing.T) {
-	s := openTestNode(t, nil)
-	p := s.logIn(ana)
-	s.config.Secret = []byte("a key of thirty-two bytes or more")
-	s.restart()
-	s.wantValid("a token from before AUTH_KEY was set", p.Access, true)
-	must(s.RotateKey(t.Context(), "root"))
-	s.config.Secret = nil
-	s.wantOpenError("AUTH_KEY")
-}
-
 // A login rehashes the password with the current pepper. If the pepper of the stored hash is no
 // longer configured, the login fails with ErrPepper.
 func TestLoginRehashesWithCurrentPepper(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -18,17 +17,15 @@ import (
 
 // Vars are the settings for sign-up and the login methods.
 var Vars = []serve.Var{
-	{Name: "SIGNUP", Default: string(SignUpsOpen),
-		Help: "who can sign up: open (anyone), invited (only with an invitation) or off (no one)"},
-	{Name: "USER_IDS", Default: "login",
-		Help: "ID of a new user: login (their login, unless auth may have lost users), generated, " +
-			"or generated-if-empty (like login, but a start without data counts as a loss)"},
+	{Name: "SIGNUP",
+		Help: "who can sign up: open (anyone), invited (only with an invitation) or off (no one); " +
+			"the default is invited, and open with -demo"},
 	{Name: "PASSWORD_MIN", Default: "15", Help: "minimum length of a new password, from 8 to 64 characters"},
 	{Name: "MAIL", Secret: true,
 		Help: "SMTP server for e-mail: smtp://user:password@host:587/?from=name@example.com, or smtps://…"},
 	{Name: "MESSAGES_URL",
 		Help: "webhook that delivers codes by SMS, and by e-mail if MAIL is unset; " +
-			"if both are unset and ISSUER is a loopback URL, codes are logged"},
+			"if both are unset, a demo logs the codes"},
 	{Name: "MESSAGES_SECRET", Secret: true, Help: "secret (whsec_…) that signs requests to MESSAGES_URL"},
 	{Name: "PROVIDERS", Secret: true,
 		Help: "social login providers, as JSON or the path of a JSON file: " +
@@ -41,11 +38,17 @@ var Vars = []serve.Var{
 			"without a leading 0; where dialing has other rules, users must enter the + form"},
 }
 
-// ReadLoginMethods reads the settings in Vars into c. The fields Issuer, Logger and Now must
+// ReadLoginMethods reads the settings in Vars into c. The fields Demo, Logger and Now must
 // already be set.
 func (c *Config) ReadLoginMethods(env *serve.Settings) {
-	c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
-	c.UserIDs = UserIDs(env.OneOf("USER_IDS", "login", "generated", "generated-if-empty"))
+	switch {
+	case env.String("SIGNUP") != "":
+		c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
+	case c.Demo:
+		c.SignUps = SignUpsOpen
+	default:
+		c.SignUps = SignUpsInvited
+	}
 	c.Policy.MinRunes = env.Int("PASSWORD_MIN", password.MinRunesWithSecondFactor, 64)
 	c.Country = env.String("PHONE_COUNTRY")
 	isDigits := strings.Trim(c.Country, "0123456789") == ""
@@ -76,9 +79,7 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	if env.String("MAIL") != "" {
 		mailConfig.SMTP = serve.Parse(env, "MAIL", mail.ParseServer)
 	}
-	issuer, err := url.Parse(c.Issuer)
-	isDevelopment := err == nil && serve.IsLoopback(issuer.Hostname())
-	mailConfig.Log = isDevelopment && mailConfig.SMTP == nil && mailConfig.Webhook == ""
+	mailConfig.Log = c.Demo && mailConfig.SMTP == nil && mailConfig.Webhook == ""
 	c.Sender = mail.New(mailConfig)
 }
 

@@ -41,7 +41,7 @@ func (n *Node) isInvited(code string) (valid bool) {
 type LoginMethods struct {
 	Email       bool             `json:"email"`        // codes can be sent by e-mail
 	Phone       bool             `json:"phone"`        // codes can be sent by SMS
-	CodesLogged bool             `json:"codes_logged"` // in development, codes are logged instead
+	CodesLogged bool             `json:"codes_logged"` // in a demo, codes are logged instead
 	SignUp      SignUps          `json:"sign_up"`
 	PasswordMin int              `json:"password_min"` // characters
 	Providers   []ProviderButton `json:"providers"`

@@ -16,7 +16,7 @@ import (
 // A client in CLIENTS cannot have the ID of an existing user, because services would mistake the
 // client's tokens for that user's.
 func TestClientCannotHaveUserID(t *testing.T) {
-	s := openTestNode(t, nil)
+	s := openTestNode(t, func(c *Config) { c.Demo = true })
 	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: testPassword}, fromIP(1)), nil)
 	withMailer(&s.config)
 	s.wantOpenError(`CLIENTS: "mailer"`)

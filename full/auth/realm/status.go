@@ -21,14 +21,6 @@ func (s *State) AuditPosition() AuditPosition {
 	return s.events[len(s.events)-1].Position()
 }
 
-// HasLost reports whether the trail lacks the event at a position, and not because of its age. An
-// event that has taken a lost event's number has a later time. An earlier time proves nothing,
-// because correcting the clock moves events back.
-func (s *State) HasLost(seen AuditPosition) bool {
-	dropped := s.eventSeq - uint64(len(s.events))
-	return seen.Seq > s.eventSeq || seen.Seq > dropped && s.events[seen.Seq-dropped-1].At > seen.At
-}
-
 // StatusEvents returns the events that disabled, enabled or removed a user after the given
 // position, oldest first. It returns false if the position is too old, or is not a place in this
 // audit trail.

@@ -55,3 +55,13 @@ func (u *user) matchesText(lowerText string) bool {
 	return strings.Contains(u.Login, lowerText) || strings.Contains(strings.ToLower(u.Name), lowerText) ||
 		strings.Contains(strings.ToLower(u.ID), lowerText)
 }
+
+// UsersWithTOTP returns the users who have an active or a pending TOTP secret, oldest first.
+func (s *State) UsersWithTOTP() (users []User) {
+	for _, u := range s.usersByCreation {
+		if u.TOTP.Secret != nil || u.TOTP.Pending != nil {
+			users = append(users, u.User)
+		}
+	}
+	return users
+}

@@ -45,7 +45,7 @@ var routePrivileges = map[privilege][]string{
 		"GET /.well-known/oauth-authorization-server", "GET /.well-known/oauth-authorization-server/{path...}",
 		"GET /revocations", "GET /revocations/sessions/{session}",
 		"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy",
-		"/authz/groups/{groups}/{endpoint...}",
+		"/authz/groups/{groups}/{endpoint...}", "/authz/pass-token/{endpoint...}",
 		// These pages accept any credential. TestOnlyLoginAuthorizesApps checks which credentials
 		// they treat as logged in.
 		"GET /authorize", "POST /authorize", "POST /consent", "GET /logout",

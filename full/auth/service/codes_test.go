@@ -235,10 +235,10 @@ func TestInvitationWorksWithLoginCode(t *testing.T) {
 
 // Without a sender, codes are logged if ISSUER is a loopback URL. Otherwise, login codes are
 // unavailable.
-func TestCodesAreLoggedOnlyOnLoopback(t *testing.T) {
+func TestCodesAreLoggedOnlyInDemo(t *testing.T) {
 	a := startAuth(t)
 	a.Get("/login/ways").Want(200).WantText(`"codes_logged":true`)
-	a.env["ISSUER"] = "https://dongne.example/auth"
+	a.env["DEMO"] = "false"
 	a.restart()
 	a.Post("/login/code", object{"to": "a@example.com"}).WantProblem(400, "address-invalid")
 }

@@ -70,7 +70,8 @@ func TestForwardLoginPage(t *testing.T) {
 		{issuer: "https://id.example.com/auth", scheme: "https", problem: "COOKIE_DOMAIN"},
 		{issuer: "http://shop.example.com:8080/auth", scheme: "https", problem: "ISSUER and the app"},
 	} {
-		a := startAuth(t, "ISSUER", c.issuer, "COOKIE_DOMAIN", c.domain, "LOGIN_URL", c.loginURL)
+		a := startAuth(t, "DEMO", "false", "ISSUER", c.issuer,
+			"COOKIE_DOMAIN", c.domain, "LOGIN_URL", c.loginURL)
 		reply := a.Get("/authz/traefik", "X-Forwarded-Method", "GET", "X-Forwarded-Proto", c.scheme,
 			"X-Forwarded-Host", "shop.example.com", "X-Forwarded-Uri", "/", "Sec-Fetch-Mode", "navigate")
 		reply.WantHeader("Location", c.location)
@@ -99,7 +100,14 @@ func TestForwardGroups(t *testing.T) {
 
 // forwardAuth sends a subrequest for /rooms in each dialect. It expects all of them to succeed, and
 // returns the headers of the responses.
-func forwardAuth(c servetest.Client, header ...string) (all []http.Header) {
+func forwardAuth(c servetest.Client, header ...string) []http.Header {
+	return forwardAuthAt(c, "/authz/", header...)
+}
+
+// passToken is the start of the endpoints that give the app an upstream token.
+const passToken = "/authz/pass-token/"
+
+func forwardAuthAt(c servetest.Client, prefix string, header ...string) (all []http.Header) {
 	forwarded := []string{"X-Forwarded-Method", "GET", "X-Forwarded-Proto", "https",
 		"X-Forwarded-Host", "shop.example", "X-Forwarded-Uri", "/rooms"}
 	for path, dialectHeaders := range map[string][]string{
@@ -107,7 +115,7 @@ func forwardAuth(c servetest.Client, header ...string) (all []http.Header) {
 		"auth-request": {"X-Original-Method", "GET", "X-Original-URL", "https://shop.example/rooms"},
 	} {
 		sent := slices.Concat(dialectHeaders, header, []string{"Host", "shop.example"})
-		all = append(all, c.Get("/authz/"+path, sent...).Want(200).Header)
+		all = append(all, c.Get(prefix+path, sent...).Want(200).Header)
 	}
 	return all
 }
@@ -137,10 +145,30 @@ func TestForwardPassesOnlyTrustedNames(t *testing.T) {
 	}
 }
 
+// The header is empty rather than absent, so that the proxy overwrites the client's.
+func TestForwardPassesNoCredentialByDefault(t *testing.T) {
+	a := startAuth(t, "LOGIN_URL", "https://shop.example/login")
+	p := a.logIn("root")
+	key := createKey(a.Bearer(p.Access), object{"scope": []string{"admin"}, "limited": false}).Key
+	cookie := a.cookies(session.Tokens{Access: p.Access}, "", true)
+	for sent, want := range map[string]string{
+		"Bearer " + p.Access: "", "Bearer " + key: "", "Bearer of-the-app": "Bearer of-the-app",
+	} {
+		for _, prefix := range []string{"/authz/", "/authz/groups/admin/"} {
+			for _, h := range forwardAuthAt(a.Client, prefix, "Authorization", sent, "Cookie", cookie) {
+				if got := h["Authorization"]; !slices.Equal(got, []string{want}) {
+					t.Errorf("%s with %.20q: Authorization is %q, want %q", prefix, sent, got, want)
+				}
+			}
+		}
+	}
+	a.clientOf("bo").Get(passToken+"groups/admin/ext-authz/").WantProblem(403, "group-missing")
+}
+
 func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 	a := startAuth(t, "LOGIN_URL", "https://shop.example/login")
 	p := a.logIn("bo")
-	upstream := forwardAuth(a.Bearer(p.Access))[0].Get("Authorization")
+	upstream := forwardAuthAt(a.Bearer(p.Access), passToken)[0].Get("Authorization")
 	raw := strings.TrimPrefix(upstream, "Bearer ")
 	claims, err := a.node.Verify(t.Context(), raw)
 	if err != nil || claims.Actor == "" || claims.Subject != "bo" {
@@ -158,7 +186,7 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 		{[]string{"Cookie", cookie, "Authorization", "Bearer of-the-app"}, []string{"Bearer of-the-app"}},
 		{[]string{"Cookie", cookie, "Authorization", "token " + p.Access}, []string{upstream}},
 	} {
-		for _, h := range forwardAuth(a.Client, c.header...) {
+		for _, h := range forwardAuthAt(a.Client, passToken, c.header...) {
 			if got := h["Authorization"]; !slices.Equal(got, c.want) {
 				t.Errorf("%.40q: Authorization is %q, want %q", c.header, got, c.want)
 			}
@@ -173,7 +201,7 @@ func TestForwardBindsTokenToHost(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("bo").Access
 	subrequest := func(host, authorization string) reply {
-		return a.Get("/authz/auth-request", "X-Original-Method", "GET",
+		return a.Get(passToken+"auth-request", "X-Original-Method", "GET",
 			"X-Original-URL", "https://"+host+"/", "Authorization", authorization)
 	}
 	// Caches a token for the host "hr", which "blog" must not get.
@@ -191,7 +219,7 @@ func TestForwardWithAPIKeys(t *testing.T) {
 	key := createKey(a.clientOf("root"), object{"scope": []string{"admin"}, "limited": false}).Key
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+key))
 	for _, authorization := range []string{"Bearer " + key, basic} {
-		for _, h := range forwardAuth(a.Client, "Authorization", authorization) {
+		for _, h := range forwardAuthAt(a.Client, passToken, "Authorization", authorization) {
 			upstream := a.Bearer(strings.TrimPrefix(h.Get("Authorization"), "Bearer "))
 			upstream.Get("/users").WantProblem(403, "scope-missing")
 		}

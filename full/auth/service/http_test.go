@@ -196,7 +196,7 @@ func TestSecondFactorIsNamedAfterTheSite(t *testing.T) {
 		"https://shop.example.com:8443":    "shop.example.com",
 		"http://[::1]:8081":                "--1",
 	} {
-		ana := startAuth(t, "ISSUER", issuer).clientOf("ana")
+		ana := startAuth(t, "DEMO", "false", "ISSUER", issuer).clientOf("ana")
 		response := ana.Post("/second-factor", object{"password": testPassword})
 		uri := must(url.Parse(created[struct{ URI string }](response).URI))
 		if uri.Path != "/"+want+":ana" || uri.Query().Get("issuer") != want {

@@ -51,7 +51,7 @@ func TestMiniauthUsersKeepIDsAndPasswords(t *testing.T) {
 	for login, password := range passwords {
 		lines = append(lines, miniauthLine(login, password))
 	}
-	a := startAuth(t, "USER_IDS", "generated", "PEPPERS", "p:sixteen bytes or more")
+	a := startAuth(t, "DEMO", "false", "SIGNUP", "open", "PEPPERS", "p:sixteen bytes or more")
 	a.setMiniauthJournal(lines...)
 	a.restart()
 	a.env["MINIAUTH_JOURNAL"] = ""

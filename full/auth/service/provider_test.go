@@ -221,7 +221,7 @@ func TestSocialLoginReturnHosts(t *testing.T) {
 	}}
 	for _, test := range tests {
 		a, _ := startWithProvider(t, "LOGIN_HOSTS", "shop.example, Wiki.example")
-		a.env["ISSUER"] = test.issuer
+		a.env["DEMO"], a.env["ISSUER"] = "false", test.issuer
 		a.restart()
 		for _, page := range test.allowed {
 			a.Post("/login/providers/work", object{"return": page}).Want(201)

@@ -16,33 +16,26 @@ import (
 	"dongne/full/auth/page"
 	"dongne/full/auth/password"
 	"dongne/full/auth/realm"
+	"dongne/full/internal/authsetup"
 	"dongne/full/internal/edge/session"
 	"dongne/full/internal/serve"
 	"dongne/full/internal/sharedlog/store"
 	"dongne/full/internal/token"
 )
 
-const minAuthKeyBytes = 32
-
 // Vars lists the settings, which are environment variables.
-var Vars = slices.Concat(serve.Common("auth", 8081), store.Vars, node.Vars, []serve.Var{
+var Vars = slices.Concat(serve.Common("auth", 8081), store.Vars, authsetup.Vars, node.Vars, []serve.Var{
 	{Name: "ISSUER",
 		Help: "public URL of auth, and the issuer of its tokens; " +
-			"if unset, http://127.0.0.1:PORT is used; set it when PORT is 0"},
+			"if unset, http://127.0.0.1:PORT is used; set it if PORT is 0 or HOST is not loopback"},
 	{Name: "COOKIE_DOMAIN", Help: "domain whose hosts share one login session; must match the gateway's"},
 	{Name: "TOKEN_ALG", Default: "ES256", Help: "algorithm that signs access tokens: ES256 or EdDSA"},
-	{Name: "AUTH_KEY", Secret: true,
-		Help: "secret of at least 32 bytes that encrypts private keys and TOTP secrets at rest; " +
-			"if unset, they are stored unencrypted"},
 	{Name: "PEPPERS", Secret: true,
 		Help: "secrets that are mixed into password hashes, as id:secret,…; new hashes use the first"},
 	{Name: "CLIENTS", Secret: true,
 		Help: "OAuth clients, either as comma-separated service accounts (id:secret:scopes, " +
 			"with spaces between the scopes), or as a JSON array of services and apps: " +
 			`[{"client_id","client_secret","redirect_uris",…}]`},
-	{Name: "SEED", Secret: true,
-		Help: `users to create at startup, as JSON: [{"login","password","name","email","groups"}]; ` +
-			`the group admin makes a user an administrator, and "id" sets the user's ID`},
 	{Name: "MINIAUTH_JOURNAL",
 		Help: "the small auth's journal file, whose users are imported at startup; needs STORE=file"},
 	{Name: "LEGACY_COOKIE", Default: "session",
@@ -60,10 +53,9 @@ var Vars = slices.Concat(serve.Common("auth", 8081), store.Vars, node.Vars, []se
 // setting is invalid.
 func ReadConfig(getenv func(string) string, stdout io.Writer) (node.Config, api.Proxies, error) {
 	env := serve.NewSettings(getenv)
-	// Other services must listen on a loopback address unless they authenticate their callers. Auth
-	// always verifies tokens, so it can listen on any address.
-	env.AnyHost = true
+	env.OptionalAuthURL = true // auth verifies its own tokens
 	c := node.Config{
+		Demo:             env.Demo(),
 		Store:            store.Read(env),
 		Dir:              env.String("DATA_DIR"),
 		Issuer:           fmt.Sprint("http://127.0.0.1:", env.Int("PORT", 0, 65535)),
@@ -78,13 +70,9 @@ func ReadConfig(getenv func(string) string, stdout io.Writer) (node.Config, api.
 		Rand:             rand.Reader,
 	}
 	c.Issuer = strings.TrimSuffix(cmp.Or(env.String("ISSUER"), c.Issuer), "/")
-	env.URL("ISSUER") // called only to validate the value
+	authsetup.Check(env, c.Dir)
 	if secret := env.String("AUTH_KEY"); secret != "" {
 		c.Secret = []byte(secret)
-		if len(secret) < minAuthKeyBytes {
-			err := fmt.Errorf("has %d bytes; must have at least %d", len(secret), minAuthKeyBytes)
-			env.Check("AUTH_KEY", err)
-		}
 	}
 	c.ReadLoginMethods(env)
 	c.Seeds = serve.Parse(env, "SEED", c.ReadSeeds)
@@ -175,6 +163,7 @@ func Describe(openapi []byte, n *node.Node, config node.Config, proxies api.Prox
 		"/authz/traefik":                       forward,
 		"/authz/caddy":                         forward,
 		"/authz/groups/{groups}/{endpoint...}": forward,
+		"/authz/pass-token/{endpoint...}":      forward,
 
 		"GET /users/{user}":             h.User,
 		"PUT /users/{user}/disabled":    h.Disable(true),
@@ -205,7 +194,7 @@ func Describe(openapi []byte, n *node.Node, config node.Config, proxies api.Prox
 		RevocationCheckedRoutes: []string{"POST /users/{user}/reset-code"},
 		DebugLogRoutes: []string{ // proxies and services call these constantly
 			"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy",
-			"/authz/groups/{groups}/{endpoint...}",
+			"/authz/groups/{groups}/{endpoint...}", "/authz/pass-token/{endpoint...}",
 			"GET /.well-known/jwks.json", "GET /.well-known/oauth-authorization-server",
 			"GET /revocations", "GET /revocations/sessions/{session}",
 		},

@@ -2,11 +2,13 @@ package service
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -77,6 +79,7 @@ func startAuthOn(t *testing.T, newServer func(http.Handler) *httptest.Server, en
 		{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, testPassword)
 	a := &testServer{clockStart: time.Now(), env: map[string]string{
 		"DATA_DIR":        t.TempDir(),
+		"DEMO":            "true",
 		"TRUSTED_PROXIES": "127.0.0.1",
 		"CLIENTS":         "mailer:" + clientSecret + ":introspect mail",
 		"SEED":            seed,
@@ -126,7 +129,10 @@ func (a *testServer) open() {
 	testwait.Eventually(a.T, "the verifier is ready", func() bool { return a.node.Verifier().Ready() == nil })
 	service := Describe(nil, a.node, config, proxies)
 	service.Verifier = retryingVerifier{a.node.Verifier()}
-	server := must(serve.New(ctx, getenv(a.env), &a.logs, service))
+	// Only the node is a demo, because the tests pose as proxies and as clients on other machines.
+	public := maps.Clone(a.env)
+	delete(public, "DEMO")
+	server := must(serve.New(ctx, getenv(public), &a.logs, service))
 	a.setHandler(servetest.Record(a.T, "auth", server))
 	a.stop = func() {
 		cancel()
@@ -145,8 +151,13 @@ func (a *testServer) restart() {
 	a.open()
 }
 
+// getenv returns an environment with the given values, and with the settings that auth requires.
 func getenv(values map[string]string) func(string) string {
-	return serve.Env(Vars, func(name string) string { return values[name] })
+	required := map[string]string{"SEED": "[]"}
+	if values["DEMO"] != "true" {
+		required["AUTH_KEY"] = "a key of thirty-two bytes or more"
+	}
+	return serve.Env(Vars, func(name string) string { return cmp.Or(values[name], required[name]) })
 }
 
 func configure(values map[string]string) (node.Config, api.Proxies, error) {

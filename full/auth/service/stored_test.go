@@ -45,7 +45,7 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 			t.Fatal(err)
 		}
 	}
-	a := startAuth(t)
+	a := startAuth(t, "DEMO", "false", "SIGNUP", "open")
 	a.stop()
 	a.env["DATA_DIR"], a.env["ISSUER"], a.env["AUTH_KEY"] = dir, "http://auth.test", clientSecret
 	a.clockStart = must(time.Parse(time.RFC3339, record.Secrets["at"]))
@@ -172,27 +172,14 @@ func TestStoredRecovery(t *testing.T) {
 func TestStoredUserIDs(t *testing.T) {
 	const seeded = "ana@example.com"
 	a, record := openStored(t, "c12b911c", false)
-	wantGeneratedID := func(login string, want bool) {
-		t.Helper()
-		a.signUp(login).Want(202)
-		if id := a.logIn(login).User; (id != login) != want {
-			t.Errorf("%s has the ID %s, want a generated ID: %t", login, id, want)
-		}
-	}
-	wantGeneratedID("cy", true)
 	a.clientOf("root").Delete("/users/" + record.Secrets["ana"]).Want(204)
-	a.stop()
-
-	// The recorded loss would hide the effect of the other settings.
-	if err := os.Remove(filepath.Join(a.env["DATA_DIR"], "settings", "lost-users")); err != nil {
-		t.Fatal(err)
-	}
 	a.advance(40 * 24 * time.Hour) // the deleted user's login is free again
-	a.env["SEED"] = `[{"login":"` + seeded + `","password":"` + testPassword + `"}]`
-	a.open()
+	a.env["SEED"] = "[" + seedOf("", seeded) + "," + seedOf("", "shop") + "]"
+	a.restart()
 	a.tryLogIn(seeded, testPassword).Want(401)
-	wantGeneratedID("shop", true)
-	wantGeneratedID("dana", false)
+	if id := a.logIn("shop").User; !strings.HasPrefix(id, "u_") {
+		t.Errorf("shop has the ID %s, want a generated ID", id)
+	}
 }
 
 // TestStoredImportedPasswords opens the data of release 0.6.0, which imported three users from

@@ -19,7 +19,7 @@ import (
 // startProcess starts the program with the user ana.
 func startProcess(t *testing.T, env ...string) *servetest.Process {
 	p := &servetest.Process{Binary: servetest.Program(t, ".."), Env: append(env, "DATA_DIR="+t.TempDir(),
-		"ISSUER=http://auth.test", "AUTH_KEY="+clientSecret,
+		"ISSUER=http://auth.test", "SIGNUP=open", "AUTH_KEY="+clientSecret,
 		fmt.Sprintf(`SEED=[{"login":"ana","password":%q}]`, testPassword))}
 	p.Start(t)
 	return p

@@ -3,7 +3,6 @@ package service
 import (
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"dongne/full/auth/node"
 	"dongne/full/auth/provider/providertest"
 	"dongne/full/auth/realm"
-	"dongne/full/internal/people"
 )
 
 // wantNewID signs up and logs in, and checks whether the new user's ID is generated or the login.
@@ -45,63 +43,54 @@ func (a *testServer) wantFailedStart(text string) {
 }
 
 func TestEveryKindOfSignUpGetsGeneratedID(t *testing.T) {
-	for _, setting := range []string{"generated", "generated-if-empty"} {
-		a, upstream := startWithProvider(t, "USER_IDS", setting)
-		if setting == "generated-if-empty" {
-			a.env["USER_IDS"] = "" // the loss is permanent
-			a.restart()
-		}
-		a.wantNewID("olga", true)
-		root := a.clientOf("root")
-		root.Get("/userinfo").WantText(`"sub":"root"`)
+	a, upstream := startWithProvider(t, "DEMO", "false", "SIGNUP", "open")
+	a.wantNewID("olga", true)
+	root := a.clientOf("root")
+	root.Get("/userinfo").WantText(`"sub":"root"`)
 
-		code := created[object](root.Post("/invitations", object{}))["code"]
-		a.Post("/invitations/accept", object{"code": code, "login": "nari", "password": testPassword})
-		root.Get("/users/nari").WantText(`"sub":"u_`)
+	code := created[object](root.Post("/invitations", object{}))["code"]
+	a.Post("/invitations/accept", object{"code": code, "login": "nari", "password": testPassword})
+	root.Get("/users/nari").WantText(`"sub":"u_`)
 
-		upstream.Claims = object{"sub": "7", "preferred_username": "Kim", "name": "K", "email": "k@example.com"}
-		a.Post("/login/by-code", a.visitProvider("/")).Want(200)
-		root.Get("/users/kim").WantText(`"sub":"u_`, `"name":"K"`, `"email":"k@example.com"`)
-	}
+	upstream.Claims = object{"sub": "7", "preferred_username": "Kim", "name": "K", "email": "k@example.com"}
+	a.Post("/login/by-code", a.visitProvider("/")).Want(200)
+	root.Get("/users/kim").WantText(`"sub":"u_`, `"name":"K"`, `"email":"k@example.com"`)
 }
 
-func TestReservedIDs(t *testing.T) {
+// By default, every way to create an account needs an invitation, and no code is logged.
+func TestDefaultsWithoutDemo(t *testing.T) {
+	a, upstream := startWithProvider(t, "DEMO", "false")
+	a.Get("/login/ways").WantText(`"sign_up":"invited"`, `"codes_logged":false`, `"email":false`)
+	a.signUp("olga").WantProblem(403, "sign-up-closed")
+	upstream.Claims = object{"sub": "7", "preferred_username": "kim"}
+	a.Post("/login/by-code", a.visitProvider("/")).WantProblem(403, "sign-up-closed")
+
+	code := created[object](a.clientOf("root").Post("/invitations", object{}))["code"]
+	a.Post("/invitations/accept", object{"code": code, "login": "olga", "password": testPassword})
+	a.logIn("olga")
+}
+
+func TestReservedIDsInDemo(t *testing.T) {
+	a := startAuth(t)
+	for _, login := range []string{"admin", "system", "support", "dongne-market", "mailer"} {
+		a.wantNewID(login, true)
+	}
+	a.wantNewID("anna", false)
+}
+
+func TestSeedDoesNotGetIDOfFormerClient(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")
 	root.Put("/clients/wiki", object{"redirect_uris": []string{"https://wiki.example/back"}})
 	root.Delete("/clients/wiki").Want(204)
 	must(a.node.Do(t.Context(), &realm.Note{Kind: "client-token", By: "shop"})) // as in an older release
 	a.env["CLIENTS"] = ""
-	a.env["USER_IDS"] = "generated-if-empty"
+	a.env["SEED"] = "[" + seedOf("", "mailer") + "," + seedOf("", "wiki") + "," + seedOf("", "shop") + "]"
 	a.restart()
-	for _, login := range []string{"admin", "system", "support", "dongne-market", "mailer", "wiki", "shop"} {
-		a.wantNewID(login, true)
-	}
-	a.wantNewID("anna", false)
-}
-
-func TestFollowerRevealsLostUsers(t *testing.T) {
-	for _, laterEvents := range []int{0, 5} {
-		a, shop := startWithShop(t)
-		snapshot := t.TempDir()
-		a.stop()
-		if err := os.CopyFS(snapshot, os.DirFS(a.env["DATA_DIR"])); err != nil {
-			t.Fatal(err)
+	for _, login := range []string{"mailer", "wiki", "shop"} {
+		if id := a.logIn(login).User; !strings.HasPrefix(id, "u_") {
+			t.Errorf("%s has the ID %s, want a generated ID", login, id)
 		}
-		a.open()
-		a.wantNewID("olga", false)
-		position := shop.Stream("/people/events").Next().ID
-		shop.Stream("/people/events", "Last-Event-ID", position)
-		a.clientOf("root").Stream("/people/events", "Last-Event-ID", "999-1") // not a service
-		a.wantNewID("anna", false)
-
-		a.env["DATA_DIR"] = snapshot
-		a.restart()
-		for range laterEvents {
-			a.logIn("ana")
-		}
-		a.Bearer(a.serviceToken("shop", people.Scope)).Stream("/people/events", "Last-Event-ID", position)
-		a.wantNewID("olga", true)
 	}
 }
 

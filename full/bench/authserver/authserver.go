@@ -17,6 +17,7 @@ import (
 const (
 	adminLogin          = "admin"
 	password            = "a-long-password-of-a-benchmark"
+	authKey             = "a-key-that-only-a-benchmark-uses-0123456789"
 	clientID            = "bench"
 	legacyTokenLifetime = time.Hour
 	legacyTokenType     = "urn:dongne:params:oauth:token-type:legacy-session"
@@ -51,7 +52,8 @@ func Start(ctx context.Context, program, dir string, users int) (*Server, error)
 	for i := range users {
 		seeds += "," + fmt.Sprintf(seed, userLogin(i), password, "")
 	}
-	env := []string{"CLIENTS=" + clientID + ":" + ClientSecret + ":introspect", "SEED=[" + seeds + "]"}
+	env := []string{"CLIENTS=" + clientID + ":" + ClientSecret + ":introspect", "SEED=[" + seeds + "]",
+		"DEMO=false", "AUTH_KEY=" + authKey}
 	server, err := proc.StartService(ctx, dir, env, program)
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ func startPocketBase(b *testing.B) backend {
 	program, data := filepath.Join(dir, "base"), "--dir="+filepath.Join(dir, "data")
 	must(exec.Command(program, "superuser", "create", "admin@example.com", shopPassword, data).Output())
 	addr := must(proc.FreeAddr())
-	// In a temporary directory, it would otherwise start in development mode and print each query.
+	// In a temporary directory, it would otherwise start in open mode and print each query.
 	server := must(proc.Serve(b.Context(), addr, nil, program, "serve", "--http="+addr, "--dev=false", data))
 	b.Cleanup(server.Stop)
 

@@ -34,7 +34,8 @@ func measureSize(b *testing.B, moduleDir string) {
 	addrs, ports, err := proc.FreeAddrs(1)
 	must(0, err)
 	env := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=data", "ADMIN_ADDR=off",
-		"ROUTES=" + routes, "GOFLAGS=", "GOCACHE=" + filepath.Join(dir, "cache")}
+		"ROUTES=" + routes, "GOFLAGS=", "GOCACHE=" + filepath.Join(dir, "cache"),
+		"DEMO=true"} // only the full system reads this
 
 	// start returns the gateway without the go command, and the time until auth responds.
 	start := func() (gateway *proc.Process, stop func(), elapsed time.Duration) {

@@ -3,6 +3,9 @@ package proc
 import (
 	"context"
 	"net"
+	"slices"
+	"strconv"
+	"strings"
 
 	"dongne/full/bench/load"
 )
@@ -56,15 +59,16 @@ func (s *Server) StopOnError(err error) error {
 
 // Launch starts a dongne service on free ports, with its data in dir, and waits until it accepts
 // connections. The service runs without the other services. It does not log requests, because the
-// systems that it is compared with do not log them either. The variables in env override these
-// defaults.
+// systems that it is compared with do not log them either. Unless env sets AUTH_URL, it is a demo,
+// which trusts the X-User header. The variables in env override these defaults.
 func Launch(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
 	addrs, ports, err := FreeAddrs(2)
 	if err != nil {
 		return nil, err
 	}
+	hasAuth := slices.ContainsFunc(env, func(s string) bool { return strings.HasPrefix(s, "AUTH_URL=") })
 	defaults := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DEBUG_ADDR=" + addrs[1],
-		"DATA_DIR=" + dir, "STORE=file", "LOG_LEVEL=warn",
+		"DATA_DIR=" + dir, "STORE=file", "LOG_LEVEL=warn", "DEMO=" + strconv.FormatBool(!hasAuth),
 		"AUTH_URL=", "LOGS_URL=", "PEERS=", "OTEL_EXPORTER_OTLP_ENDPOINT="}
 	s, err := Serve(ctx, addrs[0], append(defaults, env...), command...)
 	if err != nil {

@@ -48,7 +48,7 @@ type handlers struct {
 }
 
 // Routes returns the handlers of the API, keyed by their route patterns. The notifier argument is
-// nil if another node sends the notifications, and directory is nil in development mode.
+// nil if another node sends the notifications, and directory is nil in open mode.
 func Routes(
 	n *node.Node, tickets *Tickets, directory *people.Client, notifier *notify.Notifier,
 ) map[string]serve.Handler {
@@ -188,7 +188,7 @@ func (h handlers) write(
 	return event, result, err
 }
 
-// isAdmin reports whether the caller's token has the admin scope. It is false in development mode,
+// isAdmin reports whether the caller's token has the admin scope. It is false in open mode,
 // where every caller has all scopes, because the rules for owners would otherwise never apply.
 func isAdmin(r *http.Request) bool {
 	caller, err := serve.Caller(r)

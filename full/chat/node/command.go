@@ -56,7 +56,7 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 	if len(rest) > 0 {
 		return fmt.Errorf("unexpected argument %q: erase has no arguments", rest[0])
 	}
-	env.AnyHost = true // the command does not listen
+	env.OptionalAuthURL = true // the command does not listen
 	dir := env.String("DATA_DIR")
 	location := store.Read(env)
 	retention := serve.Parse(env, "MESSAGE_RETENTION", room.ParseRetention)

@@ -116,7 +116,7 @@ type Config struct {
 	Webhooks live.Engine // stores the webhook registrations
 	Chat     Chat
 	// Sessions checks whether the session that created a subscription is still active. It is nil if
-	// callers have no sessions. That is the case in open development mode, and when the tokens come
+	// callers have no sessions. That is the case in open mode, and when the tokens come
 	// from an identity provider other than the auth service.
 	Sessions *verify.Sessions
 	Name     string // this node's name

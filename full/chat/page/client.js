@@ -80,7 +80,7 @@ export class Chat extends EventTarget {
 
   /**
    * @param {object} options
-   * @param {string} options.user the username; in development mode, chat trusts it without a token
+   * @param {string} options.user the username; in open mode, chat trusts it without a token
    * @param {string} [options.base] the URL of chat, with a trailing slash
    * @param {(refused: boolean) => string | Promise<string>} [options.token] returns an access
    *   token, for pages without a session cookie. `refused` is true if the last token was rejected.

@@ -1,5 +1,5 @@
 // Identifies the user, starts the page, and opens the room and message that the URL names in the
-// form #room=ID&message=ID. In development mode, the URL also has user=NAME.
+// form #room=ID&message=ID. In open mode, the URL also has user=NAME.
 'use strict';
 
 const whoamiRetryMs = 2_000;
@@ -55,7 +55,7 @@ async function fetchCaller() {
   }
 }
 
-// askForName resolves to the name that the user enters in development mode.
+// askForName resolves to the name that the user enters in open mode.
 function askForName() {
   $('sign-in').hidden = false;
   return new Promise((resolve) => {
@@ -67,7 +67,7 @@ function askForName() {
   });
 }
 
-async function chooseDevelopmentUser() {
+async function chooseDemoUser() {
   const user = hashParameter('user') || sessionStorage.getItem('user') || (await askForName());
   sessionStorage.setItem('user', user);
   siteHeader.setUser(user, () => {
@@ -90,9 +90,9 @@ async function start() {
     $('name-form').replaceWith(t('Open chat through the gateway, and log in there.'));
     return;
   }
-  // caller.open is true in development mode, where callers are not authenticated.
+  // caller.open is true in open mode, where callers are not authenticated.
   hasSession = !caller.open;
-  me = hasSession ? caller.user : await chooseDevelopmentUser();
+  me = hasSession ? caller.user : await chooseDemoUser();
   newKey = client.newKey;
   chat = new client.Chat({ user: me });
   $('app').hidden = false;

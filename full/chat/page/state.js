@@ -4,7 +4,7 @@
 'use strict';
 
 let me = ''; // the user's ID
-let hasSession = false; // false in development mode, where the user just enters a name
+let hasSession = false; // false in open mode, where the user just enters a name
 let chat; // the Chat of client.js, which has the stream, the messages and the send queue
 let newKey; // from client.js
 let services = new Map(); // the paths of the gateway's services, by name

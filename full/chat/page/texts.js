@@ -31,8 +31,8 @@ const korean = {
   Unblock: '차단 해제',
   'Chat with your neighbors.': '이웃과 이야기를 나눠 보세요.',
   'Your name': '이름',
-  'Use letters, digits, periods, underscores or hyphens. Development mode needs no password.':
-    '영문, 숫자, 마침표, 밑줄, 하이픈을 쓸 수 있어요. 개발 모드에서는 비밀번호가 필요 없어요.',
+  'Use letters, digits, periods, underscores or hyphens. This demo needs no password.':
+    '영문, 숫자, 마침표, 밑줄, 하이픈을 쓸 수 있어요. 데모에서는 비밀번호가 필요 없어요.',
   Continue: '시작하기',
   Close: '닫기',
   'Room type': '채팅방 종류',

@@ -2,7 +2,7 @@ package service
 
 import "testing"
 
-// With token authentication, the scenarios behave as in development mode, and the X-User header is
+// With token authentication, the scenarios behave as in open mode, and the X-User header is
 // ignored.
 func TestScenariosWithTokens(t *testing.T) {
 	for name, test := range map[string]scenario{

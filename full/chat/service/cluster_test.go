@@ -40,7 +40,7 @@ type cluster struct {
 	adjustConfig func(*Config)            // modifies a node's configuration before it is opened
 	clockOffsets map[string]time.Duration // by node name
 	sharedLogs   []*enginetest.Memory     // empty if the nodes use gossip
-	auth         *servetest.Auth          // nil in development mode
+	auth         *servetest.Auth          // nil in open mode
 }
 
 // A testNode is one node of a cluster. It keeps its address and directory while it is stopped.

@@ -17,7 +17,7 @@ func TestMoveCommand(t *testing.T) {
 	shared := postgrestest.Start(t).URL()
 	dir := t.TempDir()
 	newChat := func(dir, store string) *servetest.Process {
-		env := []string{"DATA_DIR=" + dir, "STORE=" + store}
+		env := []string{"DEMO=true", "DATA_DIR=" + dir, "STORE=" + store}
 		return &servetest.Process{Binary: servetest.Program(t, ".."), Env: env}
 	}
 	start := func(p *servetest.Process) userClient {

@@ -72,7 +72,7 @@ func startProcesses(t *testing.T) *processes {
 			}
 		}
 		p.nodes[from].Binary = servetest.Program(t, "..")
-		p.nodes[from].Env = []string{fmt.Sprint("NODE_ID=n", from), "DATA_DIR=" + t.TempDir(),
+		p.nodes[from].Env = []string{fmt.Sprint("NODE_ID=n", from), "DEMO=true", "DATA_DIR=" + t.TempDir(),
 			"PEERS=" + strings.Join(peers, ","), "PEER_SECRET=" + secret, "SENDS_PER_SECOND=100000"}
 	}
 	for i := range p.nodes {

@@ -73,7 +73,7 @@ func TestPushIsCurrent(t *testing.T) {
 		t.Helper()
 		active <- sessionActive
 		testwait.Eventually(t, "canceled push "+total, func() bool {
-			return minji.metric(`webpush_messages_total{outcome="canceled"}`) == total
+			return c.asAdmin("a").metric(`webpush_messages_total{outcome="canceled"}`) == total
 		})
 	}
 

@@ -16,7 +16,7 @@ import (
 // and serves all messages again.
 func TestRebuildWhileRunning(t *testing.T) {
 	dir := t.TempDir()
-	p := servetest.Process{Binary: servetest.Program(t, ".."), Env: []string{"DATA_DIR=" + dir}}
+	p := servetest.Process{Binary: servetest.Program(t, ".."), Env: []string{"DEMO=true", "DATA_DIR=" + dir}}
 	minji := func() userClient { return userClient{p.Client(t).As("minji")} }
 	p.Start(t)
 	id := minji().createRoom("group", "junho")

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 )
 
@@ -18,7 +18,7 @@ func TestGossipRejectsItselfAsAPeer(t *testing.T) {
 }
 
 func environment(values map[string]string) func(string) string {
-	return serve.Env(Vars, func(name string) string { return values[name] })
+	return servetest.Env(Vars, func(name string) string { return values[name] })
 }
 
 // tryOpen opens and closes a node with the given settings, and returns the first error.

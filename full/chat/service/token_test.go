@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testutil/testwait"
 	"dongne/full/internal/token"
@@ -53,7 +54,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		t.Errorf("the resumed stream has %+v, want minji's message", m)
 	}
 	testwait.Eventually(t, "only the tokens of the two open streams are watched", func() bool {
-		return minji.metric("token_watches") == "2"
+		return c.asAdmin("a").metric("token_watches") == "2"
 	})
 }
 
@@ -83,4 +84,9 @@ func TestTicketEndsWithItsToken(t *testing.T) {
 	longLived.next("bye")
 	longLived.wantEnd()
 	ana.streamWithoutHeaders("?ticket=" + unusedTicket).next("ticket")
+}
+
+// asAdmin returns an administrator's client for a node of a cluster that has auth.
+func (c *cluster) asAdmin(name string) userClient {
+	return userClient{c.nodes[name].client.Bearer(c.auth.Token("root", serve.AdminScope))}
 }

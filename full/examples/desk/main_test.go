@@ -126,7 +126,7 @@ func start(t *testing.T, settings map[string]string) testDesk {
 	if settings["KINDS"] == "" {
 		settings["KINDS"] = "kinds"
 	}
-	getenv := serve.Env(vars, func(name string) string { return settings[name] })
+	getenv := servetest.Env(vars, func(name string) string { return settings[name] })
 	d, err := open(t.Context(), getenv, io.Discard)
 	if err != nil {
 		t.Fatal(err)
@@ -266,7 +266,7 @@ func TestReportValidation(t *testing.T) {
 			"you have reached the limit of 2 reports in 24 hours; try again later"},
 		{"junho", `{"kind":"fraud","values":{"reason":"elsewhere","person":"junho"}}`, 200, ""},
 		{"", `{"kind":"question","values":{"text":"How?"}}`, 401,
-			"authentication is required; in development mode, send a user ID in the X-User header"},
+			"authentication is required; in open mode, send a user ID in the X-User header"},
 		{"", `{"kind":"lost_account","values":{"login":"hana","contact":"hana@example.com"}}`, 200, ""},
 	} {
 		reply := s.As(c.user).Post("/cases", c.body).Want(c.wantStatus)
@@ -386,7 +386,7 @@ func TestKindFiles(t *testing.T) {
 			t.Errorf("readKind with %s instead of %s = %v, want …%s", c.new, c.old, err, c.want)
 		}
 	}
-	getenv := serve.Env(vars, func(name string) string { return map[string]string{"KINDS": dir}[name] })
+	getenv := servetest.Env(vars, func(name string) string { return map[string]string{"KINDS": dir}[name] })
 	if _, err := open(t.Context(), getenv, io.Discard); err == nil {
 		t.Error("open succeeded with an invalid kind file")
 	}

@@ -21,7 +21,7 @@ import (
 func newHandler(t *testing.T, gatewayURL, authURL string, requests *atomic.Int64) http.Handler {
 	t.Helper()
 	settings := map[string]string{"GATEWAY_URL": gatewayURL, "AUTH_URL": authURL}
-	getenv := serve.Env(vars, func(name string) string { return settings[name] })
+	getenv := servetest.Env(vars, func(name string) string { return settings[name] })
 	a, err := open(getenv)
 	if err != nil {
 		t.Fatal(err)

@@ -64,7 +64,7 @@ func startSystem(t *testing.T) *testSystem {
 	gateway := &servetest.Process{
 		Binary: filepath.Join(programs, "full"), Args: []string{"market", "photos"}, Dir: "../..",
 		Env: []string{"PATH=", "HOST=127.0.0.1", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir(),
-			"ROUTES=" + routesFile, "SEED=" + seed + "]", "SENDS_PER_SECOND=1000", "PLAY_MONEY=true"},
+			"ROUTES=" + routesFile, "SEED=" + seed + "]", "SENDS_PER_SECOND=1000", "DEMO=true"},
 	}
 	gateway.Start(t)
 	sys := &testSystem{t: t, gateway: gateway.Client(t), tokens: map[string]string{}}

@@ -50,7 +50,7 @@ func (m *market) route(handle handler) serve.Handler {
 	}
 }
 
-// isOperator reports whether the caller has the admin scope. In development mode, callers have no
+// isOperator reports whether the caller has the admin scope. In open mode, callers have no
 // token and thus no claims, so none of them is an operator.
 func isOperator(r *http.Request) bool {
 	caller, _ := serve.Caller(r) // route has already authenticated the caller

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// startWithStubs starts a market in development mode, and returns the stubs of the other services
+// startWithStubs starts a market in open mode, and returns the stubs of the other services
 // and the clients of three users.
 func startWithStubs(t *testing.T) (services *stubs, minji, junho, sora servetest.Client) {
 	services = newStubs(t)

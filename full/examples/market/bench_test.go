@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/sharedlog"
 )
 
@@ -54,7 +54,7 @@ func openIdle(b testing.TB, dir string) *market {
 	env := map[string]string{"DATA_DIR": dir, "GATEWAY_URL": gateway.URL}
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
-	getenv := serve.Env(vars, func(name string) string { return env[name] })
+	getenv := servetest.Env(vars, func(name string) string { return env[name] })
 	m, err := open(ctx, getenv, io.Discard, time.Now)
 	if err != nil {
 		b.Fatal(err)

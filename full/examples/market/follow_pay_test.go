@@ -359,7 +359,8 @@ func TestPayIsRestored(t *testing.T) {
 	sys.mustPost("admin", transfer+"/refund", `{}`)
 	sys.awaitNotices(returned, paid+" sold(junho) refunded(junho)")
 
-	restored := &servetest.Process{Binary: sys.pay.Binary, Env: []string{"DATA_DIR=" + t.TempDir()}}
+	restored := &servetest.Process{Binary: sys.pay.Binary}
+	restored.Env = append(slices.Clone(sys.pay.Env), "DATA_DIR="+t.TempDir())
 	restored.MustRun(t, "restore", backup)
 	restored.Start(t)
 	restored.Client(t).AwaitReady()

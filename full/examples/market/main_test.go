@@ -48,12 +48,12 @@ type process struct {
 	stop   func() // afterward, the market writes and sends nothing
 }
 
-// start runs the market on a data directory. Without settings, it is in development mode.
+// start runs the market on a data directory. Without settings, it is in open mode.
 func start(t *testing.T, dir, gateway string, settings map[string]string) process {
 	t.Helper()
 	env := map[string]string{"DATA_DIR": dir, "GATEWAY_URL": gateway}
 	maps.Copy(env, settings)
-	getenv := serve.Env(vars, func(name string) string { return env[name] })
+	getenv := servetest.Env(vars, func(name string) string { return env[name] })
 	ctx, cancel := context.WithCancel(t.Context())
 	// With the real clock, a hold in testdata would get a reminder on the days before it expires.
 	longAgo := func() time.Time { return time.Unix(0, 0) }
@@ -157,7 +157,7 @@ func (s *stubs) openRoom(r *http.Request) string {
 	body, _ := io.ReadAll(r.Body)
 	json.Unmarshal(body, &room)
 	s.lastRoom = string(body)
-	// The caller is in X-User in development mode, and otherwise in the token. The other is empty.
+	// The caller is in X-User in open mode, and otherwise in the token. The other is empty.
 	caller := r.Header.Get("X-User") + s.users[r.Header.Get("Authorization")]
 	return fmt.Sprintf(`{"id":%q}`, itemRoomID(caller, room.Members[0], room.Item.ID))
 }

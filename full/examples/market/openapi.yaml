@@ -382,7 +382,7 @@ paths:
 components:
   securitySchemes:
     token: { type: http, scheme: bearer, description: "An access token from the auth service. It is checked only if `AUTH_URL` is set." }
-    user: { type: apiKey, in: header, name: X-User, description: "The caller's user ID. It is trusted only in development mode, when `AUTH_URL` is unset." }
+    user: { type: apiKey, in: header, name: X-User, description: "The caller's user ID. It is trusted only with `-demo` and without `AUTH_URL`." }
   parameters:
     ID: { name: id, in: path, required: true, schema: { type: string } }
     IfMatch:

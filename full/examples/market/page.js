@@ -16,14 +16,14 @@ const screens = {
 // identifyViewer finds out who the user is, and then loads their neighborhood.
 async function identifyViewer() {
   const caller = await api('GET', 'whoami');
-  viewer.developmentMode = Boolean(caller.open);
+  viewer.openMode = Boolean(caller.open);
   viewer.user = caller.user || localStorage.getItem('name') || 'minji';
-  if (viewer.developmentMode) siteHeader.setUser(viewer.user, switchUser);
+  if (viewer.openMode) siteHeader.setUser(viewer.user, switchUser);
   renewPush().catch(() => {}); // if chat is down, the next page load tries again
   await loadPlace();
 }
 
-// switchUser changes the user in development mode.
+// switchUser changes the user in open mode.
 async function switchUser() {
   const name = make('input', { value: viewer.user, required: true, pattern: '[\\w.\\-]+' });
   if (!(await askUser(t('switchUser'), [field('userName', name)], t('continue')))) return;

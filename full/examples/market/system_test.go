@@ -55,7 +55,10 @@ func startSystem(t *testing.T, env ...string) *testSystem {
 		}
 		p := &servetest.Process{
 			Binary: servetest.Program(t, "../../"+name),
-			Env:    append([]string{"DATA_DIR=" + t.TempDir(), "SENDS_PER_SECOND=1000"}, env...),
+			Env: append([]string{
+				"DEMO=true", "TRUSTED_PROXIES=127.0.0.1", "DATA_DIR=" + t.TempDir(),
+				"SENDS_PER_SECOND=1000", "SOURCE=" + t.TempDir(), // so geo builds no sample country
+			}, env...),
 		}
 		p.Start(t)
 		p.Client(t).AwaitReady()

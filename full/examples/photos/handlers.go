@@ -87,7 +87,7 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// isOperator reports whether the caller is allowed to view and delete any photo. In development
+// isOperator reports whether the caller is allowed to view and delete any photo. In open
 // mode, callers have no token and therefore no scopes, so isOperator always returns false.
 func isOperator(r *http.Request) bool {
 	serve.AllowScopes(r, operatorScope, serve.AdminScope)

@@ -30,7 +30,7 @@ func environment(dir string, settings ...string) func(string) string {
 		name, value, _ := strings.Cut(line, "=")
 		env[name] = value
 	}
-	return serve.Env(vars, func(name string) string { return env[name] })
+	return servetest.Env(vars, func(name string) string { return env[name] })
 }
 
 // start runs the service on a data directory. The test fails if a response does not match

@@ -49,7 +49,7 @@ function photoFigure(url, width) {
   return figure;
 }
 
-// In development mode there is no login, so the form asks for a name.
+// In open mode there is no login, so the form asks for a name.
 fetch('whoami')
   .then((response) => response.json())
   .then((caller) => {

@@ -4,7 +4,7 @@ const MAX_SIDE_PIXELS = 2048; // the service does not store larger photos
 
 // upload uploads a photo and returns { id, url }. Use url as the src of an img, or append a width,
 // as in url + '/320'. On failure it throws an Error with the problem's status and code.
-// user is the uploader's name, and is needed only in development mode.
+// user is the uploader's name, and is needed only in open mode.
 export async function upload(file, user) {
   const headers = user ? { 'X-User': user } : {};
   const response = await fetch(new URL('photos', import.meta.url), {

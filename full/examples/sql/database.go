@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -46,12 +48,13 @@ type database struct {
 	pool *pgxpool.Pool
 }
 
-// openDatabase connects and applies the migrations. It fails if the server is unavailable.
+// openDatabase connects and applies the migrations. It fails if the server is unavailable, or if the
+// data was used in another mode or with another identity provider (see serve.MarkData).
 func openDatabase(ctx context.Context, url string) (*database, error) {
 	if url == "" {
 		return nil, errors.New("DATABASE_URL is not set; want postgres://USER:PASSWORD@HOST/DATABASE")
 	}
-	config, err := pgxpool.ParseConfig(url)
+	config, err := parseDatabaseURL(url)
 	if err != nil {
 		return nil, fmt.Errorf("DATABASE_URL: %w", err)
 	}
@@ -64,7 +67,60 @@ func openDatabase(ctx context.Context, url string) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &database{pool: pool}, nil
+	db := &database{pool: pool}
+	if err := serve.MarkData(ctx, db, name); err != nil {
+		pool.Close()
+		return nil, fmt.Errorf("the database in DATABASE_URL: %w", err)
+	}
+	return db, nil
+}
+
+// sslModeParameter matches the parameter in a URL, and in a string of keywords and values.
+var sslModeParameter = regexp.MustCompile(`(^|[?&\s])sslmode\s*=\s*[^&\s]`)
+
+// parseDatabaseURL is like pgxpool.ParseConfig, but sslmode defaults to verify-full, except on
+// loopback and sockets. With pgx's default, anyone on the network could pose as the server.
+func parseDatabaseURL(url string) (*pgxpool.Config, error) {
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil || sslModeParameter.MatchString(url) || os.Getenv("PGSSLMODE") != "" {
+		return config, err
+	}
+	// pgx tries each host first with unverified TLS, and then without TLS. A socket has no TLS.
+	conn := config.ConnConfig
+	first := &pgconn.FallbackConfig{Host: conn.Host, TLSConfig: conn.TLSConfig}
+	isVerified := map[string]bool{}
+	for _, attempt := range append([]*pgconn.FallbackConfig{first}, conn.Fallbacks...) {
+		if attempt.TLSConfig != nil && !serve.IsLoopback(attempt.Host) {
+			attempt.TLSConfig.InsecureSkipVerify = false
+			attempt.TLSConfig.ServerName = attempt.Host
+			isVerified[attempt.Host] = true
+		}
+	}
+	conn.Fallbacks = slices.DeleteFunc(conn.Fallbacks, func(attempt *pgconn.FallbackConfig) bool {
+		return attempt.TLSConfig == nil && isVerified[attempt.Host]
+	})
+	return config, nil
+}
+
+// ReadSetting returns the value of a setting, or "" if it has none.
+func (db *database) ReadSetting(ctx context.Context, name string) (value string, err error) {
+	err = db.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		const query = `SELECT coalesce((SELECT value FROM settings WHERE name = $1), '')`
+		return tx.QueryRow(ctx, query, name).Scan(&value)
+	})
+	return value, err
+}
+
+// Setting stores a value unless the setting has one, and returns the setting's value.
+func (db *database) Setting(ctx context.Context, name, value string) (string, error) {
+	err := db.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `INSERT INTO settings VALUES ($1, $2) ON CONFLICT DO NOTHING`, name, value)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	return db.ReadSetting(ctx, name)
 }
 
 // migrate applies each new file in migrations, in its own transaction. If another process is
@@ -93,7 +149,7 @@ func migrate(ctx context.Context, config *pgx.ConnConfig, embedded fs.FS) error 
 	}
 	names, _ := fs.Glob(files, "*.sql")            // the pattern is valid
 	if len(names) != len(provider.ListSources()) { // goose skips other names
-		return fmt.Errorf("each of %v must be named like 002_stars.sql", names)
+		return fmt.Errorf("each of %v must be named like 003_stars.sql", names)
 	}
 	_, err = provider.Up(ctx)
 	return err

@@ -3,18 +3,112 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
+	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testutil/testcheck"
 )
+
+func TestDefaultSSLMode(t *testing.T) {
+	prefer := []string{"unverified", "plain"}
+	for _, test := range []struct {
+		url, pgSSLMode string
+		want           []string // the attempts to connect; a host name means verified TLS
+	}{
+		{"postgres://db.example/items", "", []string{"db.example"}},
+		{"postgres://192.0.2.1/items?sslsni=0", "", []string{"192.0.2.1"}},
+		{"postgres://db.example/items?sslmode=", "", []string{"db.example"}},
+		{"postgres://db.example/items?ssl=true", "", []string{"db.example"}},
+		{"postgres:///items?host=db.example", "", []string{"db.example"}},
+		{"host=db.example dbname=items", "", []string{"db.example"}},
+		{"host=localhost,a.example,/run,b.example", "",
+			[]string{"unverified", "plain", "a.example", "plain", "b.example"}},
+		{"postgres://localhost/items", "", prefer},
+		{"postgres://[::1]/items", "", prefer},
+		{"postgres:///items?host=/run/postgresql", "", []string{"plain"}},
+		{"postgres://db.example/items?sslmode=prefer", "", prefer},
+		{"postgres://db.example/items?port=1&sslmode=disable", "", []string{"plain"}},
+		{"host=db.example sslmode = require", "", []string{"unverified"}},
+		{"postgres://db.example/items", "prefer", prefer},
+	} {
+		t.Setenv("PGSSLMODE", test.pgSSLMode)
+		config, err := parseDatabaseURL(test.url)
+		testcheck.NoError(t, err)
+		attempts := []*pgconn.FallbackConfig{{TLSConfig: config.ConnConfig.TLSConfig}}
+		var got []string
+		for _, attempt := range append(attempts, config.ConnConfig.Fallbacks...) {
+			switch {
+			case attempt.TLSConfig == nil:
+				got = append(got, "plain")
+			case attempt.TLSConfig.InsecureSkipVerify:
+				got = append(got, "unverified")
+			default:
+				got = append(got, attempt.TLSConfig.ServerName)
+			}
+		}
+		if !slices.Equal(got, test.want) {
+			t.Errorf("parseDatabaseURL(%q) with PGSSLMODE=%s tries %q, want %q",
+				test.url, test.pgSSLMode, got, test.want)
+		}
+	}
+}
+
+func TestMarks(t *testing.T) {
+	type step struct{ settings, wantError string }
+	const (
+		demo     = "DEMO=true"
+		auth     = "AUTH_URL=http://auth.example"
+		provider = "AUTH_URL=https://id.example AUDIENCE=items"
+	)
+	for name, steps := range map[string][]step{
+		"demo": {
+			{"", "AUTH_URL"}, // a start that lacks a setting marks nothing
+			{demo, ""}, {auth, "add -demo"}, {demo, ""},
+		},
+		"production": {
+			{auth, ""}, {demo, "remove -demo"}, {provider, "FORMER_ISSUER=auth"},
+			{provider + " FORMER_ISSUER=auth", ""}, {provider, ""},
+			{auth, "FORMER_ISSUER=https://id.example"},
+		},
+	} {
+		url := databaseFor(t, t.TempDir())
+		for _, step := range steps {
+			env := map[string]string{"DATABASE_URL": url}
+			for setting := range strings.FieldsSeq(step.settings) {
+				variable, value, _ := strings.Cut(setting, "=")
+				env[variable] = value
+			}
+			getenv := serve.Env(vars, func(variable string) string { return env[variable] })
+			a, err := open(serve.WithMarks(t.Context(), getenv), getenv, io.Discard)
+			if err == nil {
+				a.db.pool.Close()
+			}
+			if (err == nil) != (step.wantError == "") || !strings.Contains(fmt.Sprint(err), step.wantError) {
+				t.Errorf("%s: open with %q = %v, want the error %q", name, step.settings, err, step.wantError)
+			}
+		}
+	}
+}
+
+func TestSettingKeepsTheFirstValue(t *testing.T) {
+	db, _ := startAt(t, databaseFor(t, t.TempDir()))
+	for _, value := range []string{"first", "second"} {
+		if got, err := db.Setting(t.Context(), "a", value); got != "first" || err != nil {
+			t.Errorf("Setting(a, %s) = %q, %v; want first", value, got, err)
+		}
+	}
+}
 
 func TestMigrationNeitherBlocksNorIsSkipped(t *testing.T) {
 	db, _ := startAt(t, databaseFor(t, t.TempDir()))
@@ -24,8 +118,8 @@ func TestMigrationNeitherBlocksNorIsSkipped(t *testing.T) {
 
 	addColumn := &fstest.MapFile{Data: []byte("-- +goose Up\nALTER TABLE items ADD stars integer;")}
 	for name, want := range map[string]string{
-		"002_stars.sql": "lock timeout",
-		"002-stars.sql": "must be named",
+		"003_stars.sql": "lock timeout",
+		"003-stars.sql": "must be named",
 	} {
 		files := fstest.MapFS{"migrations/001_items.sql": {}, "migrations/" + name: addColumn}
 		err := migrate(t.Context(), db.pool.Config().ConnConfig, files)
@@ -70,7 +164,9 @@ func TestTimeouts(t *testing.T) {
 // TestImport runs the README's commands. This service has the template's API, so it also exports.
 func TestImport(t *testing.T) {
 	from, to := databaseFor(t, t.TempDir()), databaseFor(t, t.TempDir())
-	old := &servetest.Process{Binary: servetest.Program(t, "."), Env: []string{"DATABASE_URL=" + from}}
+	old := &servetest.Process{
+		Binary: servetest.Program(t, "."), Args: []string{"-demo"}, Env: []string{"DATABASE_URL=" + from},
+	}
 	old.Start(t)
 	source := old.Client(t)
 	_, target := startAt(t, to)
@@ -101,7 +197,7 @@ func TestDocumentedMigrations(t *testing.T) {
 	testcheck.NoError(t, err)
 	files := fstest.MapFS{"migrations/001_items.sql": {}}
 	for i, block := range regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllSubmatch(readme, -1) {
-		files[fmt.Sprintf("migrations/%03d_stars.sql", i+2)] = &fstest.MapFile{Data: block[1]}
+		files[fmt.Sprintf("migrations/%03d_stars.sql", i+3)] = &fstest.MapFile{Data: block[1]}
 	}
 	testcheck.NoError(t, migrate(t.Context(), db.pool.Config().ConnConfig, files))
 	const valid = "SELECT count(*) FROM pg_index WHERE indisvalid AND indexrelid = 'items_stars'::regclass"

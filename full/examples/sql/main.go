@@ -2,7 +2,7 @@
 // change it.
 //
 // A handler (handlers.go) validates a request and runs one transaction (items.go). The code that
-// connects, migrates and translates errors (database.go) does not depend on the tables.
+// connects, migrates and translates errors (database.go) does not depend on the items' tables.
 package main
 
 import (

@@ -129,7 +129,7 @@ components:
       type: apiKey
       in: header
       name: X-User
-      description: Any user name, for development. It is used if AUTH_URL is not set.
+      description: Any user name. It is trusted only with -demo and without AUTH_URL.
   responses:
     Problem:
       description: |

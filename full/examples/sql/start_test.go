@@ -63,7 +63,7 @@ func startAt(t *testing.T, url string, settings ...string) (*database, servetest
 	for pair := range slices.Chunk(settings, 2) {
 		env[pair[0]] = pair[1]
 	}
-	getenv := serve.Env(vars, func(variable string) string { return env[variable] })
+	getenv := servetest.Env(vars, func(variable string) string { return env[variable] })
 	a, err := open(t.Context(), getenv, io.Discard)
 	if err != nil {
 		t.Fatal(err)

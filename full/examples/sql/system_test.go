@@ -18,14 +18,17 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/testserver/postgres"
 	"dongne/full/internal/testserver/postgres/postgrestest"
+	"dongne/full/internal/testutil/testcert"
 	"dongne/full/internal/testutil/testcheck"
 	"dongne/full/internal/testutil/testwait"
 	"dongne/full/maelstrom/services/relay"
 )
 
 func newProcess(t testing.TB, url string) *servetest.Process {
-	return &servetest.Process{Binary: servetest.Program(t, "."), Env: []string{"DATABASE_URL=" + url}}
+	env := []string{"DEMO=true", "DATABASE_URL=" + url}
+	return &servetest.Process{Binary: servetest.Program(t, "."), Env: env}
 }
 
 // awaitCreated repeats a POST while it gets a 503, and then expects a 201.
@@ -152,6 +155,33 @@ func TestDatabaseOutages(t *testing.T) {
 	}
 }
 
+// The server has a name that is not local, and a certificate for another name.
+func TestRemoteServerIsVerified(t *testing.T) {
+	t.Parallel()
+	certificates := testcert.New(t)
+	tls := &postgres.TLS{Cert: certificates.ServerCert, Key: certificates.ServerKey}
+	withTLS := postgrestest.StartWith(t, postgres.Config{TLS: tls}).URL()
+	for url, wantError := range map[string]string{
+		testServer.URL():                            "server refused TLS",
+		testServer.URL() + "?sslmode=disable":       "",
+		withTLS + "?sslmode=require":                "",
+		withTLS + "?sslrootcert=" + certificates.CA: "wanted to match db.example",
+	} {
+		config, err := parseDatabaseURL(strings.Replace(url, "127.0.0.1", "db.example", 1))
+		testcheck.NoError(t, err)
+		config.ConnConfig.LookupFunc = func(context.Context, string) ([]string, error) {
+			return []string{"127.0.0.1"}, nil
+		}
+		conn, err := pgx.ConnectConfig(t.Context(), config.ConnConfig)
+		if err == nil {
+			conn.Close(t.Context())
+		}
+		if (err == nil) != (wantError == "") || !strings.Contains(fmt.Sprint(err), wantError) {
+			t.Errorf("connecting to %s returned %v, want the error %q", url, err, wantError)
+		}
+	}
+}
+
 func TestDatabaseHangs(t *testing.T) {
 	t.Parallel()
 	network := listenRelay(t, testServer.Addr)
@@ -272,12 +302,12 @@ func TestBehindGateway(t *testing.T) {
 	gateway := &servetest.Process{
 		Binary: filepath.Join(programs, "full"), Args: []string{"auth"}, Dir: "../..",
 		Env: []string{"PATH=", "HOST=127.0.0.1", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir(),
-			"ROUTES=" + routesFile, "SEED=[" + login + "]"},
+			"ROUTES=" + routesFile, "SEED=[" + login + "]", servetest.AuthKey},
 	}
 	gateway.Start(t)
 	servetest.AwaitReady(t, gateway.URL()+"/auth")
 	service := newProcess(t, databaseFor(t, t.TempDir()))
-	service.Env = append(service.Env, "AUTH_URL="+gateway.URL()+"/auth")
+	service.Env = append(service.Env, "DEMO=false", "AUTH_URL="+gateway.URL()+"/auth")
 	service.Start(t)
 	addr.Store(service.Addr)
 
@@ -288,6 +318,12 @@ func TestBehindGateway(t *testing.T) {
 	client.Get("/sql/items/1").Want(200).WantBody(created.Body)
 	client.As("minji").Delete("/sql/items/1").Want(401)
 	client.Get("/sql/").Want(200).WantText("<title>sql")
+
+	service.Kill()
+	service.Env = append(service.Env, "AUTH_URL=")
+	if result := service.Run(t, "-demo"); !strings.Contains(result.Stderr, "remove -demo") {
+		t.Errorf("a demo on the same database returned %+v, want an error", result)
+	}
 }
 
 // BenchmarkRows measures a process whose users have 100 items and keys each. It needs Linux.

@@ -82,7 +82,7 @@ func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 		"POST /datasets/{version}/withdraw":       writeWithoutQuery(h.timelineHandler((*archive.Archive).Withdraw)),
 		"DELETE /datasets/{version}":              writeWithoutQuery(h.timelineHandler((*archive.Archive).Delete)),
 		"GET /runs/{id}":                          h.run,
-		"POST /demo":                              writeWithoutQuery(h.demo),
+		"POST /demo":                              writeWithoutQuery(serve.DemoOnly(h.demo)),
 	}
 	for pattern, handle := range routes {
 		if strings.HasPrefix(pattern, "GET ") {

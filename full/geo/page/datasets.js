@@ -16,6 +16,8 @@ let expanded = {};
 // dataset. The next attempt to activate this version skips that check.
 let rejectedVersion = '';
 
+let isDemo = false; // only a demo can create a sample dataset
+
 async function showDatasets() {
   clearTimeout(buildPollTimer);
   const listing = await getJSON('datasets');
@@ -59,9 +61,9 @@ async function changeDatasets(method, path, options) {
   await showRoute();
 }
 
-// uploadCard returns the form for uploading a file. If offerSample is true, the form also has a
-// button that creates a sample dataset.
-function uploadCard(offerSample) {
+// uploadCard returns the form for uploading a file. If isFirst is true, the form says that there is
+// no dataset, and a demo offers to create a sample.
+function uploadCard(isFirst) {
   const dateInput = make('input', { type: 'date' });
   const fileInput = make('input', { type: 'file', hidden: true });
   const upload = () => {
@@ -74,9 +76,9 @@ function uploadCard(offerSample) {
   fileInput.onchange = () => showingErrors(upload);
   const createSample = () => showingErrors(() => changeDatasets('POST', 'demo'));
   return card(
-    offerSample && t('firstDataset'),
+    isFirst && t('firstDataset'),
     buttonRow(
-      offerSample && button(t('createSample'), createSample, 'main-button'),
+      isFirst && isDemo && button(t('createSample'), createSample, 'main-button'),
       button(t('uploadFile'), () => fileInput.click()),
       fileInput,
     ),

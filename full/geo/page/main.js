@@ -37,7 +37,8 @@ async function startPage() {
   fillMarkup(t);
   readTheme();
   readRoute();
-  await getJSON('whoami'); // comes first, because it redirects a user who must log in
+  // This request comes first, because it redirects a user who must log in.
+  isDemo = (await getJSON('whoami')).demo;
   await showRoute({ moveMap: !location.hash });
 }
 

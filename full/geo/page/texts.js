@@ -61,8 +61,8 @@ const words = {
   noPlaces: ['No places found.', '검색 결과가 없어요.'],
   buildHistory: ['Build history', '빌드 기록'],
   firstDataset: [
-    'There is no map data yet. Upload your own borders, or explore a sample country.',
-    '아직 지도 데이터가 없어요. 경계 파일을 업로드하거나 샘플 지도를 둘러보세요.',
+    'There is no map data yet. Upload your own borders.',
+    '아직 지도 데이터가 없어요. 경계 파일을 업로드해 주세요.',
   ],
   createSample: ['Create a sample country', '샘플 지도 만들기'],
   uploadFile: ['Upload a border file', '경계 파일 업로드'],

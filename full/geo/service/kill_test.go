@@ -133,7 +133,7 @@ func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 3), maxKills), testsize.Seed(t)
 	rng, timing := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
 	p := &publisher{
-		Process: &servetest.Process{Binary: servetest.Program(t, ".."), Env: []string{"DATA_DIR=" + t.TempDir()}},
+		Process: &servetest.Process{Binary: servetest.Program(t, ".."), Env: emptyDemo(t)},
 		file:    demoFile(t, demo.Options{Seed: seed, Regions: 60}),
 	}
 	p.Start(t)
@@ -162,4 +162,9 @@ func TestKilled(t *testing.T) {
 		p.checkActive(t)
 	}
 	t.Logf("%d kills, %d uploads, %d of them interrupted after they were acknowledged", kills, p.sent, interrupted)
+}
+
+// emptyDemo returns the settings of a demo that builds no sample country.
+func emptyDemo(t *testing.T) []string {
+	return []string{"DEMO=true", "SOURCE=" + t.TempDir(), "DATA_DIR=" + t.TempDir()}
 }

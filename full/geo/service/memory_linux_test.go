@@ -32,7 +32,7 @@ func startLimited(t *testing.T) (p *servetest.Process, version string) {
 	p = &servetest.Process{
 		Binary: "/bin/sh",
 		Args:   []string{"-c", script, servetest.Program(t, "..")},
-		Env:    []string{"DATA_DIR=" + t.TempDir(), "GOMAXPROCS=2"},
+		Env:    append(emptyDemo(t), "GOMAXPROCS=2"),
 	}
 	p.Start(t)
 	return p, geo{p.Client(t)}.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)

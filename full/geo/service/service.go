@@ -23,15 +23,14 @@ var Vars = slices.Concat(serve.Common("geo", 8083), []serve.Var{
 		Help: "when to build and activate the newest file in SOURCE, such as daily@04:00; " +
 			"if unset, nothing is scheduled"},
 	{Name: "SOURCE",
-		Help: "directory of border files for scheduled builds; required with SCHEDULE"},
+		Help: "directory of border files for scheduled builds; required with SCHEDULE; " +
+			"if it is set, a demo builds no sample country"},
 	{Name: "CHANGE_MAX", Default: "20",
 		Help: "percentage of the land that a new dataset may reassign to other regions; " +
 			"above this, activation must be forced"},
 	{Name: "REPAIR_MAX", Default: "10",
 		Help: "percentage of the land that geometry repairs may affect; " +
 			"above this, activation must be forced"},
-	{Name: "DEMO", Default: "false",
-		Help: "build a synthetic country at startup if there are no datasets or runs yet"},
 })
 
 // ReadConfig reads the archive's settings. It records invalid values in env, so the caller must

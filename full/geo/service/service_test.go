@@ -26,7 +26,7 @@ import (
 func newHandler(t testing.TB, dir string, extra map[string]serve.Handler) http.Handler {
 	t.Helper()
 	settings := map[string]string{"DATA_DIR": dir, "CHANGE_MAX": "60"}
-	getenv := serve.Env(Vars, func(name string) string { return settings[name] })
+	getenv := servetest.Env(Vars, func(name string) string { return settings[name] })
 	config := ReadConfig(serve.NewSettings(getenv), io.Discard)
 	workers := worker.Pool{InProcess: true}
 	config.Build, config.Compare = workers.Build, workers.Compare

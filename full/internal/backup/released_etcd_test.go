@@ -23,7 +23,7 @@ func testRestoreReleasedBackups(t *testing.T, etcd string) {
 		want     []string // the summary that a backup of the restored data prints
 	}{
 		"one prefix": {dongne, etcd + "/a", "prefix",
-			[]string{"auth: 1 record, 1 file", "pay: 3 records, 1 file"}},
+			[]string{"auth: 1 record", "pay: 3 records, 1 file"}},
 		"one prefix, pay": {standalone("pay"), etcd + "/b", "prefix", []string{"pay: 3 records, 1 file"}},
 		"default prefix": {dongne, etcd + "/c", "etcd",
 			[]string{"chat: 2 records, 1 file", "pay: 3 records, 1 file"}},

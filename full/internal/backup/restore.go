@@ -178,9 +178,6 @@ func (p dataLocation) planRestore(
 		dir := filepath.Join(s.files(), service)
 		plan.copies = append(plan.copies, &serviceCopy{service: service, dir: dir, source: source})
 	}
-	if err := plan.markAuth(ctx, s); err != nil {
-		return err
-	}
 	if err := p.planCopies(ctx, plan, s.id+" "+archive.Hash()); err != nil {
 		return err
 	}
@@ -223,27 +220,6 @@ func (plan *restorePlan) skip(c *serviceCopy) error {
 	plan.warnings = append(plan.warnings,
 		c.service+" was not restored, because it runs elsewhere and already has data in the store")
 	return errors.Join(c.source.Close(), os.RemoveAll(c.dir))
-}
-
-// markAuth records in auth's data that it was restored. It lacks the users who signed up after the
-// backup, and their IDs must not go to other people.
-func (plan *restorePlan) markAuth(ctx context.Context, s *stage) error {
-	const reason = "auth was restored from a backup"
-	for _, c := range plan.copies {
-		if c.service == "auth" {
-			c.source.Settings[store.LostUsersSetting] = reason
-			return nil
-		}
-	}
-	dir := filepath.Join(s.files(), "auth")
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	files, err := store.Open("", dir, "auth")
-	if err != nil {
-		return err
-	}
-	return files.Record(ctx, store.LostUsersSetting, reason)
 }
 
 // openFileSources prepares the restore for the case that the backup contains only files, and the

@@ -80,11 +80,11 @@ func changeUnderLoad(callers []servetest.Client, change func(), checkReply func(
 	wg.Wait()
 }
 
-// On both ports, the admin API requires an operator's own token, and rejects an upstream token.
+// On both ports of a demo, the admin API requires an operator's own token, and rejects an upstream token.
 func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{
-			targets: targets{"chat": textService(t, "")}, env: stringMap{"ADMIN_ADDR": "127.0.0.1:0"},
+			targets: targets{"chat": textService(t, "")}, env: stringMap{"DEMO": "true"},
 		})
 		upstreamClient := g.Bearer(t.auth.upstreamToken(t.auth.mint("root", time.Hour, AdminScope)))
 		for _, base := range []string{g.URL, g.adminURL} {
@@ -119,7 +119,7 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", staleStamp)
 		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
 
-		ana, junho := g.operator(), g.asUser("junho", AdminScope)
+		ana, junho := g.operator(), g.asOperator("junho")
 		const switchPath, canaryPath = "/admin/routes/chat/switch", "/admin/routes/chat/canary"
 		ana.Put(switchPath, `{"mode":"on"}`, "If-Match", staleStamp).WantProblem(412, "changed-meanwhile")
 		ana.Put(switchPath, `{"mode":"on"}`, "If-Match", `""`).WantProblem(412, "changed-meanwhile")
@@ -450,7 +450,7 @@ func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 			t.Errorf("shadow counts = %v, examples = %+v; want 20 body mismatches at /new with trace IDs",
 				s.Shadow, s.Examples)
 		}
-		g.Get("/metrics").WantText(`gateway_shadow_mismatches_total{route="chat"} 20` + "\n")
+		g.operator().Get("/metrics").WantText(`gateway_shadow_mismatches_total{route="chat"} 20` + "\n")
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"dongne/full/internal/authsetup"
 	"dongne/full/internal/serve"
 )
 
@@ -21,7 +22,7 @@ var suggestedPages = []struct{ service, description, accountHint string }{
 	{"logs", "the logs of all services", "; use the account admin"},
 	{searchName, "full-text search of listings", ""},
 	{"pay", "accounts and transfers", "; use the account admin"},
-	{authName, "create your own account", ""},
+	{authName, "your account", ""},
 }
 
 const maxSuggestions = 3
@@ -87,10 +88,13 @@ func (d *Development) awaitServices(ctx context.Context) {
 // welcomeText returns the text with the gateway's URL, the sample users and the pages to try.
 func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPath string) string {
 	var text strings.Builder
-	logins := filepath.Join(d.Dir, loginsFile)
+	logins := filepath.Join(d.Dir, authsetup.LoginsFile)
 	fmt.Fprintf(&text, "\ndongne is up: %s (press Ctrl-C to stop)\n", d.url())
+	if d.demo {
+		text.WriteString("  this is a demo, whose users and money are not real\n")
+	}
 	for _, user := range users {
-		if errors.Is(user.loginErr, errUnauthorized) { // the password was changed, or the file was recreated
+		if errors.Is(user.loginErr, errUnauthorized) { // the password was changed
 			fmt.Fprintf(&text, "  the password of %s does not match the one in %s\n",
 				user.Login.Login, logins)
 			continue
@@ -106,7 +110,6 @@ func (d *Development) welcomeText(users []*demoUser, services []*Backend, docsPa
 		text.WriteString("  running without auth: the X-User header identifies callers, " +
 			"and only this machine can connect\n")
 	}
-	text.WriteString(d.explainDemo())
 	text.WriteString("try first:\n")
 	shown := 0
 	home := slices.IndexFunc(services, isHome)

@@ -36,7 +36,7 @@ func TestDiscover(t *testing.T) {
 func TestSpecMatchesRoutesAndServices(t *testing.T) {
 	root := os.DirFS("../..")
 	catalog := Discover(root, root)
-	config, err := readTestConfig(t, catalog, "")
+	config, err := readTestConfig(t, catalog, "DEMO=true")
 	check(t, err)
 	g, err := Open(t.Context(), config, io.Discard)
 	check(t, err)

@@ -80,7 +80,7 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCred
 
 // allowsOrigin reports whether an origin that the route does not list may send requests without
 // cookies or saved passwords. If the route lists "*", every origin is allowed. Pages on localhost
-// are also allowed, if the gateway verifies tokens and only this machine can reach the gateway. The
+// are also allowed, if the gateway is a demo and verifies tokens. The
 // rule for localhost does not apply to an app that allows anonymous callers, because such an app
 // might have its own CORS policy.
 func (rt *Router) allowsOrigin(p *Proxy, origin string) bool {
@@ -90,8 +90,8 @@ func (rt *Router) allowsOrigin(p *Proxy, origin string) bool {
 	hostPort, isHTTP := strings.CutPrefix(origin, "http://")
 	host, _, _ := strings.Cut(hostPort, ":")
 	isLocalPage := isHTTP && (host == "localhost" || host == "127.0.0.1")
-	isDevelopment := !rt.Public && rt.Sessions.Verify != nil
-	return isLocalPage && isDevelopment && (p.Backend != nil || p.Auth == AuthRequired)
+	isDemoWithAuth := rt.Demo && rt.Sessions.Verify != nil
+	return isLocalPage && isDemoWithAuth && (p.Backend != nil || p.Auth == AuthRequired)
 }
 
 // isCrossOrigin reports whether a page on another origin sent the request. It uses Sec-Fetch-Site,

@@ -31,15 +31,15 @@ func corsSummary(reply *servetest.Reply) string {
 
 // startWithCORSRoutes runs a gateway with the chat service and three apps, whose routes allow
 // different origins. The routes "chat" and "named" list partnerOrigin, "all" lists "*", and "own"
-// lists none. The apps' own CORS headers allow every origin.
-func startWithCORSRoutes(t *testWorld, host string) *testGateway {
+// lists none. The apps' own CORS headers allow every origin. The argument demo is DEMO.
+func startWithCORSRoutes(t *testWorld, demo string) *testGateway {
 	permissive := startService(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
 		w.Header().Set("Access-Control-Allow-Credentials", "true")
 		w.Header().Set("X-Total", "3")
 		io.WriteString(w, r.Header.Get("Origin"))
 	}).String()
-	return startGateway(t, gatewaySetup{env: stringMap{"HOST": host},
+	return startGateway(t, gatewaySetup{env: stringMap{"DEMO": demo},
 		targets: targets{"chat": headerEchoService(t)}, routes: `{"routes":{
 		"chat": {"origins":["` + partnerOrigin + `"]},
 		"named": {"upstream":"` + permissive + `","origins":["` + partnerOrigin + `"],"auth":"required"},
@@ -55,7 +55,7 @@ func (g *testGateway) fromOrigin(origin string) servetest.Client {
 // The gateway responds to an allowed origin's preflight request itself, without requiring a login.
 func TestPreflight(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startWithCORSRoutes(t, "127.0.0.1")
+		g := startWithCORSRoutes(t, "true")
 		for _, c := range []struct {
 			path, origin, want string // want is the reply's corsSummary
 			status             int
@@ -88,7 +88,7 @@ func TestPreflight(t *testing.T) {
 // bearer token or without credentials is accepted from any origin.
 func TestCookiesRequireListedOrigin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startWithCORSRoutes(t, "127.0.0.1")
+		g := startWithCORSRoutes(t, "true")
 		cookie, bearer := []string{"Cookie", g.logIn()}, []string{"Authorization", t.auth.bearer("minji")}
 		for _, c := range []struct {
 			method, path, origin string
@@ -132,7 +132,7 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 // requests keep their origin, so that the service can check it.
 func TestAllowedRequestLooksSameOriginToService(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startWithCORSRoutes(t, "127.0.0.1")
+		g := startWithCORSRoutes(t, "true")
 		sameOrigin := "Origin: " + g.router.Proxy("chat").Backend.address.String() +
 			"\r\nSec-Fetch-Site: same-origin"
 		g.fromOrigin(partnerOrigin).Post("/chat/", nil).WantText(sameOrigin)
@@ -167,7 +167,7 @@ func TestCrossSiteFormReachesPublicRoute(t *testing.T) {
 // If other machines can reach the gateway, pages on localhost get no special access.
 func TestPublicGatewayDoesNotAllowLocalhostOrigin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startWithCORSRoutes(t, "0.0.0.0")
+		g := startWithCORSRoutes(t, "false")
 		for origin, want := range map[string]string{localOrigin: "", partnerOrigin: partnerOrigin + " true PUT"} {
 			reply := g.Do("OPTIONS", "/chat/", nil, "Origin", origin, "Access-Control-Request-Method", "PUT")
 			if got := corsSummary(reply); got != want {

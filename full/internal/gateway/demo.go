@@ -16,17 +16,15 @@ import (
 )
 
 // createDemoRoom creates a group room in which the two sample neighbors greet each other, so that chat
-// has something to show. It does nothing if either of them already has a room, except in a new
-// installation, where such a room is from development mode.
+// has something to show. It does nothing if either of them already has a room.
 func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser) error {
-	isNew := d.isFirstStart && d.isDemoPending()
 	for _, user := range []*demoUser{minji, junho} {
 		var rooms struct{ Items []any }
 		if user.loginErr != nil {
 			return user.loginErr
 		}
 		err := user.send(ctx, d.Chat, "GET", "/rooms", nil, &rooms)
-		if err != nil || len(rooms.Items) > 0 && !isNew {
+		if err != nil || len(rooms.Items) > 0 {
 			return err
 		}
 	}
@@ -52,13 +50,19 @@ func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser
 // response to line 2.
 const demoFile = "demo.txt"
 
+// demoPendingFile is an empty file in a new demo's DATA_DIR. It exists until the demoFile was sent.
+const demoPendingFile = "sample-data-pending"
+
+func isHome(b *Backend) bool { return b.info.home }
+
 var idReference = regexp.MustCompile(`\$[0-9]+`)
 
 // loadDemo sends the home service's demoFile if it is pending. After an interruption or an outage,
 // it stays pending for the next start.
 func (d *Development) loadDemo(ctx context.Context, users []*demoUser, backends []*Backend) error {
 	home := slices.IndexFunc(backends, isHome)
-	if !d.isDemoPending() || home < 0 || len(users) < 3 {
+	pending := filepath.Join(d.Dir, demoPendingFile)
+	if !exists(pending) || home < 0 || len(users) < 3 {
 		return nil
 	}
 	err := runDemoRequests(ctx, filepath.Join(backends[home].Dir, demoFile), users, backends)
@@ -66,9 +70,9 @@ func (d *Development) loadDemo(ctx context.Context, users []*demoUser, backends 
 		return fmt.Errorf("%w; the next start will continue", err)
 	}
 	if err != nil {
-		err = fmt.Errorf("%w; to get all of it, %s", err, startAgain)
+		err = fmt.Errorf("%w; to get all of it, start with an empty DATA_DIR", err)
 	}
-	return errors.Join(err, os.Remove(filepath.Join(d.Dir, demoPendingFile)))
+	return errors.Join(err, os.Remove(pending))
 }
 
 // runDemoRequests sends the requests in a file, if it exists, and stops at the first failure. Each

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/full/internal/serve"
+	"dongne/full/internal/authsetup"
 )
 
 func TestSampleDataAcrossStarts(t *testing.T) {
@@ -27,19 +27,15 @@ func TestSampleDataAcrossStarts(t *testing.T) {
 		existing string // a file that exists before the first start
 		starts   []start
 	}{
-		"only once":           {"", []start{{want: "123"}, {}}},
-		"market added later":  {"", []start{{noMarket: true}, {want: "123"}, {}}},
-		"outage":              {"", []start{{status: 503, want: "12"}, {want: "123"}, {}}},
-		"expired token":       {"", []start{{status: 401, want: "12"}, {want: "123"}}},
-		"rejection":           {"", []start{{status: 409, want: "12"}, {}}},
-		"login timeout":       {"", []start{{loginErr: errUnavailable}, {want: "123"}}},
-		"another admin":       {"", []start{{loginErr: errUnauthorized}, {}}},
-		"upgrade":             {loginsFile, []start{{}, {}}},
-		"logins deleted":      {"auth/log", []start{{}, {}}},
-		"auth added later":    {"pay/log", []start{{}, {}}},
-		"SEED removed":        {"", []start{{setting: "SEED=[]"}, {}}},
-		"own borders":         {"", []start{{setting: "DEMO=false"}, {}}},
-		"moved to production": {"", []start{{noMarket: true}, {setting: "ISSUER=https://a.test"}, {}}},
+		"only once":          {"", []start{{want: "123"}, {}}},
+		"market added later": {"", []start{{noMarket: true}, {want: "123"}, {}}},
+		"outage":             {"", []start{{status: 503, want: "12"}, {want: "123"}, {}}},
+		"expired token":      {"", []start{{status: 401, want: "12"}, {want: "123"}}},
+		"rejection":          {"", []start{{status: 409, want: "12"}, {}}},
+		"login timeout":      {"", []start{{loginErr: errUnavailable}, {want: "123"}}},
+		"another admin":      {"", []start{{loginErr: errUnauthorized}, {}}},
+		"upgrade":            {authsetup.LoginsFile, []start{{}, {}}},
+		"SEED removed":       {"", []start{{setting: "SEED=[]"}, {want: "123"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -64,11 +60,11 @@ func TestSampleDataAcrossStarts(t *testing.T) {
 				market.transport = server.Client().Transport
 				market.setListening(server.Listener.Addr().String())
 				d := &Development{Dir: dir, Auth: auth, Supervised: []*Backend{auth}, Environ: []string{s.setting}}
+				d.demo = true
 				if !s.noMarket {
 					d.Supervised = append(d.Supervised, market)
 				}
 				check(t, d.prepareLogins())
-				check(t, os.MkdirAll(filepath.Join(dir, "auth", "realm"), 0o700))
 				var users []*demoUser
 				for _, login := range d.logins {
 					users = append(users, &demoUser{Login: login, token: "t", loginErr: s.loginErr})
@@ -83,72 +79,49 @@ func TestSampleDataAcrossStarts(t *testing.T) {
 	}
 }
 
-func TestFirstStartExplainsMissingSampleData(t *testing.T) {
-	const marked = "/" + serve.DevelopmentMarker
+func TestSampleUsers(t *testing.T) {
 	for _, c := range []struct {
-		files, setting, off string
-		want                string // the reason, or "" for no explanation
-		wantPending         bool
-		wantUserIDs         string
-	}{
-		{wantPending: true},
-		{files: "chat/log chat" + marked + " auth/realm auth" + marked, wantPending: true},
-		{files: "geo/LOCK logs/LOCK", wantPending: true},
-		{files: "chat/log chat" + marked + " pay/log",
-			want: "data/pay has data that may be real", wantUserIDs: "generated-if-empty"},
-		{files: "market/journal", want: "data/market has data that may be real", wantUserIDs: "generated-if-empty"},
-		{files: "auth/realm", want: "data/auth has data that may be real"},
-		{files: loginsFile, want: "data/" + loginsFile + " already exists"},
-		{files: "auth/realm gateway/log"},
-		{setting: "DEMO=0", want: "DEMO is 0"},
-		{setting: "SEED=[]", want: "SEED is set"},
-		{setting: "ISSUER=https://a.test", want: "ISSUER is set"},
-		{setting: "AUTH_URL=https://a.test", off: "auth", want: "AUTH_URL is set"},
-		{setting: "SEED=[]", files: "gateway/log"},
-		{setting: "SEED=[]", files: "gateway/log " + demoPendingFile, want: "SEED is set"},
-		{off: "auth", want: "auth is disabled"},
-		{off: "market", want: "market is not running", wantPending: true},
-		{off: "market", files: "gateway/log " + demoPendingFile, wantPending: true},
-	} {
-		t.Chdir(t.TempDir())
-		for _, file := range append(strings.Fields(c.files), "../market/"+demoFile) {
-			file = filepath.Join("data", file)
-			check(t, os.MkdirAll(filepath.Dir(file), 0o700))
-			check(t, os.WriteFile(file, nil, 0o600))
-		}
-		auth, market := newTestBackend("auth", ""), newTestBackend("market", "info:\n  x-home: true\n")
-		d := &Development{Dir: "data", Auth: auth, Environ: []string{c.setting}, home: market}
-		for _, b := range []*Backend{auth, market} {
-			b.Off = b.Name == c.off
-			if !b.Off {
-				d.Supervised = append(d.Supervised, b)
-			}
-		}
-		check(t, d.planDemo())
-		reason, _, _ := strings.Cut(d.explainDemo(), "\n  to get it, ")
-		reason = strings.TrimPrefix(reason, "no sample data, because ")
-		if reason != c.want || d.isDemoPending() != c.wantPending || d.userIDs("") != c.wantUserIDs {
-			t.Errorf("reason %q, pending %v, USER_IDS %q; want %+v",
-				reason, d.isDemoPending(), d.userIDs(""), c)
-		}
-		d.home = nil
-		if got := d.explainDemo(); got != "" {
-			t.Errorf("without a service that has sample data, the explanation is %q, want none", got)
+		demo bool
+		seed string
+		want int
+	}{{true, "", 3}, {false, "", 0}, {true, "[]", 0}} {
+		auth := newTestBackend("auth", "")
+		d := &Development{Dir: t.TempDir(), Auth: auth, Supervised: []*Backend{auth}, demo: c.demo}
+		d.Environ = []string{"SEED=" + c.seed}
+		check(t, d.prepareLogins())
+		files, _ := os.ReadDir(d.Dir)
+		if len(d.logins) != c.want || (len(files) > 0) != (c.want > 0) {
+			t.Errorf("%+v: there are %d users and the files %v", c, len(d.logins), files)
 		}
 	}
 }
 
-// Geo rejects any DEMO but true and false, so that start must not cancel the sample data.
-func TestInvalidDemoChangesNothing(t *testing.T) {
-	auth, geo := newTestBackend("auth", ""), newTestBackend("geo", "")
-	d := &Development{Dir: t.TempDir(), Auth: auth, Geo: geo, Environ: []string{"DEMO=0"}}
-	d.Supervised = []*Backend{auth, geo}
-	err := d.prepareLogins()
-	if files, _ := os.ReadDir(d.Dir); err == nil || len(files) > 0 {
-		t.Errorf("prepareLogins() = %v and created %v, want an error and no files", err, files)
+// A demo takes over unmarked data only if nothing suggests that it is real.
+func TestDemoOnUnmarkedData(t *testing.T) {
+	const tried = ownDir + " " + authsetup.LoginsFile
+	for _, c := range []struct {
+		files, setting string
+		wantStart      bool
+	}{
+		{"", "SEED=[]", true},
+		{tried, "", true},
+		{tried, "SEED=[]", false},
+		{tried, "AUTH_KEY=k", false},
+		{tried, "AUTH_URL=http://auth", false},
+		{ownDir, "", false},
+		{ownDir + " " + demoMarkFile, "SEED=[]", true},
+	} {
+		d := &Development{Dir: t.TempDir(), Auth: newTestBackend("auth", ""), demo: true}
+		d.Environ = []string{c.setting}
+		for name := range strings.FieldsSeq(c.files) {
+			check(t, os.WriteFile(filepath.Join(d.Dir, name), nil, 0o600))
+		}
+		err := d.checkMarks(t.Context())
+		isMarked := exists(filepath.Join(d.Dir, demoMarkFile))
+		if (err == nil) != c.wantStart || isMarked != c.wantStart {
+			t.Errorf("%+v: checkMarks() = %v, and the directory is marked: %v", c, err, isMarked)
+		}
 	}
-	d.Supervised = []*Backend{auth} // without geo, the value is valid
-	check(t, d.prepareLogins())
 }
 
 func TestServiceStartsAfterItsNeeds(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -43,12 +44,11 @@ type Development struct {
 	logWriter      io.Writer      // receives the gateway's log
 	shipper        *serve.Shipper // the same as logWriter, if lines are sent to the logs service
 	closeLogs      func() error
-	home           *Backend // provides the home page, even if it is switched off; may be nil
 	gatewayBackend *Backend // tracks the gateway's own address
 	binDir         string   // contains the services' binaries
 	logins         []Login
-	isFirstStart   bool                // no gateway has run in Dir before
-	demoNote       string              // why planDemo has just ruled out sample data, or ""
+	demo           bool
+	metricsKey     string
 	appHosts       []string            // the host names of the routes
 	clientSecrets  map[*Backend]string // for the services that need OAuth tokens of their own
 	supervisors    []*Supervisor
@@ -75,6 +75,8 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 		LogsKey:        config.env.String("LOGS_KEY"),
 		Console:        console,
 		env:            config.env,
+		demo:           config.demo,
+		metricsKey:     config.metricsKey,
 		lines:          &Lines{out: console},
 		gatewayBackend: NewBackend("gateway", nil),
 	}
@@ -82,9 +84,6 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 		if b.supervised && !b.Off {
 			d.Supervised = append(d.Supervised, b)
 		}
-	}
-	if i := slices.IndexFunc(config.backends, isHome); i >= 0 {
-		d.home = config.backends[i]
 	}
 	for _, route := range config.routes {
 		if route.Host != "" {
@@ -101,6 +100,9 @@ func (d *Development) Log() io.Writer { return d.logWriter }
 func (d *Development) Prepare(ctx context.Context) (err error) {
 	if err := store.CheckRestored(filepath.Join(d.Dir, ownDir)); err != nil { // and its parent
 		return err
+	}
+	if err := d.checkMarks(ctx); err != nil {
+		return fmt.Errorf("DATA_DIR=%s: %w", d.Dir, err)
 	}
 	listening := func(addr string) { d.gatewayBackend.setListening(localAddress(addr)) }
 	relay := NewRelay(d.lines, "gateway", "INFO", listening)
@@ -141,7 +143,6 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 // Run runs the gateway and the services until ctx ends or the gateway fails. It returns when all of
 // them have stopped.
 func (d *Development) Run(ctx context.Context, g *Gateway) error {
-	d.watchExposure(g)
 	if slices.Contains(d.Supervised, d.Auth) {
 		d.verifierReady = func(context.Context) error { return g.verifier.Ready() }
 	}
@@ -177,7 +178,7 @@ func (d *Development) startFunc(b *Backend) func(context.Context, func(addr stri
 	return func(ctx context.Context, listening func(addr string)) (Process, error) {
 		authURL, geoURL := d.awaitDependencies(ctx, b)
 		if ctx.Err() != nil {
-			return nil, ctx.Err() // without authURL, the service would run in development mode
+			return nil, ctx.Err() // without authURL, a demo's service would trust X-User
 		}
 		stdout := NewRelay(d.lines, b.Name, "INFO", func(addr string) {
 			if b == d.Auth || b == d.Geo {

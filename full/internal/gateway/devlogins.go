@@ -11,10 +11,11 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/full/internal/authsetup"
 	"dongne/full/internal/disk"
 )
 
-// A Login is a sample user that the gateway creates for development, in the format of auth's SEED.
+// A Login is a sample user that the gateway creates in a demo, in the format of auth's SEED.
 type Login struct {
 	Login    string   `json:"login"`
 	Password string   `json:"password"`
@@ -22,13 +23,10 @@ type Login struct {
 	Groups   []string `json:"groups"`
 }
 
-// loginsFile is the file in which DevLogins stores the sample users.
-const loginsFile = "development-logins.json"
-
 // DevLogins returns the sample users: an administrator and two neighbors. It generates their
 // passwords at the first call, and stores them in dir.
 func DevLogins(dir string) ([]Login, error) {
-	path := filepath.Join(dir, loginsFile)
+	path := filepath.Join(dir, authsetup.LoginsFile)
 	data, err := os.ReadFile(path)
 	if err == nil {
 		var logins []Login
@@ -62,13 +60,17 @@ func newPassword() string {
 	return text[:4] + "-" + text[4:8] + "-" + text[8:12] + "-" + text[12:]
 }
 
-// prepareLogins loads or creates the logins of the sample users. There are no sample users if the
-// gateway does not start auth, or if SEED lists other users.
-func (d *Development) prepareLogins() error {
-	hasSampleUsers := slices.Contains(d.Supervised, d.Auth) && lookupEnv(d.Environ, "SEED") == ""
-	err := d.planDemo()
-	if err == nil && hasSampleUsers {
-		d.logins, err = DevLogins(d.Dir)
+// prepareLogins loads or creates a demo's logins. There are no sample users if the gateway does not
+// start auth, or if SEED lists other users.
+func (d *Development) prepareLogins() (err error) {
+	if !d.demo || !slices.Contains(d.Supervised, d.Auth) || lookupEnv(d.Environ, "SEED") != "" {
+		return nil
 	}
+	if !exists(filepath.Join(d.Dir, authsetup.LoginsFile)) {
+		if err := os.WriteFile(filepath.Join(d.Dir, demoPendingFile), nil, 0o600); err != nil {
+			return err
+		}
+	}
+	d.logins, err = DevLogins(d.Dir)
 	return err
 }

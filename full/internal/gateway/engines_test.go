@@ -12,7 +12,7 @@ func TestMetricsPassPromtool(t *testing.T) {
 	w := newWorld(t)
 	g := startWithChat(w, textService(w, ""))
 	g.Get("/chat/")
-	body := g.Get("/metrics").Body
+	body := g.operator().Get("/metrics").Body
 	path, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Fatalf("%v: apt-get install prometheus", err)

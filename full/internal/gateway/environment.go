@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/full/internal/serve"
 	"dongne/full/internal/sharedlog/store"
 )
 
@@ -25,6 +24,7 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 	for _, gatewayOnly := range []string{"DEBUG_ADDR", "PEERS", "PEER_SECRET"} {
 		set(gatewayOnly, "")
 	}
+	set("METRICS_KEY", d.metricsKey)
 	set("AUTH_URL", authURL)
 	set("GEO_URL", geoURL)
 	setDefault("GATEWAY_URL", d.url())
@@ -34,8 +34,9 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 	}
 	if b == d.Auth {
 		setDefault("ISSUER", d.Issuer)
-		setDefault("SEED", string(encode(d.logins)))
-		set("USER_IDS", d.userIDs(lookupEnv(d.Environ, "USER_IDS")))
+		if len(d.logins) > 0 {
+			set("SEED", string(encode(d.logins)))
+		}
 		set("CLIENTS", d.withClients(lookupEnv(d.Environ, "CLIENTS")))
 		set("LOGIN_HOSTS", joinList(lookupEnv(d.Environ, "LOGIN_HOSTS"), strings.Join(d.appHosts, ",")))
 	}
@@ -45,12 +46,6 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 		set("CLIENT_ID", clientID(b))
 		set("CLIENT_SECRET", secret)
 	}
-	if b == d.Geo {
-		setDefault("DEMO", "true")
-	}
-	if b.Name == "pay" && d.allowsPlayMoney() {
-		setDefault("PLAY_MONEY", "true")
-	}
 	if d.LogsURL != nil {
 		set("LOGS_URL", d.LogsURL.String())
 		set("LOGS_KEY", d.LogsKey)
@@ -59,24 +54,6 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 		set("INGEST_KEYS", joinList(d.LogsKey, lookupEnv(d.Environ, "INGEST_KEYS")))
 	}
 	return env
-}
-
-// allowsPlayMoney reports whether this is probably a developer's machine, where pay may run with
-// PLAY_MONEY. It requires that the gateway has built the services from a checkout, uses the sample
-// users, and has no setting that suggests remote clients. Sample users alone do not indicate a
-// developer's machine, because an installed package creates them too. A proxy on the same machine
-// needs no setting, so watchExposure also checks each request.
-func (d *Development) allowsPlayMoney() bool {
-	builtDir, err := filepath.Abs(filepath.Join(d.Dir, programsDir))
-	if err != nil || d.binDir != builtDir || len(d.logins) == 0 {
-		return false
-	}
-	for _, name := range []string{"ISSUER", "TRUSTED_PROXIES", "TLS_CERT"} {
-		if lookupEnv(d.Environ, name) != "" {
-			return false
-		}
-	}
-	return serve.IsLoopback(cmp.Or(lookupEnv(d.Environ, "HOST"), "127.0.0.1"))
 }
 
 // joinList joins two comma-separated lists, either of which may be empty.

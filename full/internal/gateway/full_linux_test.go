@@ -16,7 +16,7 @@ func TestFullDiskIsNotAnInvalidSetting(t *testing.T) {
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	check(t, os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 64<<10), 0o600))
-	config, err := readTestConfig(t, Catalog{}, "DATA_DIR="+dir)
+	config, err := readTestConfig(t, Catalog{}, "DEMO=true DATA_DIR="+dir)
 	check(t, err)
 	check(t, config.CheckResources())
 }

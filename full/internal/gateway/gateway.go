@@ -90,8 +90,8 @@ type Gateway struct {
 }
 
 // Open returns a gateway that logs to out. It fails if the stored kill switches and releases cannot
-// be opened. Without auth or another identity provider, the gateway trusts the X-User header, as
-// the services behind it do.
+// be opened. In a demo without auth or another identity provider, the gateway trusts the X-User
+// header, as the services behind it do.
 func Open(ctx context.Context, config *Config, out io.Writer) (*Gateway, error) {
 	g := &Gateway{config: config, synced: make(chan struct{}), out: out}
 	isOff := func(b *Backend) bool { return b.Off }
@@ -121,12 +121,12 @@ func Open(ctx context.Context, config *Config, out io.Writer) (*Gateway, error) 
 		Control:  g.control.Table,
 		Synced:   g.synced,
 		Verifier: g.verifier,
-		Public:   !config.loopback,
+		Demo:     config.demo,
+		Audience: config.env.String("AUDIENCE"),
 		dial:     config.transport.DialContext,
 	}
 	g.router.Sessions = g.newSessions()
 	g.router.openProxies(ctx, config.routes, g.backends)
-	g.router.warnAboutTokens(logger)
 	g.addRoutes(spec)
 	return g, nil
 }
@@ -206,9 +206,10 @@ func (g *Gateway) addRoutes(spec []byte) {
 	}
 	maps.Copy(mainRoutes, adminRoutes)
 	maps.Copy(adminRoutes, g.adminAPI.Routes())
-	if g.config.loopback {
+	if g.config.demo {
 		maps.Copy(mainRoutes, adminRoutes) // the main port is private, so it has the admin API too
 	}
+	maps.Copy(adminRoutes, g.metricsRoutes())
 	ownPatterns := slices.Concat(slices.Collect(maps.Keys(mainRoutes)), serve.BuiltinRoutes)
 	g.router.ownPatterns = slices.DeleteFunc(ownPatterns, func(pattern string) bool {
 		return slices.Contains(serve.OptionalRoutes, pattern) // an app at "/" serves these paths itself
@@ -316,6 +317,11 @@ func (g *Gateway) handleGossip(w http.ResponseWriter, r *http.Request) error {
 // Run serves on the main port and on ADMIN_ADDR until ctx is canceled or either server fails. It
 // closes g before it returns.
 func (g *Gateway) Run(ctx context.Context) error {
+	main, err := serve.NewServer(g.config.env.String, g.out, g.Service)
+	if err != nil {
+		return errors.Join(err, g.Close())
+	}
+	g.adminService.MetricsOf = main
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var adminErr error
@@ -326,7 +332,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 			cancel()
 		})
 	}
-	err := serve.Run(ctx, g.config.env.String, g.out, g.Service)
+	err = main.Run(ctx)
 	cancel()
 	admin.Wait()
 	closeErr := g.Close()

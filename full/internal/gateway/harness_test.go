@@ -20,8 +20,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dongne/full/internal/authsetup"
 	"dongne/full/internal/serve"
 	"dongne/full/internal/serve/servetest"
+	"dongne/full/internal/sharedlog/store"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
 	"dongne/full/internal/testutil/testhttp"
 	"dongne/full/internal/testutil/testnet"
@@ -97,6 +99,7 @@ func testEnv(t testing.TB, catalog Catalog, env stringMap) func(string) string {
 		"ROUTES PEERS PEER_SECRET TLS_CERT TLS_KEY COOKIE_DOMAIN AUTH_PORT ISSUER") {
 		vars = append(vars, serve.Var{Name: name})
 	}
+	vars = slices.Concat(vars, authsetup.Vars, store.Vars)
 	return serve.Env(vars, func(name string) string { return env[name] })
 }
 
@@ -114,7 +117,7 @@ type testGateway struct {
 // startGateway runs a gateway until its stop is called or the test ends.
 func startGateway(t *testWorld, s gatewaySetup) *testGateway {
 	t.Helper()
-	env := stringMap{"AUTH_URL": t.auth.url.String()}
+	env := stringMap{"AUTH_URL": t.auth.url.String(), "ADMIN_ADDR": "127.0.0.1:0"}
 	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{newTestBackend("auth", chatSpec)}}
 	for _, name := range slices.Sorted(maps.Keys(s.targets)) {
 		catalog.Backends = append(catalog.Backends, newTestBackend(name, cmp.Or(s.specs[name], chatSpec)))
@@ -192,7 +195,14 @@ func (g *testGateway) asUser(user string, scope ...string) servetest.Client {
 	return g.Bearer(g.t.auth.mint(user, time.Hour, scope...))
 }
 
-func (g *testGateway) operator() servetest.Client { return g.asUser("ana", AdminScope) }
+// operator returns an administrator's client for ADMIN_ADDR.
+func (g *testGateway) operator() servetest.Client { return g.asOperator("ana") }
+
+func (g *testGateway) asOperator(user string) servetest.Client {
+	c := g.asUser(user, AdminScope)
+	c.URL = g.adminURL
+	return c
+}
 
 // wantInFlight checks the number of chat requests in flight, once all goroutines are blocked.
 func (g *testGateway) wantInFlight(want int64) {

@@ -11,6 +11,7 @@ import (
 
 	"dongne/full/internal/edge/identity"
 	"dongne/full/internal/serve"
+	"dongne/full/internal/token"
 )
 
 // appAuthorizationHeader temporarily holds an app's own Authorization header while the session's
@@ -35,6 +36,15 @@ func (r *Route) validateIdentity() error {
 // isThirdParty reports whether the route leads to an app and the gateway runs with auth.
 func (p *Proxy) isThirdParty() bool {
 	return p.Upstream != nil && p.Name != authName && p.router.Sessions.Transport != nil
+}
+
+// hasCredential reports whether the Authorization header has a token or a key that the services
+// might accept. Any other value is meant for the app.
+func (rt *Router) hasCredential(h http.Header) bool {
+	if identity.Credential(h) != "" {
+		return true
+	}
+	return rt.Audience != "" && slices.Contains(token.Unverified(identity.Bearer(h)).Audience, rt.Audience)
 }
 
 // audience returns the audience of the upstream tokens for the route's app.
@@ -103,7 +113,7 @@ func (p *Proxy) hasStreamTicket(r *http.Request) bool {
 
 // admit returns an error if a verified caller may not use the route, for example because they are
 // in none of its groups. Otherwise it adds the route's identity headers to the request, and omits
-// headers whose value is empty. In development mode, callers have no claims, and all of them are
+// headers whose value is empty. In open mode, callers have no claims, and all of them are
 // admitted.
 func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	caller := identity.Caller{User: verified.User}

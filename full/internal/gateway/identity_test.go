@@ -7,13 +7,13 @@ import (
 )
 
 // A route that checks no tokens forwards every kind of credential, except for the session cookies.
-func TestAuthNoneForwardsCredentials(t *testing.T) {
+func TestAuthNoneForwardsAppCredentials(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"defaults":{"pass_token":false}, "routes":{
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{
 	"git": {"upstream":%q,"auth":"none"}, "open": {"upstream":%[1]q,"auth":"optional"}}}`, headerEchoService(t))})
 		cookie := g.logIn()
 		for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7",
-			"ApiKey a", "Bearer of-somebody-else", "Bearer " + t.auth.mint("minji", -time.Minute)} {
+			"ApiKey a", "Bearer of-somebody-else"} {
 			g.Get("/git/", "Authorization", authorization, "X-Api-Key", "k", "Cookie", cookie+"; a=b").
 				WantBody("Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" +
 					forwardedHeaders)
@@ -99,7 +99,7 @@ func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app, seen := recordingService(t)
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": app, "notes": app},
-			routes: fmt.Sprintf(`{"routes":{
+			routes: fmt.Sprintf(`{"defaults":{"pass_token":true}, "routes":{
 	"notes": {"auth":"required"},
 	"shop": {"upstream":%[1]q},
 	"private": {"upstream":%[1]q,"auth":"required"},

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,12 +18,15 @@ import (
 )
 
 // realService runs the real server framework as the named service. The service accepts the tokens
-// that the given fakeAuth issues.
-func realService(t *testWorld, name string, auth *fakeAuth) *url.URL {
+// that the given fakeAuth issues. The settings are pairs of name and value.
+func realService(t *testWorld, name string, auth *fakeAuth, settings ...string) *url.URL {
 	source := verify.HTTP(auth.url, &http.Transport{DialContext: t.dial})
 	verifier := verify.Start(t.Context(), source, verify.Options{Audience: serve.Audience})
 	t.Cleanup(verifier.Close)
 	env := stringMap{"LOGS_KEY": "hush", "GATEWAY_URL": "http://ana:hush@gateway", "LOG_LEVEL": "error"}
+	for pair := range slices.Chunk(settings, 2) {
+		env[pair[0]] = pair[1]
+	}
 	getenv := serve.Env(nil, func(name string) string { return env[name] })
 	s, err := serve.New(t.Context(), getenv, io.Discard, serve.Service{Name: name, Verifier: verifier})
 	check(t, err)
@@ -54,7 +58,7 @@ func TestInventoryListsEveryProcess(t *testing.T) {
 		// Each line has the service, whether its PID is known, whether its commit is known, the
 		// number of its settings, and the first 29 characters of the reason for missing details.
 		want := []string{
-			"gateway true true 7 ",
+			"gateway true true 8 ",
 			"auth false false 0 not a dongne service",
 			"chat true true 3 ",
 			"geo false true 0 unexpected status 401 Unautho",
@@ -110,24 +114,24 @@ func TestInventoryQueriesPeersWithSecret(t *testing.T) {
 		if !hasDetails || leaksSecret {
 			t.Errorf("inventory = %s, want the details of g2 without PEER_SECRET", reply.Body)
 		}
-		operator.Post("/peer/process", "?", "X-Peer-From", "g2").WantProblem(401, "signature-wrong")
+		a.Post("/peer/process", "?", "X-Peer-From", "g2").WantProblem(401, "signature-wrong")
 	})
 }
 
-// If other machines can reach the gateway, the admin API and the processes' descriptions are only at
-// ADMIN_ADDR, whatever the token.
+// Outside a demo, the admin API and the processes' descriptions are only at ADMIN_ADDR, whatever the
+// token. A loopback HOST proves nothing, because a proxy may be in front of it.
 func TestProcessDetailsAreNotPublic(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": realService(t, "chat", t.auth)},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, textService(t, "shop")),
-			env:    stringMap{"HOST": "0.0.0.0", "ADMIN_ADDR": "127.0.0.1:0"}})
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, textService(t, "shop"))})
+		root := g.asUser("root", AdminScope)
 		for _, path := range []string{"/admin/routes", "/admin/inventory", "/health/process"} {
-			g.operator().Get(path).WantProblem(404, "not-found")
-			g.operator().Get(g.adminURL + path).Want(200)
+			root.Get(path).WantProblem(404, "not-found")
+			g.operator().Get(path).Want(200)
 		}
 		for _, path := range []string{"/chat/health/process", "/chat/%68ealth/process", "/chat/health/process?x"} {
-			g.operator().Get(path).WantProblem(404, "not-found")
+			root.Get(path).WantProblem(404, "not-found")
 		}
-		g.operator().Get("/shop/health/process").WantBody("shop")
+		root.Get("/shop/health/process").WantBody("shop")
 	})
 }

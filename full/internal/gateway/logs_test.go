@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dongne/full/internal/authsetup"
+
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/full/internal/serve/servetest"
@@ -67,8 +69,8 @@ func TestServiceEnvironment(t *testing.T) {
 			environ: "INGEST_KEYS=k1,k2", b: logs, authURL: "http://a",
 			want: stringMap{"INGEST_KEYS": "key,k1,k2"},
 		},
-		{b: geo, authURL: "http://a", want: stringMap{"DEMO": "true"}},
-		{environ: "DEMO=false", b: geo, authURL: "http://a", want: stringMap{"DEMO": "false"}},
+		{b: geo, authURL: "http://a"},
+		{environ: "DEMO=true", b: geo, authURL: "http://a", want: stringMap{"DEMO": "true"}},
 		{
 			environ: "GATEWAY_URL=https://g", b: chat, authURL: "http://a",
 			want: stringMap{"GATEWAY_URL": "https://g"},
@@ -95,32 +97,6 @@ func TestServiceEnvironment(t *testing.T) {
 			if got := lookupEnv(env, name); got != want {
 				t.Errorf("with %q, %s gets %s=%q, want %q", c.environ, c.b.Name, name, got, want)
 			}
-		}
-	}
-}
-
-func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
-	dir := t.TempDir()
-	built, sampleUsers := filepath.Join(dir, programsDir), []Login{{Login: "admin"}}
-	for _, c := range []struct {
-		environ, binDir string
-		logins          []Login
-		want            string
-	}{
-		{"", built, sampleUsers, "true"},
-		{"PLAY_MONEY=false", built, sampleUsers, "false"},
-		{"", "/usr/lib/dongne", sampleUsers, ""},
-		{"PLAY_MONEY=true", "/usr/lib/dongne", nil, "true"},
-		{"SEED=[]", built, nil, ""},
-		{"HOST=0.0.0.0", built, sampleUsers, ""},
-		{"ISSUER=https://dongne.example/auth", built, sampleUsers, ""},
-		{"TRUSTED_PROXIES=127.0.0.1", built, sampleUsers, ""},
-		{"TLS_CERT=cert.pem", built, sampleUsers, ""},
-	} {
-		d := &Development{gatewayBackend: listeningGateway(), Dir: dir, Environ: strings.Fields(c.environ),
-			binDir: c.binDir, logins: c.logins}
-		if got := lookupEnv(d.environment(newTestBackend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
-			t.Errorf("with %q and %s, PLAY_MONEY is %q, want %q", c.environ, c.binDir, got, c.want)
 		}
 	}
 }
@@ -171,21 +147,6 @@ func TestClientOfExternalAuth(t *testing.T) {
 	id, secret := lookupEnv(env, "CLIENT_ID"), lookupEnv(env, "CLIENT_SECRET")
 	if id != "market" || secret != "configured" {
 		t.Errorf("market gets the client %q with the secret %q, want the operator's", id, secret)
-	}
-}
-
-// With SEED, the sample users do not exist, so the gateway must not log in as them or print them.
-func TestSeedReplacesSampleLogins(t *testing.T) {
-	auth := newTestBackend("auth", "")
-	// Each key is a value of SEED, and each value is whether the sample users must exist.
-	for seed, want := range map[string]bool{"": true, "[]": false, `[{"login":"admin"}]`: false} {
-		d := &Development{Dir: t.TempDir(), Auth: auth, Supervised: []*Backend{auth},
-			Environ: []string{"SEED=" + seed}}
-		check(t, d.prepareLogins())
-		_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
-		if (len(d.logins) > 0) != want || (err == nil) != want {
-			t.Errorf("SEED=%s: %d logins, stat: %v; want sample logins: %t", seed, len(d.logins), err, want)
-		}
 	}
 }
 
@@ -272,7 +233,7 @@ func TestDevLogins(t *testing.T) {
 	if again, err := DevLogins(dir); !cmp.Equal(created, again) {
 		t.Errorf("the second DevLogins = %v, %v; want %v", again, err, created)
 	}
-	check(t, os.WriteFile(filepath.Join(dir, loginsFile), released, 0o600))
+	check(t, os.WriteFile(filepath.Join(dir, authsetup.LoginsFile), released, 0o600))
 	if got, err := DevLogins(dir); !bytes.Equal(encode(got), released) {
 		t.Errorf("DevLogins with the released file = %v, %v; want %s", got, err, released)
 	}

@@ -2,10 +2,13 @@ package gateway
 
 import (
 	"io"
+	"net/http"
+	"net/url"
 	"time"
 
 	"dongne/full/internal/gateway/shadow"
 	"dongne/full/internal/metrics"
+	"dongne/full/internal/serve"
 )
 
 // writeMetrics writes the metrics of the routes and of the control node.
@@ -47,4 +50,35 @@ func (g *Gateway) writeMetrics(w io.Writer) {
 		"Retries skipped because the retry budget was used up.").
 		Sample(g.router.retryBudget.Rejected())
 	g.control.Metrics(w)
+}
+
+// maxMetricsBytes limits a service's response to /metrics.
+const maxMetricsBytes = 16 << 20
+
+// metricsRoutes returns the routes with which ADMIN_ADDR serves each service's metrics.
+func (g *Gateway) metricsRoutes() map[string]serve.Handler {
+	routes := map[string]serve.Handler{}
+	for _, b := range g.backends {
+		routes["GET /"+b.Name+"/metrics"] = func(w http.ResponseWriter, r *http.Request) error {
+			return g.relayMetrics(w, r, b)
+		}
+	}
+	return routes
+}
+
+func (g *Gateway) relayMetrics(w http.ResponseWriter, r *http.Request, b *Backend) error {
+	header := http.Header{"Authorization": {"Bearer " + g.config.metricsKey}}
+	target := &url.URL{Scheme: "http", Host: b.Name, Path: "/metrics"}
+	response, body, err := fetch(r.Context(), b, target, header, maxMetricsBytes)
+	if err != nil {
+		return serviceDown(http.StatusBadGateway, "%s is not responding", b.Name).Because(err)
+	}
+	if response.StatusCode != http.StatusOK {
+		return serviceDown(http.StatusBadGateway,
+			"%s responded with %s; if it runs elsewhere, give it and the gateway the same METRICS_KEY",
+			b.Name, response.Status)
+	}
+	w.Header().Set("Content-Type", response.Header.Get("Content-Type"))
+	_, err = w.Write(body)
+	return err
 }

@@ -59,7 +59,7 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 			g.Get("/subject/").Want(200)                                     // an anonymous caller has no subject
 			from("8.8.8.8").Bearer("nonsense").Get("/address/").Want(status) // bad tokens count by address
 		}
-		g.Get("/metrics").WantText(`gateway_rate_limited_total{route="address"} 3`)
+		g.operator().Get("/metrics").WantText(`gateway_rate_limited_total{route="address"} 3`)
 	})
 }
 
@@ -160,7 +160,8 @@ func TestRetryBudget(t *testing.T) {
 			g.Get("/chat/")
 		}
 		// The budget is a fifth of the 50 requests plus 30, which is 40 retries.
-		g.Get("/metrics").WantText(`gateway_retries_total{route="chat"} 40`, "gateway_retries_refused_total 10")
+		g.operator().Get("/metrics").
+			WantText(`gateway_retries_total{route="chat"} 40`, "gateway_retries_refused_total 10")
 	})
 }
 

@@ -84,9 +84,6 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 	h["X-Forwarded-For"] = in.Header["X-Forwarded-For"]
 	h["X-Forwarded-Proto"] = in.Header["X-Forwarded-Proto"]
 	h.Set("X-Forwarded-Host", in.Host)
-	if value := in.Header[playMoneyHeader]; value != nil {
-		h[playMoneyHeader] = value
-	}
 	if p.Path != "/" {
 		h.Set("X-Forwarded-Prefix", "/"+p.Name)
 	}
@@ -97,7 +94,7 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 			h[name] = in.Header[name]
 		}
 	}
-	if !p.PassToken && p.Auth != AuthNone {
+	if !p.PassToken && p.router.hasCredential(in.Header) {
 		h.Del("Authorization")
 	}
 	if appCredentials := in.Header[appAuthorizationHeader]; appCredentials != nil {

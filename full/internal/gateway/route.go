@@ -67,11 +67,9 @@ type Route struct {
 	Groups []string
 	// Identity lists the attributes of the caller that the upstream receives as headers.
 	Identity []identity.Attribute
-	// PassToken forwards the Authorization header. An app may get a token that is issued for it
-	// instead of the caller's token; see Proxy.exchangeCredential.
+	// PassToken forwards the caller's token or API key. It is the default only for dongne's services.
+	// An app gets a token that is issued for it instead; see Proxy.exchangeCredential.
 	PassToken bool
-	// PassTokenSet is true if the ROUTES file sets pass_token, on the route or in the defaults.
-	PassTokenSet bool
 	// Origins lists the origins that may send cross-origin requests. "*" allows every origin, but
 	// without cookies.
 	Origins []string
@@ -123,7 +121,6 @@ func defaultRoute() Route {
 	return Route{
 		Auth:         AuthOptional,
 		Identity:     []identity.Attribute{identity.User},
-		PassToken:    true,
 		Compress:     true,
 		Timeout:      responseTimeout,
 		MaxBodyBytes: 1 << 20,

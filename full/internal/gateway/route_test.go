@@ -22,7 +22,7 @@ func routesFile(t testing.TB, text string) string {
 
 func TestReadRoutes(t *testing.T) {
 	plain := defaultRoute()
-	plain.Name, plain.Path = "chat", "/chat/"
+	plain.Name, plain.Path, plain.PassToken = "chat", "/chat/", true
 	got, err := ReadRoutes("", []string{"chat"})
 	if diff := cmp.Diff([]Route{plain}, got); diff != "" || err != nil {
 		t.Errorf("ReadRoutes without a file: %v, mismatch (-want +got):\n%s", err, diff)
@@ -56,7 +56,6 @@ func TestReadRoutes(t *testing.T) {
 		Name:             "images",
 		Path:             "/images/",
 		Identity:         []identity.Attribute{identity.User},
-		PassToken:        true,
 		Compress:         true,
 		Upstream:         &url.URL{Scheme: "http", Host: "images.example", Path: "/base"},
 		Fallback:         &url.URL{Scheme: "https", Host: "cdn.example"},

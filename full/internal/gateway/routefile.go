@@ -103,8 +103,10 @@ func (c configJSON) buildRoutes(services []string) ([]Route, error) {
 			"defaults: upstream, fallback, host, path and grpc can only be set on a route")
 	}
 	byName := map[string]Route{}
+	serviceDefaults := defaults
+	serviceDefaults.PassToken = true
 	for _, name := range services {
-		byName[name] = defaults
+		byName[name] = serviceDefaults
 	}
 	// The names are sorted so that a file with several errors always reports the same one.
 	for _, name := range slices.Sorted(maps.Keys(c.Routes)) {
@@ -142,6 +144,9 @@ func parseRoute(name string, entry []byte, defaults Route, isService bool) (Rout
 		defaults.Timeout = noTimeout
 		defaults.MaxBodyBytes = math.MaxInt64
 	}
+	if name == authName || j.Upstream == "" && len(j.Upstreams) == 0 { // the route is not an app's
+		defaults.PassToken = true
+	}
 	route, err := j.applyTo(defaults)
 	if err != nil {
 		return Route{}, err
@@ -178,7 +183,6 @@ func (j routeJSON) applyTo(r Route) (Route, error) {
 	r.GRPC = j.GRPC
 	r.Auth = cmp.Or(j.Auth, r.Auth)
 	r.Timeout = cmp.Or(time.Duration(j.Timeout), r.Timeout)
-	r.PassTokenSet = r.PassTokenSet || j.PassToken != nil
 	override(&r.FallbackIdentity, j.FallbackIdentity)
 	override(&r.KeepPrefix, j.KeepPrefix)
 	override(&r.KeepHost, j.KeepHost)

@@ -40,7 +40,8 @@ type Router struct {
 	Synced   <-chan struct{}       // closed when Control is up to date; requests wait for that
 	Sessions *Sessions
 	Verifier serve.Verifier // used only for callers with a token
-	Public   bool           // other machines can reach the gateway
+	Demo     bool           // only this machine can reach the gateway
+	Audience string         // the audience of another identity provider's tokens, or ""
 
 	dial        func(ctx context.Context, network, addr string) (net.Conn, error)
 	limiter     *quota.Limiter
@@ -124,7 +125,7 @@ func (rt *Router) Guard(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return toProblem(w, err)
 	}
-	if rt.Public && r.URL.Path == processPath(proxy) {
+	if !rt.Demo && r.URL.Path == processPath(proxy) {
 		return serve.Problem(http.StatusNotFound, "not-found",
 			"process details are not public; operators can get them at ADMIN_ADDR")
 	}
@@ -184,8 +185,7 @@ func (rt *Router) sanitizeHeaders(r *http.Request) {
 	edge.Strip(r.Header)
 	r.Header.Set("X-Forwarded-For", address.String())
 	r.Header.Set("X-Forwarded-Proto", scheme)
-	// Without auth, X-User identifies the caller, so restore it. That is safe because the gateway
-	// then listens only on loopback.
+	// Without auth, X-User identifies the caller, so restore it. Only a demo can run that way.
 	if rt.Sessions.Verify == nil && len(user) > 0 {
 		r.Header["X-User"] = user
 	}
@@ -214,7 +214,7 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	switch r.URL.Path {
-	case "/", "/login", "/gossip", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json",
+	case "/", "/login", "/gossip", "/health", "/ready", "/openapi.yaml", "/openapi.json",
 		"/docs", "/docs/":
 		return nil // these need no caller, and must work while auth is down
 	}
@@ -227,8 +227,8 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 		r.Header.Del("Authorization")
 	}
 	_, err := rt.applySession(w, r)
-	if r.URL.Path == "/status" {
-		return nil // a caller who cannot be identified gets the public status
+	if r.URL.Path == "/status" || strings.HasSuffix(r.URL.Path, "/metrics") {
+		return nil // their handlers decide what a caller who cannot be identified gets
 	}
 	return err
 }

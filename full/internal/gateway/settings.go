@@ -2,19 +2,23 @@ package gateway
 
 import (
 	"cmp"
+	cryptorand "crypto/rand"
 	"errors"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"dongne/full/internal/authsetup"
 	"dongne/full/internal/edge"
 	"dongne/full/internal/edge/session"
 	"dongne/full/internal/gossip"
 	"dongne/full/internal/peer"
 	"dongne/full/internal/serve"
+	"dongne/full/internal/sharedlog/store"
 )
 
 // Config holds the validated settings of a gateway.
@@ -25,7 +29,8 @@ type Config struct {
 	auth         *Backend   // nil if there is none
 	routes       []Route
 	dir          string
-	loopback     bool   // only this machine can reach the gateway
+	demo         bool
+	metricsKey   string // for the services' /metrics; generated unless METRICS_KEY is set
 	adminAddr    string // empty if ADMIN_ADDR is off
 	cookieDomain string
 	logsURL      *url.URL
@@ -44,7 +49,8 @@ func ReadConfig(getenv func(string) string, catalog Catalog, requested []string)
 		spec:         catalog.Spec,
 		backends:     catalog.Backends,
 		dir:          env.String("DATA_DIR"),
-		loopback:     serve.IsLoopback(env.String("HOST")),
+		demo:         env.Demo(),
+		metricsKey:   cmp.Or(env.String("METRICS_KEY"), cryptorand.Text()),
 		cookieDomain: session.ReadDomain(env),
 		logsURL:      env.URL("LOGS_URL"),
 		transport:    newTransport(),
@@ -57,7 +63,14 @@ func ReadConfig(getenv func(string) string, catalog Catalog, requested []string)
 	c.routes, err = selectRoutes(c.backends, requested, env.String("ROUTES"))
 	c.auth = findBackend(c.backends, authName)
 	env.URL("ISSUER") // only validates it
-	env.AnyHost = c.auth != nil
+	env.OptionalAuthURL = c.auth != nil
+	if c.auth != nil && c.auth.supervised {
+		store.Read(env) // only validates it
+		authsetup.Check(env, filepath.Join(c.dir, authName))
+	}
+	if c.demo && env.String("TRUSTED_PROXIES") != "" {
+		env.Reject("TRUSTED_PROXIES", "-demo does not work behind a proxy; unset it, or remove -demo")
+	}
 	c.readAdminAddr()
 	return c, errors.Join(err, env.Err())
 }
@@ -130,9 +143,8 @@ func (c *Config) readAdminAddr() {
 	case addr == "off":
 	case err != nil:
 		c.env.Reject("ADMIN_ADDR", "want host:port, or off")
-	case c.auth == nil && !serve.IsLoopback(host):
-		c.env.Reject("ADMIN_ADDR",
-			"without auth every caller is an operator, so this must be a loopback address")
+	case c.demo && !serve.IsLoopback(host):
+		c.env.Reject("ADMIN_ADDR", "-demo works only on a loopback address such as 127.0.0.1")
 	default:
 		c.adminAddr = addr
 	}

@@ -131,7 +131,7 @@ func TestInvalidSpecIsWarning(t *testing.T) {
 	catalog := Catalog{Spec: []byte(rootSpec), Backends: []*Backend{
 		newTestBackend("auth", chatSpec), b, newTestBackend("chat", chatSpec), newTestBackend("geo", chatSpec),
 	}}
-	config, err := readTestConfig(t, catalog, "")
+	config, err := readTestConfig(t, catalog, "DEMO=true")
 	check(t, err)
 	var log strings.Builder
 	g, err := Open(t.Context(), config, &log)

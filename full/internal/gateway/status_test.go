@@ -162,7 +162,7 @@ func TestMetrics(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, ""))
 		g.Get("/chat/")
-		g.Get("/metrics").WantText("http_requests_total{route=\"/chat/\",status=\"200\"} 1\n",
+		g.operator().Get("/metrics").WantText("http_requests_total{route=\"/chat/\",status=\"200\"} 1\n",
 			"gateway_rate_limited_total{route=\"chat\"} 0\n", "gateway_circuits_open 0\n",
 			"gateway_control_registers 0\n")
 	})

@@ -320,7 +320,7 @@ func TestUnreadStreamEndsWhenClientDisconnects(t *testing.T) {
 		synctest.Wait() // until all buffers are full
 		c.Close()
 		synctest.Wait()
-		g.Get("/metrics").WantText(`http_requests_in_flight{kind="stream"} 0`)
+		g.operator().Get("/metrics").WantText(`http_requests_in_flight{kind="stream"} 0`)
 	})
 }
 

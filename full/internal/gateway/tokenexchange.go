@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"slices"
@@ -23,22 +22,8 @@ var (
 	errExchange      = serve.Problem(http.StatusServiceUnavailable, "token-exchange-failed",
 		"auth did not issue a token for this route's upstream; the gateway's log has the cause")
 	errNoExchange = errors.New(`this version of auth has no token exchange; upgrade auth, ` +
-		`or set "pass_token": false on the route`)
+		`or remove "pass_token" from the route`)
 )
-
-// warnAboutTokens logs a warning for each app that receives its visitors' tokens only because
-// pass_token defaults to true. It skips routes with AuthNone, on which pass_token has no effect.
-func (rt *Router) warnAboutTokens(logger *slog.Logger) {
-	for _, p := range rt.proxies {
-		isApp := p.Upstream != nil && p.Name != authName
-		if isApp && p.Auth != AuthNone && !p.PassTokenSet && rt.Sessions.Verify != nil {
-			logger.Warn("this app receives a token for each visitor, so it can read their chats "+
-				"and spend their money; "+
-				`set "pass_token" on its route to false, or to true if the app must call the `+
-				"services on behalf of its visitors", "route", p.Name)
-		}
-	}
-}
 
 // exchangeCredential replaces the caller's token or API key with an upstream token if the request
 // goes to a third-party app. An upstream token is issued for that app. It cannot be used to
@@ -47,7 +32,7 @@ func (rt *Router) warnAboutTokens(logger *slog.Logger) {
 //
 // Only the first Authorization header is checked, because package edge rejects a request with two.
 func (p *Proxy) exchangeCredential(r *http.Request, targets []target) *serve.Error {
-	forwardsToken := (p.PassToken || p.Auth == AuthNone) && r.Header[appAuthorizationHeader] == nil
+	forwardsToken := p.PassToken && r.Header[appAuthorizationHeader] == nil
 	if !forwardsToken || !p.isThirdParty() || !slices.ContainsFunc(targets, target.getsIdentity) {
 		return nil
 	}

@@ -38,8 +38,8 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, seen := recordingService(t)
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": target},
-			routes: fmt.Sprintf(
-				`{"routes":{"shop":{"upstream":%q},"open":{"upstream":%[1]q,"auth":"none"}}}`, target)})
+			routes: fmt.Sprintf(`{"defaults":{"pass_token":true},
+	"routes":{"shop":{"upstream":%q},"open":{"upstream":%[1]q,"auth":"none"}}}`, target)})
 		access := t.auth.mint("minji", time.Hour, "admin")
 		t.auth.update(func() { t.auth.apiKeys = stringMap{"dk_1": access} })
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:dk_1"))
@@ -74,7 +74,8 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, seen := recordingService(t)
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{"routes":{
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{
+	"defaults":{"pass_token":true}, "routes":{
 	"blog": {"upstream":%[1]q}, "blogs": {"upstream":%[1]q},
 	"staff": {"upstream":%[1]q,"groups":["staff"]},
 	"quiet": {"upstream":%[1]q,"pass_token":false},
@@ -101,30 +102,62 @@ func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 	})
 }
 
-func TestWarningAboutDefaultToken(t *testing.T) {
-	// Each value is the number of warnings for the ROUTES file in its key.
-	for routes, want := range map[string]int{
-		`{"routes":{"blog":{"upstream":"http://a"}}}`:                                1,
-		`{"routes":{"blog":{"upstream":"http://a","pass_token":true}}}`:              0,
-		`{"routes":{"blog":{"upstream":"http://a","pass_token":false}}}`:             0,
-		`{"routes":{"blog":{"upstream":"http://a","auth":"none"}}}`:                  0,
-		`{"routes":{"blog":{"upstream":"http://a"}},"defaults":{"pass_token":true}}`: 0,
-	} {
-		simulate(t, func(t *testWorld) {
-			g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)}, routes: routes})
-			g.stop()
-			log := g.log.String()
-			if strings.Count(log, "pass_token") != want || strings.Count(log, `"route":"blog"`) != want {
-				t.Errorf("%s: want %d warnings for blog in:\n%s", routes, want, log)
+func TestAppGetsNoCredentialByDefault(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{
+	"defaults":{"pass_token":false}, "routes":{
+	"wiki":{"upstream":%q,"auth":"required"}, "blog":{"upstream":%[1]q},
+	"files":{"upstream":%[1]q,"auth":"none"}}}`, target)})
+		access := t.auth.mint("minji", time.Hour)
+		t.auth.update(func() { t.auth.apiKeys = stringMap{"dk_1": access} })
+		g.changeRoute("PUT", "blog/strangler", fmt.Sprintf(`{"legacy":"%s/old","weight":0}`, target))
+		for _, path := range []string{"/wiki/", "/blog/", "/files/"} {
+			for _, header := range [][]string{
+				{"Cookie", accessCookie + "=" + access},
+				{"Authorization", "Bearer " + access},
+				{"Authorization", "Bearer dk_1"},
+				{"Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte("x:dk_1"))},
+			} {
+				g.Get(path, header...).WantBody("ok")
+				if got := <-seen; got != "" {
+					t.Errorf("%s received %.30q for %.30q, want no credential", path, got, header)
+				}
 			}
-		})
-	}
+		}
+		g.Bearer(access).Get("/chat/").WantBody("ok")
+		if got := <-seen; got != "Bearer "+access {
+			t.Errorf("chat received %.30q, want the caller's token", got)
+		}
+	})
+}
+
+// The services accept another provider's token, so it is a credential too.
+func TestAppGetsNoProviderTokenByDefault(t *testing.T) {
+	simulate(t, func(t *testWorld) {
+		target, seen := recordingService(t)
+		g := startGateway(t, gatewaySetup{env: stringMap{"AUDIENCE": "shop"}, routes: fmt.Sprintf(`{
+	"routes":{"files":{"upstream":%q,"auth":"none"},
+	"asks":{"upstream":%[1]q,"auth":"none","pass_token":true}}}`, target)})
+		for _, c := range []struct {
+			path, audience string
+			wantToken      bool
+		}{{"/files/", "shop", false}, {"/files/", "files", true}, {"/asks/", "shop", true}} {
+			claims := t.auth.claimsOf(t.auth.mint("minji", time.Hour))
+			claims.Audience = []string{c.audience}
+			g.Bearer(t.auth.signClaims(claims)).Get(c.path).WantBody("ok")
+			if got := <-seen; (got != "") != c.wantToken {
+				t.Errorf("%+v: the app received %.30q", c, got)
+			}
+		}
+	})
 }
 
 func TestCandidatesAndShadowsGetOnlyUpstreamTokens(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, seen := recordingService(t)
-		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
+		g := startGateway(t, gatewaySetup{
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"pass_token":true}}}`, target)})
 		g.startCanary("shop", target.JoinPath("other"), 100)
 		g.asUser("minji").Get("/shop/")
 		g.wantUpstreamToken(seen)
@@ -138,8 +171,9 @@ func TestCandidatesAndShadowsGetOnlyUpstreamTokens(t *testing.T) {
 func TestFailedExchangeSendsNothing(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		target, seen := recordingService(t)
-		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q},
-	"open":{"upstream":%[1]q,"auth":"none"},"quiet":{"upstream":%[1]q,"pass_token":false}}}`, target)})
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(`{"routes":{
+	"shop":{"upstream":%q,"pass_token":true}, "quiet":{"upstream":%[1]q},
+	"open":{"upstream":%[1]q,"auth":"none","pass_token":true}}}`, target)})
 		minji := g.asUser("minji")
 		for _, breakAuth := range []func(){
 			func() { t.auth.noExchange = true },

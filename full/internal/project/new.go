@@ -42,9 +42,9 @@ See docs/your-service.md.
 
 const newSummary = `Created %[1]s/ with main.go, handlers.go, openapi.yaml, a page and tests.
 
-  go test ./%[1]s    test it, and check its responses against openapi.yaml
-  go run ./%[1]s     run it at http://127.0.0.1:%[2]d, with an API reference at /docs
-  go run . %[1]s     run it behind the gateway, at http://127.0.0.1:8080/%[1]s/
+  go test ./%[1]s          test it, and check its responses against openapi.yaml
+  go run ./%[1]s -demo     run it at http://127.0.0.1:%[2]d, with an API reference at /docs
+  go run . -demo %[1]s     run it behind the gateway, at http://127.0.0.1:8080/%[1]s/
 
 Next, read docs/your-service.md.
 `

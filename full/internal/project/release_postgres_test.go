@@ -51,8 +51,8 @@ func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 		"`json:\"text\"`", "`json:\"text\"`\nStars int `json:\"stars\"`",
 		"Text: in.Text}", "Text: in.Text, Stars: in.Stars}")
 	storeVar := "STORE=" + postgrestest.Start(t).URL()
-	primary := &servetest.Process{Env: []string{storeVar, "DATA_DIR=" + t.TempDir()}}
-	canary := &servetest.Process{Env: []string{storeVar, "DATA_DIR=" + t.TempDir()}}
+	primary := &servetest.Process{Env: []string{storeVar, "DEMO=true", "DATA_DIR=" + t.TempDir()}}
+	canary := &servetest.Process{Env: []string{storeVar, "DEMO=true", "DATA_DIR=" + t.TempDir()}}
 	start := func(p *servetest.Process, binary string) servetest.Client {
 		p.Binary = binary
 		p.Start(t)

@@ -17,7 +17,7 @@ import (
 // number, New scales the country's area so that the density stays the same.
 const DefaultRegions = 3500
 
-// DemoSeed and DemoRegions define the country that geo and search both use in development.
+// DemoSeed and DemoRegions define the country that geo and search both use in a demo.
 const (
 	DemoSeed    = 1
 	DemoRegions = 300

@@ -92,11 +92,11 @@ func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) error {
 }
 
 // handleWhoami responds with the caller's identity, which pages use to show the current user. The
-// field "open" is true in development mode. In that mode, a request without X-User gets an empty
+// field "open" is true in open mode. In that mode, a request without X-User gets an empty
 // user instead of a 401.
 func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
-	isDevelopment := s.verifier == nil
-	anonymous := isDevelopment && len(r.Header["X-User"]) == 0
+	isOpen := s.verifier == nil
+	anonymous := isOpen && len(r.Header["X-User"]) == 0
 	caller, err := Caller(r)
 	if err != nil && !anonymous {
 		return err
@@ -105,8 +105,9 @@ func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
 		User   string   `json:"user"`
 		Scope  []string `json:"scope"`
 		Open   bool     `json:"open"`
+		Demo   bool     `json:"demo"`
 		Expiry string   `json:"expires_at,omitempty"`
-	}{User: caller.User, Scope: []string{}, Open: isDevelopment}
+	}{User: caller.User, Scope: []string{}, Open: isOpen, Demo: s.config.demo}
 	if caller.Claims != nil {
 		response.Scope = append(response.Scope, caller.Claims.Scope...)
 		response.Expiry = caller.Claims.Expires.UTC().Format(time.RFC3339)

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -30,21 +31,27 @@ type Var struct {
 // declare one of them again to change its default or its help.
 var commonVars = []Var{
 	{Name: "HOST", Default: "127.0.0.1",
-		Help: "address to listen on; must be a loopback address unless AUTH_URL is set"},
+		Help: "address to listen on; must be a loopback address with -demo"},
 	{Name: "PORT", Default: "0", Help: "TCP port to listen on; 0 picks a free port"},
 	{Name: "DATA_DIR", Default: "data", Help: "directory in which the service stores its data"},
+	{Name: "DEMO", Default: "false",
+		Help: "run a demo on this machine, as the flag -demo does; a demo has sample data and " +
+			"play money, and trusts the X-User header unless AUTH_URL is set"},
 	{Name: "GATEWAY_URL",
 		Help: "base URL of the gateway, used to call other services under /NAME/; " +
 			"the gateway sets it for the services that it starts"},
 	{Name: "AUTH_URL",
 		Help: "base URL of the auth service, used to verify access tokens; " +
-			"if unset, the service runs in development mode and trusts the X-User header"},
+			"a service other than auth needs it unless it runs with -demo"},
 	{Name: "AUDIENCE",
 		Help: "expected aud claim in access tokens from an external identity provider; " +
 			"if set, AUTH_URL is that provider's issuer URL"},
 	{Name: "GROUPS_CLAIM", Default: "groups",
 		Help: "comma-separated claims that list a user's permissions, such as realm_access.roles; " +
 			"used only with AUDIENCE"},
+	{Name: "FORMER_ISSUER",
+		Help: "issuer that the data was used with, to confirm a change of identity provider; " +
+			"set it only if no user ID has passed to another person"},
 	{Name: "TRUSTED_PROXIES",
 		Help: "comma-separated IP addresses and CIDR prefixes of proxies whose X-Forwarded-For " +
 			"header is trusted; if unset, no proxy is trusted"},
@@ -54,6 +61,9 @@ var commonVars = []Var{
 			"if unset, the log goes only to standard output"},
 	{Name: "LOGS_KEY", Secret: true,
 		Help: "key for sending log lines to LOGS_URL; must be one of the logs service's INGEST_KEYS"},
+	{Name: "METRICS_KEY", Secret: true,
+		Help: "bearer token of at least 16 bytes that can read only /metrics; " +
+			"if unset, that route needs an administrator's token or the gateway's ADMIN_ADDR"},
 	{Name: "DEBUG_ADDR",
 		Help: "loopback host:port on which to serve pprof and expvar; if unset, they are disabled"},
 	{Name: "OTEL_EXPORTER_OTLP_ENDPOINT",
@@ -142,7 +152,8 @@ func Env(vars []Var, lookup func(string) string) func(string) string {
 // printHelp writes the text of -h.
 func printHelp(w io.Writer, about string, vars []Var) {
 	fmt.Fprintf(w, "%s\n\n", about)
-	fmt.Fprint(w, "Use -version to print the version. Configure it with environment variables:\n\n")
+	fmt.Fprint(w, "Use -demo to try it on this machine, and -version to print the version.\n"+
+		"Configure it with environment variables:\n\n")
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, v := range withCommon(vars) {
 		fmt.Fprintf(tw, "  %s\t%s\t%s\n", v.Name, v.Default, v.Help)
@@ -192,20 +203,15 @@ func isLoopbackHost(hostport string) bool {
 	return IsLoopback(host)
 }
 
-// isLocalName reports whether a Host header is a subdomain of localhost. Such a name cannot be
-// registered, and resolves to loopback (RFC 6761, section 6.3).
-func isLocalName(hostport string) bool {
-	host, _, _ := strings.Cut(strings.ToLower(hostport), ":")
-	return strings.HasSuffix(host, ".localhost")
-}
-
 // config holds the parsed values of the common variables.
 type config struct {
+	demo           bool
 	addr           string   // the host:port to listen on
-	authURL        *url.URL // the token issuer, or nil in development mode
+	authURL        *url.URL // the token issuer, or nil
 	audience       string   // set if the issuer is an external identity provider
 	groupClaims    []string // the claims in which that provider lists a user's permissions
 	trustedProxies []netip.Prefix
+	metricsKey     string
 	debugAddr      string   // "" if pprof and expvar are disabled
 	otlpURL        *url.URL // nil if spans are not exported
 	notifySocket   string   // the service manager's socket, or ""
@@ -215,6 +221,8 @@ type config struct {
 func (s *Settings) readCommon() config {
 	host := s.String("HOST")
 	c := config{
+		demo:         s.Demo(),
+		metricsKey:   s.String("METRICS_KEY"),
 		addr:         net.JoinHostPort(host, strconv.Itoa(s.Int("PORT", 0, 65535))),
 		authURL:      s.URL("AUTH_URL"),
 		audience:     s.String("AUDIENCE"),
@@ -228,9 +236,16 @@ func (s *Settings) readCommon() config {
 	s.logLevel()
 
 	hasAuth := s.String("AUTH_URL") != ""
-	if !hasAuth && !s.AnyHost && !IsLoopback(host) {
-		s.Reject("HOST", "without AUTH_URL callers are not authenticated, "+
-			"so only a loopback address such as 127.0.0.1 is allowed")
+	if !hasAuth && !c.demo && !s.OptionalAuthURL {
+		s.Check("AUTH_URL", errors.New("not set, so callers cannot be verified; set it to the "+
+			"URL of auth, or add -demo to trust the X-User header on this machine"))
+	}
+	if c.demo && !IsLoopback(host) {
+		s.Reject("HOST", "-demo works only on a loopback address such as 127.0.0.1")
+	}
+	if c.metricsKey != "" && len(c.metricsKey) < minMetricsKeyBytes {
+		s.Check("METRICS_KEY", fmt.Errorf("has %d bytes; must have at least %d",
+			len(c.metricsKey), minMetricsKeyBytes))
 	}
 	if !hasAuth && c.audience != "" {
 		s.Reject("AUDIENCE", "set AUTH_URL to the issuer of the provider's tokens")

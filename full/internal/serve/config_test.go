@@ -113,7 +113,9 @@ B="x": want true or false
 C="x": want a, b or c
 KEY: EOF
 LOG_LEVEL="x": want debug, info, warn or error
-PORT="x": want an integer from 0 to 65535`
+PORT="x": want an integer from 0 to 65535
+AUTH_URL: not set, so callers cannot be verified; ` +
+		"set it to the URL of auth, or add -demo to trust the X-User header on this machine"
 	if err := s.Err(); !errors.Is(err, io.EOF) || err.Error() != want {
 		t.Errorf("Err() = %v\nwant %s", err, want)
 	}

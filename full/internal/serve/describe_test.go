@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Only administrators can see the settings of a process. In development mode, any local client can.
+// Only administrators can see the settings of a process. In open mode, any local client can.
 func TestProcessRouteRequiresAdmin(t *testing.T) {
 	f := newFakeVerifier(map[string]*token.Claims{
 		"minji": newClaims("minji", "chat", "administrator"), "root": newClaims("root", AdminScope),

@@ -81,7 +81,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	defer x.finish(inner)
 
-	err := x.checkRequest(r)
+	err := x.checkRequest(inner)
 	if err == nil && s.service.Guard != nil {
 		err = s.service.Guard(x, inner)
 	}
@@ -101,7 +101,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // checkRequest runs the checks that precede routing. It returns a problem if the URI or the header
-// is too large, or if the host or the origin is not allowed.
+// is too large, if the origin is not allowed, or if a demo gets a request that is not local.
 func (x *exchange) checkRequest(r *http.Request) error {
 	s := x.server
 	if len(r.RequestURI) > maxURIBytes {
@@ -112,12 +112,10 @@ func (x *exchange) checkRequest(r *http.Request) error {
 		return Problem(http.StatusRequestHeaderFieldsTooLarge, "header-too-large",
 			"the request headers exceed the limit of %d bytes", maxHeaderBytes)
 	}
-	// This check prevents DNS rebinding. A site that points its own DNS name at 127.0.0.1 gets the
-	// same origin as this service, but its requests still carry the site's name in Host.
-	if s.verifier == nil && !isLoopbackHost(r.Host) && !isLocalName(r.Host) {
-		return Problem(http.StatusMisdirectedRequest, "host-not-loopback",
-			"Host %q is not allowed in development mode; use a loopback name such as localhost",
-			r.Host)
+	if s.config.demo {
+		if err := checkLocal(r); err != nil {
+			return err
+		}
 	}
 	if s.service.AnyOrigin {
 		return nil

@@ -46,11 +46,11 @@ type Identity struct {
 	// User is the user's ID, or the client's ID for a service token. It has 1 to 64 characters
 	// from A-Z, a-z, 0-9, '.', '_' and '-'.
 	User string
-	// Claims are the claims of the caller's token. They are nil in development mode.
+	// Claims are the claims of the caller's token. They are nil in open mode.
 	Claims *token.Claims
 }
 
-// May reports whether the caller has the given scope. In development mode, every caller has all
+// May reports whether the caller has the given scope. In open mode, every caller has all
 // scopes.
 func (i Identity) May(scope string) bool { return i.Claims == nil || i.Claims.Has(scope) }
 
@@ -138,12 +138,12 @@ func ScopeMissing(scope string) error {
 }
 
 // Scoped returns a Handler that calls handle only if the caller has the given scope. Use it for
-// routes that do not depend on the caller's identity. In development mode, it makes X-User
+// routes that do not depend on the caller's identity. In open mode, it makes X-User
 // optional.
 func Scoped(scope string, handle Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if len(r.Header["X-User"]) == 0 {
-			r.Header.Set("X-User", "anybody") // ignored outside of development mode
+			r.Header.Set("X-User", "anybody") // ignored outside of open mode
 		}
 		if _, err := Scope(r, scope); err != nil {
 			return err
@@ -174,7 +174,7 @@ func OfferBasic(h http.Header, challenge string) string {
 	return challenge + `, Basic realm="dongne"`
 }
 
-// identify returns the caller named by a request's bearer token or, in development mode, by
+// identify returns the caller named by a request's bearer token or, in open mode, by
 // its X-User header.
 func (s *Server) identify(r *http.Request) (Identity, error) {
 	if s.verifier == nil {
@@ -230,7 +230,7 @@ func parseUserHeader(r *http.Request) (string, error) {
 	values := r.Header["X-User"]
 	if len(values) == 0 {
 		return "", Problem(http.StatusUnauthorized, "unauthenticated",
-			"authentication is required; in development mode, send a user ID in the X-User header").
+			"authentication is required; in open mode, send a user ID in the X-User header").
 			withHeader("WWW-Authenticate", "Bearer")
 	}
 	if len(values) > 1 || !validUser(values[0]) {

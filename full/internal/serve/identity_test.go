@@ -199,9 +199,9 @@ func TestSetCaller(t *testing.T) {
 		}
 		return echoUser(w, r)
 	}}}
-	development := serveHandler(t, service)
-	development.Get("/none").WantBody("ana")
-	development.Get("/valid").Want(401)
+	demo := serveHandler(t, service)
+	demo.Get("/none").WantBody("ana")
+	demo.Get("/valid").Want(401)
 	service.Verifier = f
 	c := serveHandler(t, service)
 	c.Get("/valid").WantBody("ana")
@@ -215,13 +215,14 @@ func TestWhoami(t *testing.T) {
 	ana.Expires = time.Date(2100, 1, 2, 3, 4, 5, 0, time.UTC)
 	c := serveHandler(t, Service{Verifier: newFakeVerifier(map[string]*token.Claims{"ana": ana})})
 	c.Bearer("ana").Get("/whoami").
-		WantBody(`{"user":"ana","scope":["pay:read","x"],"open":false,"expires_at":"2100-01-02T03:04:05Z"}`)
+		WantBody(`{"user":"ana","scope":["pay:read","x"],"open":false,"demo":false,` +
+			`"expires_at":"2100-01-02T03:04:05Z"}`)
 	c.Get("/whoami").WantProblem(401, "unauthenticated")
 	c.Bearer("bo").Get("/whoami").WantProblem(401, "token-invalid")
-	development := serveHandler(t, Service{})
-	development.Get("/whoami").WantBody(`{"user":"","scope":[],"open":true}`)
-	development.As("bo").Get("/whoami").WantBody(`{"user":"bo","scope":[],"open":true}`)
-	development.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
+	demo := serveHandler(t, Service{})
+	demo.Get("/whoami").WantBody(`{"user":"","scope":[],"open":true,"demo":true}`)
+	demo.As("bo").Get("/whoami").WantBody(`{"user":"bo","scope":[],"open":true,"demo":true}`)
+	demo.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
 }
 
 // Only RevocationCheckedRoutes fail while the list of revoked tokens is out of date.
@@ -241,14 +242,14 @@ func TestRevocationCheckedRoutes(t *testing.T) {
 
 // A service is not ready until it can verify tokens, and its metrics include the verifier's.
 func TestReadyWaitsForKeys(t *testing.T) {
-	f := newFakeVerifier(nil)
+	f := newFakeVerifier(map[string]*token.Claims{"root": newClaims("root", AdminScope)})
 	f.readyErr = errors.New("no keys yet")
 	c := serveHandler(t, Service{Verifier: f})
 	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"no keys yet"`)
 	f.readyErr = nil
 	c.Get("/ready").Want(200)
-	c.Get("/metrics").WantText("\nfake_metric 1\n")
-	c.Get("/health", "Host", "pay.example").Want(200) // with a verifier, any Host is accepted
+	c.Bearer("root").Get("/metrics").WantText("\nfake_metric 1\n")
+	c.Get("/health", "Host", "pay.example").Want(200) // outside a demo, any Host is accepted
 }
 
 // X-Forwarded-For is trusted only from TRUSTED_PROXIES, and is read from right to left. The route
@@ -258,6 +259,7 @@ func TestAddress(t *testing.T) {
 		_, err := fmt.Fprint(w, Address(r), " ", Proxied(r))
 		return err
 	}}}
+	service.Verifier = newFakeVerifier(nil)
 	const name = "X-Forwarded-For"
 	for _, tt := range []struct{ trusted, forwarded, want string }{
 		{"", "", "127.0.0.1 false"},

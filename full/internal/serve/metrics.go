@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"crypto/subtle"
 	"fmt"
 	"io"
 	"net/http"
@@ -44,6 +45,24 @@ func (m *routeMetrics) add(status int, d time.Duration, recordDuration bool) {
 	i, _ := slices.BinarySearch(durationBuckets[:], d)
 	m.buckets[i].Add(1)
 	m.totalNanos.Add(uint64(max(d, 0)))
+}
+
+const minMetricsKeyBytes = 16
+
+// metricsHandler admits only administrators and callers with METRICS_KEY, because metrics reveal the
+// numbers of users and payments. Unlike a token, the key also works while auth is down.
+func (s *Server) metricsHandler() Handler {
+	if other := s.service.MetricsOf; other != nil {
+		return other.handleMetrics
+	}
+	forAdmins := Scoped(AdminScope, s.handleMetrics)
+	return func(w http.ResponseWriter, r *http.Request) error {
+		key, _ := parseBearerToken(r.Header) // forAdmins reports an invalid header
+		if key != "" && subtle.ConstantTimeCompare([]byte(key), []byte(s.config.metricsKey)) == 1 {
+			return s.handleMetrics(w, r)
+		}
+		return forAdmins(w, r)
+	}
 }
 
 // handleMetrics responds in the Prometheus text format.

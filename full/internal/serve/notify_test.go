@@ -39,6 +39,7 @@ func TestServiceManagerIsNotified(t *testing.T) {
 			}
 		}
 		t.Setenv(notifySocket, socket)
+		t.Setenv("DEMO", "") // restores it afterwards
 		t.Setenv("DATA_DIR", t.TempDir())
 		run := func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 			if value, set := os.LookupEnv(notifySocket); set {
@@ -53,7 +54,7 @@ func TestServiceManagerIsNotified(t *testing.T) {
 			wantNotification("STOPPING=1")
 			return <-ended
 		}
-		if code := (Program{Run: run}).execute(nil, io.Discard, os.Stderr); code != 0 {
+		if code := (Program{Run: run}).execute([]string{"-demo"}, io.Discard, os.Stderr); code != 0 {
 			t.Errorf("%s: exit code %d, want 0", socket, code)
 		}
 	}

@@ -43,27 +43,25 @@ type Program struct {
 	// Commands are the executable's subcommands, such as backup and restore.
 	Commands []Command
 
-	// AcceptsArgs allows arguments that are neither commands nor flags. Run reads them from os.Args.
+	// AcceptsArgs allows arguments that are neither commands nor flags. Run reads them from os.Args,
+	// where it must skip -demo.
 	AcceptsArgs bool
 	// Log receives the log lines. The default is standard output.
 	Log io.Writer
-	// IsDevelopment reports whether the settings select development mode; see DevelopmentMarker. By
-	// default they do if AUTH_URL is unset.
-	IsDevelopment func(getenv func(string) string) bool
 }
 
 // Main runs the command that the arguments name, or else the service, and exits. It also
-// handles -h and -version.
+// handles -h, -version, and -demo, which sets DEMO=true.
 //
 // The first SIGINT, SIGTERM or SIGHUP cancels the context of Run. A second one, at least half a
 // second later, exits immediately with code 1. So does the exit of the gateway that started the
 // service. Otherwise the exit code is 0 if Run returns nil, 1 if it returns an error or calls
-// [Abort], and 2 for an unknown argument. An error is printed as one line.
+// [Abort], and 2 for an unknown argument. Each invalid setting gets a line of its own.
 //
 // Main also sets up these process-wide features:
 //
 //   - It does not start on a small program's data; see [RejectSmallData].
-//   - It maintains the [DevelopmentMarker] in DATA_DIR.
+//   - It lets the store reject data of another mode or issuer; see [MarkData].
 //   - It sets the Go memory limit from the cgroup (see memory.Share), unless GOMEMLIMIT is set.
 //   - It writes profiles to DATA_DIR/profiles when CPU or memory use stays high.
 //   - It starts a Shipper that sends the log to LOGS_URL, if that is set.
@@ -73,6 +71,10 @@ func (p Program) Main() {
 
 // execute does the work of Main and returns the exit code.
 func (p Program) execute(args []string, stdout, stderr io.Writer) int {
+	if len(args) > 0 && IsDemoFlag(args[0]) { // it may precede a command
+		os.Setenv("DEMO", "true")
+		args = args[1:]
+	}
 	for _, command := range p.Commands {
 		code, handled := command(args)
 		if handled {
@@ -87,6 +89,8 @@ func (p Program) execute(args []string, stdout, stderr io.Writer) int {
 		case arg == "-version" || arg == "--version":
 			fmt.Fprintln(stdout, p.name(), parseBuild(debug.ReadBuildInfo()).describe())
 			return 0
+		case IsDemoFlag(arg):
+			os.Setenv("DEMO", "true") // for child processes too
 		case !p.AcceptsArgs || strings.HasPrefix(arg, "-"):
 			fmt.Fprintf(stderr, "unknown argument %q: use environment variables (see -h)\n", arg)
 			return 2
@@ -97,6 +101,9 @@ func (p Program) execute(args []string, stdout, stderr io.Writer) int {
 	}
 	return p.runService(stdout, stderr)
 }
+
+// IsDemoFlag reports whether a command-line argument is -demo.
+func IsDemoFlag(arg string) bool { return arg == "-demo" || arg == "--demo" }
 
 // name returns the service's name, which is the part of About before the colon.
 func (p Program) name() string {
@@ -124,7 +131,7 @@ func (p Program) runService(stdout, stderr io.Writer) int {
 	select {
 	case err := <-result:
 		if err != nil {
-			fmt.Fprintln(stderr, strings.ReplaceAll(err.Error(), "\n", "; ")+remedy(err))
+			fmt.Fprintln(stderr, err.Error()+remedy(err))
 			return 1
 		}
 		return 0
@@ -181,12 +188,7 @@ func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	profileDir := filepath.Join(getenv("DATA_DIR"), "profiles")
 	stop := startProfiler(profileDir, memory.ContainerCPUs(root), containerBytes, log)
 	defer stop()
-	isDevelopment := getenv("AUTH_URL") == ""
-	if p.IsDevelopment != nil {
-		isDevelopment = p.IsDevelopment(getenv)
-	}
-	run := func(ctx context.Context) error { return p.Run(ctx, getenv, stdout) }
-	return Abortable(ctx, func(ctx context.Context) error {
-		return runWithMarker(ctx, getenv("DATA_DIR"), isDevelopment, log, run)
+	return Abortable(WithMarks(ctx, getenv), func(ctx context.Context) error {
+		return p.Run(ctx, getenv, stdout)
 	})
 }

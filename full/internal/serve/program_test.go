@@ -54,7 +54,7 @@ func runParent(script string) {
 }
 
 func child(t *testing.T, env ...string) *servetest.Process {
-	return &servetest.Process{Binary: os.Args[0], Env: append(env, "DATA_DIR="+t.TempDir())}
+	return &servetest.Process{Binary: os.Args[0], Env: append(env, "DEMO=true", "DATA_DIR="+t.TempDir())}
 }
 
 func TestProcessExitsAtSignal(t *testing.T) {
@@ -116,9 +116,9 @@ func TestProcessIgnoresStandardInput(t *testing.T) {
 
 func TestProcessReportsInvalidVariables(t *testing.T) {
 	result := child(t, "PORT=http", "LOGS_URL=localhost:8086").Run(t)
-	wantStderr := regexp.MustCompile(`^PORT="http".*; LOGS_URL="localhost:8086".*\n$`)
+	wantStderr := regexp.MustCompile(`^PORT="http".*\nLOGS_URL="localhost:8086".*\n$`)
 	if result.Code != 1 || !wantStderr.MatchString(result.Stderr) {
-		t.Errorf("%+v, want exit code 1 and one line with both variables", result)
+		t.Errorf("%+v, want exit code 1 and a line for each variable", result)
 	}
 }
 

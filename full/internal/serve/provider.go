@@ -13,7 +13,7 @@ import (
 // program that needs the verifier before it calls New. It returns nil if AUDIENCE is unset or a
 // common variable is invalid.
 func StartProvider(getenv func(string) string, log *slog.Logger) *verify.Verifier {
-	env := Settings{getenv: getenv, AnyHost: true}
+	env := Settings{getenv: getenv, OptionalAuthURL: true}
 	c := env.readCommon()
 	if env.readErr() != nil || c.audience == "" {
 		return nil
@@ -22,7 +22,7 @@ func StartProvider(getenv func(string) string, log *slog.Logger) *verify.Verifie
 }
 
 // Sessions returns a client that checks with the auth service whether a session is still active. It
-// returns nil in development mode and with an external identity provider. SessionActive on a
+// returns nil in open mode and with an external identity provider. SessionActive on a
 // nil client returns verify.ErrNoSessionStatus.
 func (s *Settings) Sessions() *verify.Sessions {
 	auth := s.URL("AUTH_URL")
@@ -41,8 +41,7 @@ func (c *config) startVerifier(log *slog.Logger) *verify.Verifier {
 		return verify.Start(context.Background(), source, options)
 	}
 	log.Warn("using an external identity provider: revoked tokens stay valid on all routes until "+
-		"they expire, API keys are not accepted, and pages have no login; the user ID is the "+
-		"claim sub, so data from auth or another issuer belongs to whoever has the same ID here",
+		"they expire, API keys are not accepted, and pages have no login",
 		"issuer", c.authURL.Redacted(), "audience", c.audience, "rights", c.groupClaims)
 	source := verify.Provider(c.authURL, Transport(&http.Transport{Proxy: http.ProxyFromEnvironment}))
 	options := verify.Options{Audience: c.audience, Foreign: &token.Foreign{Groups: c.groupClaims}}

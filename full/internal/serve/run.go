@@ -30,16 +30,16 @@ import (
 // handler can outlive Run only if it ignores the cancellation. Run returns an error if the service
 // cannot start or accept connections, or if requests had to be canceled.
 func Run(ctx context.Context, getenv func(string) string, stdout io.Writer, service Service) error {
-	s, err := newServer(getenv, stdout, service)
+	s, err := NewServer(getenv, stdout, service)
 	if err != nil {
 		return err
 	}
-	return s.run(ctx)
+	return s.Run(ctx)
 }
 
-func (s *Server) run(ctx context.Context) error {
+// Run listens and serves requests, as the function [Run] describes.
+func (s *Server) Run(ctx context.Context) error {
 	defer s.close()
-	updateMarker(ctx)
 	listener, err := net.Listen("tcp", s.config.addr)
 	if err != nil {
 		return fmt.Errorf("cannot listen on HOST and PORT: %w", err)

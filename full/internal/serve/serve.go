@@ -26,15 +26,15 @@
 //
 // # Built-in routes
 //
-// Every service responds to GET /health, /ready, /metrics, /openapi.yaml, /openapi.json, /docs and
-// /whoami. Administrators can also request /health/process.
+// Every service responds to GET /health, /ready, /openapi.yaml, /openapi.json, /docs and /whoami.
+// Administrators can also request /metrics and /health/process.
 //
 // # Authentication
 //
-// If AUTH_URL is set, the server verifies bearer tokens locally, using the keys and revocations
-// that it fetches from that URL. Otherwise the server runs in development mode, where it listens
-// only on loopback and trusts the X-User header. In that mode it also rejects requests whose Host
-// is not a loopback name, which prevents DNS rebinding.
+// The server verifies bearer tokens locally, using the keys and revocations that it fetches from
+// AUTH_URL. Only a demo can run without that variable. The server is then in open mode, where it
+// trusts the X-User header. A demo serves only this machine (demo.go), and its data cannot be used
+// without -demo (marks.go).
 //
 // # Reading the code
 //
@@ -116,6 +116,9 @@ type Service struct {
 	Secure bool
 	// PlainHTTP2 makes the server also accept HTTP/2 without TLS (h2c with prior knowledge).
 	PlainHTTP2 bool
+	// MetricsOf makes /metrics show another server's metrics, to any caller. Set it only for a
+	// private address.
+	MetricsOf *Server
 	// Verifier verifies bearer tokens. If it is nil, the server creates one from AUTH_URL.
 	Verifier Verifier
 }
@@ -176,7 +179,7 @@ type Server struct {
 	routes         []*route          // sorted by pattern, followed by unmatchedRoute
 	dynamicRoutes  map[string]*route // Service.DynamicRoutes
 	unmatchedRoute *route            // counts the requests that reach no route
-	verifier       Verifier          // nil in development mode
+	verifier       Verifier          // nil in open mode
 	stopVerifier   func()            // does nothing unless the server started the verifier
 	spans          *exporter         // nil if spans are not exported
 	shipper        *Shipper          // nil if logs are not shipped
@@ -214,7 +217,7 @@ type route struct {
 func New(
 	ctx context.Context, getenv func(string) string, stdout io.Writer, service Service,
 ) (*Server, error) {
-	s, err := newServer(getenv, stdout, service)
+	s, err := NewServer(getenv, stdout, service)
 	if err != nil {
 		return nil, err
 	}
@@ -226,10 +229,10 @@ func New(
 	return s, nil
 }
 
-// newServer validates the settings, registers the routes, and starts the verifier and the span
-// exporter. The caller must call close.
-func newServer(getenv func(string) string, stdout io.Writer, service Service) (*Server, error) {
-	env := Settings{getenv: getenv, AnyHost: service.Verifier != nil}
+// NewServer validates the settings, registers the routes, and starts the verifier and the span
+// exporter. The caller must call the server's Run. Most programs call the function [Run] instead.
+func NewServer(getenv func(string) string, stdout io.Writer, service Service) (*Server, error) {
+	env := Settings{getenv: getenv, OptionalAuthURL: service.Verifier != nil}
 	config := env.readCommon()
 	log := env.Logger(stdout)
 	if err := env.readErr(); err != nil {
@@ -265,7 +268,7 @@ func newServer(getenv func(string) string, stdout io.Writer, service Service) (*
 		verifier := config.startVerifier(log)
 		s.verifier, s.stopVerifier = verifier, verifier.Close
 	default:
-		log.Warn("open development mode: trusting the X-User header and listening only on loopback")
+		log.Warn("demo without AUTH_URL: trusting the X-User header of requests from this machine")
 	}
 	return s, nil
 }
@@ -329,7 +332,7 @@ func (s *Server) addBuiltinRoutes() {
 		"GET /docs/{$}":      handleDocs,
 		"GET /health":        s.handleHealth,
 		"GET " + ProcessPath: Scoped(AdminScope, s.handleProcess),
-		"GET /metrics":       s.handleMetrics,
+		"GET /metrics":       s.metricsHandler(),
 		"GET /openapi.json":  s.handleSpecJSON,
 		"GET /openapi.yaml":  s.handleSpecYAML,
 		"GET /ready":         s.handleReady,

@@ -30,9 +30,9 @@ import (
 // Do not use the value that is returned for an invalid variable. Defaults and help texts come from
 // the program's list of Var.
 type Settings struct {
-	// AnyHost allows a non-loopback HOST even if AUTH_URL is unset. Set it in a program that
-	// verifies tokens itself, and in a command that does not listen.
-	AnyHost bool
+	// OptionalAuthURL allows AUTH_URL to be unset without -demo. Set it in a program that verifies
+	// tokens itself, and in a command that does not listen.
+	OptionalAuthURL bool
 
 	getenv  func(string) string
 	invalid []string // the names of the variables in errs

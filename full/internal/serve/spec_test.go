@@ -17,7 +17,7 @@ func TestSpecFormats(t *testing.T) {
 }
 
 func TestSpecServers(t *testing.T) {
-	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec)})
+	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec), Verifier: newFakeVerifier(nil)})
 	// The expected JSON is built from two pieces. relative follows the URL of the first server
 	// entry, and absolute precedes the URL of the second.
 	const relative, absolute = `","description":"Relative to this document"}`, `,{"url":"`

@@ -34,9 +34,9 @@ func (l *logBuffer) String() string {
 	return l.text.String()
 }
 
-// env returns an environment with the given pairs of name and value.
+// env returns an environment with the given pairs of name and value. By default, it is a demo's.
 func env(pairs ...string) func(string) string {
-	values := map[string]string{}
+	values := map[string]string{"DEMO": "true"}
 	for pair := range slices.Chunk(pairs, 2) {
 		values[pair[0]] = pair[1]
 	}
@@ -55,14 +55,17 @@ type fixture struct {
 
 	// These two fields are set by launch.
 	stop context.CancelFunc // starts the shutdown
-	done chan error         // receives the result of Server.run
+	done chan error         // receives the result of Server.Run
 }
 
 func newFixture(t *testing.T, service Service, pairs ...string) *fixture {
 	t.Helper()
 	f := &fixture{}
+	if service.Verifier != nil {
+		pairs = append([]string{"DEMO", "false"}, pairs...)
+	}
 	var err error
-	f.server, err = newServer(env(pairs...), &f.log, service)
+	f.server, err = NewServer(env(pairs...), &f.log, service)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +100,7 @@ func (f *fixture) launch() {
 	ctx, stop := context.WithCancel(f.T.Context())
 	f.stop, f.done = stop, make(chan error, 1)
 	go func() {
-		f.done <- f.server.run(ctx)
+		f.done <- f.server.Run(ctx)
 		close(f.done)
 	}()
 	f.T.Cleanup(func() { <-f.done })

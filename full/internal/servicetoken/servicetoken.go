@@ -43,8 +43,8 @@ var ErrRejected = errors.New("auth rejected the request for a service token; " +
 
 // Credentials identify a service to auth.
 type Credentials struct {
-	Service    string   // the service's name, which is sent as X-User in development mode
-	AuthURL    *url.URL // nil in development mode
+	Service    string   // the service's name, which is sent as X-User in open mode
+	AuthURL    *url.URL // nil in open mode
 	ID, Secret string
 	Transport  http.RoundTripper // sends all requests; nil means http.DefaultTransport
 }

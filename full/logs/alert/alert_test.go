@@ -322,7 +322,7 @@ func TestRoutesManageAlerts(t *testing.T) {
 	auth, e := servetest.NewAuth(t), &fakeEngine{}
 	a := open(t, t.TempDir(), e, Options{Transport: &endpoint{status: 200}})
 	e.setResult(0, true, nil)
-	getenv := serve.Env(nil, func(name string) string {
+	getenv := servetest.Env(nil, func(name string) string {
 		return map[string]string{"AUTH_URL": auth.URL}[name]
 	})
 	handler, err := serve.New(t.Context(), getenv, io.Discard,

@@ -72,7 +72,8 @@ var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 // open serves an engine and returns a client for it.
 func open(t *testing.T, e Engine, env map[string]string) servetest.Client {
 	t.Helper()
-	server, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return env[name] }), io.Discard,
+	getenv := servetest.Env(nil, func(name string) string { return env[name] })
+	server, err := serve.New(t.Context(), getenv, io.Discard,
 		serve.Service{Name: "logs", Routes: Routes(e), Streams: Streams})
 	testcheck.NoError(t, err)
 	return servetest.Serve(t, servetest.Record(t, "logs", server))

@@ -65,7 +65,7 @@ func serveRoutes(t testing.TB, all map[string]serve.Handler, authURL string) ser
 	t.Helper()
 	getenv := func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] }
 	service := serve.Service{Name: "logs", Routes: all}
-	handler, err := serve.New(t.Context(), serve.Env(nil, getenv), io.Discard, service)
+	handler, err := serve.New(t.Context(), servetest.Env(nil, getenv), io.Discard, service)
 	testcheck.NoError(t, err)
 	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
 	c.Check = func(r *servetest.Reply) { r.WantHeader("X-Elastic-Product", "Elasticsearch") }

@@ -48,7 +48,7 @@ func startServer(t *testing.T, options ...func(*server)) servetest.Client {
 	}
 	routes := s.routes()
 	maps.Copy(routes, ship.Routes(lines, ship.Keys{}, nil))
-	getenv := serve.Env(nil, func(string) string { return "" })
+	getenv := servetest.Env(nil, func(string) string { return "" })
 	service, err := serve.New(t.Context(), getenv, io.Discard,
 		serve.Service{Name: "logs", Routes: routes, Streams: Streams})
 	testcheck.NoError(t, err)
@@ -215,7 +215,7 @@ func TestNoPartialResults(t *testing.T) {
 
 func TestMemoryIsReleased(t *testing.T) {
 	s := &server{engine: openStore(t), now: clock, maxRequestBytes: 1000}
-	service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }),
+	service, err := serve.New(t.Context(), servetest.Env(nil, func(string) string { return "" }),
 		io.Discard, serve.Service{Name: "logs", Routes: s.routes()})
 	testcheck.NoError(t, err)
 	// With a step of 1s, the query has too many points for the memory limit.

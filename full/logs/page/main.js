@@ -45,7 +45,7 @@ function adaptFieldList() {
 }
 wideScreen.onchange = adaptFieldList;
 
-// In development mode, caller.open is true, and every user has all permissions.
+// In open mode, caller.open is true, and every user has all permissions.
 const mayReadAlerts = (caller) =>
   caller.open || ['logs:read', 'logs:write'].every((scope) => caller.scope.includes(scope));
 

@@ -90,7 +90,8 @@ func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Kills(t), maxKills), testsize.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	p := &servetest.Process{
-		Binary: servetest.Program(t, ".."), Env: []string{"DATA_DIR=" + t.TempDir(), "PUBLISH_AFTER=1s"},
+		Binary: servetest.Program(t, ".."),
+		Env:    []string{"DEMO=true", "DATA_DIR=" + t.TempDir(), "PUBLISH_AFTER=1s"},
 	}
 	senders := []*sender{newSender(t, 0), newSender(t, 1), newSender(t, 2), newSender(t, 3)}
 	for range kills {

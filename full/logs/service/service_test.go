@@ -27,7 +27,7 @@ func start(t *testing.T, env ...string) servetest.Client {
 	for i := 0; i < len(env); i += 2 {
 		values[env[i]] = env[i+1]
 	}
-	getenv := serve.Env(Vars, func(name string) string { return values[name] })
+	getenv := servetest.Env(Vars, func(name string) string { return values[name] })
 	config, err := ReadConfig(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	lines, err := OpenStore(t.Context(), config.Store)

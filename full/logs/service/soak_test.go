@@ -101,7 +101,7 @@ func TestSoak(t *testing.T) {
 	var clients []*client
 	for i := range processes {
 		env := append(server.Environ(),
-			"STORAGE="+server.Spec("&timeout=1s"), "PUBLISH_AFTER=500ms", "DATA_DIR="+t.TempDir())
+			"STORAGE="+server.Spec("&timeout=1s"), "PUBLISH_AFTER=500ms", "DEMO=true", "DATA_DIR="+t.TempDir())
 		processes[i] = &servetest.Process{Binary: servetest.Program(t, ".."), Env: env}
 		processes[i].Start(t)
 		clients = append(clients, &client{sender: newSender(t, i), process: processes[i%2]})

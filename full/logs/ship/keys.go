@@ -57,14 +57,14 @@ func (k Keys) matchesHeader(authorization string) bool {
 	return err == nil && scheme != "bearer" && k.contains(password)
 }
 
-// authorize checks that the caller may send lines. Development mode allows anonymous callers.
+// authorize checks that the caller may send lines. Open mode allows anonymous callers.
 func (h *handlers) authorize(w http.ResponseWriter, r *http.Request) error {
 	authorization := r.Header.Get("Authorization")
 	if authorization != "" && h.keys.matchesHeader(authorization) {
 		return nil
 	}
 	if len(r.Header["X-User"]) == 0 {
-		// In development mode, X-User identifies the caller, so give anonymous shippers a name. The
+		// In open mode, X-User identifies the caller, so give anonymous shippers a name. The
 		// header is ignored if the service requires tokens.
 		r.Header.Set("X-User", "shipper")
 	}

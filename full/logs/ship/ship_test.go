@@ -93,7 +93,7 @@ func (m *memoryStore) wantLines(t testing.TB, want ...string) {
 // newHandler serves the routes for a store, and writes its log to logged.
 func newHandler(t testing.TB, dest Store, keys Keys, authURL string, logged io.Writer) http.Handler {
 	t.Helper()
-	getenv := serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] })
+	getenv := servetest.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] })
 	// The clock is fixed, because it supplies the year of a syslog time.
 	now := func() time.Time { return time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC) }
 	h := &handlers{store: dest, keys: keys, now: now}

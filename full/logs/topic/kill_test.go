@@ -53,7 +53,7 @@ func (s *sender) send(c servetest.Client) bool {
 // the order in which its sender sent it.
 func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
-	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}}
+	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DEMO=true", "DATA_DIR=" + t.TempDir()}}
 	senders := make([]sender, 8)
 	for i := range senders {
 		senders[i].name = fmt.Sprint("s", i, "-")

@@ -50,7 +50,7 @@ func (srv *testServer) open() {
 	})
 	testcheck.NoError(srv.T, err)
 	ctx, cancel := context.WithCancel(context.Background())
-	env := serve.Env(serve.Common("logs", 8086), func(string) string { return "" })
+	env := servetest.Env(serve.Common("logs", 8086), func(string) string { return "" })
 	handler, err := serve.New(ctx, env, io.Discard, serve.Service{
 		Name: "logs", Routes: q.Routes(), Metrics: q.Metrics,
 	})

@@ -122,10 +122,12 @@ func (c *cluster) createLogFile(name string) (*os.File, error) {
 }
 
 // env returns the environment variables that every service gets, for the named node. A node does
-// not inherit the harness's environment.
+// not inherit the harness's environment. By default it is a demo, which trusts X-User.
 func (c *cluster) env(name string) []string {
 	dir := filepath.Join(c.dir, "data", name)
-	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + dir, "WRONG_CLOCK=" + dir + clockSuffix}
+	env := []string{
+		"DEMO=true", "HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + dir, "WRONG_CLOCK=" + dir + clockSuffix,
+	}
 	if c.storage != nil {
 		env = append(env, c.storage.env(strings.Join(c.endpoints(name), ","))...)
 	}

@@ -132,7 +132,7 @@ func (t *trade) env(node string) []string {
 		return t.authEnv()
 	}
 	link := func(to string) string { return "http://" + t.cluster.links[[2]string{node, to}].Addr() }
-	env := []string{"AUTH_URL=" + link("auth")}
+	env := []string{"DEMO=false", "AUTH_URL=" + link("auth")}
 	if tradeScopes[node] != "" {
 		env = append(env, "CLIENT_ID="+node, "CLIENT_SECRET="+t.secret)
 	}
@@ -167,6 +167,8 @@ func (t *trade) authEnv() []string {
 		}
 	}
 	return []string{
+		"DEMO=false",
+		"AUTH_KEY=" + t.secret,
 		// The default issuer contains auth's port, which changes at every start.
 		"ISSUER=" + t.cluster.url("auth"),
 		"SEED=" + string(rawjson.Marshal(users)),

@@ -44,8 +44,7 @@ const noScope = ""
 
 // Options holds the optional features of the API.
 type Options struct {
-	PlayMoney bool           // whether users can create money with POST /play-money
-	People    *people.Client // looks up names and logins; nil if users have only IDs
+	People *people.Client // looks up names and logins; nil if users have only IDs
 
 	// WritesPerHour limits the writes of each user without ScopeWrite. 0 means no limit.
 	WritesPerHour int

@@ -17,6 +17,7 @@ import (
 
 	"dongne/full/internal/outbox"
 	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/sharedlog"
 	_ "dongne/full/internal/testsize" // fixes the seed of rapid
 	"dongne/full/pay/ledger"
@@ -65,7 +66,7 @@ type failure struct {
 // failureOf returns the problem that a client receives when a write handler returns err.
 func failureOf(t *testing.T, err error) failure {
 	t.Helper()
-	env := serve.Env(nil, func(string) string { return "" })
+	env := servetest.Env(nil, func(string) string { return "" })
 	s, newErr := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
 		"POST /": writeHandler(noScope,
 			func(http.ResponseWriter, *http.Request, serve.Identity, string) error { return err }),

@@ -14,24 +14,18 @@ const maxPlayMoney = 1_000_000
 // playMoneyAccount returns the ID of the asset account that pays all play money in a currency.
 func playMoneyAccount(c ledger.Currency) string { return "play-money:" + c.String() }
 
-// allowsPlayMoney reports whether a request can add play money. A gateway that has set PLAY_MONEY
-// by itself sends "X-Play-Money: off" with each request that is not local.
-func (h handlers) allowsPlayMoney(r *http.Request) bool {
-	return h.PlayMoney && r.Header.Get("X-Play-Money") != "off"
-}
-
 // getPlayMoney reports whether the caller can add play money.
 func (h handlers) getPlayMoney(w http.ResponseWriter, r *http.Request, _ serve.Identity) error {
-	return serve.JSON(w, http.StatusOK, map[string]bool{"enabled": h.allowsPlayMoney(r)})
+	return serve.JSON(w, http.StatusOK, map[string]bool{"enabled": serve.IsDemo(r)})
 }
 
 // addPlayMoney transfers play money to the caller's account, which it opens if necessary.
 func (h handlers) addPlayMoney(
 	w http.ResponseWriter, r *http.Request, caller serve.Identity, key string,
 ) error {
-	if !h.allowsPlayMoney(r) {
+	if !serve.IsDemo(r) {
 		return serve.Problem(http.StatusForbidden, "play-money-off",
-			"play money is available only in local development, or with PLAY_MONEY=true")
+			"play money is available only if pay was started with -demo")
 	}
 	var body struct {
 		Amount *money `json:"amount"`

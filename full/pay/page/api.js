@@ -5,7 +5,7 @@ const requestTimeoutMs = 15_000;
 
 let me = ''; // the user's ID
 
-// Whether the user may see all accounts, and move money in all accounts. In development mode, every
+// Whether the user may see all accounts, and move money in all accounts. In open mode, every
 // user may do both.
 let seesAll = true;
 let movesAll = true;

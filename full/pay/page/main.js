@@ -1,8 +1,8 @@
-// Starts the page. Behind the gateway, the session identifies the user. In development mode, the
+// Starts the page. Behind the gateway, the session identifies the user. In open mode, the
 // user enters a name, or the URL has one as #user=minji.
 'use strict';
 
-let sessionUser = ''; // empty in development mode
+let sessionUser = ''; // empty in open mode
 
 function logIn() {
   location.assign('../login?next=' + encodeURIComponent(location.pathname) + location.hash);
@@ -62,7 +62,7 @@ async function start() {
     if (location.pathname !== '/') return logIn();
     $('name-hint').textContent = t('needToken');
   } else if (!caller.open) {
-    // The caller is authenticated. The field caller.open is set only in development mode.
+    // The caller is authenticated. The field caller.open is set only in open mode.
     sessionUser = caller.user;
     movesAll = caller.scope.includes('pay:write');
     seesAll = movesAll || caller.scope.includes('pay:read');

@@ -6,8 +6,8 @@ const words = {
   name: ['Your name', '이름'],
   comeIn: ['Continue', '시작하기'],
   nameHint: [
-    'Use letters, digits, dots, hyphens and underscores. This is development mode, so anyone can use any name without a password.',
-    '영문, 숫자, 마침표, 하이픈, 밑줄을 쓸 수 있어요. 개발 모드에서는 비밀번호 없이 누구나 어떤 이름이든 쓸 수 있어요.',
+    'Use letters, digits, dots, hyphens and underscores. This is a demo, so anyone can use any name without a password.',
+    '영문, 숫자, 마침표, 하이픈, 밑줄을 쓸 수 있어요. 데모에서는 비밀번호 없이 누구나 어떤 이름이든 쓸 수 있어요.',
   ],
   needToken: [
     'You need to log in. Open this page through the gateway.',

@@ -61,7 +61,7 @@ func TestBackupUnderLoad(t *testing.T) {
 	group.Wait()
 	proc.Kill()
 	for _, b := range backups {
-		proc.Env = []string{"DATA_DIR=" + filepath.Join(t.TempDir(), "data"), "SHARDS=4"}
+		proc.Env = []string{"DEMO=true", "DATA_DIR=" + filepath.Join(t.TempDir(), "data"), "SHARDS=4"}
 		proc.checkBackup(b)
 	}
 }

@@ -20,7 +20,7 @@ func TestEtcdWithUsers(t *testing.T) {
 		Name: "pay", Password: "hush/hush", Prefix: "dongne/pay/",
 	})
 	p := servetest.Process{Binary: servetest.Program(t, ".."), Env: []string{
-		"DATA_DIR=" + t.TempDir(), "STORE=etcds://pay:hush%2Fhush@" + cluster.Endpoints()[0],
+		"DEMO=true", "DATA_DIR=" + t.TempDir(), "STORE=etcds://pay:hush%2Fhush@" + cluster.Endpoints()[0],
 		"STORE_CA=" + files.CA, "STORE_CERT=" + files.ClientCert, "STORE_KEY=" + files.ClientKey,
 	}}
 	p.Start(t)

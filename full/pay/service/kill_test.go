@@ -46,7 +46,7 @@ func startProcessWithEnv(t *testing.T, env []string) *payProcess {
 	t.Helper()
 	proc := &payProcess{t: t}
 	proc.Binary = servetest.Program(t, "..")
-	proc.Env = env
+	proc.Env = append([]string{"DEMO=true"}, env...)
 	proc.start()
 	for _, id := range loadAccounts {
 		account := object{"id": id, "currency": "KRW"}

@@ -18,7 +18,7 @@ func (a userClient) postBatch(key string, items []object) *servetest.Reply {
 }
 
 func TestWriteLimit(t *testing.T) {
-	p := startWithAuth(t, "WRITES_PER_HOUR", "2", "PLAY_MONEY", "true") // a burst of 4
+	p := startWithAuth(t, "WRITES_PER_HOUR", "2", "DEMO", "true") // a burst of 4
 	ana, bo := p.as("ana", "pay:read"), p.as("bo")
 	p.fund(ana, "ana", 100)
 	p.fund(bo, "bo", 100)

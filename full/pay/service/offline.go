@@ -23,7 +23,7 @@ func RunOfflineCommand(args []string) (exitCode int, handled bool) {
 		return 0, false
 	}
 	env := serve.NewSettings(serve.Env(Vars, os.Getenv))
-	env.AnyHost = true // these commands do not listen, so HOST does not matter
+	env.OptionalAuthURL = true // these commands do not listen
 	config, err := ReadConfig(env, os.Stderr)
 	if err == nil {
 		// Handle SIGPIPE, SIGINT and SIGTERM, which would otherwise kill the process before it has

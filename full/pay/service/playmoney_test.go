@@ -16,18 +16,9 @@ func TestPlayMoneyIsOffByDefault(t *testing.T) {
 	admin.Post("/play-money", object{"amount": won(1)}).WantProblem(403, "play-money-off")
 }
 
-func TestHeaderCanOnlyTurnPlayMoneyOff(t *testing.T) {
-	for setting, header := range map[string]string{"true": "off", "false": "on"} {
-		ana := startWithAuth(t, "PLAY_MONEY", setting).as("ana")
-		ana.Get("/play-money", "X-Play-Money", header).WantText(`"enabled":false`)
-		ana.Post("/play-money", object{"amount": won(1)}, "X-Play-Money", header).
-			WantProblem(403, "play-money-off")
-	}
-}
-
 func TestPlayMoney(t *testing.T) {
 	for _, shards := range []string{"1", "4"} {
-		p := startWithAuth(t, "PLAY_MONEY", "true", "SHARDS", shards)
+		p := startWithAuth(t, "DEMO", "true", "SHARDS", shards)
 		ana, bo := p.as("ana"), p.as("bo")
 		if !get[map[string]bool](ana, "/play-money")["enabled"] {
 			t.Error("play money is not enabled")

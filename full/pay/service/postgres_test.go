@@ -25,7 +25,7 @@ func TestPostgresDump(t *testing.T) {
 	server := postgrestest.Start(t)
 	env := func() []string {
 		store := server.URL() + "?password=" + server.Password
-		return []string{"DATA_DIR=" + t.TempDir(), "SHARDS=3", "STORE=" + store}
+		return []string{"DEMO=true", "DATA_DIR=" + t.TempDir(), "SHARDS=3", "STORE=" + store}
 	}
 	proc := startProcessWithEnv(t, env())
 	var requestCount atomic.Int64
@@ -97,7 +97,7 @@ func TestPostgresDump(t *testing.T) {
 	proc.verify()
 
 	wrong := servetest.Process{Binary: proc.Binary,
-		Env: []string{"DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
+		Env: []string{"DEMO=true", "DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
 	result := wrong.Run(t)
 	if !strings.Contains(result.Stderr, `password authentication failed for user "dongne"`) {
 		t.Errorf("a start with a wrong password = %+v, want an authentication error", result)

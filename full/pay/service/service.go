@@ -32,8 +32,6 @@ var Vars = slices.Concat(serve.Common("pay", 8085), store.Vars, servicetoken.Var
 	{Name: "WEBHOOKS_PLAIN_IDS", Default: "false",
 		Help: "send only the event's id as webhook-id, as releases up to 0.4.0 did; " +
 			"such IDs are reused after a restore"},
-	{Name: "PLAY_MONEY", Default: "false",
-		Help: "let every user add money to their own account; for development only"},
 })
 
 // ReadConfig builds the node's configuration from the settings. It fails if a setting is invalid.
@@ -56,7 +54,6 @@ func ReadConfig(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 // ReadOptions reads the settings of the API. If a setting is invalid, env.Err reports it.
 func ReadOptions(env *serve.Settings) api.Options {
 	options := api.Options{
-		PlayMoney:     env.Bool("PLAY_MONEY"),
 		WritesPerHour: env.Int("WRITES_PER_HOUR", 0, 100_000_000),
 	}
 	if authURL := people.AuthURL(env); authURL != nil {

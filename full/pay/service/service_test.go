@@ -80,7 +80,7 @@ func (p *testService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // getenv returns a function that looks up a setting in env, and falls back to pay's default.
 func getenv(env map[string]string) func(string) string {
-	return serve.Env(Vars, func(name string) string { return env[name] })
+	return servetest.Env(Vars, func(name string) string { return env[name] })
 }
 
 // open starts the service on its data directory.

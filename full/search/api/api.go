@@ -98,7 +98,7 @@ func Routes(engine Engine, lookUpRegions node.Places, code currency.Code) map[st
 		"POST /shards/plans/{id}/activate": writeRoute(h.activate),
 		"POST /shards/rollback":            writeRoute(h.rollback),
 		"GET /routing":                     readRoute(h.routing),
-		"POST /demo":                       writeRoute(h.demo),
+		"POST /demo":                       writeRoute(serve.DemoOnly(h.demo)),
 	}
 	if n, ok := engine.(*node.Node); ok {
 		for pattern, handle := range routes {
@@ -131,7 +131,7 @@ func writeRoute(handle serve.Handler) serve.Handler {
 	})
 }
 
-// readRoute returns a handler that accepts any authenticated caller. In development mode, where the
+// readRoute returns a handler that accepts any authenticated caller. In open mode, where the
 // X-User header identifies the caller, a request may omit that header.
 func readRoute(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {

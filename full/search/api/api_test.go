@@ -72,7 +72,7 @@ func newFakeEngine() *fakeEngine { return &fakeEngine{documents: map[string]segm
 func startServer(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	t.Helper()
 	settings := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
-	getenv := serve.Env(serve.Common("search", 8084), func(name string) string { return settings[name] })
+	getenv := servetest.Env(serve.Common("search", 8084), func(name string) string { return settings[name] })
 	handler, err := serve.New(t.Context(), getenv, io.Discard,
 		serve.Service{Name: "search", Routes: Routes(engine, nil, ""), ErrorMappings: ErrorMappings})
 	testcheck.NoError(t, err)
@@ -416,6 +416,7 @@ func TestWritesRequireScope(t *testing.T) {
 		{"POST", "/shards/plans/p/activate", reader, 403},
 		{"POST", "/shards/rollback", reader, 403},
 		{"POST", "/demo", reader, 403},
+		{"POST", "/demo", writer, 403}, // this is no demo
 		{"GET", "/regions", reader, 200},
 		{"GET", "/search", authority.LimitedKey("minji", Write), 200},
 		{"GET", "/search", authority.LimitedKey("minji", "logs:read"), 403},

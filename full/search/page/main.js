@@ -37,7 +37,9 @@ async function startPage() {
   adaptFilters();
   showWeights();
   readCriteria();
-  await getJSON('whoami'); // must come first, because it redirects to the login if necessary
+  // This request must come first, because it redirects to the login if necessary.
+  const caller = await getJSON('whoami');
+  $('demo').hidden = !caller.demo;
   await loadRegions();
   showTab();
   search();

@@ -73,7 +73,7 @@ async function loadMore(event) {
 }
 
 // showNoResults offers ways to broaden a search that has no results. If even a search without any
-// criteria has none, it offers the sample listings instead.
+// criteria has none, it says that the index is empty instead.
 function showNoResults({ items, coverage }) {
   const hasFilters = criteria.category.length > 0 || Boolean(criteria.price);
   const hasNoResults = items.length === 0 && coverage.complete;

@@ -54,8 +54,8 @@ const words = {
   ],
   empty: ['No listings yet', '아직 등록된 물건이 없어요'],
   emptyText: [
-    'Add listings with POST /documents:bulk, or try the search with 20,000 sample listings from a fictional country.',
-    'POST /documents:bulk로 물건을 등록하거나, 가상 국가의 샘플 물건 20,000개로 검색을 체험해 보세요.',
+    'Add listings with POST /documents:bulk.',
+    'POST /documents:bulk로 물건을 등록해 주세요.',
   ],
   demo: ['Load sample listings', '샘플 물건 불러오기'],
   loaded: ['Listings loaded', '불러온 물건'],
@@ -71,8 +71,8 @@ const words = {
   moved: ['Listings to move', '이동할 물건'],
   islands: ['Disconnected areas', '분리된 구역'],
   noRegions: [
-    'No neighborhoods yet. Load the sample listings, or add regions with PUT /regions.',
-    '아직 등록된 동네가 없어요. 샘플 물건을 불러오거나 PUT /regions로 등록해 주세요.',
+    'No neighborhoods yet. Add regions with PUT /regions.',
+    '아직 등록된 동네가 없어요. PUT /regions로 등록해 주세요.',
   ],
   activePlan: ['Active plan', '현재 배치'],
   rollBack: ['Roll back to the previous plan', '이전 배치로 되돌리기'],

@@ -27,7 +27,7 @@ func NewProcess(t testing.TB) *Process {
 	t.Cleanup(func() { relay.Close() })
 	p := &Process{URL: "http://" + relay.Addr().String(), Dir: t.TempDir()}
 	p.Binary = servetest.Program(t, "..") // relative to the tests in search/service
-	p.Env = []string{"PATIENCE=10", "DATA_DIR=" + p.Dir}
+	p.Env = []string{"DEMO=true", "PATIENCE=10", "DATA_DIR=" + p.Dir}
 	go p.relay(relay)
 	return p
 }

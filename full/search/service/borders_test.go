@@ -31,7 +31,7 @@ func startGeo(t *testing.T) *httptest.Server {
 		Dir: t.TempDir(), MaxChanged: 1, Build: workers.Build, Compare: workers.Compare,
 	})
 	testcheck.NoError(t, err)
-	getenv := serve.Env(serve.Common("geo", 8083), func(string) string { return "" })
+	getenv := servetest.Env(serve.Common("geo", 8083), func(string) string { return "" })
 	handler, err := serve.New(t.Context(), getenv, io.Discard, serve.Service{
 		Name:          "geo",
 		Routes:        geoapi.Routes(a, serve.Page(nil)),

@@ -38,7 +38,7 @@ func TestCurrencyCannotChangeSilently(t *testing.T) {
 
 func TestShopInEuros(t *testing.T) {
 	n, _ := start(t, t.TempDir(), nil)
-	getenv := serve.Env(Vars, func(string) string { return "" })
+	getenv := servetest.Env(Vars, func(string) string { return "" })
 	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(nil, n, nil, "EUR"))
 	testcheck.NoError(t, err)
 	server := httptest.NewServer(servetest.Record(t, "search", handler))

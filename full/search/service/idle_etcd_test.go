@@ -20,7 +20,7 @@ import (
 func startVirtual(t *testing.T, etcd *etcdtest.Virtual) servetest.Client {
 	t.Helper()
 	settings := map[string]string{"DATA_DIR": t.TempDir(), "STORE": etcd.Store}
-	getenv := serve.Env(Vars, func(name string) string { return settings[name] })
+	getenv := servetest.Env(Vars, func(name string) string { return settings[name] })
 	config, _, err := ReadConfig(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	n, err := node.Open(t.Context(), config)

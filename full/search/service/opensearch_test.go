@@ -92,7 +92,7 @@ func (index *testIndex) start() *subject {
 
 func serveEngine(t *testing.T, engine *elastic.Engine) *subject {
 	t.Cleanup(func() { engine.Close() })
-	getenv := serve.Env(Vars, func(string) string { return "" })
+	getenv := servetest.Env(Vars, func(string) string { return "" })
 	handler, err := serve.New(t.Context(), getenv, io.Discard, Describe(nil, engine, nil, ""))
 	testcheck.NoError(t, err)
 	return &subject{Client: servetest.Serve(t, servetest.Record(t, "search", handler)), t: t}

@@ -20,7 +20,7 @@ import (
 func start(t *testing.T, dir string, geoClient *geo.Service) (*node.Node, servetest.Client) {
 	t.Helper()
 	settings := map[string]string{"DATA_DIR": dir, "PATIENCE": "10"}
-	getenv := serve.Env(Vars, func(name string) string { return settings[name] })
+	getenv := servetest.Env(Vars, func(name string) string { return settings[name] })
 	config, _, err := ReadConfig(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	n, err := node.Open(t.Context(), config)

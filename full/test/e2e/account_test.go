@@ -43,7 +43,7 @@ func TestAccountBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	env, codes := receiveCodes(t)
-	sys := startSystem(t, append(env, "PLAY_MONEY=true", "auth", "pay")...)
+	sys := startSystem(t, append(env, "auth", "pay")...)
 
 	sujin := newTab(t, browser, "sujin", sys.base+"/login?next=/auth/")
 	sujin.logInWithCode("010-1234-5678", codes)

@@ -23,10 +23,12 @@ type authProcess struct {
 	issuer string
 }
 
+// startAuth runs auth with the users in seedUsers. It is not a demo unless env has -demo.
 func startAuth(t *testing.T, env ...string) *authProcess {
 	t.Helper()
 	front := newRelay(t)
-	p := start(t, "auth", append([]string{"ISSUER=" + front.url(), "SEED=" + seedUsers}, env...)...)
+	defaults := []string{servetest.AuthKey, "ISSUER=" + front.url(), "SEED=" + seedUsers}
+	p := startWithoutDemo(t, "auth", append(defaults, env...)...)
 	front.forwardTo(p.Addr)
 	return &authProcess{p, front.url()}
 }

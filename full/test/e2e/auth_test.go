@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dongne/full/auth/password"
+	"dongne/full/internal/serve/servetest"
 )
 
 const testPassword = "five grey herons wade" // the password of all test users
@@ -112,7 +113,7 @@ func (p *tab) checkDeviceNames() {
 func TestAuthLoginAndAccountPages(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	service := start(t, "auth", "ISSUER=http://auth.test",
+	service := startWithoutDemo(t, "auth", servetest.AuthKey, "SIGNUP=open", "ISSUER=http://auth.test",
 		fmt.Sprintf(`SEED=[{"login":"root","password":%q,"name":"Root","groups":["admin"]}]`, testPassword))
 	base := service.URL() + "/"
 	minji := newTab(t, browser, "minji", base)

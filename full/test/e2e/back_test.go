@@ -133,7 +133,7 @@ func TestBackWithoutGateway(t *testing.T) {
 	p.waitFor("the login form", atLoginForm)
 }
 
-func TestBackInDevelopmentMode(t *testing.T) {
+func TestBackInOpenMode(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newCachingBrowser(t), "minji", userPageURL(start(t, "pay").URL(), "minji", ""))
 	p.waitFor("the wallet", "$('app').checkVisibility()")

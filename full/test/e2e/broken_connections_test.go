@@ -33,7 +33,7 @@ func startBreakingProxy(t *testing.T, service string) *breakingProxy {
 	t.Helper()
 	target, err := url.Parse(service)
 	testcheck.NoError(t, err)
-	proxy := &breakingProxy{t: t, forward: httputil.NewSingleHostReverseProxy(target)}
+	proxy := &breakingProxy{t: t, forward: newTransparentProxy(target)}
 	server := httptest.NewServer(proxy)
 	t.Cleanup(func() {
 		server.CloseClientConnections() // Close would wait for an open stream

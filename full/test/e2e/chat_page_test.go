@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"sync/atomic"
 	"testing"
@@ -96,7 +95,7 @@ func TestChatItemBar(t *testing.T) {
 	var status atomic.Value
 	status.Store("On sale")
 	mux := http.NewServeMux()
-	mux.Handle("/", httputil.NewSingleHostReverseProxy(chatURL))
+	mux.Handle("/", newTransparentProxy(chatURL))
 	mux.HandleFunc("GET /shop/chat-items/1", func(w http.ResponseWriter, r *http.Request) {
 		if status.Load() == "" {
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -55,8 +55,7 @@ func TestDocumentedClientsPay(t *testing.T) {
 	}
 	seed, err := json.Marshal(users)
 	testcheck.NoError(t, err)
-	gateway := startIn(t, t.TempDir(), binary,
-		"PATH=", "PLAY_MONEY=true", "SEED="+string(seed), "auth", "pay")
+	gateway := startIn(t, t.TempDir(), binary, "PATH=", "SEED="+string(seed), "-demo", "auth", "pay")
 	servetest.AwaitReady(t, gateway.URL())
 	configs["pay.yaml"] = gateway.Client(t).Get("/pay/openapi.yaml").Want(200).Body
 	payerToken := openFundedWallet(gateway.Client(t), "minji")

@@ -30,6 +30,7 @@ import (
 type deployment struct {
 	gateway, auth, app string             // addresses
 	key, limitedKey    string             // minji's API keys
+	passToken          bool               // whether the gateway and the proxies give the app a token
 	visits             chan *http.Request // the requests that reached the app
 }
 
@@ -53,8 +54,8 @@ const deploymentRoutes = `{
 		"staff": {"host": "staff.example.com", %[1]s,
 			"groups": ["staff", "ops"], "origins": ["https://app.example.com"]}}}`
 
-func startDeployment(t *testing.T) *deployment {
-	d := &deployment{visits: make(chan *http.Request, 10)}
+func startDeployment(t *testing.T, passToken bool) *deployment {
+	d := &deployment{passToken: passToken, visits: make(chan *http.Request, 10)}
 	app := httptest.NewServer(http.HandlerFunc(d.serveApp))
 	t.Cleanup(app.Close)
 	d.app = app.Listener.Addr().String()
@@ -62,9 +63,12 @@ func startDeployment(t *testing.T) *deployment {
 	dir := t.TempDir()
 	route := `"upstream": "` + app.URL + `", "auth": "required", "raw_paths": true, "keep_host": true,
 		"identity": ["user", "name", "email", "groups"]`
+	if passToken {
+		route += `, "pass_token": true`
+	}
 	writeConfig(t, dir, "routes.json", fmt.Sprintf(deploymentRoutes, route))
 	d.gateway, d.auth = startGatewayWithAuth(t, "ROUTES="+filepath.Join(dir, "routes.json"),
-		"ISSUER=http://"+loginHost+"/auth", "COOKIE_DOMAIN=example.com",
+		"ISSUER=http://"+loginHost+"/auth", "COOKIE_DOMAIN=example.com", "SIGNUP=open",
 		"SEED="+strings.ReplaceAll(deploymentUsers, "PASSWORD", minjiPassword))
 	for _, login := range []string{"eve", "boss@example.com"} {
 		user := map[string]string{"login": login, "password": minjiPassword, "email": "boss@example.com"}
@@ -75,11 +79,12 @@ func startDeployment(t *testing.T) *deployment {
 	return d
 }
 
-// startGatewayWithAuth runs the gateway with no service but auth, and returns both addresses.
+// startGatewayWithAuth runs the gateway without -demo and with no service but auth. It returns both
+// addresses.
 func startGatewayWithAuth(t *testing.T, env ...string) (gateway, auth string) {
 	t.Helper()
 	binary := filepath.Join(servetest.Programs(t, "dongne/full", "dongne/full/auth"), "full")
-	process := startIn(t, t.TempDir(), binary, append(env, "PATH=", "auth")...)
+	process := startIn(t, t.TempDir(), binary, append(env, servetest.AuthKey, "PATH=", "auth")...)
 	auth = process.AwaitLog(t, "listening", "service", "auth").Addr
 	servetest.AwaitReady(t, process.URL())
 	return process.Addr, auth
@@ -116,6 +121,11 @@ func (d *deployment) proxies() map[string]func(*testing.T, site) string {
 	}
 }
 
+// site returns the site of the deployment's app.
+func (d *deployment) site() site {
+	return site{auth: d.auth, app: d.app, passToken: d.passToken}
+}
+
 func (d *deployment) client(t *testing.T) servetest.Client {
 	return servetest.NewClient(t, "http://"+d.gateway).With("Host", loginHost)
 }
@@ -124,6 +134,13 @@ func (d *deployment) logIn(t *testing.T, login string) tokens {
 	t.Helper()
 	body := map[string]string{"login": login, "password": minjiPassword}
 	return servetest.Decode[tokens](d.client(t).Post("/auth/login", body).Want(200))
+}
+
+// userID returns the ID of the user who has an access token.
+func (d *deployment) userID(t *testing.T, token string) string {
+	t.Helper()
+	reply := d.client(t).Bearer(token).Get("/auth/userinfo").Want(200)
+	return servetest.Decode[struct{ Sub string }](reply).Sub
 }
 
 // cookie logs a user in as a browser does, and returns a Cookie header line in which the access
@@ -170,7 +187,7 @@ func basic(user, password string) string {
 func (d *deployment) check(t *testing.T, proxy, address string, s scenario) string {
 	t.Helper()
 	got := d.send(t, address, s)
-	return gocmp.Diff(expectedOutcome(proxy, s, got), got)
+	return gocmp.Diff(d.expectedOutcome(proxy, s, got), got)
 }
 
 // awaitRevocation uses a scenario's credential, revokes it, and waits until it is rejected.

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 
 	"github.com/chromedp/chromedp"
 	"github.com/getkin/kin-openapi/openapi3"
@@ -134,7 +135,7 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 		_, err := io.WriteString(w, body)
 		return err
 	}
-	getenv := serve.Env(serve.Common("unusual", 0), func(string) string { return "" })
+	getenv := servetest.Env(serve.Common("unusual", 0), func(string) string { return "" })
 	service, err := serve.New(t.Context(), getenv, io.Discard, serve.Service{
 		Name:    "unusual",
 		OpenAPI: spec,

@@ -33,7 +33,7 @@ func TestEventSource(t *testing.T) {
 	front := newRelay(t)
 	var chat *servetest.Process
 	sys := startSystemWith(t, func(base string) {
-		chat = start(t, "chat", "AUTH_URL="+base+"/auth")
+		chat = start(t, "chat", "AUTH_URL="+base+"/auth", "TRUSTED_PROXIES=127.0.0.1")
 		front.forwardTo(chat.Addr)
 	}, "chat", "CHAT_URL="+front.url())
 

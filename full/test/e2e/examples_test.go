@@ -96,7 +96,7 @@ var lastRequests = []struct{ user, operation string }{
 // as admin if minji lacks a scope.
 func TestExamplesSucceed(t *testing.T) {
 	t.Parallel()
-	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // "go run ." also enables play money
+	sys := startSystem(t, "DATA_DIR="+t.TempDir())
 	requests := listPrefilled(newTab(t, newBrowser(t), "reader", sys.base+"/docs"))
 	takeRequest := func(id string) prefilledRequest {
 		i := slices.IndexFunc(requests, func(r prefilledRequest) bool { return r.ID == id })

@@ -15,33 +15,15 @@ import (
 
 // TestProxiesMatchGateway runs one table of scenarios through the gateway, nginx, Caddy, Traefik and an
 // imitation of Envoy, all with the same auth. See expectedOutcome for the differences between them.
+// With the documented configurations, the app must not get any of dongne's credentials.
 func TestProxiesMatchGateway(t *testing.T) {
 	t.Parallel()
-	d := startDeployment(t)
-	for name, start := range d.proxies() {
-		t.Run(name, func(t *testing.T) {
-			shop := start(t, site{auth: d.auth, app: d.app})
-			staff := start(t, site{auth: d.auth, app: d.app, staff: true})
-			for _, s := range d.scenarios(t) {
-				t.Run(s.name, func(t *testing.T) {
-					address := shop
-					if s.host == staffHost {
-						address = staff
-					}
-					if s.revoke != nil {
-						d.awaitRevocation(t, address, s)
-					}
-					if diff := d.check(t, name, address, s); diff != "" {
-						t.Errorf("mismatch (-want +got):\n%s", diff)
-					}
-				})
-			}
-		})
-	}
+	d := startDeployment(t, false)
+	d.checkProxies(t)
 	// nginx passes a request for any unknown host to its default server. That server must reject
 	// the request, or else a token for another app's host would be valid for this app.
 	t.Run("nginx with another app's host", func(t *testing.T) {
-		address := startNginx(t, site{auth: d.auth, app: d.app})
+		address := startNginx(t, d.site())
 		token := bearer(d.logIn(t, "minji").Access)
 		got := d.send(t, address, scenario{host: "blog.example.com", headers: []string{token}})
 		if got.Status != 421 {
@@ -69,6 +51,38 @@ func TestProxiesMatchGateway(t *testing.T) {
 				}
 			}
 			t.Error("no scenario catches this mutant")
+		})
+	}
+}
+
+// TestProxiesPassToken runs the same scenarios with /authz/pass-token/ in each proxy, and with
+// pass_token in the gateway. The app must then get an upstream token for the caller's credential.
+func TestProxiesPassToken(t *testing.T) {
+	t.Parallel()
+	startDeployment(t, true).checkProxies(t)
+}
+
+// checkProxies runs every scenario through every proxy.
+func (d *deployment) checkProxies(t *testing.T) {
+	for name, start := range d.proxies() {
+		t.Run(name, func(t *testing.T) {
+			staffSite := d.site()
+			staffSite.staff = true
+			shop, staff := start(t, d.site()), start(t, staffSite)
+			for _, s := range d.scenarios(t) {
+				t.Run(s.name, func(t *testing.T) {
+					address := shop
+					if s.host == staffHost {
+						address = staff
+					}
+					if s.revoke != nil {
+						d.awaitRevocation(t, address, s)
+					}
+					if diff := d.check(t, name, address, s); diff != "" {
+						t.Errorf("mismatch (-want +got):\n%s", diff)
+					}
+				})
+			}
 		})
 	}
 }
@@ -141,10 +155,15 @@ const upstreamToken = "an upstream token for the user"
 // expectedOutcome returns the expected outcome of a scenario behind a proxy. If several outcomes
 // are correct, it returns the one that matches the actual outcome, which is the parameter got. The
 // section "Differences from the gateway" in docs/auth-proxies.md lists these cases.
-func expectedOutcome(proxy string, s scenario, got outcome) outcome {
+func (d *deployment) expectedOutcome(proxy string, s scenario, got outcome) outcome {
 	want := s.want
 	if s.malformed && got.App == nil && got.Status/100 == 4 {
 		return got
+	}
+	if !d.passToken && want.App != nil && want.App.Authorization == upstreamToken {
+		app := *want.App
+		app.Authorization = ""
+		want.App = &app
 	}
 	if proxy == "gateway" {
 		return want
@@ -189,6 +208,7 @@ func errorPage(status int, code string) outcome {
 	return outcome{Status: status, Problem: code, Page: true}
 }
 
+// allowed returns the outcome of a request that reaches an app which has asked for a token.
 func allowed(v visit) outcome {
 	v.Authorization = cmp.Or(v.Authorization, upstreamToken)
 	return outcome{Status: 200, App: &v}
@@ -204,7 +224,6 @@ var (
 	// These are users of startDeployment, as the app sees them.
 	asMinji = visit{User: "minji", Name: "minji", Email: "minji@example.com", Groups: "a%2Cb,staff"}
 	asJunho = visit{User: "junho", Name: "junho", Email: "jun%25ho@example.com", Groups: "ops"}
-	asEve   = visit{User: "eve", Name: "eve"}
 
 	notLoggedIn  = rejected(401, "unauthenticated")
 	invalidToken = rejected(401, "token-invalid")
@@ -306,10 +325,10 @@ var identityHeaders = strings.Fields(`X_Auth_Request_User X-Auth_Request-User x_
 
 func (d *deployment) identityScenarios(t *testing.T) []scenario {
 	eve := d.cookie(t, "eve")
+	asEve := visit{User: d.userID(t, d.logIn(t, "eve").Access), Name: "eve"}
 	withID := func(login string, v visit) scenario {
 		token := d.logIn(t, login).Access
-		reply := d.client(t).Bearer(token).Get("/auth/userinfo").Want(200)
-		v.User = servetest.Decode[struct{ Sub string }](reply).Sub
+		v.User = d.userID(t, token)
 		return scenario{name: "login " + login, headers: headers(bearer(token)), want: allowed(v)}
 	}
 	all := []scenario{

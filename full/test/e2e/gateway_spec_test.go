@@ -136,7 +136,7 @@ func TestGatewayResponsesMatchSpec(t *testing.T) {
 func (v *specClient) checkPublicRoutes(sys *fullSystem) {
 	v.t.Helper()
 	for _, path := range []string{
-		"/", "/login", "/status", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json",
+		"/", "/login", "/status", "/health", "/ready", "/openapi.yaml", "/openapi.json",
 		"/.well-known/oauth-authorization-server/auth",
 	} {
 		v.request(http.StatusOK, "GET", path, "")
@@ -219,7 +219,7 @@ func (v *specClient) checkServiceRoutes(minji string) {
 // checkKillSwitch sets chat's kill switch to every mode.
 func (v *specClient) checkKillSwitch(admin, minji string) {
 	v.t.Helper()
-	for _, path := range []string{"/admin/routes", "/admin/inventory", "/health/process"} {
+	for _, path := range []string{"/admin/routes", "/admin/inventory", "/health/process", "/metrics"} {
 		v.request(http.StatusUnauthorized, "GET", path, "")
 		v.request(http.StatusForbidden, "GET", path, "", minji)
 		v.request(http.StatusOK, "GET", path, "", admin)

@@ -20,10 +20,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// These tests use the entire system as `go run .` starts it.
+// These tests use the entire system as `go run . -demo` starts it.
 
-// A fullSystem is a gateway with all services. Its field passwords maps each username to the
-// password that the gateway printed.
+// A fullSystem is a gateway with all services. Its field passwords maps each username to its
+// password.
 type fullSystem struct {
 	*servetest.Process
 	base      string
@@ -32,7 +32,7 @@ type fullSystem struct {
 
 var printedLogin = regexp.MustCompile(`log in as (\S+) +with (\S+)\n`)
 
-// startSystem starts everything, and waits until the gateway prints that it is up.
+// startSystem starts a demo of everything, and waits until the gateway prints that it is up.
 func startSystem(t *testing.T, env ...string) *fullSystem {
 	t.Helper()
 	return startSystemWith(t, func(string) {}, env...)
@@ -42,11 +42,35 @@ func startSystem(t *testing.T, env ...string) *fullSystem {
 // the test can start services that need the gateway's URL.
 func startSystemWith(t *testing.T, startMore func(base string), env ...string) *fullSystem {
 	t.Helper()
-	sys := &fullSystem{
-		Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{},
+	gateway := startGateway(t, append([]string{"-demo", gatewayData(t)}, env...)...)
+	startMore(gateway.URL())
+	return awaitSystem(t, gateway)
+}
+
+// startSystemWithoutDemo is like startSystem, but without -demo. It creates users with the given
+// logins, and root, an administrator who may also write to geo, pay and search.
+func startSystemWithoutDemo(t *testing.T, logins []string, env ...string) *fullSystem {
+	t.Helper()
+	const rootGroups = `["admin","geo:write","pay:write","search:write"]`
+	users := []string{fmt.Sprintf(`{"login":"root","password":%q,"groups":%s}`, testPassword, rootGroups)}
+	passwords := map[string]string{"root": testPassword}
+	for _, login := range logins {
+		users = append(users, fmt.Sprintf(`{"login":%q,"password":%q}`, login, testPassword))
+		passwords[login] = testPassword
 	}
-	sys.base = sys.URL()
-	startMore(sys.base)
+	seed := "SEED=[" + strings.Join(users, ",") + "]"
+	sys := awaitSystem(t, startGateway(t, append(env, servetest.AuthKey, seed)...))
+	if len(sys.passwords) > 0 {
+		t.Errorf("without -demo, the gateway printed the logins %v, want none", sys.passwords)
+	}
+	sys.passwords = passwords
+	return sys
+}
+
+// awaitSystem waits until a gateway prints that it is up, and reads the logins that it prints.
+func awaitSystem(t *testing.T, gateway *servetest.Process) *fullSystem {
+	t.Helper()
+	sys := &fullSystem{Process: gateway, base: gateway.URL(), passwords: map[string]string{}}
 	testwait.Eventually(t, "the gateway announces itself", func() bool {
 		output := sys.Stderr()
 		return strings.Contains(output, "dongne is up: "+sys.base+" ") && strings.HasSuffix(output, "\n\n")

@@ -15,7 +15,8 @@ import (
 // startGeo starts geo without a dataset, and returns the URL of its page.
 func startGeo(t *testing.T) (base string) {
 	t.Helper()
-	return start(t, "geo").URL() + "/"
+	// With SOURCE, a demo does not build the sample country at its start.
+	return start(t, "geo", "SOURCE="+t.TempDir()).URL() + "/"
 }
 
 // generateSmallCountry returns GeoJSON for a synthetic country with 80 neighborhoods.

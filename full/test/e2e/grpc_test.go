@@ -72,7 +72,7 @@ func TestGRPC(t *testing.T) {
 
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	route := `{"routes": {"orders": {"upstream": "http://` + listener.Addr().String() + `", "grpc": true,
-		"host": "orders.localhost", "auth": "required", "pass_token": false}}}`
+		"host": "orders.localhost", "auth": "required"}}}`
 	if err := os.WriteFile(routes, []byte(route), 0o600); err != nil {
 		t.Fatal(err)
 	}

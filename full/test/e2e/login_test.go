@@ -18,6 +18,7 @@ import (
 
 	"dongne/full/auth/mail"
 	"dongne/full/auth/provider/providertest"
+	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/webhook"
 )
 
@@ -246,7 +247,8 @@ func TestLoginPageExplainsFailures(t *testing.T) {
 	}))
 	t.Cleanup(front.Close)
 	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, testPassword)
-	auth.Store(&url.URL{Scheme: "http", Host: start(t, "auth", "ISSUER="+front.URL, seed).Addr})
+	service := startWithoutDemo(t, "auth", servetest.AuthKey, "ISSUER="+front.URL, seed)
+	auth.Store(&url.URL{Scheme: "http", Host: service.Addr})
 
 	down.Store(true)
 	p := newTab(t, browser, "minji", front.URL+"/app")

@@ -192,7 +192,7 @@ func TestShippersDeliverEachLineOnce(t *testing.T) {
 		t.Run("rejected/"+name, func(t *testing.T) {
 			t.Parallel()
 			flaky := &flakyStore{t: t, seen: map[string]bool{}}
-			s, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard,
+			s, err := serve.New(t.Context(), servetest.Env(nil, func(string) string { return "" }), io.Discard,
 				serve.Service{Name: "logs", Routes: ship.Routes(flaky, ship.Keys{}, nil)})
 			if err != nil {
 				t.Fatal(err)

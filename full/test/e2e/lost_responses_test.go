@@ -56,7 +56,7 @@ func (p *tab) wantPosted(account, want string) {
 // accounts "junho" and "hana" are empty.
 func openFundedPage(t *testing.T) *tab {
 	t.Helper()
-	return openFundedPageAt(t, startPay(t, "PLAY_MONEY=true").URL())
+	return openFundedPageAt(t, startPay(t).URL())
 }
 
 // openFundedPageAt is like openFundedPage, but uses the empty pay service at the given URL.
@@ -225,18 +225,19 @@ func TestLostResponsesOfOtherPayWrites(t *testing.T) {
 	}
 }
 
-// A user without a wallet opens one with its button, or by claiming money.
+// A user without a wallet opens one with its button, or by claiming money. A demo has the
+// button for play money in place of that button.
 func TestLostResponseOfNewWallet(t *testing.T) {
 	t.Parallel()
 	for _, button := range []string{"Open my wallet", "Claim"} {
 		t.Run(button, func(t *testing.T) {
 			t.Parallel()
-			base := startPay(t).URL() + "/"
-			minji := newTab(t, newBrowser(t), "minji", userPageURL(base, "minji", ""))
-			minji.openAccount("bank", "asset")
-			minji.submitTransfer("bank", "@hana", "3000", "")
-			minji.confirmPayment("Send ₩3,000 to @hana?")
-			p := newTab(t, newBrowser(t), "hana", userPageURL(base, "hana", ""))
+			sys := startSystemWithoutDemo(t, []string{"hana"}, "pay")
+			bank := sys.visit(t, newBrowser(t), "root", "/pay/")
+			bank.openAccount("bank", "asset")
+			bank.submitTransfer("bank", "@hana", "3000", "")
+			bank.confirmPayment("Send ₩3,000 to @hana?")
+			p := sys.visit(t, newBrowser(t), "hana", "/pay/")
 			p.loseResponses("accounts")
 			p.pressIn("#app", button)
 			p.waitForUnknown("Open an account: hana (KRW)")
@@ -249,7 +250,7 @@ func TestLostResponseOfNewWallet(t *testing.T) {
 
 func TestLostWriteIsNotRepeatedAsAnotherUser(t *testing.T) {
 	t.Parallel()
-	sys := startSystem(t, "pay", "PLAY_MONEY=true")
+	sys := startSystem(t, "pay")
 	p := sys.visit(t, newBrowser(t), "minji", "/pay/")
 	p.loseResponses("play-money")
 	p.pressIn("#wallet", "Add ₩50,000 of play money")

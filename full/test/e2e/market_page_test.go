@@ -24,7 +24,7 @@ type marketTest struct {
 func TestMarketPage(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true")
+	sys := startSystem(t, "DATA_DIR="+t.TempDir())
 	m := &marketTest{t: t, axe: loadAxe(t)}
 	m.seller = sys.visit(t, browser, "minji", "/market/")
 	m.buyer = sys.signUp(t, browser, "sora")

@@ -24,7 +24,7 @@ func TestAddAndRemoveServices(t *testing.T) {
 
 	// Rebuild, so that the gateway includes the new service.
 	runIn(t, dir, nil, "go", "build", "-o", program, ".")
-	g := startIn(t, dir, program)
+	g := startIn(t, dir, program, "-demo")
 	responds := func() bool { return g.Client(t).Get("/reviews/items").Status == 200 }
 	testwait.Eventually(t, "reviews responds behind the gateway", responds)
 	g.Client(t).Get("/openapi.yaml").WantText("\n  /reviews/items:\n")
@@ -36,7 +36,7 @@ func TestAddAndRemoveServices(t *testing.T) {
 		t.Fatal(err)
 	}
 	runIn(t, dir, nil, "go", "build", "-o", program, ".")
-	g = startIn(t, dir, program)
+	g = startIn(t, dir, program, "-demo")
 	testwait.Eventually(t, "reviews responds without auth", responds)
 	if text := g.Client(t).Get("/status").Body; strings.Contains(text, `"name":"auth"`) {
 		t.Errorf("/status still lists the deleted auth:\n%s", text)

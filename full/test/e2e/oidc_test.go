@@ -179,7 +179,7 @@ func withTestHost(url, name string) string {
 func startAuthBehindGateway(t *testing.T, clients string) string {
 	front, down := newRelay(t), newRelay(t)
 	auth := startAuth(t, clients, "ISSUER="+front.url()+"/auth", "TRUSTED_PROXIES=127.0.0.1")
-	env := []string{gatewayData(t)}
+	var env []string
 	for _, name := range serviceNames(t) {
 		env = append(env, serve.VariablePrefix(name)+"URL="+down.url())
 	}

@@ -154,7 +154,7 @@ func TestOpenAPIMergedSpecHasAllOperations(t *testing.T) {
 
 func mergedSpec(t *testing.T) []byte {
 	t.Helper()
-	g := startGateway(t, gatewayData(t))
+	g := startGateway(t, "-demo", gatewayData(t))
 	defer g.Kill() // its services may still be starting
 	return []byte(g.Client(t).Get("/openapi.yaml").Want(200).Body)
 }

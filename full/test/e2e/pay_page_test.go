@@ -105,16 +105,16 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.waitFor("no pending actions", "!document.querySelector('#feed .todo, #waiting .todo')")
 	junho.screenshot("feed")
 
-	// A user can be paid by name once they have a wallet.
+	// A user can be paid by name once they have a wallet. In a demo, play money opens it.
 	minji.do(chromedp.Click(chromedp.CSS("#hold")))
 	minji.submitTransfer("minji", "@junho", "1000", "")
 	minji.waitFor("the advice", `$('confirm').open && $('confirm-hint').textContent.includes('no wallet')`)
 	minji.pressIn("#confirm", "Cancel")
-	junho.pressIn("#wallet", "Open my wallet")
-	junho.waitForBalance("acct_junho:KRW", "₩0")
+	junho.pressIn("#wallet", "Add ₩50,000 of play money")
+	junho.waitForBalance("acct_junho:KRW", "₩50,000")
 	minji.submitTransfer("minji", "@junho", "1000", "")
 	minji.confirmPayment("Send ₩1,000 to @junho?")
-	junho.waitForBalance("acct_junho:KRW", "₩1,000")
+	junho.waitForBalance("acct_junho:KRW", "₩51,000")
 
 	// The payer releases an escrow, and the payee finds it by its reference.
 	minji.do(chromedp.Click(chromedp.CSS("#escrow")), chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"))
@@ -319,7 +319,7 @@ func payBehindGateway(t *testing.T, browser context.Context, sys *fullSystem) {
 func TestWalletPaysUserByName(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	sys := startSystem(t, "pay", "PLAY_MONEY=true")
+	sys := startSystem(t, "pay")
 	minji, junho := sys.visit(t, browser, "minji", "/pay/"), sys.visit(t, browser, "junho", "/pay/")
 	junho.setLanguage("ko-KR")
 	devTools(junho, emulation.SetTimezoneOverride,

@@ -50,9 +50,9 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// gatewayData returns a DATA_DIR setting for a new directory that contains only the development
-// users' logins. With such a directory, the gateway does not run its demo, in which those users
-// would trade during the test.
+// gatewayData returns a DATA_DIR setting for a new directory that contains only the sample users'
+// logins. With such a directory, a demo creates no sample listings, which those users would trade
+// during the test.
 func gatewayData(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -80,16 +80,23 @@ func requireProgram(t *testing.T, program, pkg string) {
 	}
 }
 
-// start runs the service whose source is in the given directory of the repository, and waits until
-// it listens. Each word is an environment variable if it contains "=", and otherwise a command-line
-// argument. The service gets a new data directory unless a word sets DATA_DIR.
+// start is like startWithoutDemo, but runs the service as a demo. Unless AUTH_URL is set, the
+// service then trusts the header X-User.
 func start(t *testing.T, service string, words ...string) *servetest.Process {
+	t.Helper()
+	return startWithoutDemo(t, service, append(words, "-demo")...)
+}
+
+// startWithoutDemo runs the service whose source is in the given directory of the repository, and
+// waits until it listens. Each word is an environment variable if it contains "=", and otherwise a
+// command-line argument. The service gets a new data directory unless a word sets DATA_DIR.
+func startWithoutDemo(t *testing.T, service string, words ...string) *servetest.Process {
 	t.Helper()
 	return startIn(t, root, servetest.Program(t, "dongne/full/"+service), words...)
 }
 
-// startGateway runs the gateway. It clears PATH, so that the gateway cannot find Go and uses the
-// services that are already built.
+// startGateway runs the gateway, which is a demo only if one of the words is -demo. It clears PATH,
+// so that the gateway cannot find Go and uses the services that are already built.
 func startGateway(t *testing.T, words ...string) *servetest.Process {
 	t.Helper()
 	packages := []string{"dongne/full"}

@@ -70,13 +70,13 @@ func providerToken(t *testing.T, issuer string) string {
 func TestThirdPartyIdentityProvider(t *testing.T) {
 	issuer := startProvider(t)
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
-	pay := start(t, "pay", env...)
+	pay := startWithoutDemo(t, "pay", env...)
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	const config = `{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`
 	if err := os.WriteFile(routes, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	gateway := startGateway(t, append(env, gatewayData(t), "PAY_URL=http://"+pay.Addr, "ROUTES="+routes)...)
+	gateway := startGateway(t, append(env, "PAY_URL=http://"+pay.Addr, "ROUTES="+routes)...)
 	token := providerToken(t, issuer)
 	for _, test := range []struct {
 		base, token string

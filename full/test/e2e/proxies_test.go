@@ -24,6 +24,7 @@ import (
 type site struct {
 	auth, app string   // addresses
 	staff     bool     // requires the group staff or ops, and responds to preflight requests
+	passToken bool     // gives the app an upstream token
 	mutation  []string // pairs of old and new text that turn the documented configuration into a mutant
 }
 
@@ -63,12 +64,15 @@ func mustReplace(t *testing.T, text string, pairs ...string) string {
 	return text
 }
 
-// config returns a proxy's documented configuration, with the site's auth address and groups.
+// config returns a proxy's documented configuration, with the site's auth address and options.
 func (s site) config(t *testing.T, heading, language string) string {
 	t.Helper()
 	config := mustReplace(t, documentedBlocks(t, heading, language)[0], s.mutation...)
 	if s.staff {
 		config = mustReplace(t, config, "/authz/", "/authz/groups/staff,ops/")
+	}
+	if s.passToken {
+		config = mustReplace(t, config, "/authz/", "/authz/pass-token/")
 	}
 	return mustReplace(t, config, "127.0.0.1:8081", s.auth)
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http/httputil"
+	"net/url"
 	"sync"
 	"testing"
 )
@@ -94,4 +96,13 @@ func (r *relay) dial(client net.Conn) net.Conn {
 	}
 	r.open[client], r.open[server] = true, true
 	return server
+}
+
+// newTransparentProxy returns an HTTP proxy that keeps the Host header and adds no forwarding
+// header. A demo would reject a request that has one.
+func newTransparentProxy(target *url.URL) *httputil.ReverseProxy {
+	return &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(target)
+		r.Out.Host = r.In.Host
+	}}
 }

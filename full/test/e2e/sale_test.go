@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -10,17 +8,13 @@ import (
 
 // TestSaleThroughChatAndEscrow sells a bicycle between two users on phones. They agree on a price
 // in chat, the buyer pays into escrow and confirms receipt, and both see the payment in their
-// statements. The buyer, minji, uses English, and the seller, junho, uses Korean.
+// statements. The buyer, minji, uses English, and the seller, junho, uses Korean. This is not a
+// demo, so the money comes from an administrator.
 func TestSaleThroughChatAndEscrow(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	users := []string{} // Unlike the demo users, these start without any data.
-	for login, groups := range map[string]string{"admin": `"admin","pay:write"`, "minji": "", "junho": ""} {
-		users = append(users, fmt.Sprintf(`{"login":%q,"password":%q,"groups":[%s]}`, login, testPassword, groups))
-	}
-	sys := startSystem(t, "chat", "pay", "SEED=["+strings.Join(users, ",")+"]")
-	sys.passwords = map[string]string{"admin": testPassword, "minji": testPassword, "junho": testPassword}
-	bank := sys.visit(t, browser, "admin", "/pay/")
+	sys := startSystemWithoutDemo(t, []string{"minji", "junho"}, "chat", "pay")
+	bank := sys.visit(t, browser, "root", "/pay/")
 	phone := func(login, language string) *tab {
 		p := sys.visit(t, browser, login, "/pay/")
 		p.setLanguage(language)

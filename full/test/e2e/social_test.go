@@ -30,8 +30,9 @@ func TestSocialLogin(t *testing.T) {
 			"email_proven":true,"response_mode":"form_post"}]`,
 		upstream.AwaitLine(t, `^issuer (\S+)`)[1], secret)
 
-	auth := startAuth(t, "ISSUER="+issuer, "TRUSTED_PROXIES=127.0.0.1", "PROVIDERS="+providers)
-	env := []string{gatewayData(t)}
+	// In a demo, the providers' usernames become the user IDs.
+	auth := startAuth(t, "-demo", "ISSUER="+issuer, "TRUSTED_PROXIES=127.0.0.1", "PROVIDERS="+providers)
+	env := []string{"-demo"}
 	down := newRelay(t)
 	for _, name := range serviceNames(t) {
 		env = append(env, serve.VariablePrefix(name)+"URL="+down.url())

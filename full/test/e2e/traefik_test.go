@@ -39,7 +39,7 @@ func TestTraefikExample(t *testing.T) {
 		"https://sso.example.com", provider.URL,
 		"CLIENT_ID", providertest.ClientID, "CLIENT_SECRET", providertest.Secret)
 	env := strings.Split(strings.TrimSpace(settings), "\n")
-	gateway, auth := startGatewayWithAuth(t, append(env, "SEED=[]")...)
+	gateway, auth := startGatewayWithAuth(t, append(env, "SEED="+seedUsers)...)
 
 	dir := t.TempDir()
 	command := documentedBlocks(t, "Get a certificate", "sh")[0]
@@ -54,6 +54,15 @@ func TestTraefikExample(t *testing.T) {
 			"MAP *.example.com "+traefik+", MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.Flag("ignore-certificate-errors-spki-list", awaitCertificate(t, traefik, dir)))
 	t.Cleanup(stop)
+
+	admin := newTab(t, browser, "admin", "https://id.example.com/auth/")
+	admin.logIn("admin", adminPassword)
+	guest := newTab(t, browser, "guest", admin.createInvitation())
+	guest.pressProvider()
+	guest.waitFor("the name field", "$('new-name').checkVisibility()")
+	guest.fill("new-name", "Junho")
+	guest.waitFor("the new user's session", "$('site-logout')")
+
 	const target = "https://shop.example.com/orders/a%2Fb?page=2"
 	p := newTab(t, browser, "junho", target)
 	p.waitFor("the login page",

@@ -29,7 +29,7 @@ func (sys *fullSystem) signUpWithGeneratedID(t *testing.T, login string) servete
 
 // sellLamp creates a listing for 5,000 won, and returns its ID.
 func sellLamp(t *testing.T, seller servetest.Client) string {
-	testwait.Eventually(t, "geo has built its sample dataset", func() bool {
+	testwait.Eventually(t, "geo has built its dataset", func() bool {
 		return strings.Contains(seller.Get("/geo/regions?limit=1").Body, `"lon"`)
 	})
 	type regions struct{ Items []struct{ Lon, Lat float64 } }
@@ -46,8 +46,9 @@ func TestPagesWithGeneratedIDs(t *testing.T) {
 	browser := newBrowser(t)
 	front := newRelay(t)
 	sys := startSystemWith(t, func(base string) {
-		front.forwardTo(start(t, "internal/project/testdata/example", "AUTH_URL="+base+"/auth").Addr)
-	}, "PLAY_MONEY=true", "PHOTOS_URL="+front.url()) // the template of "new" takes the place of photos
+		const template = "internal/project/testdata/example"
+		front.forwardTo(start(t, template, "AUTH_URL="+base+"/auth", "TRUSTED_PROXIES=127.0.0.1").Addr)
+	}, "PHOTOS_URL="+front.url()) // the template of "new" takes the place of photos
 	anna, bora := sys.signUpWithGeneratedID(t, "anna"), sys.signUpWithGeneratedID(t, "bora")
 	anna.Post("/pay/accounts", `{"user":"anna","currency":"KRW"}`, "Idempotency-Key", "1").Want(201)
 	anna.Post("/photos/items", `{"text":"Hello"}`).Want(201)

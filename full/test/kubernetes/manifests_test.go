@@ -25,7 +25,7 @@ func TestBaseManifests(t *testing.T) {
 		c.createSecret()
 		complete := get[corev1.Secret](c, "dongne")
 		c.kubectl("patch", "secret", "dongne", "-p",
-			`{"data":{"CLIENTS":null,"CHAT_SECRET":null,"PAY_SECRET":null}}`)
+			`{"data":{"CLIENTS":null,"CHAT_SECRET":null,"PAY_SECRET":null,"METRICS_KEY":null}}`)
 		c.apply(c.kustomization("base"))
 		c.awaitRollout()
 		c.checkVariables(false)
@@ -40,6 +40,7 @@ func TestBaseManifests(t *testing.T) {
 			c.kubectl("rollout", "restart", "statefulset")
 			c.awaitRollout()
 			m.checkData(c)
+			c.checkMetrics()
 			m.deleteUser(c)
 		})
 	})
@@ -52,6 +53,7 @@ func TestPostgresOverlay(t *testing.T) {
 		c.apply(c.kustomization("postgres"))
 		c.awaitRollout()
 		c.checkVariables(true)
+		c.checkMetrics()
 		c.useReplicas()
 	})
 }
@@ -116,6 +118,15 @@ func (c *cluster) checkVariables(hasDatabase bool) {
 	}
 }
 
+// checkMetrics verifies that every pod serves its metrics with the Secret's key, and not without it.
+func (c *cluster) checkMetrics() {
+	key := string(get[corev1.Secret](c, "dongne").Data["METRICS_KEY"])
+	for _, pod := range c.pods() {
+		c.pod(pod.Name).Get("/metrics").Want(401)
+		c.pod(pod.Name).Bearer(key).Get("/metrics").Want(200).WantText("build_info")
+	}
+}
+
 // A scenario holds the users that useServices created, and the path of the direct room in which
 // minji and junho talk.
 type scenario struct {
@@ -125,7 +136,8 @@ type scenario struct {
 
 // useServices uses every service through the gateway.
 func (c *cluster) useServices() scenario {
-	m := scenario{root: c.logInAsRoot(), minji: c.signUp("minji"), junho: c.signUp("junho")}
+	m := scenario{root: c.logInAsRoot()}
+	m.minji, m.junho = c.signUp(m.root, "minji"), c.signUp(m.root, "junho")
 	root := m.root.authenticate(c.gateway())
 	minji := m.minji.authenticate(c.gateway())
 	junho := m.junho.authenticate(c.gateway())

@@ -65,9 +65,14 @@ func (c *cluster) logInAsRoot() user {
 	return c.logIn("root", c.rootPassword(), "admin", "logs:read", "pay:write", "search:write")
 }
 
-func (c *cluster) signUp(name string) user {
+// signUp creates a user with an invitation from root, after it has verified that they need one.
+func (c *cluster) signUp(root user, name string) user {
 	c.Helper()
-	c.gateway().Post("/auth/signup", map[string]string{"login": name, "password": password}).Want(202)
+	request := map[string]string{"login": name, "password": password}
+	c.gateway().Post("/auth/signup", request).Want(403)
+	invitation := root.authenticate(c.gateway()).Post("/auth/invitations", "{}").Want(201)
+	request["code"] = servetest.Decode[struct{ Code string }](invitation).Code
+	c.gateway().Post("/auth/invitations/accept", request).Want(201)
 	return c.logInWithChannel(name)
 }
 

@@ -65,7 +65,8 @@ func TestSmallProgramsRejectNewFullData(t *testing.T) {
 
 // A service that wrote into the other gateway's directory would lock that gateway out.
 func TestServicesRejectTheOtherGatewaysData(t *testing.T) {
-	small, full := installSmallGateway(t, "DATA_DIR=data"), installFullGateway(t, "ADMIN_ADDR=off")
+	env := []string{"ADMIN_ADDR=off", servetest.AuthKey, "SEED=[]"}
+	small, full := installSmallGateway(t, "DATA_DIR=data"), installFullGateway(t, env...)
 	small.Start(t)
 	small.End(t)
 	full.Start(t)
@@ -107,7 +108,8 @@ func TestGatewaysStartNoProgramOfTheOtherModule(t *testing.T) {
 				mkdir $name
 				echo 'package main; func main() {}' >$name/main.go
 			done`, c.gateway, c.otherModule)
-		p := servetest.Process{Binary: dir + "/gateway", Dir: dir + "/source", Env: []string{"ADMIN_ADDR=off"}}
+		env := []string{"ADMIN_ADDR=off", servetest.AuthKey, "SEED=[]"}
+		p := servetest.Process{Binary: dir + "/gateway", Dir: dir + "/source", Env: env}
 		if got := p.Run(t); got.Code != 1 || !strings.Contains(got.Stderr, c.want) {
 			t.Errorf("%s: got %+v, want a failure with %q", filepath.Base(c.gateway), got, c.want)
 		}

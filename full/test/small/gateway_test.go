@@ -43,7 +43,7 @@ func TestGatewayMatchesFullGateway(t *testing.T) {
 	small.Start(t)
 	seed := fmt.Sprintf(`SEED=[{"login":"admin","password":%q,"groups":`+
 		`["admin","geo:write","logs:read","logs:write","pay:write","search:write"]}]`, authPassword)
-	full := installFullGateway(t, seed, "ADMIN_ADDR=off", "DEMO=false", "PATIENCE=10")
+	full := installFullGateway(t, seed, "ADMIN_ADDR=off", "DEMO=true", noSampleCountry(t), "PATIENCE=10")
 	full.Args = gatewayServices
 	full.Start(t)
 	full.AwaitLine(t, "^dongne is up")

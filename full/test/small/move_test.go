@@ -50,18 +50,31 @@ func TestMove(t *testing.T) {
 	}
 	script, startCommand := readMovePage(t, servetest.Programs(t, programs...))
 
+	newShell := func(name string) *servetest.Process {
+		return &servetest.Process{Binary: name, Dir: dir, Env: []string{servetest.AuthKey}}
+	}
+	withoutKey := (&servetest.Process{Binary: "bash", Dir: dir}).Run(t, "-c", script)
+	if withoutKey.Code == 0 || !strings.Contains(withoutKey.Stderr, "AUTH_KEY") {
+		t.Errorf("the script without AUTH_KEY = %+v, want a failure that names it", withoutKey)
+	}
+
 	for _, name := range []string{"zsh", "bash"} {
 		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
-		shell := &servetest.Process{Binary: name, Dir: dir}
+		shell := newShell(name)
 		shell.MustRun(t, "-c", script)
 		if shell.Run(t, "-c", script).Code == 0 {
 			t.Errorf("%s: the script ran again on the same directory", name)
 		}
 
+		demo := newShell(name).Run(t, "-c", "exec "+startCommand+" -demo")
+		if demo.Code == 0 || !strings.Contains(demo.Stderr, "is from a start without -demo") {
+			t.Errorf("a demo on the moved data = %+v, want a rejection of the data", demo)
+		}
+
 		gateway := &servetest.Process{
 			Binary: name,
 			Args:   []string{"-c", "exec " + startCommand},
-			Env:    []string{"ADMIN_ADDR=off"},
+			Env:    []string{"ADMIN_ADDR=off", servetest.AuthKey},
 			Dir:    dir,
 		}
 		gateway.Start(t)
@@ -73,6 +86,8 @@ func TestMove(t *testing.T) {
 			reply := full.Post("/auth/login", map[string]string{"login": user, "password": movedPassword})
 			full.users[user] = full.Bearer(movedField(reply.Want(200), "access_token"))
 		}
+		full.users["j"].Get("/pay/whoami").WantText(`"demo":false`)
+		full.As("admin").Get("/pay/accounts/cash").Want(401)
 		for _, check := range checks {
 			check(full)
 		}
@@ -83,15 +98,14 @@ func TestMove(t *testing.T) {
 	for _, service := range []string{"chat", "pay"} {
 		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
 		withoutJournal := strings.Replace(script, service+"/journal", "missing", 1)
-		shell := &servetest.Process{Binary: "zsh", Dir: dir}
-		if shell.Run(t, "-c", withoutJournal).Code == 0 {
+		if newShell("zsh").Run(t, "-c", withoutJournal).Code == 0 {
 			t.Errorf("the script succeeded without %s's journal", service)
 		}
 	}
 
 	wantFailure := func(reason string) {
 		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "full/data")))
-		got := (&servetest.Process{Binary: "bash", Dir: dir}).Run(t, "-c", script)
+		got := newShell("bash").Run(t, "-c", script)
 		if got.Code == 0 || !strings.Contains(got.Stderr, reason) {
 			t.Errorf("the script = %+v, want a failure with %q", got, reason)
 		}
@@ -116,7 +130,7 @@ func readMovePage(t *testing.T, binDir string) (script, startCommand string) {
 		script += startCommand
 		startCommand = block[1]
 	}
-	return script, startCommand
+	return script, strings.TrimSpace(startCommand)
 }
 
 func movedField(r *servetest.Reply, name string) string {
@@ -279,5 +293,9 @@ func fillGeo(c servetest.Client) func(movedSystem) {
 	return func(full movedSystem) {
 		type region struct{ Layer, ID, Name string }
 		wantMoved[struct{ Regions []region }](c.T, regions, full.users["j"].Get("/geo"+lookup))
+		datasets := full.users["admin"].Get("/geo/datasets").Want(200)
+		if len(servetest.Decode[struct{ Items []any }](datasets).Items) != 1 {
+			c.T.Errorf("got %v, want only the moved dataset, and no sample country", datasets)
+		}
 	}
 }

@@ -87,6 +87,6 @@ func TestPayMatchesFullService(t *testing.T) {
 			minji.Get(entries + query)
 		}
 	}
-	compare(t, startSmall(t, "pay"), startFull(t, "pay", "AUTH_URL="+auth.URL), scenario,
+	compare(t, startSmall(t, "pay"), startFull(t, "pay", "DEMO=false", "AUTH_URL="+auth.URL), scenario,
 		"id", "transfer", "created_at", "time", "next")
 }

@@ -22,22 +22,32 @@ const (
 	proxyUserHeader = "USER_HEADER=X-Auth-Request-User"
 	proxyAsset      = `{"id":"cash","currency":"KRW","kind":"asset"}` // only the admin may open it
 	proxyWallet     = `{"user":"anna","currency":"KRW"}`
+	proxyLogin      = `{"login":"anna","password":"sunny day in seoul"}`
 )
 
-// Without USER_HEADER or AUTH_URL, a service trusts X-User.
+// startProxiedAuth starts the full auth without -demo. SEED makes anna's login her ID.
+func startProxiedAuth(t *testing.T) *servetest.Process {
+	return startFull(t, "auth", "DEMO=false", servetest.AuthKey, "SIGNUP=open", "SEED=["+proxyLogin+"]")
+}
+
+// A small service without USER_HEADER trusts X-User, and so does a full one in open mode.
 func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		auths := []*servetest.Process{startSmall(t, "auth"), startFull(t, "auth")}
-		pays := map[*servetest.Process]int{
-			startSmall(t, "pay"): 421, startFull(t, "pay", proxyUserHeader): 401,
+		auths := []*servetest.Process{startSmall(t, "auth"), startProxiedAuth(t)}
+		pays := []struct {
+			*servetest.Process
+			status int
+			code   string
+		}{
+			{startSmall(t, "pay"), 421, "host-not-loopback"},
+			{startFull(t, "pay", proxyUserHeader), 403, "demo-proxied"},
 		}
 		for _, auth := range auths {
-			for pay, status := range pays {
-				c := startProxy(t, proxy, auth, pay, pay)
+			for _, pay := range pays {
+				c := startProxy(t, proxy, auth, pay.Process, pay.Process)
 				c = c.Bearer(logInAtProxy(c)).As("admin").With("Idempotency-Key", "1")
-				c.Get("/health").Want(200) // The proxy accepts the token.
-				c.Post("/accounts", proxyAsset).Want(status)
-				c.Post("/pay/accounts", proxyAsset).Want(status)
+				c.Post("/accounts", proxyAsset).WantProblem(pay.status, pay.code)
+				c.Post("/pay/accounts", proxyAsset).WantProblem(pay.status, pay.code)
 			}
 		}
 	})
@@ -45,9 +55,10 @@ func TestProxyRejectsAllAfterAMissedSetting(t *testing.T) {
 
 func TestProxyServesTheFullServices(t *testing.T) {
 	forEachProxy(t, func(t *testing.T, proxy string) {
-		auth := startFull(t, "auth")
+		auth := startProxiedAuth(t)
 		authURL := "AUTH_URL=" + auth.URL()
-		c := startProxy(t, proxy, auth, startFull(t, "chat", authURL), startFull(t, "pay", authURL))
+		chat := startFull(t, "chat", "DEMO=false", authURL)
+		c := startProxy(t, proxy, auth, chat, startFull(t, "pay", "DEMO=false", authURL))
 		token := logInAtProxy(c)
 		c.Stream("/stream?last_event_id=", "Cookie", "token="+token).Next()
 		anna := c.Bearer(token).As("admin")
@@ -64,9 +75,8 @@ func forEachProxy(t *testing.T, test func(t *testing.T, proxy string)) {
 
 // logInAtProxy signs anna up, and returns her access token.
 func logInAtProxy(c servetest.Client) string {
-	const credentials = `{"login":"anna","password":"sunny day in seoul"}`
-	c.Post("/auth/signup", credentials).Want(202)
-	tokens := servetest.Decode[map[string]any](c.Post("/auth/login", credentials).Want(200))
+	c.Post("/auth/signup", proxyLogin).Want(202)
+	tokens := servetest.Decode[map[string]any](c.Post("/auth/login", proxyLogin).Want(200))
 	return tokens["access_token"].(string)
 }
 

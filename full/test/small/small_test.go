@@ -35,13 +35,18 @@ func startSmall(t *testing.T, service string, env ...string) *servetest.Process 
 	return startProgram(t, servetest.SmallProgram(t, service), env)
 }
 
-// startFull is like startSmall, for the full service.
+// startFull is like startSmall, for the full service. It runs as a demo without sample data, unless
+// env has DEMO=false.
 func startFull(t *testing.T, service string, env ...string) *servetest.Process {
 	t.Helper()
+	env = append([]string{"DEMO=true", noSampleCountry(t)}, env...)
 	p := startProgram(t, servetest.Program(t, "dongne/full/"+service), env)
 	p.Client(t).AwaitReady()
 	return p
 }
+
+// noSampleCountry returns a setting with which a demo's geo starts without borders.
+func noSampleCountry(t *testing.T) string { return "SOURCE=" + t.TempDir() }
 
 func startProgram(t *testing.T, binary string, env []string) *servetest.Process {
 	t.Helper()

@@ -55,7 +55,7 @@ func TestBackupWithMissingFiles(t *testing.T) {
 		{program: "examples/desk", release: "c12b911c"},
 		{program: "examples/photos", release: "c12b911c"},
 		{program: "internal/project/testdata/example"},
-		{program: ".", words: []string{"geo", "GEO_URL=" + peer.URL, "AUTH_URL=" + peer.URL}},
+		{program: ".", words: []string{"geo", noDemo, "GEO_URL=" + peer.URL, "AUTH_URL=" + peer.URL}},
 	} {
 		t.Run(path.Base(path.Join("dongne", test.program)), func(t *testing.T) {
 			t.Parallel()

@@ -11,6 +11,7 @@ import (
 
 	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testserver/etcd/etcdtest"
+	"dongne/full/internal/testutil/testcheck"
 )
 
 // backUpAndRestore backs up the data of a running gateway, and restores it into a new directory.
@@ -88,20 +89,17 @@ func TestInstallationPrefix(t *testing.T) {
 }
 
 // TestMissingAuthData starts the gateway without auth's directory, as with a volume that was not
-// mounted. Chat does not run then, so only its directory shows that there were users.
+// mounted. Someone who then takes a lost user's login must not get their ID.
 func TestMissingAuthData(t *testing.T) {
 	binary, dir := install(t), t.TempDir()
-	signUp := func(service, login, wantID string) {
-		t.Helper()
-		g := launch(t, binary, service, "DATA_DIR="+dir)
-		wantNewID(g.awaitUp(), login, wantID)
+	var ids []string
+	for range 2 {
+		g := launch(t, binary, "auth", "DATA_DIR="+dir, noDemo, servetest.AuthKey, noUsers, "SIGNUP=open")
+		ids = append(ids, wantNewID(g.awaitUp(), "olga", "u_"))
 		g.stop()
+		testcheck.NoError(t, os.RemoveAll(filepath.Join(dir, "auth")))
 	}
-	signUp("chat", "olga", "olga")
-	signUp("chat", "anna", "anna")
-	if err := os.RemoveAll(filepath.Join(dir, "auth")); err != nil {
-		t.Fatal(err)
+	if ids[0] == ids[1] {
+		t.Errorf("both users have the ID %s", ids[0])
 	}
-	signUp("auth", "olga", "u_")
-	signUp("auth", "anna", "u_")
 }

@@ -51,7 +51,7 @@ func TestCheckoutMovesIntoThisModule(t *testing.T) {
 		p.End(t)
 	}
 	tool.MustRun(t, "build", "-o", reviews.Binary, "./reviews")
-	reviews.Dir = module
+	reviews.Dir, reviews.Args = module, []string{"-demo"}
 	reviews.Start(t)
 	reviews.Client(t).As("minji").Get("/items").WantText(`"kept"`)
 	if got := readFile(t, module+"/reviews/actor.go"); !strings.HasSuffix(got, constant) {

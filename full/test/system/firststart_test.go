@@ -14,8 +14,6 @@ import (
 	"dongne/full/internal/testutil/testwait"
 )
 
-const lostUsersWarning = "may have lost users"
-
 // newService returns a process that runs an installed service by itself, with the data directory
 // that the gateway would give it.
 func newService(t *testing.T, gateway, name, dir string, env ...string) *servetest.Process {
@@ -23,17 +21,16 @@ func newService(t *testing.T, gateway, name, dir string, env ...string) *servete
 	return newProcess(t, filepath.Join(filepath.Dir(gateway), name), env...)
 }
 
-// wantNewID signs up with a login, and checks the start of the new user's ID.
-func wantNewID(c servetest.Client, login, wantID string) {
+// wantNewID signs up with a login, checks the start of the new user's ID, and returns the ID.
+func wantNewID(c servetest.Client, login, wantID string) string {
 	c.T.Helper()
 	account := map[string]string{"login": login, "password": "five grey herons wade"}
 	c.Post("/auth/signup", account).Want(202)
-	c.Post("/auth/login", account).WantText(`"user":"` + wantID)
+	return textField(c.Post("/auth/login", account).WantText(`"user":"`+wantID), "user")
 }
 
-// Every service runs alone, and is killed. The gateway's start is then an ordinary first start. Its
-// data is real, so a copy of that data without auth's counts as a loss of users.
-func TestFirstStartAfterDevelopmentMode(t *testing.T) {
+// Every service runs alone, and is killed. The gateway's start is then an ordinary first start.
+func TestFirstStartAfterSingleServices(t *testing.T) {
 	binary, dir := install(t), t.TempDir()
 	for _, source := range serviceDirs() {
 		name := filepath.Base(source)
@@ -57,26 +54,12 @@ func TestFirstStartAfterDevelopmentMode(t *testing.T) {
 	})
 	minji := g.logIn(c, "minji")
 	minji.Get("/market/listings?bought").Want(200).WantText("Tea set for six") // the last request
-	minji.Get("/chat/rooms").WantText(`"general"`, `"Neighbors"`)
+	minji.Get("/chat/rooms").WantText(`"general"`)
+	minji.Get("/pay/play-money").WantText(`"enabled":true`)
 	wantNewID(c, "olga", "olga")
 	g.stop()
-	for _, unwanted := range []string{lostUsersWarning, "sample data", "cannot create"} {
-		if strings.Contains(g.Stdout()+g.Stderr(), unwanted) {
-			t.Errorf("the first start printed %q", unwanted)
-		}
-	}
-
-	chat := newService(t, binary, "chat", dir)
-	chat.Start(t) // development mode must not mark real data
-	chat.End(t)
-	for _, name := range []string{"chat", "pay"} {
-		other := t.TempDir()
-		(&servetest.Process{Binary: "cp"}).MustRun(t, "-R", filepath.Join(dir, name), other)
-		g = launch(t, binary, "auth", "DATA_DIR="+other)
-		wantNewID(g.awaitUp(), "olga", "u_")
-		g.AwaitLine(t, lostUsersWarning)
-		g.AwaitLine(t, "^no sample data, because .*/"+name+" has data that may be real$")
-		g.stop()
+	if strings.Contains(g.Stdout(), "cannot create") {
+		t.Error("the first start could not create the sample data")
 	}
 }
 

@@ -17,11 +17,15 @@ import (
 	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/testutil/testcheck"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
+	"dongne/full/internal/testutil/testwait"
 )
 
-// noUsers is a setting that keeps auth from creating the development users. It is for tests that do
+// noUsers is a setting that keeps auth from creating the sample users. It is for tests that do
 // not log in.
 const noUsers = "SEED=[]"
+
+// noDemo is a setting that turns off demo mode, in which newProcess and launch run a program.
+const noDemo = "DEMO=false"
 
 // withGo is a setting that lets a gateway find the go command, which the gateway needs to build its
 // services.
@@ -66,12 +70,12 @@ type gateway struct {
 	tempDir string
 }
 
-// newProcess returns a process with a new data directory and without Go on its PATH. Each of the
+// newProcess returns a demo with a new data directory and without Go on its PATH. Each of the
 // remaining arguments is an environment variable if it contains "=", and otherwise an argument of
 // the program.
 func newProcess(t *testing.T, binary string, words ...string) *servetest.Process {
 	p := &servetest.Process{Binary: binary}
-	p.Env = []string{"PATH=", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir()}
+	p.Env = []string{"DEMO=true", "PATH=", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir()}
 	for _, word := range words {
 		if strings.Contains(word, "=") {
 			p.Env = append(p.Env, word)
@@ -104,7 +108,7 @@ func (g *gateway) awaitChild(name string) int {
 	return g.AwaitLog(g.t, "service started", "child", name).Pid
 }
 
-// logIn returns a client for a development user, whose password the gateway has printed.
+// logIn returns a client for a sample user, whose password the gateway has printed.
 func (g *gateway) logIn(c servetest.Client, user string) servetest.Client {
 	g.t.Helper()
 	password := g.AwaitLine(g.t, `^  log in as `+user+` +with (\S+)$`)[1]
@@ -151,4 +155,17 @@ func signal(t *testing.T, pid int, signal syscall.Signal) {
 	if err := syscall.Kill(pid, signal); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// uploadBorders gives geo one region, which contains the tests' listings. The client needs the
+// scope geo:write.
+func uploadBorders(c servetest.Client) {
+	c.T.Helper()
+	const square = `{"type":"FeatureCollection","features":[{"type":"Feature","id":"a",
+		"properties":{"name":"A"},"geometry":{"type":"Polygon",
+		"coordinates":[[[127,36],[128,36],[128,37],[127,37],[127,36]]]}}]}`
+	c.Post("/geo/datasets?id=id&name=name&activate=true", square).Want(202)
+	testwait.Eventually(c.T, "geo has borders", func() bool {
+		return c.Get("/geo/lookup?lon=127.5&lat=36.5").Status == 200
+	})
 }

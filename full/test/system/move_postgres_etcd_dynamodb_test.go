@@ -86,7 +86,10 @@ func (m *installation) command(env ...string) *servetest.Process {
 }
 
 func (m *installation) launch(dir string) (*gateway, servetest.Client) {
-	words := append(m.settings(dir), "ISSUER=http://dongne.test/auth", "WEBHOOKS_PRIVATE=true", "DEMO=false")
+	const seed = `SEED=[{"login":"admin","password":"` + testPassword + `","groups":` +
+		`["admin","logs:read","logs:write","pay:write","search:write","geo:write"]}]`
+	words := append(m.settings(dir), noDemo, servetest.AuthKey, seed,
+		"ISSUER=http://dongne.test/auth", "WEBHOOKS_PRIVATE=true")
 	g := launch(m.t, m.binary, words...)
 	c := g.awaitUp()
 	c.AwaitReady()
@@ -103,9 +106,8 @@ func (m *installation) startFirstTime() {
 	}))
 	m.t.Cleanup(receiver.Close)
 	g, c := m.launch(m.dir)
-	password := g.AwaitLine(m.t, `^  log in as admin +with (\S+)$`)[1]
 	m.gateway = g
-	m.useTokens(c, c.Post("/auth/login", map[string]string{"login": "admin", "password": password}))
+	m.useTokens(c, c.Post("/auth/login", map[string]string{"login": "admin", "password": testPassword}))
 	m.admin.Post("/pay/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 	m.admin.Post("/pay/accounts", `{"id":"shop","currency":"KRW"}`, "Idempotency-Key", "shop").Want(201)
 	hook := map[string]any{"url": receiver.URL, "types": []string{"dongne.pay.transfer.posted"}}

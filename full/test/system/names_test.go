@@ -6,9 +6,12 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"dongne/full/internal/serve/servetest"
@@ -34,7 +37,9 @@ var (
 	bora     = seedUser{ID: "u_b#", Login: "bora#"}
 	olga     = seedUser{ID: "olga#", Login: "renamed#"}
 	newcomer = seedUser{ID: "u_n#", Login: "olga#"}
-	operator = seedUser{ID: "u_o#", Login: "op#", Groups: []string{"admin", "pay:write", "chat:system"}}
+	operator = seedUser{
+		ID: "u_o#", Login: "op#", Groups: []string{"admin", "pay:write", "chat:system", "geo:write"},
+	}
 
 	nameForms = []nameForm{
 		{"generated ID", "u_b#", bora, olga, false},
@@ -61,11 +66,11 @@ func TestNames(t *testing.T) {
 		form := nameForms[i%len(nameForms)]
 		users = append(users, operator.numbered(i+1), form.target.numbered(i+1), form.bystander.numbered(i+1))
 	}
-	g := launchWithUsers(t, users)
-	url := g.awaitUp().URL
-	first := scene{t: t, g: g, Client: servetest.NewClient(t, url), operator: users[0]}
+	codes := &mailbox{}
+	url := launchWithUsers(t, users, codes).awaitUp().URL
+	first := scene{t: t, codes: codes, Client: servetest.NewClient(t, url), operator: users[0]}
 	first.send("POST /pay/accounts "+bankAccount, users[0]).Want(201)
-	testwait.Eventually(t, "geo has borders", func() bool { return first.send(sellLamp, users[0]).Status == 200 })
+	uploadBorders(first.logIn(users[0]))
 
 	n := 0
 	for _, c := range namingCases {
@@ -73,7 +78,7 @@ func TestNames(t *testing.T) {
 			n++
 			t.Run(c.input+"/"+form.title, func(t *testing.T) {
 				s := scene{
-					t: t, g: g, Client: servetest.NewClient(t, url),
+					t: t, codes: codes, Client: servetest.NewClient(t, url),
 					name:      numbered(form.name, n),
 					operator:  operator.numbered(n),
 					target:    form.target.numbered(n),
@@ -88,22 +93,36 @@ func TestNames(t *testing.T) {
 	checkCompanyChannel(first)
 }
 
+// A mailbox receives auth's messages at MESSAGES_URL, and keeps each address's last code.
+type mailbox struct{ sync.Map }
+
+func (m *mailbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
+	var message struct{ Data struct{ To, Code string } }
+	json.NewDecoder(r.Body).Decode(&message) // any other body leaves it empty
+	if message.Data.Code != "" {
+		m.Store(message.Data.To, message.Data.Code)
+	}
+}
+
 // launchWithUsers starts all services with generated IDs, and without the gateway's rate limits.
-func launchWithUsers(t *testing.T, users []seedUser) *gateway {
+func launchWithUsers(t *testing.T, users []seedUser, codes *mailbox) *gateway {
+	messages := httptest.NewServer(codes)
+	t.Cleanup(messages.Close)
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	if err := os.WriteFile(routes, []byte(`{"defaults":{"rates":[]}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	seed, _ := json.Marshal(users) // strings always encode
-	return launch(t, install(t), "SEED="+string(seed), "USER_IDS=generated", "ROUTES="+routes,
-		"TRUSTED_PROXIES=127.0.0.1", "DEMO=true")
+	return launch(t, install(t), noDemo, servetest.AuthKey, "SEED="+string(seed), "SIGNUP=open",
+		"ROUTES="+routes, "TRUSTED_PROXIES=127.0.0.1",
+		"MESSAGES_URL="+messages.URL, "MESSAGES_SECRET=whsec_"+strings.Repeat("A", 44))
 }
 
 // A scene is one namingCase with one nameForm, and with users of its own.
 type scene struct {
 	servetest.Client
 	t                           *testing.T
-	g                           *gateway
+	codes                       *mailbox
 	operator, target, bystander seedUser
 	name, thing                 string
 }
@@ -194,8 +213,12 @@ func (s scene) verifyAddress(user seedUser) *servetest.Reply {
 	address := user.ID + "@example.com"
 	c := s.logIn(user).With("X-Forwarded-For", "2001:db8:"+strings.TrimPrefix(s.operator.Login, "op")+"::1")
 	challenge := textField(c.Post("/auth/login/code", map[string]string{"to": address}), "challenge")
-	code := s.g.AwaitLine(s.t, `"to":"`+address+`".*"code":"(\d+)"`)[1]
-	return c.Post("/auth/identities", map[string]string{"challenge": challenge, "code": code})
+	var code any
+	testwait.Eventually(s.t, "a code for "+address, func() (sent bool) {
+		code, sent = s.codes.LoadAndDelete(address)
+		return sent
+	})
+	return c.Post("/auth/identities", map[string]any{"challenge": challenge, "code": code})
 }
 
 func textField(reply *servetest.Reply, name string) string {

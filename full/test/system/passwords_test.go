@@ -72,7 +72,7 @@ func checkPasswords(t *testing.T, binary, port, name, form string) {
 	} {
 		value := strings.Replace(form, "CREDENTIALS", "user.invalid:"+password, 1)
 		env := append(prerequisites(name),
-			"PORT="+port, "ADMIN_ADDR=off", "DATA_DIR="+t.TempDir(), name+"="+value)
+			"DEMO=true", "PORT="+port, "ADMIN_ADDR=off", "DATA_DIR="+t.TempDir(), name+"="+value)
 		program := servetest.Process{Binary: binary, Env: env}
 		result := program.Run(t)
 		output := result.Stdout + result.Stderr

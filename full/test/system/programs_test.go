@@ -198,7 +198,7 @@ func TestSubsetOfServices(t *testing.T) {
 	g.stop()
 
 	g = launch(t, binary, "chat", "DATA_DIR="+dir, "ROUTES="+routes, "HOST=0.0.0.0", withGo)
-	g.wantFailure("without AUTH_URL")
+	g.wantFailure("-demo works only on a loopback address")
 	if strings.Contains(g.Stdout(), "building") {
 		t.Error("the gateway built services although its settings are invalid")
 	}

@@ -36,7 +36,7 @@ func newBank(t *testing.T, settings ...string) *bank {
 	b.replace = strings.Replace(page["Restore one service"][0], "auth", "pay", 1)
 	b.pay = &servetest.Process{
 		Binary: filepath.Join(filepath.Dir(w.binary), "pay"), Dir: w.dir,
-		Env: append([]string{"DATA_DIR=data/pay"}, settings...),
+		Env: append([]string{"DEMO=true", "DATA_DIR=data/pay"}, settings...),
 	}
 	b.use(func() {
 		b.openAccounts()

@@ -192,7 +192,7 @@ func (w *town) wantIntactAfterStart() {
 func (w *town) wantLostEvents(shell *operatorShell) {
 	w.t.Helper()
 	want := []string{
-		"account.opened acct_dana:KRW", "transfer.posted 10000",
+		"account.opened " + w.danasWallet, "transfer.posted 10000",
 		"transfer.held 30000", "transfer.captured 30000", "transfer.held 40000", "transfer.held 5000",
 		"transfer.refunded 20000", "transfer.held 80000", "transfer.captured 80000",
 	}

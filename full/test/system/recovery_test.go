@@ -100,7 +100,7 @@ func (r *recovery) restoreAuth() {
 	r.wantNothingTwice()
 
 	r.signUp("dana") // a stranger
-	r.as("dana").Get("/pay/accounts/acct_dana:KRW").Want(404)
+	r.as("dana").Get("/pay/accounts/" + r.danasWallet).Want(404)
 	r.finish()
 }
 

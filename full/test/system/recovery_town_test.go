@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -21,9 +22,17 @@ const (
 	townPassword = "a sunny day by the river"
 	// rootPassword is the administrator's password after the backup.
 	rootPassword = "a rainy night in the hills"
-	townSeed     = `SEED=[{"login":"root","groups":["admin","pay:write"],` +
-		`"password":"` + townPassword + `"}]`
 )
+
+// townSeed returns the setting SEED. Its users' IDs are their logins, as in the manual's examples.
+func townSeed() string {
+	users := []string{`{"login":"root","groups":["admin","pay:write","geo:write"],`}
+	for _, login := range []string{"sam", "bea", "cy", "eve"} {
+		users = append(users, `{"login":"`+login+`",`)
+	}
+	const end = `"password":"` + townPassword + `"}`
+	return "SEED=[" + strings.Join(users, end+",") + end + "]"
+}
 
 var townPrices = map[string]int{
 	"lamp": 50000, "table": 20000, "bike": 30000, "sofa": 40000, "kettle": 5000, "chair": 9000,
@@ -39,6 +48,8 @@ type town struct {
 
 	listings map[string]string // the paths, by title
 	payments map[string]string // the IDs of the escrows, by title
+
+	danasWallet string // its ID has the user ID that auth generated
 
 	gateway *gateway
 	client  servetest.Client
@@ -62,7 +73,7 @@ func (w *town) openShell(name string) *operatorShell {
 
 func (w *town) start(settings ...string) {
 	w.t.Helper()
-	common := []string{"DATA_DIR=" + w.path("data"), "DEMO=true", townSeed}
+	common := []string{"DATA_DIR=" + w.path("data"), noDemo, servetest.AuthKey, "SIGNUP=open", townSeed()}
 	w.gateway = launch(w.t, w.binary, slices.Concat(common, w.settings, settings)...)
 	w.client = w.gateway.awaitUp()
 	w.client.AwaitReady()
@@ -129,9 +140,9 @@ func (w *town) transfer(from, to string, won int, hold bool) *servetest.Reply {
 
 // fillBeforeBackup leaves sam with 70,000 won from two sales, one of which has an open case.
 func (w *town) fillBeforeBackup() {
+	uploadBorders(w.as("root"))
 	w.as("root").Post("/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`).Want(201)
 	for _, user := range []string{"sam", "bea", "cy", "eve"} {
-		w.signUp(user)
 		w.as(user).Post("/pay/accounts", map[string]string{"user": user, "currency": "KRW"}).Want(201)
 	}
 	w.transfer("cash", "acct_bea:KRW", 200000, false).Want(201)
@@ -150,7 +161,9 @@ func (w *town) fillBeforeBackup() {
 // fillAfterBackup makes the changes that a recovery can lose, and leads to intactTown.
 func (w *town) fillAfterBackup() {
 	w.signUp("dana")
-	w.as("dana").Post("/pay/accounts", `{"user":"dana","currency":"KRW"}`).Want(201)
+	dana := textField(w.as("dana").Get("/whoami"), "user")
+	wallet := map[string]string{"user": dana, "currency": "KRW"}
+	w.danasWallet = idOf(w.as("dana").Post("/pay/accounts", wallet).Want(201))
 	w.transfer("cash", "acct_bea:KRW", 10000, false).Want(201)
 	w.buy("bike")
 	w.pay("sofa")

@@ -56,15 +56,16 @@ func TestTwoRegions(t *testing.T) {
 		text = regexp.MustCompile(`postgres://.*`).ReplaceAllStringFunc(text, func(url string) string {
 			return databases[filepath.Base(url)]
 		})
-		return strings.Split(text, "\n")
+		return append(strings.Split(text, "\n"), noDemo, servetest.AuthKey)
 	}
 	authSettings, seoulSettings := regionSettings(t)
 
 	const password = `"password":"a sunny day by the river"`
-	const seed = `SEED=[{"login":"root","groups":["pay:write"],` + password + `},` +
+	const seed = `SEED=[{"login":"root","groups":["pay:write","geo:write"],` + password + `},` +
 		`{"login":"minji",` + password + `},{"login":"junho",` + password + `}]`
 	seoulDir, authDir := t.TempDir(), filepath.Join(t.TempDir(), "auth")
-	single := launch(t, binary, "STORE="+databases["seoul"], "DATA_DIR="+seoulDir, seed)
+	single := launch(t, binary, "STORE="+databases["seoul"], "DATA_DIR="+seoulDir, seed,
+		noDemo, servetest.AuthKey)
 	single.awaitUp()
 	single.stop()
 	testcheck.NoError(t, os.Rename(filepath.Join(seoulDir, "auth"), authDir))
@@ -103,6 +104,8 @@ func TestTwoRegions(t *testing.T) {
 		logIn(seoul, user)
 	}
 	inSeoul, inBusan := in(seoul, "seoul"), in(busan, "busan")
+	uploadBorders(inSeoul("root"))
+	uploadBorders(inBusan("root"))
 	inSeoul.trade(t, "umbrella")
 	inBusan.trade(t, "kettle")
 	seoulListing, busanListing := inSeoul.offer(t, "lamp"), inBusan.offer(t, "chair")
@@ -117,7 +120,7 @@ func TestTwoRegions(t *testing.T) {
 	seoulGateway.Launch(t)
 	in(seoulGateway.awaitUp(), "seoul").awaitDeletion(t, seoulListing)
 
-	// A region's backup must not have auth's data, because a restore counts as a loss of users.
+	// A region's backup must not have auth's data, because a restore would lose the other's users.
 	for _, g := range []*gateway{seoulGateway, busanGateway} {
 		result := g.Run(t, "backup", filepath.Join(t.TempDir(), "region.backup"))
 		if result.Code != 0 || !strings.Contains(result.Stdout+result.Stderr, "auth runs elsewhere") {
@@ -127,7 +130,7 @@ func TestTwoRegions(t *testing.T) {
 		logs += g.Stdout()
 	}
 	auth.End(t)
-	unwanted := regexp.MustCompile(`.*(lost users|CLIENT_SECRET).*`)
+	unwanted := regexp.MustCompile(`.*CLIENT_SECRET.*`)
 	if line := unwanted.FindString(logs + auth.Stdout()); line != "" {
 		t.Errorf("a process logged %s", line)
 	}

@@ -137,6 +137,7 @@ func newSampleProcess(t *testing.T, binary, data string, env ...string) *servete
 		t.Cleanup(geo.Close)
 		env = append(env, "GATEWAY_URL="+geo.URL)
 	}
+	env = append(env, "SOURCE="+t.TempDir()) // so geo builds no sample country
 	return newProcess(t, binary, append(env, "DATA_DIR="+filepath.Join(data, service))...)
 }
 

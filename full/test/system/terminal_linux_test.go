@@ -46,7 +46,7 @@ func openTerminal(t *testing.T) (primary, secondary *os.File) {
 func TestTerminalOutputIsHumanReadable(t *testing.T) {
 	servetest.DependOn(t, "dongne/full/auth")
 	data := t.TempDir()
-	cmd := exec.Command(servetest.Program(t, "dongne/full"), "auth")
+	cmd := exec.Command(servetest.Program(t, "dongne/full"), "-demo", "auth")
 	primary, secondary := openTerminal(t)
 	cmd.Stdout, cmd.Stderr = secondary, secondary
 	cmd.Env = append(os.Environ(), "PORT=0", "ADMIN_ADDR=off", "DATA_DIR="+data)

@@ -76,7 +76,7 @@ type rollout struct {
 }
 
 func (r *rollout) start(binary string, env ...string) *servetest.Process {
-	env = append(env, "STORE="+r.store, "DATA_DIR="+r.t.TempDir())
+	env = append(env, "DEMO=true", "STORE="+r.store, "DATA_DIR="+r.t.TempDir())
 	p := &servetest.Process{Binary: binary, Env: env}
 	r.run(p)
 	return p
@@ -154,7 +154,7 @@ func (r *rollout) wantExitOnUnreadable(log string, command []byte) {
 	}
 }
 
-// authSettings create an administrator. If the issuer is localhost, auth logs one-time codes.
+// authSettings create an administrator. With a local issuer, 0.16.0 logs one-time codes.
 var authSettings = []string{
 	`SEED=[{"login":"admin","password":"` + upgradePassword +
 		`","email":"admin@example.com","groups":["admin"]}]`,

@@ -56,7 +56,7 @@ func startReplicas(t *testing.T, service string, env ...string) (replicas []repl
 func TestPreferredWriters(t *testing.T) {
 	const shards = 5
 	auth := servetest.NewAuth(t)
-	env := []string{"STORE=" + postgrestest.Start(t).URL(), "AUTH_URL=" + auth.URL}
+	env := []string{noDemo, "STORE=" + postgrestest.Start(t).URL(), "AUTH_URL=" + auth.URL}
 	pays, payURLs := startReplicas(t, "pay", env...)
 	chats, chatURLs := startReplicas(t, "chat",
 		append(env, fmt.Sprint("SHARDS=", shards), "SENDS_PER_SECOND=1000")...)

@@ -20,6 +20,9 @@ spec:
           image: dongne
           envFrom:
             - configMapRef: {name: dongne}
+          env:
+            - name: METRICS_KEY
+              valueFrom: {secretKeyRef: {name: dongne, key: METRICS_KEY, optional: true}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

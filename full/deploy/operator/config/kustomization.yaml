@@ -10,7 +10,8 @@ resources:
   - manager/gateway_admin.yaml
   - manager/disruption.yaml
 patches:
-  # The admin API becomes reachable from the pods in the namespace. It still requires a token.
+  # The admin API becomes reachable from the pods in the namespace. It still requires a token,
+  # but the metrics on that port do not.
   - patch: |
       apiVersion: apps/v1
       kind: StatefulSet

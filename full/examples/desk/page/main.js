@@ -77,7 +77,7 @@ async function showScreen() {
 }
 
 // switchUser shows the page as the user whose ID was typed into the name field. That field exists
-// only in development mode, where it takes the place of a login.
+// only in open mode, where it takes the place of a login.
 function switchUser() {
   siteHeader.setUser(currentUser());
   showScreen();

@@ -1,7 +1,7 @@
 // Requests, formats and elements that the screens for reporters and operators share.
 'use strict';
 
-// caller is the response of GET /whoami. Its field "open" is true in development mode, which has no
+// caller is the response of GET /whoami. Its field "open" is true in open mode, which has no
 // login.
 let caller = { user: '', open: false };
 let kinds = [];

@@ -1,14 +1,14 @@
 // Requests to the market and to the other services.
 'use strict';
 
-// viewer.user is the caller's ID. Development mode has no login, so the page sends that ID in the
+// viewer.user is the caller's ID. Open mode has no login, so the page sends that ID in the
 // X-User header.
-const viewer = { user: '', developmentMode: false };
+const viewer = { user: '', openMode: false };
 
 // api returns the JSON response to a request. If the request fails, it throws an Error that has the
 // response's status and problem code. Both are missing if there was no response.
 async function api(method, path, json, headers = {}) {
-  if (viewer.developmentMode) headers = { ...headers, 'X-User': viewer.user };
+  if (viewer.openMode) headers = { ...headers, 'X-User': viewer.user };
   const response = await sendRequest(method, path, { json, headers });
   await requireOK(response);
   return response.json();

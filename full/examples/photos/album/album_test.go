@@ -17,6 +17,7 @@ import (
 	"dongne/full/examples/photos/engine"
 	"dongne/full/internal/bucket"
 	"dongne/full/internal/serve"
+	"dongne/full/internal/serve/servetest"
 	"dongne/full/internal/sharedlog/journal"
 	"dongne/full/internal/sharedlog/store"
 	_ "dongne/full/internal/testutil/testenv" // ignores exported settings
@@ -43,7 +44,7 @@ func (b *gatedBucket) Get(ctx context.Context, name string, offset, length int64
 func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	dir := t.TempDir()
 	vars := slices.Concat(serve.Common("photos", 0), store.Vars, journal.Vars)
-	getenv := serve.Env(vars, func(name string) string {
+	getenv := servetest.Env(vars, func(name string) string {
 		return map[string]string{"DATA_DIR": dir}[name]
 	})
 	originals, err := bucket.Open("dir", filepath.Join(dir, "originals"), getenv)

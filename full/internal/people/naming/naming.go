@@ -32,7 +32,7 @@ const (
 
 // A Resolver looks up names with the token of a request. Its errors are error responses.
 type Resolver struct {
-	// People is nil if there are no logins, as in development mode. "@sujin" is then the ID "sujin".
+	// People is nil if there are no logins, as in open mode. "@sujin" is then the ID "sujin".
 	People *people.Client
 	// HasActed reports whether the service has seen someone act under an ID. It must be false for a
 	// name that others have only mentioned. It may be nil.

@@ -87,10 +87,10 @@ function chooseAuthentication(operation) {
         '-u "$ID:$SECRET"',
     };
   }
-  // The field open in the response of /whoami means development mode.
+  // The field open in the response of /whoami means open mode.
   if (caller.open) {
     return {
-      controls: [input('user', 'X-User'), hint('Development mode trusts this header.')],
+      controls: [input('user', 'X-User'), hint('Open mode trusts this header.')],
       header: () => credentials.user && ['X-User', credentials.user],
       curl: () => credentials.user && `-H ${quoteShell(`X-User: ${credentials.user}`)}`,
     };

@@ -104,7 +104,7 @@ func TestRoutesCatchesMutants(t *testing.T) {
 
 // newTestService returns a service with one route for each kind of response.
 func newTestService(t *testing.T) http.Handler {
-	env := serve.Env(nil, func(string) string { return "" })
+	env := Env(nil, func(string) string { return "" })
 	s, err := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
 		"POST /echo/{id}": func(w http.ResponseWriter, r *http.Request) error {
 			var v any

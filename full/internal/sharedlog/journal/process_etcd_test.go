@@ -69,7 +69,7 @@ func runService(ctx context.Context, getenv func(string) string, stdout io.Write
 
 func newProcess(t *testing.T, where string) (*servetest.Process, env) {
 	e := newFileEnv(t).with("STORE", where)
-	vars := []string{"STORE=" + where, "DATA_DIR=" + e["DATA_DIR"]}
+	vars := []string{"STORE=" + where, "DEMO=true", "DATA_DIR=" + e["DATA_DIR"]}
 	return &servetest.Process{Binary: servetest.Build(t), Env: vars}, e
 }
 

@@ -46,6 +46,22 @@ type segmented interface {
 	Purge() error
 }
 
+// Compact saves a snapshot. With files, it also trims the log and starts a new segment, so a second
+// call after another write deletes all earlier commands from the disk.
+func (l *Log[Q, R]) Compact(ctx context.Context) error {
+	slot, err := l.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if err := l.trim(ctx, slot); err != nil {
+		return err
+	}
+	if files, ok := l.engine.(segmented); ok {
+		return files.Purge()
+	}
+	return nil
+}
+
 // eraseOldData replaces an old snapshot and calls displaceOldSlots. It logs failures.
 func (l *Log[Q, R]) eraseOldData(ctx context.Context, policy Snapshots) {
 	if l.Stats().Stopped != nil {

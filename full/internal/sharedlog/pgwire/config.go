@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/full/internal/serve"
 )
 
 const (
@@ -67,7 +69,8 @@ type Config struct {
 	options           string        // for the server's command line
 	connectTimeout    time.Duration // for each host
 	needsWritable     bool          // skip a primary that is read-only
-	sslMode           string
+	sslMode           string        // "" if it is not set; see sslModeFor
+	requiresTLS       bool          // ssl=true or requiressl=1
 	minTLSVersion     uint16
 	omitsServerName   bool // sslsni=0
 	channelBinding    string
@@ -115,9 +118,8 @@ func ParseURL(text string, env map[string]string) (*Config, error) {
 		return nil, err
 	}
 	if values["sslrootcert"] != "" {
-		// libpq's default is "prefer", with which a server could avoid verification by declining
-		// TLS. Set a stricter default here, before the environment is read, so that PGSSLMODE
-		// cannot weaken a URL that names a root certificate.
+		// Set the default before the environment is read, so that PGSSLMODE cannot weaken a URL
+		// that names a root certificate.
 		values["sslmode"] = cmp.Or(values["sslmode"], "verify-full")
 	}
 	c := &Config{}
@@ -258,19 +260,29 @@ func parseHosts(nameList, portList string) ([]host, error) {
 	return hosts, nil
 }
 
-// readTLS sets the TLS mode and reads the certificates.
-func (c *Config) readTLS(values map[string]string) error {
-	rootFile := values["sslrootcert"]
-	c.sslMode = cmp.Or(values["sslmode"], "prefer")
-	if rootFile == "system" {
-		c.sslMode = cmp.Or(values["sslmode"], "verify-full")
+// sslModeFor returns the TLS mode for a host. Unlike in libpq, the default is verify-full, because
+// with prefer anyone on the network could pose as the server. Loopback needs no such protection.
+func (c *Config) sslModeFor(name string) string {
+	mode := cmp.Or(c.sslMode, "verify-full")
+	if c.sslMode == "" && serve.IsLoopback(name) {
+		mode = "prefer"
 	}
 	// In libpq, ssl=true and requiressl=1 override an earlier sslmode, even a stricter one. This
 	// client keeps the stricter mode.
-	requiresTLS := values["ssl"] == "true" || values["requiressl"] == "1"
-	if requiresTLS && !strings.HasPrefix(c.sslMode, "verify-") {
-		c.sslMode = "require"
+	if c.requiresTLS && !strings.HasPrefix(mode, "verify-") {
+		return "require"
 	}
+	return mode
+}
+
+// readTLS sets the TLS mode and reads the certificates.
+func (c *Config) readTLS(values map[string]string) error {
+	rootFile := values["sslrootcert"]
+	c.sslMode = values["sslmode"]
+	if rootFile == "system" {
+		c.sslMode = cmp.Or(values["sslmode"], "verify-full")
+	}
+	c.requiresTLS = values["ssl"] == "true" || values["requiressl"] == "1"
 	c.minTLSVersion = tls.VersionTLS12
 	if values["ssl_min_protocol_version"] == "TLSv1.3" {
 		c.minTLSVersion = tls.VersionTLS13

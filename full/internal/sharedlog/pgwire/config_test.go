@@ -15,19 +15,19 @@ func TestParseURL(t *testing.T) {
 	//
 	//   - the user and the password, joined by a colon
 	//   - the database and its hosts, as Config.String prints them
-	//   - the sslmode
+	//   - the sslmode for the host "db"
 	//   - the connect timeout
 	//   - needsWritable
 	for url, want := range map[string]string{
-		"postgres://me@db":                     `me: database "me" at db:5432 prefer 5s false`,
-		"postgresql://m%40e:a%2F+b@db:1/s%20x": `m@e:a/+b database "s x" at db:1 prefer 5s false`,
-		"postgres://me:a@b:c@db/shop":          `me:a@b:c database "shop" at db:5432 prefer 5s false`,
+		"postgres://me@db":                     `me: database "me" at db:5432 verify-full 5s false`,
+		"postgresql://m%40e:a%2F+b@db:1/s%20x": `m@e:a/+b database "s x" at db:1 verify-full 5s false`,
+		"postgres://me:a@b:c@db/shop":          `me:a@b:c database "shop" at db:5432 verify-full 5s false`,
 		"postgres://me@a:1,[::1],[fe80::1%25eth0]:3/shop": `me: database "shop" ` +
-			`at a:1, [::1]:5432, [fe80::1%eth0]:3 prefer 5s true`,
-		"postgres://me@/shop?host=/run/pg/&port=7": `me: database "shop" at /run/pg/.s.PGSQL.7 prefer 5s false`,
-		"postgres://me@%2Frun%2Fpg/shop":           `me: database "shop" at /run/pg/.s.PGSQL.5432 prefer 5s false`,
+			`at a:1, [::1]:5432, [fe80::1%eth0]:3 verify-full 5s true`,
+		"postgres://me@/shop?host=/run/pg/&port=7": `me: database "shop" at /run/pg/.s.PGSQL.7 verify-full 5s false`,
+		"postgres://me@%2Frun%2Fpg/shop":           `me: database "shop" at /run/pg/.s.PGSQL.5432 verify-full 5s false`,
 		"postgres://?host=a,::1&port=7&user=me&password=a+b&dbname=shop&target_session_attrs=primary": `me:a+b ` +
-			`database "shop" at a:7, [::1]:7 prefer 5s false`,
+			`database "shop" at a:7, [::1]:7 verify-full 5s false`,
 		"postgres://me@db?sslmode=require&connect_timeout=9&target_session_attrs=read-write": `me: ` +
 			`database "me" at db:5432 require 9s true`,
 		"postgres://me@db?sslrootcert=system": `me: database "me" at db:5432 verify-full 5s false`,
@@ -35,7 +35,8 @@ func TestParseURL(t *testing.T) {
 	} {
 		c, err := ParseURL(url, map[string]string{"HOME": t.TempDir()})
 		testcheck.NoError(t, err)
-		got := fmt.Sprintf("%s:%s %s %s %v %v", c.user, c.password, c, c.sslMode, c.connectTimeout, c.needsWritable)
+		got := fmt.Sprintf("%s:%s %s %s %v %v", c.user, c.password, c,
+			c.sslModeFor("db"), c.connectTimeout, c.needsWritable)
 		if got != want {
 			t.Errorf("ParseURL(%q)\n got %s\nwant %s", url, got, want)
 		}
@@ -99,6 +100,29 @@ func TestParseURLRejects(t *testing.T) {
 		_, err := ParseURL(url, map[string]string{"HOME": t.TempDir()})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("ParseURL(%q): %v, want %q", url, err, want)
+		}
+	}
+}
+
+func TestSSLModeFor(t *testing.T) {
+	for _, c := range []struct{ host, query, variable, want string }{
+		{host: "db.example", want: "verify-full"},
+		{host: "10.0.0.5", want: "verify-full"},
+		{host: "localhost.example", want: "verify-full"},
+		{host: "db.example", query: "ssl=true", want: "verify-full"},
+		{host: "db.example", query: "sslmode=disable", want: "disable"},
+		{host: "db.example", variable: "prefer", want: "prefer"},
+		{host: "localhost", want: "prefer"},
+		{host: "127.0.0.1", want: "prefer"},
+		{host: "::1", want: "prefer"},
+		{host: "localhost", query: "ssl=true", want: "require"},
+		{host: "localhost", query: "sslmode=verify-full", want: "verify-full"},
+	} {
+		env := map[string]string{"HOME": t.TempDir(), "PGSSLMODE": c.variable}
+		config, err := ParseURL("postgres://me@localhost,db.example/shop?"+c.query, env)
+		testcheck.NoError(t, err)
+		if got := config.sslModeFor(c.host); got != c.want {
+			t.Errorf("%+v: sslModeFor = %q", c, got)
 		}
 	}
 }

@@ -65,8 +65,8 @@ func dial(ctx context.Context, config *Config, h host) (*conn, error) {
 	c := newConn(h.address(), socket)
 	c.timeout = config.connectTimeout
 	a := &authenticator{config: config, trusted: h.isSocket()}
-	if !h.isSocket() && config.sslMode != "disable" {
-		err = c.startTLS(config.tlsFor(h.name), a)
+	if mode := config.sslModeFor(h.name); !h.isSocket() && mode != "disable" {
+		err = c.startTLS(config.tlsFor(h.name), mode, a)
 	}
 	if err == nil {
 		err = c.logIn(a)
@@ -85,7 +85,7 @@ func dial(ctx context.Context, config *Config, h host) (*conn, error) {
 // "SSL Session Encryption" in PostgreSQL's manual. With sslmode allow or prefer, the connection
 // continues in plain text if the server has no TLS. If the handshake fails, libpq would try again
 // without TLS, but this client does not.
-func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
+func (c *conn) startTLS(config *tls.Config, mode string, a *authenticator) error {
 	if err := c.send([]byte(sslRequest)); err != nil {
 		return err
 	}
@@ -98,10 +98,11 @@ func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	switch reply[0] {
 	case 'S': // the server supports TLS
 	case 'N':
-		if a.config.sslMode == "allow" || a.config.sslMode == "prefer" {
+		if mode == "allow" || mode == "prefer" {
 			return nil
 		}
-		return rejectf("the server does not support TLS; enable it there, or change sslmode")
+		return rejectf("the server does not support TLS; enable it there, " +
+			"or set sslmode=disable if you trust the network")
 	default:
 		return errProtocol
 	}
@@ -134,7 +135,8 @@ func (c *Config) tlsFor(name string) *tls.Config {
 	if c.certFile != "" {
 		config.GetClientCertificate = c.loadCertificate
 	}
-	if c.roots == nil && c.sslMode != "verify-full" {
+	verifiesName := c.sslModeFor(name) == "verify-full"
+	if c.roots == nil && !verifiesName {
 		return config
 	}
 	config.VerifyConnection = func(state tls.ConnectionState) error {
@@ -146,7 +148,7 @@ func (c *Config) tlsFor(name string) *tls.Config {
 		// Unlike Go, libpq accepts the common name of a certificate without alternative names.
 		matchesCommonName := len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 &&
 			strings.EqualFold(leaf.Subject.CommonName, name)
-		if c.sslMode == "verify-full" && !matchesCommonName {
+		if verifiesName && !matchesCommonName {
 			options.DNSName = name
 		}
 		if _, err := leaf.Verify(options); err != nil {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"dongne/full/internal/disk"
+	"dongne/full/internal/serve"
 )
 
 const (
@@ -296,5 +297,23 @@ func ClaimDirectory(ctx context.Context, dir, service string) error {
 	if err != nil {
 		return err
 	}
-	return s.claim(ctx)
+	if err := s.claim(ctx); err != nil {
+		return err
+	}
+	return s.markData(ctx)
 }
+
+// CheckMarks fails if serve.MarkData would reject the marks in a service's directory. It writes
+// nothing, and does not see the marks in a shared store.
+func CheckMarks(ctx context.Context, dir, service string) error {
+	s, err := Open(fileEngine, dir, service)
+	if err != nil {
+		return err
+	}
+	return serve.MarkData(ctx, dryRun{s}, service)
+}
+
+// dryRun is a serve.SettingStore that discards new settings.
+type dryRun struct{ *Store }
+
+func (dryRun) Setting(_ context.Context, _, value string) (string, error) { return value, nil }

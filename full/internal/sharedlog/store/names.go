@@ -13,8 +13,6 @@ const (
 	journalName = "journal"
 	// ShardsLog holds the setting that both chat and pay write before anything else.
 	ShardsLog = settingsName + "/shards"
-	// LostUsersSetting exists once auth may have lost users. Its value is the reason.
-	LostUsersSetting = "lost-users"
 )
 
 // builtIn lists the log directories of the built-in services, as patterns for path.Match. A service

@@ -80,6 +80,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/full/internal/disk"
 	"dongne/full/internal/serve"
 	"dongne/full/internal/sharedlog"
 	"dongne/full/internal/sharedlog/live"
@@ -195,7 +196,8 @@ func (s *Store) Shared() bool { return s.remote != nil }
 // process (sharedlog.ErrRefused). Log and Setting make the same checks, but they wait for an
 // unreachable store only after the checks have succeeded once.
 //
-// Await also raises the format of the data (see format.go), and fails if that is too new.
+// Await also raises the format of the data (see format.go), and fails if that is too new, or if
+// serve.MarkData rejects the data.
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 	s.logger = cmp.Or(logger, s.logger)
 	s.abort = func(err error) { serve.Abort(ctx, err) }
@@ -203,8 +205,21 @@ func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 		if err := s.claim(ctx); err != nil {
 			return err
 		}
+		if err := s.markData(ctx); err != nil {
+			return err
+		}
 		return s.raiseFormat(ctx)
 	})
+}
+
+// markData calls serve.MarkData. A service on a full disk or store still serves reads, and a later
+// start writes the marks.
+func (s *Store) markData(ctx context.Context) error {
+	err := serve.MarkData(ctx, s, s.service)
+	if disk.IsFull(err) || errors.Is(err, sharedlog.ErrFull) {
+		return nil
+	}
+	return err
 }
 
 // retryUntilReachable repeats a step of the start while it fails with errRequest, until ctx ends.
@@ -278,8 +293,7 @@ func (s *Store) Setting(ctx context.Context, name, value string) (string, error)
 	return stored, nil
 }
 
-// Record is like Setting, but does not retry, and also works after Await has failed with
-// sharedlog.ErrAhead.
+// Record is like Setting, but does not retry.
 func (s *Store) Record(ctx context.Context, name, value string) error {
 	_, err := s.backend.setting(ctx, name, value)
 	return err

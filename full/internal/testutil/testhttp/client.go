@@ -86,7 +86,7 @@ func (c Client) With(headers ...string) Client {
 	return c
 }
 
-// As returns a client that sends user in X-User, which services trust in development mode.
+// As returns a client that sends user in X-User, which services trust in open mode.
 func (c Client) As(user string) Client { return c.With("X-User", user) }
 
 // Bearer returns a client that sends an access token, or none if token is empty.

@@ -47,7 +47,7 @@ const siteHeader = (() => {
 
   let whoamiURL = new URL('whoami', location.origin + base);
   let pageUser; // the user who loaded the page: '' if no one was logged in, undefined if unknown
-  let developmentUser = '';
+  let demoUser = '';
   let title = document.title;
   let unread = 0;
   let pageCountsUnread = false;
@@ -100,7 +100,7 @@ const siteHeader = (() => {
   }
 
   // fillMenu adds the menu's links. caller is the response of /whoami, or null if the user is not
-  // logged in. caller.open is true in development mode, where there is no login.
+  // logged in. caller.open is true in open mode, where there is no login.
   function fillMenu(services, caller) {
     menu.append(link('/gateway/?services', 'services'));
     menu.append(link((services.get(service) ?? '/gateway/') + 'docs', 'reference'));
@@ -154,8 +154,8 @@ const siteHeader = (() => {
     async function poll() {
       if (pageCountsUnread || polling) return;
       polling = true;
-      if (!caller.open || developmentUser) {
-        const counts = await optional(url, caller.open ? { 'X-User': developmentUser } : {});
+      if (!caller.open || demoUser) {
+        const counts = await optional(url, caller.open ? { 'X-User': demoUser } : {});
         if (counts && !pageCountsUnread) showUnread(counts.messages);
       }
       polling = false;
@@ -256,10 +256,10 @@ const siteHeader = (() => {
       showUnread(count);
     },
 
-    // setUser names the user in development mode, where there is no login. If switchUser is given,
+    // setUser names the user in open mode, where there is no login. If switchUser is given,
     // the menu gets a button that calls it.
     setUser(name, switchUser) {
-      developmentUser = name;
+      demoUser = name;
       refreshUnread();
       userName.textContent = name;
       switchButton.hidden = !switchUser;

@@ -43,7 +43,7 @@ const { loadPeople, personOf, displayName } = (() => {
 
     // displayName returns the name to show for a user. For a user without a name, it uses the ID.
     // An ID that auth generated is shortened to its last four characters. Any other ID, as in
-    // development mode, is readable and is shown in full.
+    // open mode, is readable and is shown in full.
     displayName(id) {
       const person = people.get(id);
       if (person?.gone) return t('gone');

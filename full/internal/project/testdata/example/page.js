@@ -97,7 +97,7 @@ async function loadMore() {
 }
 
 // start finds out who the user is, and shows the first page. Without AUTH_URL the service is in
-// development mode, and the user can type any name.
+// open mode, and the user can type any name.
 async function start() {
   const response = await sendRequest('GET', 'whoami');
   const caller = response.ok ? await response.json() : {};

@@ -18,7 +18,7 @@ import (
 	"github.com/ogen-go/ogen/ogenerrors"
 )
 
-// developer identifies the caller to a service in development mode.
+// developer identifies the caller to a service in open mode.
 type developer struct{}
 
 func (developer) Token(context.Context, pay.OperationName) (pay.Token, error) {
