@@ -12,8 +12,9 @@ function renderRoomInfo() {
   $('add-member').hidden = !canManage;
   $('link-hint').hidden = room.kind !== 'channel';
   setText($('link'), new URL('#room=' + room.id, location).href);
-  $('muted').checked = room.settings.muted;
-  $('archive').checked = room.settings.archived;
+  const settings = Object.assign({}, room.settings, ...unsavedSettingsOf(room));
+  $('muted').checked = settings.muted;
+  $('archive').checked = settings.archived;
   setText($('members-title'), formatMemberCount(room.members.length));
   const members = room.members.map((user) => memberItem(room, user));
   updateChildren($('members'), members);
@@ -52,11 +53,30 @@ async function changeRoom(method, segments, body, id = currentRoomId) {
   await refreshRoom(id);
 }
 
-// changeSettings changes the user's settings of the open room. The stream reports the result.
-function changeSettings(changes) {
-  const room = currentRoom();
-  const settings = { ...room.settings, hidden: false, ...changes };
-  return request('PUT', pathOf('rooms', room.id, 'settings'), settings);
+const unsavedSettings = []; // { id, changes, saved } for each running changeSettings, oldest first
+
+const unsavedSettingsOf = (room) =>
+  unsavedSettings.filter(({ id }) => id === room.id).map(({ changes }) => changes);
+
+// changeSettings changes the user's settings of the open room. The stream reports the result. Each
+// change waits for the previous one, because a request replaces all of a room's settings.
+async function changeSettings(changes) {
+  const id = currentRoomId;
+  const previous = unsavedSettings.at(-1)?.saved;
+  const saved = Promise.allSettled([previous]).then(() => saveSettings(id, changes));
+  unsavedSettings.push({ id, changes, saved });
+  try {
+    await saved;
+  } finally {
+    unsavedSettings.shift();
+  }
+}
+
+// saveSettings applies changes to the server's settings. The page's copy would undo any earlier
+// change that the stream has not reported yet.
+async function saveSettings(id, changes) {
+  const { settings } = await request('GET', pathOf('rooms', id));
+  await request('PUT', pathOf('rooms', id, 'settings'), { ...settings, hidden: false, ...changes });
 }
 
 async function addMember() {

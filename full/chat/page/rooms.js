@@ -77,19 +77,20 @@ async function refreshRoom(id) {
 // fetchUntilCurrent fetches a room, and repeats that as long as an event about the room arrives
 // during the request.
 async function fetchUntilCurrent(id) {
-  let added = false;
-  let eventsBefore;
+  let isOutdated;
   do {
-    eventsBefore = eventCount;
+    const eventsBefore = eventCount;
+    const wasListed = rooms.has(id);
     const fetched = await request('GET', pathOf('rooms', id));
-    if (lastEventOf.get(id) > eventsBefore && rooms.has(id)) {
-      fetched.request &&= rooms.get(id).request; // the user may have accepted it meanwhile
-    }
-    added ||= !rooms.has(id);
-    mergeRoom(fetched);
-    // A hidden room must not stay in the list.
-    if (added && fetched.settings?.hidden && id !== currentRoomId) await loadRooms();
-  } while (lastEventOf.get(id) > eventsBefore);
+    isOutdated = lastEventOf.get(id) > eventsBefore;
+    const room = rooms.get(id);
+    // The user may have hidden, left or accepted the room meanwhile.
+    if (isOutdated && wasListed && !room) continue;
+    if (isOutdated && room) fetched.request &&= room.request;
+    const isInUse = id === currentRoomId || room?.pending.length > 0;
+    if (fetched.settings?.hidden && !isInUse) rooms.delete(id);
+    else mergeRoom(fetched);
+  } while (isOutdated);
 }
 
 // retryFailedLoads repeats the requests that failed while the server was unreachable.

@@ -611,6 +611,7 @@ func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 	minji.screenshot("info")
 	other.waitFor("archived, and still muted",
 		"document.querySelector('#archived .muted') && !document.querySelector('#rooms a')")
+	minji.waitFor("archived", "currentRoom().settings.archived && $('archive').checked")
 	minji.do(chromedp.Click(chromedp.CSS("#archive")))
 	other.waitFor("not archived", "document.querySelector('#rooms a') && $('archived').hidden")
 
@@ -630,6 +631,22 @@ func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 		other.waitFor("the room back after "+press, "document.querySelector('#rooms a')")
 		minji.openRoom("junho")
 	}
+}
+
+// TestRoomSettingsBeforeTheirEvents changes several settings of a room before the stream has
+// reported any of them. No change may undo another, and a refresh must remove the hidden room.
+func TestRoomSettingsBeforeTheirEvents(t *testing.T) {
+	t.Parallel()
+	p := newTab(t, newBrowser(t), "minji", userPageURL(start(t, "chat").URL(), "minji", ""))
+	p.createRoom("direct", "", "junho")
+	id := quoted(eval[string](p, "currentRoomId"))
+	p.press("info")
+	p.runJS("eventHandlers.settings = () => {}")
+	p.wantJS("($('muted').click(), $('archive').click(), renderNow(), $('muted').checked)", "true")
+	p.press("hide")
+	p.waitFor("the closed room", "currentRoomId === '' && refreshing.size === 0")
+	p.wantJS("Object.keys((await request('GET', pathOf('rooms', "+id+"))).settings)", "muted,archived,hidden")
+	p.wantJS("(await refreshRoom("+id+"), rooms.size)", "0")
 }
 
 // TestWebPush checks that the page registers its service worker, and sends the browser's
