@@ -10,6 +10,7 @@ import (
 
 	"dongne/full/auth/provider"
 	"dongne/full/auth/realm"
+	"dongne/full/internal/serve"
 )
 
 // Errors of social login.
@@ -83,7 +84,7 @@ func (n *Node) logSocialLogin(id string, page ReturnPage, redirectURI string) {
 	log := n.config.Logger.With("provider", id, "redirect_uri", redirectURI)
 	issuer := n.issuerURL()
 	pageURL := n.returnURL(page)
-	unreachable := isLoopbackName(issuer.Hostname()) && !isLoopbackName(pageURL.Hostname())
+	unreachable := serve.IsLocalHost(issuer.Host) && !serve.IsLocalHost(pageURL.Host)
 	if unreachable || issuer.Scheme != pageURL.Scheme {
 		log.Warn("the redirect URI may be wrong; set ISSUER to auth's public URL", "page", pageURL.String())
 		return

@@ -89,12 +89,7 @@ func (n *Node) isLoginHost(name string) bool {
 	if n.isIssuerHost(name) || slices.Contains(n.config.LoginHosts, name) {
 		return true
 	}
-	return isLoopbackName(name) && isLoopbackName(n.issuerURL().Hostname())
-}
-
-// isLoopbackName reports whether browsers resolve name to this machine (RFC 6761, section 6.3).
-func isLoopbackName(name string) bool {
-	return serve.IsLoopback(name) || strings.HasSuffix(name, ".localhost")
+	return serve.IsLocalHost(name) && serve.IsLocalHost(n.issuerURL().Hostname())
 }
 
 // parseLoginHosts parses LOGIN_HOSTS, and returns its names in lowercase.

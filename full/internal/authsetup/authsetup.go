@@ -44,8 +44,8 @@ func Check(env *serve.Settings, dir string) {
 		return
 	}
 	if key == "" {
-		env.Check("AUTH_KEY", errors.New("not set; add -demo to try dongne on this machine, or set it "+
-			`to your data's key, or if you have none, to the output of "openssl rand -hex 32"`))
+		env.Check("AUTH_KEY", errors.New("not set; add -demo to try dongne on this machine; otherwise "+
+			`set your existing key, or generate one with "openssl rand -hex 32" and store a copy`))
 	}
 	if issuer == nil && !serve.IsLoopback(env.String("HOST")) {
 		env.Check("ISSUER", errors.New("not set, although HOST is not a loopback address; set it to "+

@@ -80,9 +80,8 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCred
 
 // allowsOrigin reports whether an origin that the route does not list may send requests without
 // cookies or saved passwords. If the route lists "*", every origin is allowed. Pages on localhost
-// are also allowed, if the gateway is a demo and verifies tokens. The
-// rule for localhost does not apply to an app that allows anonymous callers, because such an app
-// might have its own CORS policy.
+// are also allowed, if the gateway is a demo and verifies tokens. That rule does not apply to an app
+// that allows anonymous callers, because such an app might have its own CORS policy.
 func (rt *Router) allowsOrigin(p *Proxy, origin string) bool {
 	if slices.Contains(p.Origins, anyOrigin) {
 		return true

@@ -317,11 +317,11 @@ func (g *Gateway) handleGossip(w http.ResponseWriter, r *http.Request) error {
 // Run serves on the main port and on ADMIN_ADDR until ctx is canceled or either server fails. It
 // closes g before it returns.
 func (g *Gateway) Run(ctx context.Context) error {
-	main, err := serve.NewServer(g.config.env.String, g.out, g.Service)
+	server, err := serve.NewServer(g.config.env.String, g.out, g.Service)
 	if err != nil {
 		return errors.Join(err, g.Close())
 	}
-	g.adminService.MetricsOf = main
+	g.adminService.MetricsOf = server
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var adminErr error
@@ -332,7 +332,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 			cancel()
 		})
 	}
-	err = main.Run(ctx)
+	err = server.Run(ctx)
 	cancel()
 	admin.Wait()
 	closeErr := g.Close()

@@ -44,7 +44,8 @@ func (rt *Router) hasCredential(h http.Header) bool {
 	if identity.Credential(h) != "" {
 		return true
 	}
-	return rt.Audience != "" && slices.Contains(token.Unverified(identity.Bearer(h)).Audience, rt.Audience)
+	claims := token.Unverified(identity.Bearer(h))
+	return rt.Audience != "" && slices.Contains(claims.Audience, rt.Audience)
 }
 
 // audience returns the audience of the upstream tokens for the route's app.
@@ -113,8 +114,7 @@ func (p *Proxy) hasStreamTicket(r *http.Request) bool {
 
 // admit returns an error if a verified caller may not use the route, for example because they are
 // in none of its groups. Otherwise it adds the route's identity headers to the request, and omits
-// headers whose value is empty. In open mode, callers have no claims, and all of them are
-// admitted.
+// headers whose value is empty. In open mode, callers have no claims, and all of them are admitted.
 func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	caller := identity.Caller{User: verified.User}
 	if verified.Claims != nil {

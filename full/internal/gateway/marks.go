@@ -25,16 +25,16 @@ func (d *Development) checkMarks(ctx context.Context) error {
 	if !d.demo || exists(mark) {
 		return nil
 	}
-	if exists(filepath.Join(d.Dir, ownDir)) && !d.ranWithoutSettings() {
+	if exists(filepath.Join(d.Dir, ownDir)) && !d.looksLikeDevelopment() {
 		return fmt.Errorf("no demo has used this directory, so its data may be real; remove -demo "+
 			"and DEMO, or create the file %s if the data is only from development", mark)
 	}
 	return os.WriteFile(mark, nil, 0o600)
 }
 
-// ranWithoutSettings reports whether unmarked data looks like a developer's. In 0.16.0, DEMO=true
+// looksLikeDevelopment reports whether a demo may take over unmarked data. In 0.16.0, DEMO=true
 // meant only geo's sample country, so it may be left among the settings of a real installation.
-func (d *Development) ranWithoutSettings() bool {
+func (d *Development) looksLikeDevelopment() bool {
 	for _, name := range []string{"AUTH_KEY", "AUTH_URL", "SEED"} {
 		if lookupEnv(d.Environ, name) != "" {
 			return false

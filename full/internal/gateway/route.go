@@ -67,8 +67,8 @@ type Route struct {
 	Groups []string
 	// Identity lists the attributes of the caller that the upstream receives as headers.
 	Identity []identity.Attribute
-	// PassToken forwards the caller's token or API key. It is the default only for dongne's services.
-	// An app gets a token that is issued for it instead; see Proxy.exchangeCredential.
+	// PassToken forwards the caller's token or API key. By default, it is true only for dongne's
+	// services. If it is true for an app, Proxy.exchangeCredential replaces the credential first.
 	PassToken bool
 	// Origins lists the origins that may send cross-origin requests. "*" allows every origin, but
 	// without cookies.

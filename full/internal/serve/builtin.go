@@ -92,8 +92,7 @@ func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) error {
 }
 
 // handleWhoami responds with the caller's identity, which pages use to show the current user. The
-// field "open" is true in open mode. In that mode, a request without X-User gets an empty
-// user instead of a 401.
+// field "open" is true in open mode, where a request without X-User gets an empty user, not a 401.
 func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
 	isOpen := s.verifier == nil
 	anonymous := isOpen && len(r.Header["X-User"]) == 0

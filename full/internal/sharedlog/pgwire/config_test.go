@@ -24,8 +24,10 @@ func TestParseURL(t *testing.T) {
 		"postgres://me:a@b:c@db/shop":          `me:a@b:c database "shop" at db:5432 verify-full 5s false`,
 		"postgres://me@a:1,[::1],[fe80::1%25eth0]:3/shop": `me: database "shop" ` +
 			`at a:1, [::1]:5432, [fe80::1%eth0]:3 verify-full 5s true`,
-		"postgres://me@/shop?host=/run/pg/&port=7": `me: database "shop" at /run/pg/.s.PGSQL.7 verify-full 5s false`,
-		"postgres://me@%2Frun%2Fpg/shop":           `me: database "shop" at /run/pg/.s.PGSQL.5432 verify-full 5s false`,
+		"postgres://me@/shop?host=/run/pg/&port=7": `me: database "shop" ` +
+			`at /run/pg/.s.PGSQL.7 verify-full 5s false`,
+		"postgres://me@%2Frun%2Fpg/shop": `me: database "shop" ` +
+			`at /run/pg/.s.PGSQL.5432 verify-full 5s false`,
 		"postgres://?host=a,::1&port=7&user=me&password=a+b&dbname=shop&target_session_attrs=primary": `me:a+b ` +
 			`database "shop" at a:7, [::1]:7 verify-full 5s false`,
 		"postgres://me@db?sslmode=require&connect_timeout=9&target_session_attrs=read-write": `me: ` +
